@@ -1,7 +1,9 @@
+using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Remote;
 using RaftActors.Configuration;
+using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.Wire;
 
 namespace RaftActors.Remoting;
@@ -16,6 +18,9 @@ public sealed class AkkaRemoteTransport : IPeerTransport
 
     private readonly ExtendedActorSystem _system;
     private readonly PeerLogFilter? _logFilter;
+    private readonly ConcurrentDictionary<Address, Connection> _connections = new();
+    private readonly int _maxBundleBytes;
+    private IActorRef _bundling = ActorRefs.Nobody;
     private IActorRef _receiver = ActorRefs.Nobody;
     private IActorRef _reachability = ActorRefs.Nobody;
 
@@ -33,6 +38,8 @@ public sealed class AkkaRemoteTransport : IPeerTransport
         }
 
         MaxFrameBytes = (int)Math.Min(frame - EnvelopeBytes, int.MaxValue);
+        bool isSet = ScalarText.TryReadSize(config.GetString("raft-actors.remoting.max-frame-bytes", "0"), out long wanted) && wanted > 0;
+        _maxBundleBytes = isSet ? (int)Math.Min(wanted, MaxFrameBytes) : MaxFrameBytes;
         _logFilter = PeerLogFilter.Of(system);
         if (system.Provider is IRemoteActorRefProvider)
         {
@@ -48,6 +55,7 @@ public sealed class AkkaRemoteTransport : IPeerTransport
     {
         _receiver = receiver;
         _reachability = _system.SystemActorOf(Props.Create<MemberWatch>(), "raft-member-watch");
+        _bundling = _system.SystemActorOf(Props.Create<BundlingActor>(), BundlingActor.Name);
     }
 
     /// <inheritdoc/>
@@ -57,29 +65,49 @@ public sealed class AkkaRemoteTransport : IPeerTransport
             : PeerAddress.IsValid(address) ? null : $"'{address}' is neither host:port nor akka.tcp://system@host:port";
 
     /// <inheritdoc/>
-    public IPeerConnection Connect(string address)
+    public IPeerConnection Connect(string address) =>
+        _connections.GetOrAdd(PeerAddress.Resolve(address, _system.Provider.DefaultAddress), Open);
+
+    private Connection Open(Address peer)
     {
-        Address peer = PeerAddress.Resolve(address, _system.Provider.DefaultAddress);
         _reachability.Tell(new MemberWatch.Watch(peer));
         _logFilter?.Add(peer);
 
         // A reference without the incarnation of the actor behind it: it goes on working when the peer comes back as a new process.
         IActorRef supervisor = _system.Provider.ResolveActorRef(new RootActorPath(peer) / "user" / "raft");
-        return new Connection(_system, peer, supervisor, _receiver, _reachability);
+        FrameBundler bundler = new(_maxBundleBytes, frame => supervisor.Tell(frame, _receiver), ConsensusThreads.TryDefer);
+        return new Connection(this, peer, bundler);
     }
 
-    private sealed class Connection(ExtendedActorSystem system, Address address, IActorRef peer, IActorRef receiver, IActorRef watch)
-        : IPeerConnection
+    /// <summary>Shared by all streams that talk to this node.</summary>
+    private sealed class Connection(AkkaRemoteTransport transport, Address address, FrameBundler bundler) : IPeerConnection
     {
-        public void Send(PeerFrame frame) => peer.Tell(frame, receiver);
+        public void Send(PeerFrame frame) => bundler.Send(frame);
 
         // A peer in this very actor system has no host in its path.
-        public bool IsPeer(IActorRef sender) => sender.Path.Address == address || (sender.Path.Address.HasLocalScope && address == system.Provider.DefaultAddress);
+        public bool IsPeer(IActorRef sender) =>
+            sender.Path.Address == address || (sender.Path.Address.HasLocalScope && address == transport._system.Provider.DefaultAddress);
 
-        public void Subscribe(IActorRef subscriber) => watch.Tell(new MemberWatch.Subscribe(address, subscriber), subscriber);
+        public void Subscribe(IActorRef subscriber)
+        {
+            transport._reachability.Tell(new MemberWatch.Subscribe(address, subscriber), subscriber);
+            CountChannels(1);
+        }
 
-        public void Unsubscribe(IActorRef subscriber) => watch.Tell(new MemberWatch.Unsubscribe(address, subscriber), subscriber);
+        public void Unsubscribe(IActorRef subscriber)
+        {
+            transport._reachability.Tell(new MemberWatch.Unsubscribe(address, subscriber), subscriber);
+            CountChannels(-1);
+        }
 
         public PeerConnectionChange Interpret(object message) => RemotingEvents.Interpret(message, address);
+
+        private void CountChannels(int change)
+        {
+            if (address != transport._system.Provider.DefaultAddress)
+            {
+                transport._bundling.Tell(new BundlingActor.ChannelsChanged(address, bundler, change), ActorRefs.NoSender);
+            }
+        }
     }
 }

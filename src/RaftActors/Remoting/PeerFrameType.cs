@@ -68,4 +68,7 @@ public enum PeerFrameType : byte
 
     /// <summary>Another frame, compressed; only for peers that have said that they read it.</summary>
     Compressed = 22,
+
+    /// <summary>Frames of several streams in one; only over Akka.Remote, and for nodes that have shown that they read it.</summary>
+    Bundle = 23,
 }

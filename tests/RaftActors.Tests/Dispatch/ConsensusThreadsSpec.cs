@@ -65,6 +65,45 @@ public sealed class ConsensusThreadsSpec : IDisposable
     }
 
     [Fact]
+    public void Deferred_work_runs_behind_what_has_come_from_elsewhere()
+    {
+        ConsensusThreads threads = new("one", 1, Long);
+        using ManualResetEventSlim queued = new();
+        using BlockingCollection<string> ran = [];
+        threads.Execute(new Work(() =>
+        {
+            queued.Wait(Long);
+            ConsensusThreads.TryDefer(new Work(() => ran.Add("deferred")));
+            threads.Execute(new Work(() => ran.Add("next")));
+        }));
+        threads.Execute(new Work(() => ran.Add("from elsewhere")));
+        queued.Set();
+
+        Assert.Equal(["next", "from elsewhere", "deferred"], [Take(ran), Take(ran), Take(ran)]);
+        Assert.False(ConsensusThreads.TryDefer(new Work(() => { })));
+        threads.Shutdown();
+    }
+
+    [Fact]
+    public void What_has_come_before_user_code_blocked_the_only_thread_must_not_wait_for_it()
+    {
+        ConsensusThreads threads = new("one", 1, Long);
+        using ManualResetEventSlim queued = new();
+        using ManualResetEventSlim other = new();
+        using BlockingCollection<bool> went = [];
+        threads.Execute(new Work(() =>
+        {
+            queued.Wait(Long);
+            ConsensusThreads.TryJoin(UserCode(() => went.Add(other.Wait(Long / 2))), last: false);
+        }));
+        threads.Execute(new Work(other.Set));
+        queued.Set();
+
+        Assert.True(Take(went));
+        threads.Shutdown();
+    }
+
+    [Fact]
     public void Other_threads_have_nothing_to_do_with_user_code() =>
         Assert.False(ConsensusThreads.TryJoin(UserCode(() => { }), last: false));
 

@@ -59,7 +59,8 @@ public sealed class FrozenBytesSpec : Akka.TestKit.Xunit2.TestKit
         ("Fragment", Fragments.Split(new PeerFrame(new byte[100]), 99, 7, Stream, From, To).First()),
         ("FragmentReceived", Fragments.Acknowledge([7, 0, 0, 0, 0, 0, 0, 0], Stream, From, To)),
         ("Quiescent", QuiescenceBody.Encode(Resting, 1000).Single()),
-        ("Compressed", new PeerFrame(Convert.FromHexString(Frozen("frame Compressed")))),
+        ("Compressed", FrozenFrame("Compressed")),
+        ("Bundle", BundleBody.Encode([FrozenFrame("RequestVote"), FrozenFrame("TimeoutNow")])),
         ("UnknownStream", PeerFrameHeader.Seal(new PeerFrameHeader(PeerFrameType.UnknownStream, From, To, Term.Zero, LogIndex.Zero, false, new StreamId(7)).Allocate(0))),
     ];
 
@@ -94,7 +95,12 @@ public sealed class FrozenBytesSpec : Akka.TestKit.Xunit2.TestKit
             Compare($"frame {name}", Convert.ToHexString(frame.Bytes.Span));
             Assert.True(PeerFrameHeader.TryRead(frame.Bytes, out PeerFrameHeader header, out ReadOnlyMemory<byte> body, out string? error), error);
             Assert.Equal(Enum.Parse<PeerFrameType>(name.Split(' ')[0]), header.Type);
-            if (name[0] is not ('F' or 'U' or 'Q' or 'C') && header.Type != PeerFrameType.Traces)
+            if (header.Type == PeerFrameType.Bundle)
+            {
+                Assert.True(BundleBody.TryDecode(frame, out List<PeerFrame>? bundled, out error), error);
+                Assert.Equal(frame.Bytes.ToArray(), BundleBody.Encode(bundled).Bytes.ToArray());
+            }
+            else if (name[0] is not ('F' or 'U' or 'Q' or 'C') && header.Type != PeerFrameType.Traces)
             {
                 Assert.True(PeerBody.TryDecode(header, body, out PeerMessage? read, out error), error);
                 Assert.Equal(frame.Bytes.ToArray(), PeerBody.Encode(read, Stream, From, To).Bytes.ToArray());
@@ -151,6 +157,8 @@ public sealed class FrozenBytesSpec : Akka.TestKit.Xunit2.TestKit
 
     private static void Compare(string name, string actual) =>
         Assert.True(Samples.TryGetValue(name, out string? frozen) && frozen == actual, $"{name}\n  frozen: {frozen ?? "(nothing)"}\n  now:    {actual}");
+
+    private static PeerFrame FrozenFrame(string name) => new(Convert.FromHexString(Frozen($"frame {name}")));
 
     private static (string Name, PeerFrame Frame) Message(string name, PeerMessage message) => (name, PeerBody.Encode(message, Stream, From, To));
 

@@ -38,6 +38,22 @@ internal sealed class ConsensusThreads(string id, int most, TimeSpan turn) : Wor
     /// <param name="last">After everything that consensus has to do there.</param>
     public static bool TryJoin(IGuest userCode, bool last) => _here?.TryAdd(userCode, last) == true;
 
+    /// <summary>Has work done behind all that waits for the threads of consensus. False when this is none of them.</summary>
+    public static bool TryDefer(IRunnable work)
+    {
+        if (_here is not { } chain)
+        {
+            return false;
+        }
+
+        if (chain.Owner.AnyWaits || !chain.TryAdd(work))
+        {
+            chain.Owner.Queue(work);
+        }
+
+        return true;
+    }
+
     /// <summary>
     /// Another call of the application's code follows: nothing waits for it on this thread when it has had its turn. Does nothing on
     /// other threads.

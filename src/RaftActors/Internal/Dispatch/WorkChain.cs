@@ -134,6 +134,7 @@ internal sealed class WorkChain(ConsensusThreads owner, Action<IRunnable> elsewh
         if (looks == 2)
         {
             GiveAway();
+            owner.ReplaceThread();
             guest.LeaveBehind();
         }
         else if (looks == LooksUntilBlocked)

@@ -22,6 +22,15 @@ internal abstract class WorkerThreads(string id) : ExecutorService(id)
         _idle.WakeAll();
     }
 
+    /// <summary>A thread is kept by user code: what was queued while there could be no other gets one now.</summary>
+    public void ReplaceThread()
+    {
+        if (AnyWaits && !_idle.WakeOne())
+        {
+            StartOne();
+        }
+    }
+
     /// <summary>Work waits that no thread has taken yet.</summary>
     protected bool AnyWaits => !_intake.IsEmpty;
 

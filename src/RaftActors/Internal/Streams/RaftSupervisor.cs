@@ -7,6 +7,7 @@ using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.Node;
 using RaftActors.Internal.Peers;
 using RaftActors.Internal.Quiescence;
+using RaftActors.Internal.Wire;
 using RaftActors.Remoting;
 
 namespace RaftActors.Internal.Streams;
@@ -22,7 +23,6 @@ internal sealed class RaftSupervisor : UntypedActor
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly RateLimitedLog _badFrames;
     private readonly RateLimitedLog _unknown;
-    private readonly InboundBacklog _backlog;
     private readonly Dictionary<StreamId, Entry> _entries = [];
     private readonly Dictionary<IActorRef, Entry> _byActor = [];
     private readonly HashSet<string> _keptDispatchers = [];
@@ -33,8 +33,6 @@ internal sealed class RaftSupervisor : UntypedActor
         _environment = environment;
         _badFrames = new RateLimitedLog(environment.Settings.Remoting.LogInterval);
         _unknown = new RateLimitedLog(environment.Settings.Remoting.LogInterval);
-        ActorCell self = (ActorCell)Context;
-        _backlog = new InboundBacklog(() => self.NumberOfMessages);
     }
 
     private TimeSpan Now => _environment.Clock.Now;
@@ -73,6 +71,9 @@ internal sealed class RaftSupervisor : UntypedActor
     {
         switch (message)
         {
+            case PeerFrame bundle when BundleBody.IsBundle(bundle):
+                RouteAll(bundle);
+                break;
             case PeerFrame frame:
                 Route(frame);
                 break;
@@ -115,28 +116,40 @@ internal sealed class RaftSupervisor : UntypedActor
         _streams.SupervisorEnded();
     }
 
+    private void RouteAll(PeerFrame bundle)
+    {
+        if (BundleBody.TryDecode(bundle, out List<PeerFrame>? frames, out string? error))
+        {
+            frames.ForEach(Route);
+        }
+        else
+        {
+            _environment.Traffic.Received(bundle.Bytes.Length);
+            Refuse(error);
+        }
+    }
+
+    private void Refuse(string error)
+    {
+        _environment.Traffic.BadFrame();
+        if (_badFrames.MayWrite(Now, out long suppressed))
+        {
+            LogLines.BadFrame(_log, Sender.Path.Address.ToString(), error, suppressed);
+        }
+    }
+
     private void Route(PeerFrame frame)
     {
         _environment.Traffic.Received(frame.Bytes.Length);
         if (!PeerFrameHeader.TryReadRoute(frame.Bytes.Span, out PeerFrameHeader header, out string? error))
         {
-            _environment.Traffic.BadFrame();
-            if (_badFrames.MayWrite(Now, out long suppressed))
-            {
-                LogLines.BadFrame(_log, Sender.Path.Address.ToString(), error, suppressed);
-            }
-
+            Refuse(error);
             return;
         }
 
         if (header.Type == PeerFrameType.Quiescent)
         {
             _environment.Quiescence.Forward(frame);
-            return;
-        }
-
-        if (header.Type is PeerFrameType.RequestVote or PeerFrameType.RequestVoteReply && _backlog.DropsVotes(Now))
-        {
             return;
         }
 
@@ -221,12 +234,7 @@ internal sealed class RaftSupervisor : UntypedActor
         // Answer only what is really a frame, and never an answer of this kind: two nodes must not play ball.
         if (!PeerFrameHeader.TryRead(frame.Bytes, out _, out _, out string? error))
         {
-            _environment.Traffic.BadFrame();
-            if (_badFrames.MayWrite(Now, out long bad))
-            {
-                LogLines.BadFrame(_log, Sender.Path.Address.ToString(), error, bad);
-            }
-
+            Refuse(error);
             return;
         }
 

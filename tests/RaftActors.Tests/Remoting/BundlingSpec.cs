@@ -1,0 +1,102 @@
+using System.Threading.Channels;
+using Akka.Actor;
+using Akka.Configuration;
+using RaftActors.Internal.Wire;
+using RaftActors.Remoting;
+using RaftActors.Tests.Shared;
+using RaftActors.Tests.Support;
+
+namespace RaftActors.Tests.Remoting;
+
+/// <summary>Who gets bundles, over real loopback remoting, while the other node is upgraded and taken back.</summary>
+public sealed class BundlingSpec
+{
+    private const int Streams = 50;
+
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly NodeId Self = new(1);
+
+    [Fact]
+    public async Task Vote_requests_of_many_streams_must_go_together_only_to_a_node_that_reads_bundles()
+    {
+        using CancellationTokenSource late = new(Patience);
+        (int own, int other) = (FreePort.Next(), FreePort.Next());
+        Member[] members = [new(Self, MemberKind.Voter, $"127.0.0.1:{own}"), new(new NodeId(2), MemberKind.Voter, $"127.0.0.1:{other}")];
+        using ActorSystem node = Start(own);
+        await Task.WhenAll(Enumerable.Range(0, Streams).Select(_ => TestNode.StartAsync(node, TestConfig.NewStream(), Self, [.. members])));
+
+        using (ActorSystem peer = Start(other))
+        {
+            ChannelReader<PeerFrame> frames = Listen(peer);
+            await AssertAloneAsync(frames, late.Token);
+
+            ((ExtendedActorSystem)peer).SystemActorOf(Props.Create<BundlingActor>(), BundlingActor.Name);
+            int streamsInOneMessage;
+            do
+            {
+                streamsInOneMessage = StreamsThatAskForVotes(await frames.ReadAsync(late.Token));
+            }
+            while (streamsInOneMessage < 2);
+            await peer.Terminate();
+        }
+
+        using ActorSystem older = Start(other);
+        await AssertAloneAsync(Listen(older), late.Token, mayBeUnderWay: Streams * 2);
+        await Task.WhenAll(node.Terminate(), older.Terminate());
+    }
+
+    [Fact]
+    public async Task Node_must_take_each_frame_of_a_bundle_and_none_of_a_damaged_one()
+    {
+        using ActorSystem node = Start(FreePort.Next());
+        RaftStreams streams = RaftStreams.Get(node);
+        PeerFrame frame = PeerBody.Encode(new TimeoutNow(new Term(1)), new StreamId(7), new NodeId(2), Self);
+        PeerFrame bundle = BundleBody.Encode([frame, frame, frame]);
+        byte[] damaged = bundle.Bytes.ToArray();
+        damaged[^1] ^= 1;
+
+        streams.Supervisor.Tell(new PeerFrame(damaged));
+        streams.Supervisor.Tell(bundle);
+        await streams.Supervisor.Ask<ActorIdentity>(new Identify("behind both"), Patience);
+
+        Assert.Equal((1, 3), (streams.Traffic.BadFrames, streams.Traffic.UnknownStreams));
+        await node.Terminate();
+    }
+
+    private static ActorSystem Start(int port)
+    {
+        Config config = ConfigurationFactory.ParseString("akka.loglevel = OFF").WithFallback(TestConfig.Fast);
+        return ActorSystem.Create("bundling", MemberSystem.Setup(config.WithFallback(TestConfig.Remoting(port))));
+    }
+
+    private static ChannelReader<PeerFrame> Listen(ActorSystem system)
+    {
+        Channel<PeerFrame> frames = Channel.CreateUnbounded<PeerFrame>();
+        system.ActorOf(Props.Create(() => new Listener(frames.Writer)), "raft");
+        return frames.Reader;
+    }
+
+    private static async Task AssertAloneAsync(ChannelReader<PeerFrame> frames, CancellationToken late, int mayBeUnderWay = 0)
+    {
+        for (int i = -mayBeUnderWay; i < Streams * 4; i++)
+        {
+            Assert.False(BundleBody.IsBundle(await frames.ReadAsync(late)) && i >= 0, "a node that reads none got a bundle");
+        }
+    }
+
+    private static int StreamsThatAskForVotes(PeerFrame bundle) =>
+        BundleBody.IsBundle(bundle) && BundleBody.TryDecode(bundle, out List<PeerFrame>? frames, out _)
+            ? frames.Select(HeaderOf).Where(header => header.Type == PeerFrameType.RequestVote).DistinctBy(header => header.Stream).Count()
+            : 0;
+
+    private static PeerFrameHeader HeaderOf(PeerFrame frame)
+    {
+        Assert.True(PeerFrameHeader.TryRead(frame.Bytes, out PeerFrameHeader header, out _, out string? error), error);
+        return header;
+    }
+
+    private sealed class Listener : ReceiveActor
+    {
+        public Listener(ChannelWriter<PeerFrame> frames) => Receive<PeerFrame>(frame => frames.TryWrite(frame));
+    }
+}
