@@ -9,6 +9,7 @@ namespace RaftActors.Bench;
 internal static class IdleRuns
 {
     private static readonly TimeSpan LeaderPatience = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan SpreadPatience = TimeSpan.FromMinutes(2);
 
     public static async Task<IdleResult> RunAsync(BenchOptions options, BenchJournal journal, CancellationToken cancellation)
     {
@@ -62,6 +63,24 @@ internal static class IdleRuns
         }
     }
 
+    /// <summary>Waits while <c>balance-leaders</c> has work: of ten or more streams a node leads over a tenth more than its share.</summary>
+    private static async Task SpreadAsync(IReadOnlyList<BenchMember> members, int streams, CancellationToken cancellation)
+    {
+        long start = Stopwatch.GetTimestamp();
+        int share = (streams + members.Count - 1) / members.Count;
+        int most = streams < 10 ? streams : share + Math.Max(1, share / 10);
+        int[] leads;
+        while ((leads = await LeadsAsync(members, cancellation).ConfigureAwait(false)).Max() > most
+            && Stopwatch.GetElapsedTime(start) < SpreadPatience)
+        {
+            await Task.Delay(500, cancellation).ConfigureAwait(false);
+        }
+
+        double seconds = Stopwatch.GetElapsedTime(start).TotalSeconds;
+        await SayAsync(string.Create(CultureInfo.InvariantCulture, $"  {seconds:F0} s later no node leads more than {leads.Max()}"))
+            .ConfigureAwait(false);
+    }
+
     private static async Task<int[]> LeadsAsync(IReadOnlyList<BenchMember> members, CancellationToken cancellation) =>
         await Task.WhenAll(members.Select(async m =>
             int.Parse(await m.AskAsync("leads", cancellation).ConfigureAwait(false), CultureInfo.InvariantCulture))).ConfigureAwait(false);
@@ -69,6 +88,7 @@ internal static class IdleRuns
     private static async Task<IdleCost> CostAsync(IReadOnlyList<BenchMember> members, BenchOptions options, CancellationToken cancellation)
     {
         // What the start or the failover has left behind is not the cost of idling.
+        await SpreadAsync(members, options.Streams, cancellation).ConfigureAwait(false);
         await Task.Delay(TimeSpan.FromSeconds(options.WarmUpSeconds), cancellation).ConfigureAwait(false);
         string[] heaps = await Task.WhenAll(members.Select(m => m.AskAsync("heap", cancellation))).ConfigureAwait(false);
         double[] before = await CpuAsync(members, cancellation).ConfigureAwait(false);

@@ -99,6 +99,17 @@ public sealed class BenchCommandSpec : IDisposable
         Assert.True(result.GetProperty("median_ms").GetDouble() > 0);
     }
 
+    [Fact]
+    public async Task Idle_streams_get_leaders_after_a_start_and_after_the_loss_of_a_node()
+    {
+        JsonElement result = Assert.Single(await BenchAsync(ExitCode.Ok, "--idle", "--streams", "9", "--seconds", "1", "--warm-up", "0"));
+
+        Assert.True(result.GetProperty("all_led_s").GetDouble() > 0);
+        Assert.True(result.GetProperty("idle").GetProperty("heap_kib_per_stream").GetDouble() > 0);
+        Assert.Equal(2, result.GetProperty("one_killed").GetProperty("leaders").GetArrayLength());
+        Assert.Equal(3, result.GetProperty("one_back").GetProperty("leaders").GetArrayLength());
+    }
+
     /// <summary>More than the heap may have: whoever held a snapshot as a whole would not live through this.</summary>
     [Fact]
     public async Task Snapshots_larger_than_the_memory_of_a_node_are_taken_sent_and_loaded_while_clients_write()

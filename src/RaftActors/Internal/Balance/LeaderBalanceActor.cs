@@ -11,6 +11,7 @@ namespace RaftActors.Internal.Balance;
 internal sealed class LeaderBalanceActor(RaftStreams streams, NodeEnvironment environment) : UntypedActor, IWithTimers
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan NextPortion = TimeSpan.FromSeconds(1);
     private static readonly object Look = new();
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
@@ -41,6 +42,12 @@ internal sealed class LeaderBalanceActor(RaftStreams streams, NodeEnvironment en
         if (plan.Count > 0)
         {
             LogLines.LeadersHandedOver(_log, plan.Count);
+        }
+
+        if (plan.Count >= LeaderBalance.MostAtOnce)
+        {
+            // There is more: the node that was up first may have won nearly all elections.
+            Timers.StartPeriodicTimer(Look, Look, NextPortion, Interval);
         }
     }
 }

@@ -118,6 +118,7 @@ internal sealed class QuiescenceActor(NodeEnvironment environment) : UntypedActo
     private void OnBeat()
     {
         ForgivePause();
+        TimeSpan now = Now;
         foreach (Resting resting in _resting.Values)
         {
             StreamLink link = resting.Link;
@@ -127,7 +128,7 @@ internal sealed class QuiescenceActor(NodeEnvironment environment) : UntypedActo
                     new QuiescentMember(link.Id, link.Self, resting.Watch.Peers[i], link.Identity.Stream, resting.Watch.Term));
             }
 
-            NodeId silent = resting.Watch.FindSilent(Now, link.Settings.ElectionTimeoutMin);
+            NodeId silent = resting.Watch.FindSilent(now, link.Settings.ElectionTimeoutMin);
             if (!silent.IsNone)
             {
                 resting.Node.Tell(new RaftInput.PeerSilent(silent));
@@ -168,16 +169,17 @@ internal sealed class QuiescenceActor(NodeEnvironment environment) : UntypedActo
             return;
         }
 
+        (TimeSpan now, DateTimeOffset date, IActorRef sender) = (Now, environment.Clock.Date, Sender);
         foreach (QuiescentMember member in members)
         {
             // Another cluster may have the same numbers, and another node may have had this address before.
             if (_resting.TryGetValue((member.Stream, member.To), out Resting? resting)
                 && resting.Link.Identity.Stream == member.Identity
-                && resting.IsAtHome(member.From, Sender)
-                && resting.Watch.Heard(member.From, member.Term, Now))
+                && resting.IsAtHome(member.From, sender)
+                && resting.Watch.Heard(member.From, member.Term, now))
             {
-                resting.Link.Peer(member.From).HeardAt = Now;
-                resting.Link.Touch(environment.Clock.Date);
+                resting.Link.Peer(member.From).HeardAt = now;
+                resting.Link.Touch(date);
             }
         }
     }
