@@ -44,16 +44,4 @@ public sealed class CompareScriptSpec
         Assert.All(medians, m => Assert.Equal(2, m.GetProperty("ratio_per_s").GetDouble()));
         Assert.All(medians, m => Assert.Equal(1, m.GetProperty("ratio_p99_ms").GetDouble()));
     }
-
-    private sealed class PythonFactAttribute : FactAttribute
-    {
-        // It reads /proc, too.
-        private static readonly string? Absence =
-            OperatingSystem.IsLinux() && (Environment.GetEnvironmentVariable("PATH") ?? string.Empty).Split(Path.PathSeparator)
-                .Any(folder => File.Exists(Path.Combine(folder, "python3")))
-                ? null
-                : "This test needs python3 on Linux.";
-
-        public PythonFactAttribute() => Skip = Absence;
-    }
 }
