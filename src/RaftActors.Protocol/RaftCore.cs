@@ -535,8 +535,7 @@ public sealed partial class RaftCore
             leadership.Reads.Ask(from, request.Context);
             if (leadership.Find(from) is { } reader)
             {
-                // The read waits there until what is committed is applied.
-                _leader.SendKept(leadership, reader);
+                _leader.OnReadAt(leadership, reader);
             }
         }
         else

@@ -70,6 +70,12 @@ public sealed record RaftOptions
     /// <summary>How long anything is kept back from a spared peer at most, and after which time without an answer the others no longer count as prompt. Above 0; heartbeats are an upper bound.</summary>
     public TimeSpan SpareAppendsFor { get; init; } = TimeSpan.FromMilliseconds(5);
 
+    /// <summary>
+    /// Peers are spared only while the leader has appended at least so many batches a second between its last two heartbeats. 0: at any
+    /// load.
+    /// </summary>
+    public int SpareAppendsFromRate { get; init; }
+
     /// <summary>Entries that a leader takes in before the oldest of them is committed; above it, proposals are refused as overloaded.</summary>
     public int MaxUncommittedEntries { get; init; } = 100_000;
 
@@ -232,6 +238,7 @@ public sealed record RaftOptions
         Require(CoalesceAppendsBelow >= 0, nameof(CoalesceAppendsBelow), CoalesceAppendsBelow, "0 or above");
         Require(CoalesceAppendsRoundTrip > TimeSpan.Zero, nameof(CoalesceAppendsRoundTrip), CoalesceAppendsRoundTrip, "above 0");
         Require(SpareAppendsBelow >= 0, nameof(SpareAppendsBelow), SpareAppendsBelow, "0 or above");
+        Require(SpareAppendsFromRate >= 0, nameof(SpareAppendsFromRate), SpareAppendsFromRate, "0 or above");
         Require(SpareAppendsFor > TimeSpan.Zero, nameof(SpareAppendsFor), SpareAppendsFor, "above 0");
         Require(MaxUncommittedEntries > 0, nameof(MaxUncommittedEntries), MaxUncommittedEntries, "above 0");
         Require(MaxUncommittedBytes > 0, nameof(MaxUncommittedBytes), MaxUncommittedBytes, "above 0");

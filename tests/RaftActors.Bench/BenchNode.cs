@@ -288,7 +288,7 @@ internal sealed class BenchNode : IAsyncDisposable
               stdout-loglevel = {{(options.Quiet ? "OFF" : "WARNING")}}
               actor.provider = remote
               remote.retry-gate-closed-for = 200 ms
-              remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{options.Port}}, maximum-frame-size = 4 MiB, send-buffer-size = 0b, receive-buffer-size = 0b }
+              remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{options.Port}}, send-buffer-size = 0b, receive-buffer-size = 0b }
               persistence.snapshot-store.plugin = "raft-actors.snapshot-store.file"
               {{(options.OwnSerializer ? Serializer : "")}}
             }
@@ -299,7 +299,6 @@ internal sealed class BenchNode : IAsyncDisposable
                 election-timeout-max = {{2 * options.ElectionTimeout}} ms
                 vote-retry-interval = {{Math.Min(250, options.ElectionTimeout / 2)}} ms
                 heartbeat-interval = {{Math.Min(100, options.ElectionTimeout / 4)}} ms
-                {{(options.UserCodeOnConsensus ? "spare-appends-below = 96KiB" : "")}}
                 {{(options.Snapshots ? "" : "snapshot-every-entries = 0, snapshot-every-bytes = 0")}}
                 {{(options.BatchEntries == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $"max-batch-entries = {options.BatchEntries}"))}}
                 {{string.Join('\n', options.Settings)}}

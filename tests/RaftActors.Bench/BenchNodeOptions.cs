@@ -64,7 +64,7 @@ internal sealed record BenchNodeOptions
     /// <summary>More settings of the streams, KEY=VALUE each; they win over what the benchmark sets.</summary>
     public IReadOnlyList<string> Settings { get; init; } = [];
 
-    /// <summary>Clients go on where their write was applied, and the follower that is not needed gets larger portions; otherwise all is as by default.</summary>
+    /// <summary>Clients go on where their write was applied; otherwise all is as by default.</summary>
     public bool UserCodeOnConsensus { get; init; }
 
     /// <summary>Says nothing: standard output belongs to somebody else.</summary>

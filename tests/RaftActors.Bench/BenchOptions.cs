@@ -85,7 +85,7 @@ internal sealed record BenchOptions
     {
         Option<string> option = new("--user-code")
         {
-            Description = "own: everything as a user gets it. consensus: tuned, for clients that are quickly done and never block: they go on where their write was applied, and spare-appends-below is 96KiB.",
+            Description = "own: everything as a user gets it. consensus: clients propose with ContinueInline.",
             DefaultValueFactory = _ => OnItsOwn,
         };
         option.Validators.Add(r => OptionRules.Require(r, r.GetValueOrDefault<string>() is OnConsensus or OnItsOwn, $"--user-code must be {OnConsensus} or {OnItsOwn}."));

@@ -18,7 +18,6 @@ internal static class BenchTable
         List<BenchResult> curve = [.. results];
         await AddAsync(common, BenchJournal.Sqlite).ConfigureAwait(false);
         curve.AddRange(results.Skip(curve.Count));
-        await AddAsync(common with { UserCodeOnConsensus = true }, BenchJournal.Wal).ConfigureAwait(false);
         if (options.PostgreSql is not null)
         {
             await AddAsync(common, BenchJournal.PostgreSql).ConfigureAwait(false);
@@ -34,10 +33,15 @@ internal static class BenchTable
         await RecoverAsync(common with { BatchEntries = 1 }).ConfigureAwait(false);
         FailoverResult failover = await BenchRuns.FailoverAsync(common, BenchJournal.Wal, cancellation).ConfigureAwait(false);
         await Console.Out.WriteLineAsync(failover.ToJson()).ConfigureAwait(false);
-        KillAllResult[] kills = [
+        List<KillAllResult> kills = [
             await BenchRuns.KillAllAsync(common, BenchJournal.Wal, cancellation).ConfigureAwait(false),
             await BenchRuns.KillAllAsync(common, BenchJournal.Sqlite, cancellation).ConfigureAwait(false),
         ];
+        if (options.PostgreSql is not null)
+        {
+            kills.Add(await BenchRuns.KillAllAsync(common, BenchJournal.PostgreSql, cancellation).ConfigureAwait(false));
+        }
+
         foreach (KillAllResult kill in kills)
         {
             await Console.Out.WriteLineAsync(kill.ToJson()).ConfigureAwait(false);

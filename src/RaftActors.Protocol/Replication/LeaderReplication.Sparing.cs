@@ -38,8 +38,16 @@ internal sealed partial class LeaderReplication
         }
     }
 
+    /// <summary>A read waits at this peer until what is committed is applied there, and more will follow: it is not spared.</summary>
+    public void OnReadAt(Leadership leadership, PeerProgress peer)
+    {
+        peer.Flow.ReadAt = _state.Now;
+        peer.Flow.IsSpared = false;
+        SendKept(leadership, peer);
+    }
+
     /// <summary>Somebody waits for this peer: it gets what was kept back from it.</summary>
-    public void SendKept(Leadership leadership, PeerProgress peer)
+    private void SendKept(Leadership leadership, PeerProgress peer)
     {
         if (_state.Options.SpareAppendsBelow > 0 && peer.State == PeerState.Replicating)
         {
@@ -56,8 +64,14 @@ internal sealed partial class LeaderReplication
     /// </summary>
     private void ReviewSpared(Leadership leadership)
     {
-        if (_state.Options.SpareAppendsBelow == 0)
+        if (_state.Options.SpareAppendsBelow == 0 || leadership.Rate.PerSecond < _state.Options.SpareAppendsFromRate)
         {
+            // Where little is written, portions would be no larger, only later.
+            foreach (PeerProgress peer in leadership.Peers)
+            {
+                peer.Flow.IsSpared = false;
+            }
+
             return;
         }
 
@@ -72,7 +86,9 @@ internal sealed partial class LeaderReplication
         foreach (PeerProgress peer in leastWanted)
         {
             // One that is to lead in place of this member is to be as far as this one.
-            bool isWanted = peer.IsLeaving || _state.Membership.Find(peer.Id)?.Priority > ownPriority;
+            bool isWanted = peer.IsLeaving
+                || _state.Membership.Find(peer.Id)?.Priority > ownPriority
+                || _state.Now - peer.Flow.ReadAt < _state.Options.ElectionTimeoutMin;
             peer.Flow.IsSpared = !isWanted;
             peer.Flow.IsSpared = !isWanted && IsQuorumPrompt(leadership);
         }

@@ -80,6 +80,7 @@ internal sealed partial class LeaderReplication
         Leadership leadership = _state.Leadership!;
         EntryBatch batch = EntryBatch.Create(_state.Term, _state.Log.Last.Index.Next, AsSpan(proposal.Entries), _state.Options.BatchRoom);
         leadership.Proposals.Add(batch);
+        leadership.Rate.Add();
         _state.Persist(new EntriesAppended(batch));
         SendAppends(leadership);
         _state.Emit(new Effect.ProposalAccepted(proposal.Ticket, new EntryId(batch.Term, batch.FirstIndex), batch.Count));
@@ -186,6 +187,7 @@ internal sealed partial class LeaderReplication
 
         leadership.ForgetLeft(_state);
         ReviewConsensus(leadership);
+        leadership.Rate.Measure(_state.Now);
         ReviewSpared(leadership);
         ReleaseHeld(leadership);
         SendLate(leadership);

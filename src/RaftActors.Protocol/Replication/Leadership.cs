@@ -14,6 +14,7 @@ internal sealed class Leadership
 
         // Nobody has asked for anything yet: the stream may rest as soon as everybody has what there is.
         BusyAt = state.Now - state.Options.QuiesceAfter;
+        Rate = new BatchRate(state.Now);
 
         Lease = new LeaderLease(state);
         Reads = new ReadQueue(state);
@@ -37,6 +38,9 @@ internal sealed class Leadership
 
     /// <summary>When something happened last that is more than heartbeats and their answers.</summary>
     public TimeSpan BusyAt { get; set; }
+
+    /// <summary>How many batches clients bring.</summary>
+    public BatchRate Rate { get; }
 
     /// <summary>How often those that are away were asked in vain since the stream rests, as far as that matters.</summary>
     public int AbsentAsked { get; set; }

@@ -47,6 +47,9 @@ internal sealed class PeerFlow
     /// <summary>A quorum can do without it: it gets its entries in larger portions (<see cref="RaftOptions.SpareAppendsBelow"/>).</summary>
     public bool IsSpared { get; set; }
 
+    /// <summary>When it last asked where its clients may read; null for never.</summary>
+    public TimeSpan? ReadAt { get; set; }
+
     /// <summary>Up to here nothing is kept back from it any more, however many appends it takes.</summary>
     public LogIndex OwedUpTo { get; set; }
 

@@ -131,6 +131,9 @@ public sealed record SimulationProfile
     /// <summary>How long it waits at most.</summary>
     public TimeSpan SpareAppendsFor { get; init; } = TimeSpan.FromMilliseconds(5);
 
+    /// <summary>From how many batches a second on it waits; 0 for any load.</summary>
+    public int SpareAppendsFromRate { get; init; }
+
     /// <summary>After which time without requests the stream rests; zero for never.</summary>
     public TimeSpan QuiesceAfter { get; init; }
 
@@ -322,6 +325,7 @@ public sealed record SimulationProfile
             CoalesceAppendsBelow = random.Fork(98).Pick([0, 0, 100, 400, 100_000]),
             SpareAppendsBelow = random.Fork(103) is var spare && spare.Chance(0.4) ? spare.Pick([300, 2000, 100_000]) : 0,
             SpareAppendsFor = TimeSpan.FromMilliseconds(random.Fork(104).Pick([5, 25, 1000])),
+            SpareAppendsFromRate = random.Fork(120).Pick([0, 0, 20, 100]),
             QuiesceAfter = TimeSpan.FromMilliseconds(random.Fork(107).Pick([0, 0, 40, 200])),
             ElectionOrder = random.Fork(108).Pick<ulong>([0, 1, 2, 3]),
             SpareLogBytesInMemory = random.Fork(99).Pick([0, 300, 1 << 20]),
@@ -423,6 +427,7 @@ public sealed record SimulationProfile
         CoalesceAppendsRoundTrip = TimeSpan.FromSeconds(1),
         SpareAppendsBelow = SpareAppendsBelow,
         SpareAppendsFor = SpareAppendsFor,
+        SpareAppendsFromRate = SpareAppendsFromRate,
         MaxUncommittedEntries = MaxUncommittedEntries,
         ReservedEntries = ReservedEntries,
         MaxLogEntriesInMemory = MaxLogEntriesInMemory,

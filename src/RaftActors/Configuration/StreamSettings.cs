@@ -118,6 +118,10 @@ public sealed record StreamSettings
     [Setting]
     public required TimeSpan SpareAppendsFor { get; init; }
 
+    /// <summary><c>spare-appends-from-rate</c>, in batches a second; 0: at any load.</summary>
+    [Setting(Least = 0)]
+    public int SpareAppendsFromRate { get; init; }
+
     /// <summary><c>max-uncommitted-entries</c>.</summary>
     [Setting]
     public required int MaxUncommittedEntries { get; init; }
@@ -337,6 +341,7 @@ public sealed record StreamSettings
         CoalesceAppendsRoundTrip = CoalesceAppendsRoundTrip,
         SpareAppendsBelow = SpareAppendsBelow,
         SpareAppendsFor = SpareAppendsFor,
+        SpareAppendsFromRate = SpareAppendsFromRate,
         MaxUncommittedEntries = MaxUncommittedEntries,
         MaxUncommittedBytes = MaxUncommittedBytes,
         MaxUnappliedEntries = MaxUnappliedEntries,

@@ -98,6 +98,10 @@ public sealed class PackagesSpec(PackagesFixture made) : IClassFixture<PackagesF
 
         Assert.Contains("Passed!", output, StringComparison.Ordinal);
         Assert.Contains("Shop.Tests.dll", output, StringComparison.Ordinal);
+
+        // .NET runs it as it runs the benchmark.
+        string runtime = Path.Combine(made.Folder, "Shop", "Shop", "bin", "Debug", "net10.0", "Shop.runtimeconfig.json");
+        Assert.Contains("CallCountingDelayMs", await File.ReadAllTextAsync(runtime), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -343,6 +343,51 @@ public sealed class SparingSpec
     }
 
     [Fact]
+    public void A_member_where_clients_read_is_not_spared_and_another_is_in_its_place()
+    {
+        CoreDriver leader = Leads(Three);
+        leader.Receive(3, new ReadIndexRequest(leader.Core.Term, 77));
+        Assert.Equal([2U, 3U], Propose(leader, "a"));
+        leader.Confirm();
+        leader.Acknowledge(2, 2);
+        leader.Acknowledge(3, 2);
+
+        Beat(leader, 2);
+        Assert.Equal([3U], Propose(leader, "b"));
+    }
+
+    [Fact]
+    public void Members_are_spared_only_while_the_stream_is_busy()
+    {
+        const int Busy = 10;
+        CoreDriver leader = Leads(Three with { SpareAppendsFromRate = (int)(Busy / Three.HeartbeatInterval.TotalSeconds) });
+        WriteToAll(Busy - 1);
+        Beat(leader, leader.Core.LastEntry.Index.Value, times: 1);
+        WriteToAll(Busy + 1);
+        Beat(leader, leader.Core.LastEntry.Index.Value, times: 1);
+
+        Assert.Equal([2U], Propose(leader, "busy"));
+        leader.Confirm();
+        leader.Acknowledge(2, leader.Core.LastEntry.Index.Value);
+        leader.Elapse(RaftTimer.Spared);
+        leader.Acknowledge(3, leader.Core.LastEntry.Index.Value);
+
+        Beat(leader, leader.Core.LastEntry.Index.Value, times: 1);
+        WriteToAll(1);
+
+        void WriteToAll(int batches)
+        {
+            for (int i = 0; i < batches; i++)
+            {
+                Assert.Equal([2U, 3U], Propose(leader, "calm"));
+                leader.Confirm();
+                leader.Acknowledge(2, leader.Core.LastEntry.Index.Value);
+                leader.Acknowledge(3, leader.Core.LastEntry.Index.Value);
+            }
+        }
+    }
+
+    [Fact]
     public void A_leader_that_steps_down_keeps_nothing_back_any_more()
     {
         CoreDriver leader = Leads(Three);
@@ -381,9 +426,9 @@ public sealed class SparingSpec
     }
 
     // A heartbeat, answered by all.
-    private static void Beat(CoreDriver leader, long has, uint except = 0)
+    private static void Beat(CoreDriver leader, long has, uint except = 0, int times = 2)
     {
-        for (int i = 0; i < 2; i++)
+        for (int i = 0; i < times; i++)
         {
             leader.Elapse(RaftTimer.Heartbeat);
             ulong[] tokens = [.. leader.Sent<AppendEntries>().Where(s => s.Message.Batches.Count == 0).OrderBy(s => s.To).Select(s => s.Message.Token)];

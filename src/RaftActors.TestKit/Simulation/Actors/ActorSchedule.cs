@@ -75,6 +75,7 @@ public sealed record ActorSchedule(ulong Seed, string Faults, SimulationProfile 
         coalesce-appends-below = {Profile.CoalesceAppendsBelow}
         coalesce-appends-round-trip = 1s
         spare-appends-below = {Profile.SpareAppendsBelow}
+        spare-appends-from-rate = {Profile.SpareAppendsFromRate}
         spare-appends-for = {Ms(Profile.SpareAppendsFor)}
         max-in-flight-appends = {Profile.MaxInFlightAppends}
         snapshot-every-entries = {Profile.SnapshotEvery}
