@@ -208,8 +208,11 @@ internal sealed class ElectionLogic
             _roles.BecomeFollower(_state.Term, NodeId.None, NodeId.None, $"member {from} stands too");
         }
 
-        if (verdict == VoteVerdict.LogIsBehind && !voter.LeaderIsAlive && MayStandInstead)
+        // A newer term begins this member's wait anew. That counts as a turn, or a preferred member that cannot win would always be first.
+        bool hasLostTurn = _state.Term > voter.Term && StandsByItself;
+        if (verdict == VoteVerdict.LogIsBehind && !voter.LeaderIsAlive && (MayStandInstead || (hasLostTurn && IsMyTurn())))
         {
+            _turnsWaited = 0;
             Campaign($"member {from} stands for election with a log that is behind");
         }
     }

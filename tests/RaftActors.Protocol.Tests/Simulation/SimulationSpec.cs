@@ -54,6 +54,7 @@ public sealed class SimulationSpec(ITestOutputHelper output)
     [Theory]
     [InlineData(1797575062165, "all")]
     [InlineData(597899200921, "all")]
+    [InlineData(7713501, "all")]
     public void Seeds_that_failed_stay_good(ulong seed, string faults) => Run(seed, 1, faults);
 
     [Fact]
