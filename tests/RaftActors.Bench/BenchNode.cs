@@ -98,7 +98,7 @@ internal sealed class BenchNode : IAsyncDisposable
                 && c is > 0 and <= LoadSpec.MaxClients && b is >= 0 and <= 1024 * 1024 => await RecordAsync(c, b, progress, cancellation).ConfigureAwait(false),
             ["waitlead"] => await WaitLeadAsync(cancellation).ConfigureAwait(false),
             ["leads"] => Leading().Length.ToString(CultureInfo.InvariantCulture),
-            ["heap"] => GC.GetTotalMemory(forceFullCollection: true).ToString(CultureInfo.InvariantCulture),
+            ["heap"] => ProcessMemory.LiveHeap().ToString(CultureInfo.InvariantCulture),
             ["cpu"] => Environment.CpuUsage.TotalTime.TotalSeconds.ToString(CultureInfo.InvariantCulture),
             ["usage"] => await UsageAsync(cancellation).ConfigureAwait(false),
             ["serialize", var size, var entries] when int.TryParse(size, CultureInfo.InvariantCulture, out int b)

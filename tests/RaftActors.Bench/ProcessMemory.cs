@@ -5,6 +5,13 @@ namespace RaftActors.Bench;
 /// <summary>The largest resident memory of this process, as Linux counts it; 0 elsewhere.</summary>
 internal static class ProcessMemory
 {
+    /// <summary>What survives a full collection. Not <see cref="GC.GetTotalMemory"/>: it can be too low, even below 0.</summary>
+    public static long LiveHeap()
+    {
+        GC.Collect();
+        return GC.GetGCMemoryInfo(GCKind.FullBlocking).PromotedBytes;
+    }
+
     private const string PeakKey = "VmHWM:";
     private const string ForgetPeak = "5";
 
