@@ -18,7 +18,11 @@ public sealed class ClientThreadsSpec : IAsyncLifetime
     private TestNode _node = null!;
 
     public async Task InitializeAsync() => _node = await TestNode.StartAsync(
-        TestConfig.NewStream(), Self, [new Member(Self, MemberKind.Voter, "localhost:1")], Akka.Configuration.Config.Empty);
+        TestConfig.NewStream(),
+        Self,
+        [new Member(Self, MemberKind.Voter, "localhost:1")],
+        Akka.Configuration.Config.Empty,
+        TestConfig.Patient);
 
     public Task DisposeAsync() => _node.DisposeAsync().AsTask();
 

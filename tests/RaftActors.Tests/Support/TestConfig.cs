@@ -32,6 +32,12 @@ internal static class TestConfig
         }
         """);
 
+    /// <summary>
+    /// For an only voter, which leads at once. With short timeouts it would step down when a busy thread pool keeps its journal waiting.
+    /// </summary>
+    public static Config Patient { get; } =
+        ConfigurationFactory.ParseString("election-timeout-min = 10s, election-timeout-max = 20s");
+
     public static Config InMemoryNetwork(string network, string address) => ConfigurationFactory.ParseString(
         $$"""
         raft-actors.remoting.transport = "{{typeof(InMemoryTransport).AssemblyQualifiedName}}"
