@@ -67,22 +67,14 @@ internal sealed partial class LeaderReplication
         if (_state.Options.SpareAppendsBelow == 0 || leadership.Rate.PerSecond < _state.Options.SpareAppendsFromRate)
         {
             // Where little is written, portions would be no larger, only later.
-            foreach (PeerProgress peer in leadership.Peers)
-            {
-                peer.Flow.IsSpared = false;
-            }
-
+            SpareNobody(leadership);
             return;
         }
 
         int ownPriority = _state.Membership.Find(_state.Self)?.Priority ?? 0;
         PeerProgress[] leastWanted =
             [.. leadership.Peers.ToArray().OrderByDescending(p => IsPrompt(p) ? p.InFlight.AnswerTime.Ticks * (p.Flow.IsSpared ? 2 : 1) : long.MaxValue).ThenByDescending(p => p.Flow.IsSpared).ThenByDescending(p => p.Id)];
-        foreach (PeerProgress peer in leastWanted)
-        {
-            peer.Flow.IsSpared = false;
-        }
-
+        SpareNobody(leadership);
         foreach (PeerProgress peer in leastWanted)
         {
             // One that is to lead in place of this member is to be as far as this one.
@@ -91,6 +83,14 @@ internal sealed partial class LeaderReplication
                 || _state.Now - peer.Flow.ReadAt < _state.Options.ElectionTimeoutMin;
             peer.Flow.IsSpared = !isWanted;
             peer.Flow.IsSpared = !isWanted && IsQuorumPrompt(leadership);
+        }
+    }
+
+    private static void SpareNobody(Leadership leadership)
+    {
+        foreach (PeerProgress peer in leadership.Peers)
+        {
+            peer.Flow.IsSpared = false;
         }
     }
 

@@ -18,7 +18,6 @@ internal sealed class BundlingActor : UntypedActor, IWithTimers
     private static readonly TimeSpan LongestRetry = TimeSpan.FromSeconds(10);
 
     private readonly Dictionary<Address, Neighbour> _neighbours = [];
-    private long _questions;
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -68,7 +67,7 @@ internal sealed class BundlingActor : UntypedActor, IWithTimers
     private void BeginAnew(Neighbour neighbour)
     {
         neighbour.Bundler.Switch(on: false);
-        neighbour.Question = ++_questions;
+        neighbour.Question++;
         Timers.Cancel(neighbour);
         if (neighbour.IsShared && !neighbour.IsAway)
         {
