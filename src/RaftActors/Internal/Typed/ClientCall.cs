@@ -13,13 +13,25 @@ internal abstract class ClientCall(IActorRef sender, TimeSpan deadline)
     /// <summary>Counts the times that it was sent: an answer to an earlier time comes too late.</summary>
     public int Attempt { get; set; }
 
-    /// <summary>How long the next answer may take. Doubled each time: a slow disk is not made faster by asking again.</summary>
-    public TimeSpan Patience { get; set; } = TimeSpan.FromSeconds(1);
+    /// <summary>How long the next answer may take.</summary>
+    public TimeSpan Patience { get; private set; } = TimeSpan.FromSeconds(1);
 
     public TimeSpan Backoff { get; set; } = TimeSpan.FromMilliseconds(20);
 
     /// <summary>How often it was sent from one member to another since it last waited: two may take each other for the leader.</summary>
     public int Redirects { get; set; }
+
+    /// <summary>
+    /// Doubles the patience when an attempt has used most of it: a slow disk is not made faster by asking again. The quick refusals during
+    /// an election do not count, or the next attempt would wait for the dead leader until the time is up.
+    /// </summary>
+    public void AttemptTook(TimeSpan time, TimeSpan mostPatience)
+    {
+        if (time > Patience / 2)
+        {
+            Patience = Patience * 2 < mostPatience ? Patience * 2 : mostPatience;
+        }
+    }
 
     /// <summary>What the member gets.</summary>
     public abstract object Message(TimeSpan patience);

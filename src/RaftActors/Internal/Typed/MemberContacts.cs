@@ -39,7 +39,8 @@ internal sealed class MemberContacts
     /// <summary>That one was of no help: the next, unless another answer has led elsewhere already.</summary>
     public void Leave(Address member)
     {
-        if (member.Equals(Current))
+        // A leader is asked out of turn, so the next in turn may be that very member.
+        for (int tried = 0; tried < _members.Length && member.Equals(Current); tried++)
         {
             _last = (_last + 1) % _members.Length;
             Current = _members[_last];

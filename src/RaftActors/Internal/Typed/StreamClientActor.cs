@@ -152,7 +152,8 @@ internal sealed class StreamClientActor : UntypedActor, IWithTimers
 
     private void Send(ClientCall call)
     {
-        TimeSpan left = call.Deadline - Now;
+        TimeSpan now = Now;
+        TimeSpan left = call.Deadline - now;
         if (left <= TimeSpan.Zero)
         {
             End(call, new Status.Failure(call.TimeUp()));
@@ -160,7 +161,6 @@ internal sealed class StreamClientActor : UntypedActor, IWithTimers
         }
 
         TimeSpan patience = call.Patience < left ? call.Patience : left;
-        call.Patience = call.Patience * 2 < _options.Timeout ? call.Patience * 2 : _options.Timeout;
         int attempt = ++call.Attempt;
         Address member = _members.Current;
 
@@ -172,12 +172,13 @@ internal sealed class StreamClientActor : UntypedActor, IWithTimers
         // The member has an answer of its own when the time is up, which says more than silence.
         _ = _members.Selection.Ask<object>(call.Message(patience), patience * 1.25).PipeTo(
             Self,
-            success: answer => new Answered(call, attempt, member, answer),
-            failure: _ => new Answered(call, attempt, member, null));
+            success: answer => new Answered(call, attempt, now, member, answer),
+            failure: _ => new Answered(call, attempt, now, member, null));
     }
 
     private void Take(Answered answered)
     {
+        answered.Call.AttemptTook(Now - answered.SentAt, _options.Timeout);
         switch (answered.Call, answered.Answer)
         {
             case (CommandCall command, ProposalCommitted committed):
@@ -307,5 +308,5 @@ internal sealed class StreamClientActor : UntypedActor, IWithTimers
         }
     }
 
-    private sealed record Answered(ClientCall Call, int Attempt, Address Member, object? Answer);
+    private sealed record Answered(ClientCall Call, int Attempt, TimeSpan SentAt, Address Member, object? Answer);
 }
