@@ -298,10 +298,10 @@ public sealed partial class RaftCore
                 _leader.OnPause(pause);
                 break;
 
-            case RaftInput.StepDown:
+            case RaftInput.StepDown stepDown:
                 if (_state.IsLeader)
                 {
-                    _transfers.HandOver("asked to step down");
+                    _transfers.HandOver(stepDown.Reason);
                 }
 
                 break;

@@ -62,7 +62,11 @@ public abstract partial record RaftInput
     /// A leader steps down at once and becomes a follower of the same term (shutdown, operator). The voter that is furthest is asked to
     /// stand for election.
     /// </summary>
-    public sealed record StepDown : RaftInput;
+    public sealed record StepDown : RaftInput
+    {
+        /// <summary>Why, for the log and for the clients that lose their leader.</summary>
+        public string Reason { get; init; } = "asked to step down";
+    }
 
     /// <summary>Stand for election now, without waiting for a timeout. Does nothing at a leader or a member that may not lead.</summary>
     public sealed record Campaign : RaftInput;

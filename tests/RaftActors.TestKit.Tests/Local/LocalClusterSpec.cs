@@ -187,7 +187,7 @@ public sealed class LocalClusterSpec
         cluster.FailJournal(One, JournalFault.Stall);
         ClusterCall<ProposalAnswer> call = cluster.BeginPropose(One, "slow"u8.ToArray(), new ProposeOptions { Timeout = TimeSpan.FromSeconds(30) });
         cluster.Advance(TimeSpan.FromSeconds(5));
-        Assert.IsType<OutcomeUnknown>(call.Answer);
+        Assert.Contains("its journal does not answer", Assert.IsType<OutcomeUnknown>(call.Answer).Reason, StringComparison.Ordinal);
         cluster.HealJournal(One);
         Assert.IsType<ProposalCommitted>(cluster.Propose(One, "fast"));
         cluster.AssertAllAppliedEqual();

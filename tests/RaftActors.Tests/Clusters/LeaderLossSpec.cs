@@ -182,9 +182,10 @@ public sealed class LeaderLossSpec
     [Fact]
     public async Task State_machine_that_fails_at_the_leader_must_let_another_lead()
     {
-        await using TestCluster cluster = await TestCluster.StartInMemoryAsync();
+        await using TestCluster cluster = await TestCluster.StartInMemoryAsync(ConfigurationFactory.ParseString("akka.loglevel = INFO"));
         TestNode leader = await cluster.Leader();
         leader.Machine.FailOn = "bomb";
+        Task<string> told = Logged.FirstWith(leader.System, "its state machine has failed");
 
         Assert.IsType<OutcomeUnknown>(await leader.Propose("bomb"));
 
@@ -193,6 +194,7 @@ public sealed class LeaderLossSpec
         await other.Write("on it goes");
         await leader.Until(s => s.Health == StreamHealth.Failed);
         Assert.DoesNotContain("on it goes", leader.Machine.Applied);
+        Assert.Contains("Follower in term", await told, StringComparison.Ordinal);
     }
 
     private static PeerFrameType TypeOf(PeerFrame frame)

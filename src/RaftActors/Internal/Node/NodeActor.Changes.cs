@@ -122,7 +122,7 @@ internal sealed partial class NodeActor
     {
         if (_applying.Failure is not null && _core.Role == Role.Leader && _channels.Actors.Count > 0)
         {
-            Step(new RaftInput.StepDown());
+            Step(new RaftInput.StepDown { Reason = "its state machine has failed" });
         }
     }
 

@@ -93,7 +93,7 @@ internal sealed partial class NodeActor
         if (_core.Role == Role.Leader)
         {
             LogLines.JournalStalled(_log, _link.Id, Me, _writes.LongestWait);
-            Step(new RaftInput.StepDown());
+            Step(new RaftInput.StepDown { Reason = "its journal does not answer" });
         }
 
         foreach (ClientRequest request in _openRequests.All)
