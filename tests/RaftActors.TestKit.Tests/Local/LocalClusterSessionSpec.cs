@@ -175,6 +175,45 @@ public sealed class LocalClusterSessionSpec
     }
 
     [Fact]
+    public void A_command_that_is_refused_for_a_minute_is_applied_when_the_others_are_back()
+    {
+        using LocalCluster cluster = New(39, "max-waiting-for-leader = 1");
+        cluster.WaitForLeader();
+        RaftSession session = Open(cluster, One);
+        cluster.Crash(cluster.Members[1]);
+        cluster.Crash(cluster.Members[2]);
+        cluster.Advance(TimeSpan.FromSeconds(5));
+
+        // One may wait for a leader; the others are refused at once, again and again.
+        ClusterCall<ProposalAnswer>[] calls = [.. "abc".Select(c => Propose(cluster, session, $"{c}", TimeSpan.FromMinutes(5)))];
+        cluster.Advance(TimeSpan.FromMinutes(1));
+        cluster.Heal();
+
+        Assert.All(calls, call => Assert.IsType<ProposalCommitted>(cluster.Wait(call)));
+        cluster.AssertAllAppliedEqual();
+        Assert.Equal(3, cluster.StateMachine<TallyStateMachine>(One).Entries);
+    }
+
+    [Fact]
+    public void A_command_that_is_refused_when_the_actor_of_its_session_ends_is_never_applied()
+    {
+        using LocalCluster cluster = New(40);
+        cluster.WaitForLeader();
+        RaftSession session = Open(cluster, One);
+        cluster.Isolate(One);
+        cluster.Advance(TimeSpan.FromSeconds(5));
+        ClusterCall<ProposalAnswer> waitsForLeader = Propose(cluster, session, "a");
+        cluster.Advance(TimeSpan.FromMilliseconds(100));
+
+        cluster.MemberOf(One).Run!.System!.ActorSelection("/user/raft/stream-0/session-1").Tell(Akka.Actor.Kill.Instance);
+
+        Assert.IsType<ProposalRefused>(cluster.Wait(waitsForLeader));
+        cluster.HealNetwork();
+        cluster.Advance(TimeSpan.FromSeconds(10));
+        Assert.All(cluster.Members, m => Assert.Empty(cluster.StateMachine<TallyStateMachine>(m).Tally));
+    }
+
+    [Fact]
     public void A_session_keeps_itself_while_it_has_nothing_to_do_and_leaves_nothing_when_it_is_closed()
     {
         using LocalCluster cluster = New(34);

@@ -188,7 +188,10 @@ public sealed class ClientSessionSpec
         await node.Until(s => s.CommitIndex > s.AppliedIndex);
         Task stop = RaftStreams.Get(node.System).StopStreamAsync(node.Stream.Id);
         Assert.IsType<OutcomeUnknown>(await first);
-        Assert.IsType<ProposalRefused>(await second);
+        Assert.Equal(RefusalCode.Stopping, Assert.IsType<ProposalRefused>(await second).Code);
+
+        // The answers have not waited for the state machine.
+        Assert.Empty(node.Machine.Applied);
         node.Machine.Gate.Set();
         await stop;
         Assert.IsType<ProposalRefused>(await session.ProposeAsync("late"u8.ToArray()));

@@ -197,7 +197,7 @@ internal sealed partial class SessionActor : UntypedActor, IWithTimers
     private bool IsFinal(ProposalRefused refused) => refused.Code switch
     {
         // Another member may be asked, or this one again when it has started.
-        RefusalCode.Stopping or RefusalCode.StateMachineFailed => _link.Ended,
+        RefusalCode.Stopping or RefusalCode.StateMachineFailed => _link.IsStopping || _link.Ended,
         RefusalCode.StreamFailed => _link.Ended || _link.Node is null,
         _ => true,
     };
@@ -215,8 +215,11 @@ internal sealed partial class SessionActor : UntypedActor, IWithTimers
         command.RetryAt = now + command.Backoff;
         command.Backoff = Longer(command.Backoff);
 
-        // A slow disk is not made faster by asking again.
-        command.Patience *= 2;
+        // A slow disk is not made faster by asking again. Quick refusals do not count: they would double it without bound.
+        if (now - command.SentAt > command.Patience / 2)
+        {
+            command.Patience *= 2;
+        }
     }
 
     private void End(SessionCommand command, ProposalAnswer answer)

@@ -65,8 +65,9 @@ internal sealed class SessionCommand(ReadOnlyMemory<byte> data, ulong key) : Cli
         }
     }
 
+    // The node may outlive the session: a refusal is certain only when the attempt that waits there is taken back.
     public override void Abandon(string reason, RefusalCode code) =>
-        Answer(MayBeApplied || Attempt is { MayBeInLog: true } ? new OutcomeUnknown(reason) : new ProposalRefused(code, reason));
+        Answer(MayBeApplied || Attempt?.Cancel() is false ? new OutcomeUnknown(reason) : new ProposalRefused(code, reason));
 
     public override void TimeOut() =>
         Answer(MayBeApplied ? new OutcomeUnknown("no outcome was known in time") : LastAnswer ?? new Overloaded("other commands of the session were under way all the time"));
@@ -86,7 +87,7 @@ internal sealed class SessionAttempt(ReadOnlyMemory<byte> data, ulong key, Sessi
 }
 
 /// <summary>To a session's actor: what became of an attempt.</summary>
-internal sealed record AttemptEnded(SessionAttempt Attempt, ProposalAnswer Answer);
+internal sealed record AttemptEnded(SessionAttempt Attempt, ProposalAnswer Answer) : Akka.Event.IDeadLetterSuppression;
 
 /// <summary>To a session's actor: end.</summary>
 internal sealed class PendingSessionClose : PendingAcknowledgement;

@@ -11,7 +11,7 @@ internal sealed partial class StreamActor
 
     private void Open(PendingSession session)
     {
-        if (_failure is not null || _stopping)
+        if (_failure is not null || _link.IsStopping)
         {
             Answer(session);
             return;

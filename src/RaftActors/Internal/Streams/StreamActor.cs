@@ -30,7 +30,6 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
     private Exception? _crash;
     private bool _hasRun;
     private bool _waitsForSpace;
-    private bool _stopping;
 
     public StreamActor(StreamLink link, NodeEnvironment environment)
     {
@@ -110,7 +109,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
                 Context.System.EventStream.Publish(new StreamFailed(_link.Id, _link.Self, failed.Reason, failed.Cause));
                 break;
             case NodeDrained:
-                _stopping = true;
+                _link.IsStopping = true;
                 break;
             case StopStream:
                 Stop();
@@ -174,7 +173,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
             case PendingTuning tuning:
                 tuning.Done();
                 break;
-            case PendingProposal proposal when _failure is null && !_stopping:
+            case PendingProposal proposal when _failure is null && !_link.IsStopping:
                 proposal.Answer(new NotLeader(NodeId.None, null));
                 break;
             default:
@@ -205,7 +204,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
 
     private void Stop()
     {
-        _stopping = true;
+        _link.IsStopping = true;
         Timers.Cancel(RestartKey);
         if (_node is null)
         {
@@ -222,7 +221,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
         // Usually the node has done so itself; when it could not even be made, nobody else will.
         _link.Close(_node!, "the node has ended", RefusalCode.Stopping);
         _node = null;
-        if (_stopping)
+        if (_link.IsStopping)
         {
             End();
             return;

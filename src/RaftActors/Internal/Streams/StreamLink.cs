@@ -19,6 +19,7 @@ internal sealed class StreamLink(StreamDefinition definition, StreamSettings set
     private volatile NodeRun? _run;
     private volatile StreamEnd? _end;
     private volatile KnownLeader? _leader;
+    private volatile bool _isStopping;
     private RaftTuning _tuning = RaftTuning.None;
     private int _readOnly;
     private int _open;
@@ -74,6 +75,13 @@ internal sealed class StreamLink(StreamDefinition definition, StreamSettings set
 
     /// <summary>The node that ran last has failed for good.</summary>
     public bool HasFailed => WhyClosed.Code == RefusalCode.StreamFailed;
+
+    /// <summary>No node will run again. The actors may stay for long: they end only when the state machine has returned.</summary>
+    public bool IsStopping
+    {
+        get => _isStopping;
+        set => _isStopping = value;
+    }
 
     /// <summary>The stream's actors are gone.</summary>
     public bool Ended => _end is not null;
