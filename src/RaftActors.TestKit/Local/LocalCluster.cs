@@ -87,6 +87,9 @@ public sealed partial class LocalCluster : IDisposable
 
     internal LocalNetwork Network { get; }
 
+    /// <summary>Nobody updates the configuration: members start with the addresses that all had at first, whoever has moved.</summary>
+    internal bool KeepsFirstAddresses { get; set; }
+
     internal ClusterMirror Mirror { get; }
 
     internal string? BrokenInvariant => Mirror.Broken;
@@ -173,7 +176,9 @@ public sealed partial class LocalCluster : IDisposable
                 Id = Stream,
                 NodeId = member.Id,
                 Join = member.Joins,
-                Members = member.Joins ? [] : [.. _definition.Select(m => m with { Address = NewMember(m.Id).Address })],
+                Members = member.Joins ? []
+                    : KeepsFirstAddresses ? _definition
+                    : [.. _definition.Select(m => m with { Address = NewMember(m.Id).Address })],
                 StateMachine = () =>
                 {
                     // A node that is made anew within the same process applies again from the beginning.
