@@ -12,7 +12,7 @@ internal sealed class TestNode : IAsyncDisposable
     /// <param name="folder">Where its data is.</param>
     /// <param name="id">Its id.</param>
     /// <param name="join">It waits until it is added.</param>
-    /// <param name="alone">It has no peers whose silence a busy machine could feign, so it need not be patient.</param>
+    /// <param name="alone">It leads at once, so its timeouts can outlast any pause of a busy disk.</param>
     /// <param name="inFiles">Its log is where a data path puts it, and not in SQLite.</param>
     /// <param name="more">Settings that stand in front.</param>
     public TestNode(string folder, uint id, bool join = false, bool alone = true, bool inFiles = false, string more = "")
@@ -26,8 +26,8 @@ internal sealed class TestNode : IAsyncDisposable
                 akka.loglevel = WARNING
                 akka.remote.retry-gate-closed-for = 200 ms
                 raft-actors.stream-defaults {
-                  election-timeout-min = {{(alone ? "400 ms" : "2 s")}}
-                  election-timeout-max = {{(alone ? "800 ms" : "4 s")}}
+                  election-timeout-min = {{(alone ? "10 s" : "2 s")}}
+                  election-timeout-max = {{(alone ? "20 s" : "4 s")}}
                   heartbeat-interval = 50 ms
                   client-timeout = 30 s
                 }

@@ -1,5 +1,6 @@
 using Akka.Configuration;
 using RaftActors.Protocol;
+using RaftActors.Tests.Shared;
 
 namespace RaftActors.Journal.Tests;
 

@@ -77,8 +77,8 @@ public sealed class StreamTailSpec : IDisposable
             Members = [new Member(new NodeId(1), MemberKind.Voter, "127.0.0.1:1")],
             StateMachine = () => new ChainedHashStateMachine(),
             Settings = ConfigurationFactory.ParseString($$"""
-                election-timeout-min = 300ms
-                election-timeout-max = 600ms
+                election-timeout-min = 10s
+                election-timeout-max = 20s
                 heartbeat-interval = 50ms
                 client-timeout = 60s
                 in-memory-tail-entries = {{tail}}

@@ -1,11 +1,13 @@
 using System.Text;
 using System.Text.Json;
 using RaftActors.Administration;
+using RaftActors.Tests.Shared;
 using RaftActors.Tests.Support;
 
 namespace RaftActors.Tests.Clusters;
 
 /// <summary>The status of more streams than fit into one frame.</summary>
+[Collection(Alone.Name)]
 public sealed class ManyStreamsStatusSpec
 {
     private const int Streams = 1000;

@@ -283,7 +283,7 @@ public sealed class SingleNodeSpec
     [Fact]
     public async Task Leader_that_steps_down_must_tell_its_state_machine()
     {
-        await using TestNode node = await StartAsync();
+        await using TestNode node = await StartAsync(settings: "election-timeout-min = 2s, election-timeout-max = 3s");
         Term term = (await node.Write("one")).Term;
         Assert.Contains("leader-start", node.Machine.Calls);
 

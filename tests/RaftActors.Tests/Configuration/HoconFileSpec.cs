@@ -8,6 +8,7 @@ namespace RaftActors.Tests.Configuration;
 /// <summary>
 /// The reader of configuration files: what it understands, and what it refuses because Akka's own parser would pass over it.
 /// </summary>
+[Collection(Alone.Name)]
 public sealed class HoconFileSpec : IDisposable
 {
     private readonly TemporaryFolder _folder = new();

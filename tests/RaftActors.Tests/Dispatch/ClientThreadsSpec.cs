@@ -21,8 +21,7 @@ public sealed class ClientThreadsSpec : IAsyncLifetime
         TestConfig.NewStream(),
         Self,
         [new Member(Self, MemberKind.Voter, "localhost:1")],
-        Akka.Configuration.Config.Empty,
-        TestConfig.Patient);
+        Akka.Configuration.Config.Empty);
 
     public Task DisposeAsync() => _node.DisposeAsync().AsTask();
 

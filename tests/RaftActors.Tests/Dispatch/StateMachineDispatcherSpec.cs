@@ -75,6 +75,6 @@ public sealed class StateMachineDispatcherSpec
         Self,
         [new Member(Self, MemberKind.Voter, "localhost:1")],
         ConfigurationFactory.ParseString("my-own { type = ForkJoinDispatcher, dedicated-thread-pool.thread-count = 1 }"),
-        ConfigurationFactory.ParseString(settings).WithFallback(TestConfig.Patient),
+        ConfigurationFactory.ParseString(settings),
         prepare);
 }

@@ -19,7 +19,7 @@ public sealed class JournalFaultSpec : FailingJournalTestKit
             """
             akka.loglevel = OFF
             akka.test.single-expect-default = 30s
-            raft-actors.stream-defaults { election-timeout-min = 150ms, election-timeout-max = 300ms, heartbeat-interval = 50ms }
+            raft-actors.stream-defaults { election-timeout-min = 10s, election-timeout-max = 20s, client-timeout = 30s }
             """))
     {
     }

@@ -65,7 +65,11 @@ public sealed class BundlingSpec
 
     private static ActorSystem Start(int port)
     {
-        Config config = ConfigurationFactory.ParseString("akka.loglevel = OFF").WithFallback(TestConfig.Fast);
+        // Nobody is elected here: short timeouts only make for many vote requests.
+        Config config = ConfigurationFactory.ParseString("""
+            akka.loglevel = OFF
+            raft-actors.stream-defaults { election-timeout-min = 300ms, election-timeout-max = 600ms }
+            """).WithFallback(TestConfig.Fast);
         return ActorSystem.Create("bundling", MemberSystem.Setup(config.WithFallback(TestConfig.Remoting(port))));
     }
 

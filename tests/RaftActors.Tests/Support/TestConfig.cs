@@ -2,7 +2,7 @@ using Akka.Configuration;
 
 namespace RaftActors.Tests.Support;
 
-/// <summary>Configurations for tests: short elections, a journal that survives its actor system.</summary>
+/// <summary>Configurations for tests: quick heartbeats and restarts, a journal that survives its actor system.</summary>
 internal static class TestConfig
 {
     private static int _stream = 1000;
@@ -21,8 +21,9 @@ internal static class TestConfig
           plugin-dispatcher = akka.actor.default-dispatcher
         }
         raft-actors.stream-defaults {
-          election-timeout-min = 300ms
-          election-timeout-max = 600ms
+          # An only voter leads at once. With short timeouts it would step down when a busy machine keeps its journal waiting.
+          election-timeout-min = 10s
+          election-timeout-max = 20s
           heartbeat-interval = 50ms
           vote-retry-interval = 100ms
           restart-backoff-min = 50ms
@@ -31,12 +32,6 @@ internal static class TestConfig
           client-timeout = 30s
         }
         """);
-
-    /// <summary>
-    /// For an only voter, which leads at once. With short timeouts it would step down when a busy thread pool keeps its journal waiting.
-    /// </summary>
-    public static Config Patient { get; } =
-        ConfigurationFactory.ParseString("election-timeout-min = 10s, election-timeout-max = 20s");
 
     public static Config InMemoryNetwork(string network, string address) => ConfigurationFactory.ParseString(
         $$"""
