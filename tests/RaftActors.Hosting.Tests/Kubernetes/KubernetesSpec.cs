@@ -35,6 +35,9 @@ public sealed partial class KubernetesSpec : IDisposable
         Directory.Delete(VolumeOf(2), recursive: true);
         int again = Start(2);
         await servers.UntilAsync(again, _manifest.PathOf("livenessProbe"));
+
+        // The lost member may have led: a read is answered when another does.
+        await servers.UntilAsync(pods[0], string.Empty);
         MatchCollection commands = Commands().Matches(await File.ReadAllTextAsync(Path.Combine(Example, "README.md")));
         Assert.Equal(2, commands.Count);
         foreach (Match command in commands)
@@ -50,6 +53,7 @@ public sealed partial class KubernetesSpec : IDisposable
         [
             .. _manifest.Settings.Where(s => !s.Key.StartsWith("Raft:Nodes:", StringComparison.Ordinal))
                 .SelectMany(s => new[] { $"--{s.Key}", s.Value }),
+            "--Raft:Hocon", "raft-actors.stream-defaults { election-timeout-min = 3s, election-timeout-max = 4s }",
             "--Raft:DataPath", VolumeOf(node),
             "--Raft:NodeId", node.ToString(CultureInfo.InvariantCulture),
         ]);

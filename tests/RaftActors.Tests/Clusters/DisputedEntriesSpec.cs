@@ -27,6 +27,9 @@ public sealed class DisputedEntriesSpec
             TestConfig.InMemoryNetwork($"net-{_stream}", "n1:1"));
         IActorRef second = Join(node, "n2:1");
         IActorRef third = Join(node, "n3:1");
+
+        // A new member hears nobody until its incarnation is on its disk, and these leaders say everything only once.
+        await node.Until(s => s.Queues.JournalWrites == 0);
         Say(second, 2, Append(term: 1, commit: 3, "one", "two", "three"));
         await node.Until(s => s.AppliedIndex == new LogIndex(3));
 

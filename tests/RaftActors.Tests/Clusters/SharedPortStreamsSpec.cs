@@ -84,12 +84,17 @@ public sealed class SharedPortStreamsSpec
         }
 
         using CancellationTokenSource late = new(Patience);
-        while ((await LedByAsync(streams, crowded)) is var leads && leads > 6)
+        int[] leads;
+        do
         {
-            await Task.Delay(500, late.Token);
+            // A stream that is being handed over counts for nobody.
+            await Task.Delay(500);
+            leads = await Task.WhenAll(cluster.Members.Select(m => LedByAsync(streams, m.Id)));
         }
+        while ((leads.Sum() != streams.Length || leads.Any(n => n is < 1 or > 6)) && !late.IsCancellationRequested);
 
-        Assert.All(await Task.WhenAll(cluster.Members.Select(m => LedByAsync(streams, m.Id))), leads => Assert.InRange(leads, 1, 6));
+        Assert.Equal(streams.Length, leads.Sum());
+        Assert.All(leads, n => Assert.InRange(n, 1, 6));
     }
 
     private static async Task<int> LedByAsync(TestNode[][] streams, NodeId node)
