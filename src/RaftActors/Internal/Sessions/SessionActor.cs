@@ -214,12 +214,7 @@ internal sealed partial class SessionActor : UntypedActor, IWithTimers
 
         command.RetryAt = now + command.Backoff;
         command.Backoff = Longer(command.Backoff);
-
-        // A slow disk is not made faster by asking again. Quick refusals do not count: they would double it without bound.
-        if (now - command.SentAt > command.Patience / 2)
-        {
-            command.Patience *= 2;
-        }
+        command.Patience = RepeatedCommand.NextPatience(command.Patience, now - command.SentAt);
     }
 
     private void End(SessionCommand command, ProposalAnswer answer)

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Akka.Actor;
+using RaftActors.Internal.Sessions;
 
 namespace RaftActors.Internal.Typed;
 
@@ -21,15 +22,13 @@ internal abstract class ClientCall(IActorRef sender, TimeSpan deadline)
     /// <summary>How often it was sent from one member to another since it last waited: two may take each other for the leader.</summary>
     public int Redirects { get; set; }
 
-    /// <summary>
-    /// Doubles the patience when an attempt has used most of it: a slow disk is not made faster by asking again. The quick refusals during
-    /// an election do not count, or the next attempt would wait for the dead leader until the time is up.
-    /// </summary>
+    /// <summary>Sets the patience for the next attempt.</summary>
     public void AttemptTook(TimeSpan time, TimeSpan mostPatience)
     {
-        if (time > Patience / 2)
+        TimeSpan next = RepeatedCommand.NextPatience(Patience, time);
+        if (next > Patience)
         {
-            Patience = Patience * 2 < mostPatience ? Patience * 2 : mostPatience;
+            Patience = next < mostPatience ? next : mostPatience;
         }
     }
 
