@@ -121,14 +121,22 @@ public sealed class DcfCallbacksSpec : IDisposable
         await leader.Dcf.SetParamAsync("FLOW_CONTROL_NET_QUEUE_MESSAGE_NUM_THRESHOLD", "1");
         await Task.WhenAll(leader.Dcf.StartAsync(1, cluster), passive.Dcf.StartAsync(2, cluster));
 
-        DcfWriteResult[] written = [];
-        await TestNode.UntilAsync(
-            async () =>
-            {
-                written = await Task.WhenAll(Enumerable.Range(0, 200).Select(_ => leader.Dcf.UniversalWriteAsync(One, "x"u8.ToArray())));
-                return lines.Any(l => l.Contains("passive node 2 gets nothing for now", StringComparison.Ordinal));
-            },
+        Task held = TestNode.UntilAsync(
+            () => Task.FromResult(lines.Any(l => l.Contains("passive node 2 gets nothing for now", StringComparison.Ordinal))),
             "the passive node is held back");
+
+        // Without a gap: the leader looks once a second, and could miss every burst.
+        DcfWriteResult[] written = await Task.WhenAll(Enumerable.Range(0, 200).Select(async _ =>
+        {
+            DcfWriteResult result;
+            do
+            {
+                result = await leader.Dcf.UniversalWriteAsync(One, "x"u8.ToArray());
+            }
+            while (!held.IsCompleted);
+            return result;
+        }));
+        await held;
         Assert.Contains(lines, l => l.Contains("writes are under way", StringComparison.Ordinal));
         LogIndex last = written.Max(w => w.Index);
         await TestNode.UntilAsync(() => Task.FromResult(passive.Committed.Any(c => c.Index == last)), "it gets the rest afterwards");

@@ -138,6 +138,9 @@ public sealed class StartSpec
     public async Task Journal_that_is_gone_or_another_nodes_must_be_refused_untouched()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(3);
+
+        // The others can elect without node 2. It says this when its first event is on disk: only then its journal has its name.
+        await cluster.LoggedAsync("leader -: started", 2);
         await Task.WhenAll(cluster.Nodes.NodeIds.Select(cluster.Nodes.KillAsync));
         string journal = Path.Combine(DataOf(cluster), "journal.db");
         foreach (string beside in (string[])["", "-wal", "-shm"])
