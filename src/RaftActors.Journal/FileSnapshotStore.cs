@@ -40,6 +40,7 @@ public sealed class FileSnapshotStore : SnapshotStore
     {
         base.PreStart();
         _disk = new WorkThread("raft-snapshots");
+        PluginShutdown.WaitFor(_disk.Ended, _system, _settings.Directory);
         _ = SweepAsync(_disk, _directory, _log);
     }
 

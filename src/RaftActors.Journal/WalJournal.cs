@@ -28,6 +28,7 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
     private readonly WriteAnswers _answers;
     private readonly Queue<(object Request, IActorRef Sender)> _early = new();
     private readonly Task<WriteAheadLog> _opening;
+    private readonly TaskCompletionSource _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private WriteAheadLog? _opened;
     private Exception? _notOpened;
 
@@ -80,12 +81,13 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
         base.PreStart();
         _ = _opening.PipeTo(Self, Self, static log => new Opened(log), static e => new NotOpened((e as AggregateException)?.InnerException ?? e));
         Timers.StartPeriodicTimer(LookForOverdue.Instance, LookForOverdue.Instance, _patience / 4);
+        PluginShutdown.WaitFor(_closed.Task, _system, _settings.Directory);
     }
 
     /// <inheritdoc/>
     protected override void PostStop()
     {
-        _ = CloseAsync(_opening);
+        _ = CloseAsync();
         base.PostStop();
     }
 
@@ -127,17 +129,19 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
         }
     }
 
-    private static async Task CloseAsync(Task<WriteAheadLog> opening)
+    private async Task CloseAsync()
     {
         try
         {
-            WriteAheadLog log = await opening.ConfigureAwait(false);
+            WriteAheadLog log = await _opening.ConfigureAwait(false);
             await log.DisposeAsync().ConfigureAwait(false);
         }
         catch (Exception)
         {
             // It never opened, and said so then.
         }
+
+        _closed.TrySetResult();
     }
 
     private void TakeUpEarly()

@@ -6,8 +6,12 @@ namespace RaftActors.Journal.Snapshots;
 internal sealed class WorkThread : IDisposable
 {
     private readonly BlockingCollection<Action> _work = [];
+    private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public WorkThread(string name) => new Thread(Run) { IsBackground = true, Name = name }.Start();
+
+    /// <summary>Done when it is disposed and has done its last piece.</summary>
+    public Task Ended => _ended.Task;
 
     public Task<T> Do<T>(Func<T> work)
     {
@@ -45,5 +49,6 @@ internal sealed class WorkThread : IDisposable
         }
 
         _work.Dispose();
+        _ended.SetResult();
     }
 }
