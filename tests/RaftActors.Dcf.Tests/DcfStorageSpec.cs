@@ -116,7 +116,7 @@ public sealed class DcfStorageSpec : IDisposable
         }
         finally
         {
-            Directory.Delete(folder, recursive: true);
+            TemporaryFolder.Delete(folder);
         }
     }
 }

@@ -7,7 +7,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.FaultInjection.Tests;
 
 /// <summary>Runs what examples/KvServer/README.md prints, in its order, on other ports and folders.</summary>
-public sealed class KvServerReadmeSpec : IAsyncDisposable
+public sealed class KvServerReadmeSpec : IAsyncLifetime, IAsyncDisposable
 {
     private const string Start = "dotnet run --project examples/KvServer -- ";
     private const string Client = "redis-cli -p ";
@@ -23,10 +23,15 @@ public sealed class KvServerReadmeSpec : IAsyncDisposable
         _clients = ports[4..];
     }
 
+    Task IAsyncLifetime.InitializeAsync() => Task.CompletedTask;
+
+    // xUnit 2 does not call IAsyncDisposable, and the nodes would run beside all later tests.
+    Task IAsyncLifetime.DisposeAsync() => DisposeAsync().AsTask();
+
     public async ValueTask DisposeAsync()
     {
         await _nodes.DisposeAsync();
-        Directory.Delete(_folder, recursive: true);
+        TemporaryFolder.Delete(_folder);
     }
 
     [Fact]

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using KvServer.Client;
 using KvServer.Client.Processes;
+using RaftActors.Tests.Shared;
 
 namespace RaftActors.FaultInjection.Tests;
 
@@ -119,13 +120,6 @@ internal sealed class TestCluster : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await Nodes.DisposeAsync();
-        try
-        {
-            Directory.Delete(Folder, recursive: true);
-        }
-        catch (IOException)
-        {
-            // A file that is still closing; the system's temporary folder is cleaned by others.
-        }
+        TemporaryFolder.Delete(Folder);
     }
 }

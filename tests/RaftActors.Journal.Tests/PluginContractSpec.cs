@@ -1,5 +1,6 @@
 using Akka.Configuration;
 using Akka.TestKit.Xunit2;
+using RaftActors.Tests.Shared;
 
 namespace RaftActors.Journal.Tests;
 
@@ -22,7 +23,9 @@ public abstract class PluginContractSpec : TestKit
         base.AfterAll();
         if (Folder is not null)
         {
-            Directory.Delete(Folder, recursive: true);
+            // The test kit would stop the system only after this, and the plugin writes until then.
+            Shutdown(TimeSpan.FromMinutes(1), verifySystemShutdown: true);
+            TemporaryFolder.Delete(Folder);
         }
     }
 }

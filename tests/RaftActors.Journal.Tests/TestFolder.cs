@@ -1,6 +1,7 @@
 using System.Text;
 using RaftActors.Journal.Storage;
 using RaftActors.Journal.Wal;
+using RaftActors.Tests.Shared;
 
 namespace RaftActors.Journal.Tests;
 
@@ -64,5 +65,5 @@ internal sealed class TestFolder : IDisposable
         }
     }
 
-    public void Dispose() => Directory.Delete(Path, recursive: true);
+    public void Dispose() => TemporaryFolder.Delete(Path);
 }

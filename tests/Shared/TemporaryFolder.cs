@@ -7,7 +7,24 @@ internal sealed class TemporaryFolder : IDisposable
 
     public string Path { get; } = System.IO.Path.Combine(System.IO.Path.GetTempPath(), "raftactors-" + Guid.NewGuid().ToString("N"));
 
+    /// <summary>Deletes a folder of a test that is over, if it is there.</summary>
+    /// <remarks>Akka's own snapshot store, SQLite and killed processes may still be making a file; who goes on for seconds fails.</remarks>
+    public static void Delete(string path)
+    {
+        for (int attempt = 0; Directory.Exists(path); attempt++)
+        {
+            try
+            {
+                Directory.Delete(path, recursive: true);
+            }
+            catch (IOException) when (attempt < 100)
+            {
+                Thread.Sleep(50);
+            }
+        }
+    }
+
     public string File(string name) => System.IO.Path.Combine(Path, name);
 
-    public void Dispose() => Directory.Delete(Path, recursive: true);
+    public void Dispose() => Delete(Path);
 }

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Text;
 using Akka.Actor;
 using Akka.Configuration;
+using RaftActors.Tests.Shared;
 using RaftActors.Tests.Support;
 
 namespace RaftActors.Tests.Clusters;
@@ -123,7 +124,7 @@ public sealed class ObserverSpec
         finally
         {
             await system.Terminate();
-            Directory.Delete(folder, recursive: true);
+            TemporaryFolder.Delete(folder);
         }
     }
 

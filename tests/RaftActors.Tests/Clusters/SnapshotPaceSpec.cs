@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Diagnostics;
 using Akka.Actor;
 using Akka.Configuration;
+using RaftActors.Tests.Shared;
 using RaftActors.Tests.Support;
 
 namespace RaftActors.Tests.Clusters;
@@ -96,13 +97,7 @@ public sealed class SnapshotPaceSpec : IDisposable
         }
     }
 
-    public void Dispose()
-    {
-        if (Directory.Exists(_folder))
-        {
-            Directory.Delete(_folder, recursive: true);
-        }
-    }
+    public void Dispose() => TemporaryFolder.Delete(_folder);
 
     private static Config Settings(string settings) =>
         ConfigurationFactory.ParseString(string.Join('\n', settings.Split(", "))).WithFallback(ConfigurationFactory.ParseString("snapshot-reserved-entries = 0"));

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Configuration;
 using RaftActors.Remoting;
+using RaftActors.Tests.Shared;
 using RaftActors.Tests.Support;
 
 namespace RaftActors.Tests.Clusters;
@@ -256,21 +257,7 @@ public sealed class SnapshotSpec : IDisposable
         await Eventually(() => HeadersOf(late).Min() > first);
     }
 
-    public void Dispose()
-    {
-        // Akka's local snapshot store may still be finishing a file when its system has ended.
-        for (int attempt = 0; Directory.Exists(_folder); attempt++)
-        {
-            try
-            {
-                Directory.Delete(_folder, recursive: true);
-            }
-            catch (IOException) when (attempt < 100)
-            {
-                Thread.Sleep(50);
-            }
-        }
-    }
+    public void Dispose() => TemporaryFolder.Delete(_folder);
 
     private static (StreamId Stream, ImmutableArray<Member> Members) Single() => (TestConfig.NewStream(), [new Member(new NodeId(1), MemberKind.Voter, "127.0.0.1:1")]);
 

@@ -3,6 +3,7 @@ using System.Text;
 using Akka.Actor;
 using Akka.Configuration;
 using RaftActors.Remoting;
+using RaftActors.Tests.Shared;
 using RaftActors.Tests.Support;
 
 namespace RaftActors.Tests.Sessions;
@@ -100,7 +101,7 @@ public sealed class ClientSessionSpec
         }
         finally
         {
-            Directory.Delete(folder, recursive: true);
+            TemporaryFolder.Delete(folder);
         }
     }
 
