@@ -60,6 +60,9 @@ public sealed class StreamStartException : RaftActorsException
     public StreamStartException(StreamId stream, string reason, Exception? innerException = null)
         : base($"Stream {stream} could not be started: {reason}", innerException) => Stream = stream;
 
+    internal StreamStartException(StreamDefinition stream, string reason, Exception? innerException)
+        : base($"Stream {stream.Label} could not be started: {reason}", innerException) => Stream = stream.Id;
+
     /// <summary>The stream.</summary>
     public StreamId Stream { get; }
 }

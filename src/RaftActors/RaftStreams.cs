@@ -120,7 +120,7 @@ public sealed partial class RaftStreams : IExtension
 
         StreamSettings settings = Check(definition);
         ExtensionSetup.CheckReplayFilter(_system, Settings, _log);
-        OwnAddress.Check(definition, _transport, _system, _log);
+        OwnAddress.Check(definition, _transport, _system, StreamLog.Of(_system, this, definition));
         await PrepareDatabasesAsync(definition, cancellationToken).ConfigureAwait(false);
         Interlocked.CompareExchange(ref _nodeId, definition.NodeId.Value, 0);
         StreamLink link = new(definition, settings);
@@ -131,7 +131,7 @@ public sealed partial class RaftStreams : IExtension
         // Not before: the settings of Akka's own journals are there when one is opened.
         if (ExtensionSetup.KeepsNothing(_system, Settings) && !Interlocked.Exchange(ref _saidMemory, true))
         {
-            LogLines.JournalInMemory(_log, definition.Id, definition.NodeId);
+            LogLines.JournalInMemory(StreamLog.Of(_system, this, definition), definition.Id, definition.NodeId);
         }
 
         return GetStream(definition.Id, definition.NodeId);
@@ -229,7 +229,7 @@ public sealed partial class RaftStreams : IExtension
         catch (DatabaseUnusableException e)
         {
             _system.EventStream.Publish(new StreamFailed(definition.Id, definition.NodeId, e.Message, e));
-            throw new StreamStartException(definition.Id, e.Message, e);
+            throw new StreamStartException(definition, e.Message, e);
         }
     }
 
@@ -301,7 +301,7 @@ public sealed partial class RaftStreams : IExtension
         catch (Exception e)
         {
             // Nobody awaits this start; the stream's status and a StreamFailed event say the same.
-            LogLines.StartFailed(_log, e, definition.Id);
+            LogLines.StartFailed(StreamLog.Of(_system, this, definition), e, definition.Id);
         }
     }
 

@@ -47,6 +47,9 @@ public sealed record StreamDefinition
     /// <summary>A name for people; null for none.</summary>
     public string? Name { get; init; }
 
+    /// <summary>What messages call the stream.</summary>
+    internal string Label => string.IsNullOrEmpty(Name) ? Id.ToString() : Name;
+
     /// <summary>Overrides of <c>raft-actors.stream-defaults</c> for this stream; null for none.</summary>
     public Config? Settings { get; init; }
 

@@ -33,6 +33,8 @@ public sealed class LogSpec : IDisposable
 
         Line role = await _lines.FirstAsync(l => l["Role"] == "Leader");
         Assert.Equal(("1", "1"), (role["Node"], role["EventId"]));
+        Assert.Equal(RaftStreamOptions.IdOf(role["StreamName"]!).ToString(), role["Stream"]);
+        Assert.Contains($"Stream {role["StreamName"]} node 1: Leader", role.Text, StringComparison.Ordinal);
         Line memory = await _lines.FirstAsync(l => l["EventId"] == JournalInMemory);
         Assert.Contains(memory["Stream"], new[] { "first", "second" }.Select(name => RaftStreamOptions.IdOf(name).ToString()));
         await host.StopAsync();

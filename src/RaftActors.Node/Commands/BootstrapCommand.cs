@@ -14,7 +14,7 @@ internal static class BootstrapCommand
         Option<string> config = new("--config") { Description = "HOCON file of the node; includes are looked up beside it.", Required = true };
         Option<uint?> nodeId = new("--node-id") { Description = "Stands before raft-actors.node-id of the file, so that nodes can share one." };
         Option<string> system = new("--system") { Description = "Name of the ActorSystem, as for raftactors node.", DefaultValueFactory = _ => "raftactors" };
-        Option<uint> stream = new("--stream") { Description = "The stream, one of raft-actors.streams.", Required = true };
+        Option<string> stream = StreamOption.Create(description: "The name or id of a stream in raft-actors.streams.");
         Option<string?> state = new("--state") { Description = "A file with the state to begin with: what the stream's state machine saves in a snapshot." };
         Option<long> lastIndex = new("--last-index") { Description = "How many entries that state stands for; the log begins behind them. The same for all members." };
         Command command = new("bootstrap", "Prepare the empty storage of a node that does not run: the stream begins with a given state and membership. To be done for every member, or for one that begins alone.")
@@ -32,14 +32,14 @@ internal static class BootstrapCommand
             parsed.GetValue(config)!,
             parsed.GetValue(nodeId),
             parsed.GetValue(system)!,
-            new StreamId(parsed.GetValue(stream)),
+            parsed.GetValue(stream)!,
             parsed.GetValue(state),
             new LogIndex(parsed.GetValue(lastIndex)),
             cancellationToken));
         return command;
     }
 
-    private static async Task<int> RunAsync(string path, uint? nodeId, string systemName, StreamId stream, string? statePath, LogIndex last, CancellationToken cancellationToken)
+    private static async Task<int> RunAsync(string path, uint? nodeId, string systemName, string stream, string? statePath, LogIndex last, CancellationToken cancellationToken)
     {
         ActorSystem? system = null;
         FileStream? state = null;
@@ -53,10 +53,13 @@ internal static class BootstrapCommand
                 akka.extensions = []
                 """).WithFallback(own);
             CheckDurable(config);
+            StreamId id = StreamOption.IdIn(stream)
+                ?? StreamOption.Find(stream, [.. NodeSettings.Check(config).Streams.Select(s => (s.Id, s.Name))], out string problem)
+                ?? throw new ConfigFileException($"{path} {problem}.");
             state = statePath is null ? null : Open(statePath);
             await NodeCommand.CheckStorageAsync(config, cancellationToken).ConfigureAwait(false);
             system = await Task.Run(() => ActorSystem.Create(systemName, config), cancellationToken).ConfigureAwait(false);
-            await RaftBootstrap.RunConfiguredAsync(system, stream, last, state, cancellationToken).ConfigureAwait(false);
+            await RaftBootstrap.RunConfiguredAsync(system, id, last, state, cancellationToken).ConfigureAwait(false);
 
             string begins = state is null
                 ? "the log begins with its membership"

@@ -7,7 +7,7 @@ namespace RaftActors.Node.Commands;
 internal sealed class OperatorOptions
 {
     private readonly Option<string> _node;
-    private readonly Option<uint> _stream = new("--stream") { Description = "The stream's id.", Required = true };
+    private readonly Option<string> _stream = StreamOption.Create();
     private readonly Option<string?> _config = new("--config") { Description = "Take TLS and frame sizes from this HOCON file." };
     private readonly Option<string> _system = new("--system") { Description = "Name of the nodes' ActorSystem.", DefaultValueFactory = _ => "raftactors" };
     private readonly Option<double> _timeout;
@@ -47,7 +47,10 @@ internal sealed class OperatorOptions
 
         async Task<int> AskAsync(RaftAdmin admin)
         {
-            IStreamOperator stream = admin.OperatorAt(parsed.GetValue(_node)!, name, new StreamId(parsed.GetValue(_stream)), timeout);
+            string node = parsed.GetValue(_node)!;
+            StreamId id = await StreamOption.ResolveAsync(parsed.GetValue(_stream)!, admin, node, name, timeout, cancellationToken)
+                .ConfigureAwait(false);
+            IStreamOperator stream = admin.OperatorAt(node, name, id, timeout);
             return await AskingSystem.PrintAsync(await request(stream, timeout, cancellationToken).ConfigureAwait(false)).ConfigureAwait(
                 false);
         }

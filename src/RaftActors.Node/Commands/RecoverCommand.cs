@@ -15,7 +15,7 @@ internal static class RecoverCommand
             Required = true,
             AllowMultipleArgumentsPerToken = true,
         };
-        Option<uint> stream = new("--stream") { Description = "The stream's id.", Required = true };
+        Option<string> stream = StreamOption.Create();
         Option<uint?> on = new("--on") { Description = "The survivor to force it on; the furthest when not given." };
         Option<bool> shorter = new("--take-shorter-log") { Description = "Go on although another survivor has more. What only that one has is lost." };
         Option<string?> confirm = new("--confirm") { Description = "The words that the command asks for. Without them it only shows what it would do." };
@@ -45,7 +45,7 @@ internal static class RecoverCommand
             }
 
             NodeId? target = parsed.GetValue(on) is { } number ? new NodeId(number) : null;
-            Recovery recovery = new(named, new StreamId(parsed.GetValue(stream)), target, parsed.GetValue(shorter), parsed.GetValue(confirm), parsed.GetValue(system)!, TimeSpan.FromSeconds(parsed.GetValue(timeout)));
+            Recovery recovery = new(named, parsed.GetValue(stream)!, target, parsed.GetValue(shorter), parsed.GetValue(confirm), parsed.GetValue(system)!, TimeSpan.FromSeconds(parsed.GetValue(timeout)));
             return await AskingSystem.AskAsync(recovery.System + "-admin", settings, admin => RunAsync(admin, recovery, token), token).ConfigureAwait(false);
         });
         return command;
@@ -53,9 +53,11 @@ internal static class RecoverCommand
 
     private static async Task<int> RunAsync(RaftAdmin admin, Recovery recovery, CancellationToken token)
     {
-        RecoveryPlan plan = await admin.PlanRecoveryAsync(recovery.Survivors, recovery.System, recovery.Stream, recovery.Timeout, token).ConfigureAwait(false);
+        StreamId stream = await ResolveAsync(admin, recovery, token).ConfigureAwait(false);
+        RecoveryPlan plan = await admin.PlanRecoveryAsync(recovery.Survivors, recovery.System, stream, recovery.Timeout, token)
+            .ConfigureAwait(false);
         string words = $"lose data in stream {recovery.Stream}";
-        foreach (string line in Describe(plan, recovery.On ?? plan.Furthest))
+        foreach (string line in Describe(recovery.Stream, plan, recovery.On ?? plan.Furthest))
         {
             await Console.Error.WriteLineAsync(line).ConfigureAwait(false);
         }
@@ -69,7 +71,7 @@ internal static class RecoverCommand
         RecoveryAnswer answer = await admin.RecoverAsync(
             recovery.Survivors,
             recovery.System,
-            recovery.Stream,
+            stream,
             recovery.Timeout,
             recovery.On,
             recovery.TakeShorterLog,
@@ -77,9 +79,27 @@ internal static class RecoverCommand
         return await AskingSystem.PrintAsync(OperatorAnswerJson.Write(answer)).ConfigureAwait(false);
     }
 
-    private static IEnumerable<string> Describe(RecoveryPlan plan, NodeId target)
+    // Any survivor knows the id, and the plan reports those that do not answer.
+    private static async Task<StreamId> ResolveAsync(RaftAdmin admin, Recovery recovery, CancellationToken token)
     {
-        yield return $"Forced recovery of stream {plan.Stream}: the survivors are members {string.Join(", ", plan.Survivors)}.";
+        Queue<string> nodes = new(recovery.Survivors.Values);
+        while (true)
+        {
+            try
+            {
+                return await StreamOption.ResolveAsync(recovery.Stream, admin, nodes.Dequeue(), recovery.System, recovery.Timeout, token)
+                    .ConfigureAwait(false);
+            }
+            catch (NodeUnreachableException) when (nodes.Count > 0)
+            {
+                // Try the next survivor.
+            }
+        }
+    }
+
+    private static IEnumerable<string> Describe(string stream, RecoveryPlan plan, NodeId target)
+    {
+        yield return $"Forced recovery of stream {stream}: the survivors are members {string.Join(", ", plan.Survivors)}.";
         foreach (SurvivorReport report in plan.Reports)
         {
             yield return $"  member {report.Id}: last entry {report.Last}, knows {report.Committed} to be committed{(report.Id == target ? "   <- the stream goes on from here" : string.Empty)}";
@@ -99,5 +119,5 @@ internal static class RecoverCommand
     }
 
     private sealed record Recovery(
-        IReadOnlyDictionary<NodeId, string> Survivors, StreamId Stream, NodeId? On, bool TakeShorterLog, string? Confirmation, string System, TimeSpan Timeout);
+        IReadOnlyDictionary<NodeId, string> Survivors, string Stream, NodeId? On, bool TakeShorterLog, string? Confirmation, string System, TimeSpan Timeout);
 }

@@ -14,6 +14,8 @@ internal static class StatusCommand
         AskedNodesOptions nodes = new(command);
         Option<bool> json = new("--json") { Description = "Print JSON on a terminal too." };
         Option<bool> watch = new("--watch") { Description = "Keep the table up to date until Ctrl+C." };
+        Option<string> stream = StreamOption.Create(required: false, "Show only the stream with this name or id.");
+        command.Add(stream);
         command.Add(json);
         command.Add(watch);
         command.Validators.Add(r =>
@@ -29,7 +31,7 @@ internal static class StatusCommand
                 parsed.GetValue(json) || Console.IsOutputRedirected ? PrintAsync
                 : parsed.GetValue(watch) ? StatusScreen.WatchAsync
                 : StatusScreen.ShowAsync;
-            return nodes.AskAsync(parsed, asked => show(asked, cancellationToken), cancellationToken);
+            return nodes.AskAsync(parsed, asked => show(asked with { Stream = parsed.GetValue(stream) }, cancellationToken), cancellationToken);
         });
         return command;
     }

@@ -1,3 +1,6 @@
+using RaftActors.Node.Commands;
+using RaftActors.Protocol;
+
 namespace RaftActors.Node.Watching;
 
 /// <summary>The nodes that a command asks for their status.</summary>
@@ -7,10 +10,22 @@ namespace RaftActors.Node.Watching;
 /// <param name="Timeout">How long to wait for each.</param>
 internal sealed record AskedNodes(RaftAdmin Admin, IReadOnlyList<string> Addresses, string SystemName, TimeSpan Timeout)
 {
+    /// <summary>The name or id of the only stream to report; null for all.</summary>
+    public string? Stream { get; init; }
+
     /// <summary>One node's status as it sends it, a line for each stream.</summary>
     /// <exception cref="NodeUnreachableException">It did not answer in time, or refused.</exception>
-    public Task<IReadOnlyList<string>> ReadAsync(string address, CancellationToken cancellationToken) =>
-        Admin.GetStatusAsync(address, SystemName, Timeout, cancellationToken);
+    public async Task<IReadOnlyList<string>> ReadAsync(string address, CancellationToken cancellationToken)
+    {
+        IReadOnlyList<string> lines = await Admin.GetStatusAsync(address, SystemName, Timeout, cancellationToken).ConfigureAwait(false);
+        if (Stream is null)
+        {
+            return lines;
+        }
+
+        StreamId id = StreamOption.FindInStatus(Stream, address, lines);
+        return [.. lines.Where(line => MemberReport.TryRead(line)?.StreamId == id.Value)];
+    }
 
     /// <summary>Asks a node once. One that does not answer is an answer too.</summary>
     public async Task<NodeAnswer> AskAsync(string address, CancellationToken cancellationToken)

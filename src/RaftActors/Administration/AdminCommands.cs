@@ -43,9 +43,12 @@ internal static class AdminCommands
             return new AdminReply(false, [$"the request '{verb}' is not known; {Usage}"]);
         }
 
-        if (!streams.TryGetStream(new StreamId(id), out RaftStream? stream))
+        // A name that consists of digits arrives as an id.
+        if (!streams.TryGetStream(new StreamId(id), out RaftStream? stream)
+            && (stream = streams.All.FirstOrDefault(s => s.Definition.Name == words[1])) is null)
         {
-            return new AdminReply(false, [$"stream {id} does not run on this node; here run: {string.Join(", ", streams.Streams)}"]);
+            string running = string.Join(", ", streams.All.OrderBy(s => s.Id).Take(100).Select(s => s.Definition.Label));
+            return new AdminReply(false, [$"stream {id} does not run on this node; here run: {running}"]);
         }
 
         return TryBegin(stream, words, out Task<string>? answer)

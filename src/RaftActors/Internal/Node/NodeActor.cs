@@ -2,6 +2,7 @@ using System.Collections.Frozen;
 using Akka.Actor;
 using Akka.Event;
 using RaftActors.Internal.Clients;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Compression;
 using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.Election;
@@ -27,7 +28,7 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
 {
     private readonly StreamLink _link;
     private readonly NodeEnvironment _environment;
-    private readonly ILoggingAdapter _log = Context.GetLogger();
+    private readonly ILoggingAdapter _log;
     private readonly Queue<RaftInput> _inputs = new();
 
     private readonly IActorRef _journal;
@@ -64,6 +65,7 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
     public NodeActor(StreamLink link, NodeEnvironment environment)
     {
         _link = link;
+        _log = StreamLog.Of(Context, link.Definition);
         _environment = environment;
         foreach (Member peer in link.Definition.Members)
         {

@@ -35,7 +35,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     private readonly PeersProposals _proposals;
     private readonly RateLimitedLog _badFrames;
     private readonly RateLimitedLog _lacking;
-    private readonly ILoggingAdapter _log = Context.GetLogger();
+    private readonly ILoggingAdapter _log;
     private ulong _nextMessage;
     private ulong _nextToken;
     private TimeSpan _pausedUntil;
@@ -44,6 +44,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     public ReplicatorActor(StreamLink link, Member peer, NodeEnvironment environment)
     {
         _link = link;
+        _log = StreamLog.Of(Context, link.Definition);
         _peer = peer.Id;
         _environment = environment;
         _nextMessage = environment.Randomness.Next();

@@ -22,7 +22,7 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
     private readonly Lazy<SnapshotStorage> _storage;
     private readonly RaftClock _clock;
     private readonly StreamSettings _settings;
-    private readonly ILoggingAdapter _log = Context.GetLogger();
+    private readonly ILoggingAdapter _log;
     private readonly OutgoingSnapshots _outgoing;
     private IncomingSnapshot? _incoming;
     private bool _deleting;
@@ -31,6 +31,7 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
     {
         _clock = clock;
         _link = link;
+        _log = StreamLog.Of(Context, link.Definition);
         _storage = storage;
         _settings = link.Settings;
         _outgoing = new OutgoingSnapshots(_settings.MaxSnapshotTransfers, _settings.SnapshotBytesPerSecond);

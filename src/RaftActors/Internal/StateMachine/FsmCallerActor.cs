@@ -19,7 +19,7 @@ internal sealed partial class FsmCallerActor : UntypedActor
     private readonly StreamDefinition _definition;
     private readonly bool _publishCommits;
     private readonly ICoreWatcher? _watcher;
-    private readonly ILoggingAdapter _log = Context.GetLogger();
+    private readonly ILoggingAdapter _log;
     private readonly ObserverCalls _observer;
     private readonly LeadershipCalls _leadership;
     private readonly ClientThreads _clients;
@@ -34,6 +34,7 @@ internal sealed partial class FsmCallerActor : UntypedActor
     {
         _watcher = watcher;
         _definition = definition;
+        _log = StreamLog.Of(Context, definition);
         _clients = clients;
         _publishCommits = publishCommits;
         _observer = new ObserverCalls(definition, _log, Context.System.Scheduler);

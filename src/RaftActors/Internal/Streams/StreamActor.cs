@@ -21,7 +21,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
     private readonly NodeEnvironment _environment;
     private readonly Dictionary<(IActorRef Sender, ulong Id), ActorProposal> _cancellable = [];
     private readonly ClientTraces _traces = new();
-    private readonly ILoggingAdapter _log = Context.GetLogger();
+    private readonly ILoggingAdapter _log;
     private StreamHealth _health = StreamHealth.Starting;
     private string? _failure;
     private IActorRef? _node;
@@ -34,6 +34,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
     public StreamActor(StreamLink link, NodeEnvironment environment)
     {
         _link = link;
+        _log = StreamLog.Of(Context, link.Definition);
         _environment = environment;
     }
 
@@ -198,7 +199,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
             LogLines.NodeFailed(_log, cause, _link.Id, _link.Self, reason);
         }
 
-        Context.Parent.Tell(new StreamUp(_link.Id, new StreamStartException(_link.Id, reason, cause)));
+        Context.Parent.Tell(new StreamUp(_link.Id, new StreamStartException(_link.Definition, reason, cause)));
         Context.System.EventStream.Publish(new StreamFailed(_link.Id, _link.Self, reason, cause) { BeginsAnew = _waitsForSpace });
     }
 
