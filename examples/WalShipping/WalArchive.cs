@@ -9,13 +9,15 @@ namespace WalShipping;
 /// </summary>
 internal sealed class WalArchive : IStateMachine
 {
+    // Takes the place of the timeline at the start of a snapshot that has an identity; older snapshots have none.
+    private const uint IdentityFollows = uint.MaxValue;
+
     private static readonly byte[] Taken = [1];
     private static readonly byte[] NotTaken = [0];
 
     private readonly WalReceiver _receiver;
     private readonly string _folder;
-    private uint _timeline;
-    private ulong _end;
+    private volatile ArchivePosition _position = new(DatabaseIdentity.Unknown, 0, 0);
     private string? _name;
     private SafeFileHandle? _file;
 
@@ -29,6 +31,11 @@ internal sealed class WalArchive : IStateMachine
 
     public bool SupportsSnapshots => true;
 
+    public string Folder => _folder;
+
+    /// <summary>May be read from any thread; the files hold everything up to it.</summary>
+    public ArchivePosition Position => _position;
+
     public void Apply(CommittedEntries entries)
     {
         foreach (CommittedEntry entry in entries)
@@ -37,10 +44,10 @@ internal sealed class WalArchive : IStateMachine
         }
     }
 
-    public ulong StateHash() => ((ulong)_timeline << 48) ^ _end;
+    public ulong StateHash() => ((ulong)_position.Timeline << 48) ^ _position.End;
 
     /// <summary>Everything that former leaders have committed is here: the new one goes on where it ends.</summary>
-    public void OnLeaderStart(Term term) => _receiver.Begin(term, _timeline, _end);
+    public void OnLeaderStart(Term term) => _receiver.Begin(term, this);
 
     public void OnLeaderStop(Term term, string reason) => _receiver.End();
 
@@ -52,8 +59,12 @@ internal sealed class WalArchive : IStateMachine
 
     public async Task SaveSnapshotAsync(Stream destination, CancellationToken cancellationToken)
     {
-        // What is written into the last file from now on is behind this position, and does no harm.
-        byte[] head = [.. BitConverter.GetBytes(_timeline), .. BitConverter.GetBytes(_end)];
+        // What is written into the last file from now on is after this position, and does no harm.
+        byte[] head =
+        [
+            .. BitConverter.GetBytes(IdentityFollows), .. _position.Database.Encode(),
+            .. BitConverter.GetBytes(_position.Timeline), .. BitConverter.GetBytes(_position.End),
+        ];
         string[] files = [.. Directory.GetFiles(_folder).Order(StringComparer.Ordinal)];
         await destination.WriteAsync(head, cancellationToken);
         foreach (string file in files)
@@ -69,8 +80,15 @@ internal sealed class WalArchive : IStateMachine
 
     public async Task LoadSnapshotAsync(Stream source, CancellationToken cancellationToken)
     {
-        byte[] head = new byte[12];
-        await source.ReadExactlyAsync(head, cancellationToken);
+        DatabaseIdentity database = DatabaseIdentity.Unknown;
+        uint timeline = BitConverter.ToUInt32(await ReadAsync(sizeof(uint)));
+        if (timeline == IdentityFollows)
+        {
+            database = DatabaseIdentity.Read(await ReadAsync(DatabaseIdentity.Size));
+            timeline = BitConverter.ToUInt32(await ReadAsync(sizeof(uint)));
+        }
+
+        ulong end = BitConverter.ToUInt64(await ReadAsync(sizeof(ulong)));
         byte[] file = new byte[40];
         byte[] buffer = new byte[256 * 1024];
         while (await source.ReadAtLeastAsync(file, file.Length, throwOnEndOfStream: false, cancellationToken) == file.Length)
@@ -88,31 +106,49 @@ internal sealed class WalArchive : IStateMachine
         }
 
         Close();
-        (_timeline, _end) = (BitConverter.ToUInt32(head), BitConverter.ToUInt64(head, 4));
+        _position = new ArchivePosition(database, timeline, end);
+
+        async Task<byte[]> ReadAsync(int count)
+        {
+            byte[] bytes = new byte[count];
+            await source.ReadExactlyAsync(bytes, cancellationToken);
+            return bytes;
+        }
     }
 
     private bool Take(WalRecord record)
     {
-        if (record.IsHistory)
+        switch (record.Kind)
         {
-            File.WriteAllBytes(Path.Combine(_folder, WalRecord.HistoryFileOf(record.Timeline)), record.Data.Span);
-            return true;
+            case WalRecordKind.Wal:
+                return Append(record);
+            case WalRecordKind.History when record.Start == 0 || record.Start == _position.End:
+                File.WriteAllBytes(Path.Combine(_folder, TimelineHistory.FileOf(record.Timeline)), record.Data.Span);
+                return true;
+            case WalRecordKind.Identity when _position.Database == DatabaseIdentity.Unknown:
+                _position = _position with { Database = DatabaseIdentity.Read(record.Data.Span) };
+                return true;
+            default:
+                return false;
         }
+    }
 
-        if (record.Timeline > _timeline && record.Start % WalRecord.SegmentSize == 0)
+    private bool Append(WalRecord record)
+    {
+        if (record.Timeline > _position.Timeline && record.Start == _position.Database.SegmentStart(record.Start))
         {
-            // Another server was promoted; its log begins anew in the middle of the old one's.
-            (_timeline, _end) = (record.Timeline, record.Start);
+            // Another server was promoted; its timeline repeats the segment in which it branched.
+            _position = _position with { Timeline = record.Timeline, End = record.Start };
         }
 
         // An old primary that is back must not be confirmed anything, nor must there be a gap.
-        if (record.Timeline != _timeline || record.Start > _end)
+        if (record.Timeline != _position.Timeline || record.Start > _position.End)
         {
             return false;
         }
 
         // Leaders after a change, and connections after a break, send again what may be here already.
-        ulong known = _end - record.Start;
+        ulong known = _position.End - record.Start;
         if (known < (ulong)record.Data.Length)
         {
             Write(record.Data.Span[(int)known..]);
@@ -125,11 +161,12 @@ internal sealed class WalArchive : IStateMachine
     {
         while (!data.IsEmpty)
         {
-            ulong at = _end % WalRecord.SegmentSize;
-            int part = (int)Math.Min((ulong)data.Length, WalRecord.SegmentSize - at);
-            RandomAccess.Write(Open(WalRecord.FileOf(_timeline, _end)), data[..part], (long)at);
+            (DatabaseIdentity database, uint timeline, ulong end) = _position;
+            ulong at = end % database.SegmentSize;
+            int part = (int)Math.Min((ulong)data.Length, database.SegmentSize - at);
+            RandomAccess.Write(Open(database.FileOf(timeline, end)), data[..part], (long)at);
             data = data[part..];
-            _end += (ulong)part;
+            _position = _position with { End = end + (ulong)part };
         }
     }
 
@@ -143,10 +180,10 @@ internal sealed class WalArchive : IStateMachine
         Close();
         _file = File.OpenHandle(Path.Combine(_folder, name), FileMode.OpenOrCreate, FileAccess.Write, FileShare.ReadWrite);
         _name = name;
-        if (RandomAccess.GetLength(_file) < (long)WalRecord.SegmentSize)
+        if (RandomAccess.GetLength(_file) < _position.Database.SegmentSize)
         {
             // PostgreSQL takes whole segments only; zeroes are the end of the log.
-            RandomAccess.SetLength(_file, (long)WalRecord.SegmentSize);
+            RandomAccess.SetLength(_file, _position.Database.SegmentSize);
         }
 
         return _file;

@@ -27,32 +27,36 @@ internal sealed partial class WalReceiver(IServiceProvider services, IConfigurat
     private CancellationTokenSource _leading = new();
 
     /// <summary>This member leads from now on.</summary>
-    /// <param name="term">Its term.</param>
-    /// <param name="timeline">The timeline that the archive ends with; 0 for an empty one.</param>
-    /// <param name="end">The position behind its last byte.</param>
-    public void Begin(Term term, uint timeline, ulong end)
+    public void Begin(Term term, WalArchive archive)
     {
         _leading = new CancellationTokenSource();
         CancellationToken ended = _leading.Token;
-        _ = Task.Run(() => RunAsync(new Place(term, timeline, end), ended), CancellationToken.None);
+        _ = Task.Run(() => RunAsync(term, archive, ended), CancellationToken.None);
     }
 
     /// <summary>It does not lead any more.</summary>
     public void End() => _leading.Cancel();
 
-    private async Task RunAsync(Place place, CancellationToken ended)
+    private async Task RunAsync(Term term, WalArchive archive, CancellationToken ended)
     {
+        Dictionary<string, (string Reason, ArchivePosition At)> reported = [];
         while (!ended.IsCancellationRequested)
         {
             foreach (string primary in _primaries)
             {
                 try
                 {
-                    await ReceiveAsync(primary, place, ended);
+                    await ReceiveAsync(primary, term, archive, ended);
                 }
                 catch (Exception e)
                 {
-                    LogBreak(primary, e.Message);
+                    // Commits hang meanwhile, so every cause is logged, but not again at each attempt.
+                    if (!ended.IsCancellationRequested && reported.GetValueOrDefault(primary) != (e.Message, archive.Position))
+                    {
+                        reported[primary] = (e.Message, archive.Position);
+                        bool needsOperator = e is InvalidDataException or PostgresException { IsTransient: false };
+                        LogBreak(needsOperator ? LogLevel.Error : LogLevel.Warning, primary, e.Message);
+                    }
                 }
             }
 
@@ -60,42 +64,42 @@ internal sealed partial class WalReceiver(IServiceProvider services, IConfigurat
         }
     }
 
-    private async Task ReceiveAsync(string primary, Place place, CancellationToken ended)
+    private async Task ReceiveAsync(string primary, Term term, WalArchive archive, CancellationToken ended)
     {
         string[] address = primary.Split(':');
         string server = $"Host={address[0]};Port={address[1]};Username=raft;Application Name={StandbyName}";
         await using PhysicalReplicationConnection connection = new(server);
         await connection.Open(ended);
-        ReplicationSystemIdentification state = await connection.IdentifySystem(ended);
-        if (state.Timeline < place.Timeline || await connection.Show("in_hot_standby", ended) == "on")
+        if (await connection.Show("in_hot_standby", ended) == "on")
         {
-            // It was the primary once, or is not yet.
             return;
         }
 
+        ReplicationSystemIdentification state = await connection.IdentifySystem(ended);
         RaftStream stream = services.GetRequiredService<ActorSystem>().GetRaftStream(ShippingNode.Stream);
-        if (state.Timeline > place.Timeline)
+        PrimaryAdmission admission = new(server, archive, record => ProposeAsync(stream, record.Encode(), term));
+        NpgsqlLogSequenceNumber start = new(await admission.AdmitAsync(state, ended));
+        if (!await admission.CanReadHistoryAsync(ended))
         {
-            place.End = place.Timeline == 0 ? (ulong)state.XLogPos : await BranchAsync(server, stream, state.Timeline, place.Term, ended);
-            place.End -= place.End % WalRecord.SegmentSize;
-            place.Timeline = state.Timeline;
+            LogMissingGrant(primary, PrimaryAdmission.Grant);
         }
 
         PhysicalReplicationSlot slot = await SlotAsync(connection, ended);
-        LogReceives(primary, place.Timeline, new NpgsqlLogSequenceNumber(place.End));
+        LogReceives(primary, state.Timeline, start);
         using CancellationTokenSource broken = CancellationTokenSource.CreateLinkedTokenSource(ended);
         Channel<Proposed> proposed = Channel.CreateBounded<Proposed>(256);
-        Task confirming = ConfirmAsync(connection, proposed.Reader, place, broken);
+        Task confirming = ConfirmAsync(connection, proposed.Reader, broken);
         try
         {
-            await foreach (XLogDataMessage message in connection.StartReplication(slot, new(place.End), broken.Token, place.Timeline))
+            await foreach (XLogDataMessage message in connection.StartReplication(slot, start, broken.Token, state.Timeline))
             {
-                (byte[] entry, Memory<byte> room) = WalRecord.Prepare(place.Timeline, (ulong)message.WalStart, (int)message.Data.Length);
-                await message.Data.ReadExactlyAsync(room, broken.Token);
+                (byte[] entry, Memory<byte> payload) =
+                    WalRecord.Prepare(WalRecordKind.Wal, state.Timeline, (ulong)message.WalStart, (int)message.Data.Length);
+                await message.Data.ReadExactlyAsync(payload, broken.Token);
 
                 // In order, without waiting for each: the stream keeps the order of one caller.
-                ulong end = (ulong)message.WalStart + (ulong)room.Length;
-                await proposed.Writer.WriteAsync(new Proposed(end, ProposeAsync(stream, entry, place.Term)), broken.Token);
+                ulong end = (ulong)message.WalStart + (ulong)payload.Length;
+                await proposed.Writer.WriteAsync(new Proposed(end, ProposeAsync(stream, entry, term)), broken.Token);
             }
         }
         finally
@@ -108,7 +112,7 @@ internal sealed partial class WalReceiver(IServiceProvider services, IConfigurat
 
     /// <summary>Tells the primary how far its log is committed; its clients wait for that.</summary>
     private static async Task ConfirmAsync(
-        PhysicalReplicationConnection connection, ChannelReader<Proposed> proposed, Place place, CancellationTokenSource broken)
+        PhysicalReplicationConnection connection, ChannelReader<Proposed> proposed, CancellationTokenSource broken)
     {
         try
         {
@@ -119,7 +123,6 @@ internal sealed partial class WalReceiver(IServiceProvider services, IConfigurat
                     break;
                 }
 
-                place.End = next.End;
                 connection.SetReplicationStatus(new NpgsqlLogSequenceNumber(next.End));
                 if (!proposed.TryPeek(out Proposed another) || !another.IsTaken.IsCompleted)
                 {
@@ -138,27 +141,6 @@ internal sealed partial class WalReceiver(IServiceProvider services, IConfigurat
         await stream.ProposeAsync(entry, new ProposeOptions { Forward = false, ExpectedTerm = term }) is ProposalCommitted committed
         && committed.Result.Span[0] == 1;
 
-    /// <summary>Where the new primary's timeline branched off; the file that says so belongs into the archive.</summary>
-    private static async Task<ulong> BranchAsync(string server, RaftStream stream, uint timeline, Term term, CancellationToken ended)
-    {
-        // By an ordinary connection: Npgsql 10 cannot read the answer to TIMELINE_HISTORY.
-        await using NpgsqlConnection connection = new(server + ";Database=postgres;Pooling=false");
-        await connection.OpenAsync(ended);
-        await using NpgsqlCommand read = new($"SELECT pg_read_binary_file('pg_wal/{WalRecord.HistoryFileOf(timeline)}')", connection);
-        byte[] history = (byte[])(await read.ExecuteScalarAsync(ended))!;
-        (byte[] entry, Memory<byte> room) = WalRecord.Prepare(timeline, 0, history.Length, isHistory: true);
-        history.CopyTo(room);
-        if (!await ProposeAsync(stream, entry, term))
-        {
-            throw new IOException($"the history of timeline {timeline} is not committed");
-        }
-
-        // Lines of: timeline, position at which it was left, reason.
-        string last = System.Text.Encoding.UTF8.GetString(history).Split('\n', StringSplitOptions.RemoveEmptyEntries).Last(
-            l => !l.StartsWith('#'));
-        return (ulong)NpgsqlLogSequenceNumber.Parse(last.Split('\t')[1]);
-    }
-
     /// <summary>The server keeps what no leader has taken yet.</summary>
     private static async Task<PhysicalReplicationSlot> SlotAsync(PhysicalReplicationConnection connection, CancellationToken ended)
     {
@@ -175,18 +157,11 @@ internal sealed partial class WalReceiver(IServiceProvider services, IConfigurat
     [LoggerMessage(Level = LogLevel.Information, Message = "receives WAL from {Primary}, timeline {Timeline}, from {Position} on")]
     private partial void LogReceives(string primary, uint timeline, NpgsqlLogSequenceNumber position);
 
-    [LoggerMessage(Level = LogLevel.Debug, Message = "no WAL from {Primary} at the moment: {Reason}")]
-    private partial void LogBreak(string primary, string reason);
+    [LoggerMessage(Message = "no WAL is accepted from {Primary}: {Reason}")]
+    private partial void LogBreak(LogLevel level, string primary, string reason);
+
+    [LoggerMessage(Level = LogLevel.Error, Message = "commits will hang after a promotion. On {Primary}, database postgres, run: {Grant}")]
+    private partial void LogMissingGrant(string primary, string grant);
 
     private readonly record struct Proposed(ulong End, Task<bool> IsTaken);
-
-    /// <summary>How far the stream has the log, as long as this member leads.</summary>
-    private sealed class Place(Term term, uint timeline, ulong end)
-    {
-        public Term Term { get; } = term;
-
-        public uint Timeline { get; set; } = timeline;
-
-        public ulong End { get; set; } = end;
-    }
 }

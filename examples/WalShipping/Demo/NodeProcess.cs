@@ -11,8 +11,8 @@ internal sealed class NodeProcess : IDisposable
     /// <param name="addresses">Where all members listen.</param>
     /// <param name="folder">For data and logs.</param>
     /// <param name="primaries">The servers that may be the primary.</param>
-    /// <param name="receives">Is told when this member receives the primary's log.</param>
-    public NodeProcess(int id, string[] addresses, string folder, string primaries, Action<NodeProcess> receives)
+    /// <param name="logged">Gets every line of its log.</param>
+    public NodeProcess(int id, string[] addresses, string folder, string primaries, Action<NodeProcess, string> logged)
     {
         Id = id;
         string data = Path.Combine(folder, $"node{id}");
@@ -23,13 +23,7 @@ internal sealed class NodeProcess : IDisposable
                 "node", $"--Raft:NodeId={id}", .. addresses.Select((a, i) => $"--Raft:Nodes:{i + 1}={a}"), $"--Raft:DataPath={data}",
                 $"--Archive={Archive}", $"--Primaries={primaries}", "--EndWithInput=true",
             ],
-            line =>
-            {
-                if (line.Contains("receives WAL", StringComparison.Ordinal))
-                {
-                    receives(this);
-                }
-            });
+            line => logged(this, line));
     }
 
     public int Id { get; }

@@ -21,16 +21,19 @@ internal sealed class PostgreSql(string folder, string address) : IDisposable
     public string Log => folder + ".log";
 
     private string ConnectionString =>
-        $"Host=127.0.0.1;Port={Port};Username=raft;Database=postgres;Maximum Pool Size=20;Timeout=3;Command Timeout=60";
+        $"Host=127.0.0.1;Port={Port};Username=postgres;Database=postgres;Maximum Pool Size=20;Timeout=3;Command Timeout=60";
 
     private string Port => address.Split(':')[1];
 
+    /// <summary>Creates and starts a database. The members get the privileges that the README names, and no others.</summary>
     public async Task CreateAsync()
     {
         await PrepareFolderAsync();
-        await RunAsync("initdb", "-D", folder, "-U", "raft", "-A", "trust", "-E", "UTF8", "--no-sync");
+        await RunAsync("initdb", "-D", folder, "-U", "postgres", "-A", "trust", "-E", "UTF8", "--no-sync", "--wal-segsize=32");
         const string Settings = "wal_level = replica\nmax_wal_senders = 10\nsynchronous_commit = on\n";
         await File.AppendAllTextAsync(Path.Combine(folder, "postgresql.conf"), Settings);
+        Start();
+        await DoAsync($"CREATE ROLE raft LOGIN REPLICATION; {PrimaryAdmission.Grant}");
     }
 
     /// <summary>Copies the data of a running server, without the log that a start needs: that is in the archive.</summary>
@@ -41,17 +44,17 @@ internal sealed class PostgreSql(string folder, string address) : IDisposable
     }
 
     /// <summary>Starts a copy, lets it read everything that the archive has, and promotes it.</summary>
-    public async Task RestoreAsync(string archive)
+    public async Task RestoreAsync(string archive, params string[] settings)
     {
         await File.WriteAllTextAsync(Path.Combine(folder, "recovery.signal"), "");
-        Start("-c", $"restore_command=cp \"{archive}/%f\" \"%p\"");
+        Start(["-c", $"restore_command=cp \"{archive}/%f\" \"%p\"", .. settings]);
         while (await AskAsync<bool>("SELECT pg_is_in_recovery()"))
         {
             await Task.Delay(100);
         }
     }
 
-    public void Start(params string[] settings)
+    private void Start(params string[] settings)
     {
         ProcessStartInfo start = AsServer(
             "postgres", ["-D", folder, "-p", Port, "-c", "listen_addresses=127.0.0.1", "-c", "unix_socket_directories=", .. settings]);
@@ -119,7 +122,7 @@ internal sealed class PostgreSql(string folder, string address) : IDisposable
 
     /// <summary>PostgreSQL's own load generator.</summary>
     public Task BenchAsync(params string[] arguments) =>
-        RunAsync("pgbench", ["-h", "127.0.0.1", "-p", Port, "-U", "raft", .. arguments, "postgres"]);
+        RunAsync("pgbench", ["-h", "127.0.0.1", "-p", Port, "-U", "postgres", .. arguments, "postgres"]);
 
     public void Dispose()
     {

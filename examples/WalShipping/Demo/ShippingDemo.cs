@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Security.Cryptography;
 using Examples.Shared;
@@ -7,6 +8,7 @@ namespace WalShipping.Demo;
 /// <summary>
 /// A PostgreSQL server ships its log into the stream under load. The member that receives it is killed, then the server itself; a copy is
 /// restored from the archive of another member, has every row that a client was told is committed, and is the new primary.
+/// Another database and a copy that was promoted too early are refused.
 /// </summary>
 internal sealed class ShippingDemo : IDisposable
 {
@@ -15,6 +17,9 @@ internal sealed class ShippingDemo : IDisposable
     private readonly Demonstration _scene;
     private readonly PostgreSql _first;
     private readonly PostgreSql _second;
+    private readonly PostgreSql _stale;
+    private readonly PostgreSql _foreign;
+    private readonly ConcurrentQueue<string> _errors = new();
     private readonly string[] _addresses;
     private readonly NodeProcess[] _nodes = new NodeProcess[3];
     private readonly SemaphoreSlim _changed = new(0);
@@ -23,11 +28,15 @@ internal sealed class ShippingDemo : IDisposable
     private ShippingDemo(Demonstration scene)
     {
         _scene = scene;
-        string[] free = Demonstration.FreeAddresses(5);
-        _addresses = free[2..];
+        string[] free = Demonstration.FreeAddresses(7);
+        _addresses = free[4..];
         _first = new PostgreSql(Path.Combine(scene.Folder, "first"), free[0]);
         _second = new PostgreSql(Path.Combine(scene.Folder, "second"), free[1]);
+        _stale = new PostgreSql(Path.Combine(scene.Folder, "stale"), free[2]);
+        _foreign = new PostgreSql(Path.Combine(scene.Folder, "foreign"), free[3]);
     }
+
+    private PostgreSql[] Servers => [_first, _second, _stale, _foreign];
 
     public static async Task<int> RunAsync(string[] args)
     {
@@ -51,8 +60,7 @@ internal sealed class ShippingDemo : IDisposable
             node?.Dispose();
         }
 
-        _first.Dispose();
-        _second.Dispose();
+        Array.ForEach(Servers, server => server.Dispose());
         _changed.Dispose();
     }
 
@@ -60,7 +68,6 @@ internal sealed class ShippingDemo : IDisposable
     {
         _scene.Say($"a PostgreSQL server ({PostgreSql.Programs}) and three members start");
         await _first.CreateAsync();
-        _first.Start();
         await _first.DoAsync("CREATE TABLE ledger (id bigint PRIMARY KEY)");
         for (int id = 1; id <= 3; id++)
         {
@@ -68,6 +75,7 @@ internal sealed class ShippingDemo : IDisposable
         }
 
         await ReceivedByAsync(null);
+        await _stale.CopyFromAsync(_first);
         await _second.CopyFromAsync(_first);
         await _first.WaitForStreamAsync();
         _scene.Say($"member {_receiver!.Id} receives the log; a COMMIT returns when a majority has it on disk");
@@ -91,6 +99,12 @@ internal sealed class ShippingDemo : IDisposable
         await Task.WhenAll(clients, bench);
         NodeProcess other = _nodes.First(n => n != gone && n != _receiver);
         _scene.Say($"kill -9 of the server, with {ledger.Acknowledged} rows committed");
+        await _foreign.CreateAsync();
+        _scene.Say($"another database is refused: {await RefusalOfAsync(_foreign)}");
+        await _stale.RestoreAsync(other.Archive, "-c", "recovery_target=immediate", "-c", "recovery_target_action=promote");
+        _scene.Say($"a copy that was promoted too early is refused: {await RefusalOfAsync(_stale)}");
+
+        await CompareAsync([.. _nodes.Where(n => n != gone)]);
         _scene.Say($"the copy is restored from the archive of member {other.Id}");
         await _second.RestoreAsync(other.Archive);
         int missing = await ledger.MissingAsync(_second);
@@ -105,16 +119,39 @@ internal sealed class ShippingDemo : IDisposable
         await clients;
         missing += await ledger.MissingAsync(_second);
         _scene.Say($"the stream goes on with it: {ledger.Acknowledged - before} rows more, {missing} missing");
-        _scene.Say($"the archives of all members are the same: {await CompareAsync()} files");
+        _scene.Say($"the archives of all members are the same: {await CompareAsync(_nodes)} files");
         return missing;
     }
 
     private void StartNode(int id) =>
-        _nodes[id - 1] = new NodeProcess(id, _addresses, _scene.Folder, $"{_first.Address},{_second.Address}", node =>
+        _nodes[id - 1] = new NodeProcess(id, _addresses, _scene.Folder, string.Join(',', Servers.Select(s => s.Address)), (node, line) =>
         {
-            _receiver = node;
-            _changed.Release();
+            if (line.Contains("receives WAL", StringComparison.Ordinal))
+            {
+                _receiver = node;
+                _changed.Release();
+            }
+            else if (line.StartsWith("fail:", StringComparison.Ordinal))
+            {
+                _errors.Enqueue(line);
+                _changed.Release();
+            }
         });
+
+    private async Task<string> RefusalOfAsync(PostgreSql server)
+    {
+        string prefix = $"{server.Address}: ";
+        string? line;
+        while ((line = _errors.FirstOrDefault(error => error.Contains(prefix + "its ", StringComparison.Ordinal))) is null)
+        {
+            if (!await _changed.WaitAsync(Patience))
+            {
+                throw new TimeoutException($"No member has refused the server at {server.Address}.");
+            }
+        }
+
+        return line.Split(prefix)[1];
+    }
 
     private async Task ReceivedByAsync(NodeProcess? otherThan)
     {
@@ -128,12 +165,12 @@ internal sealed class ShippingDemo : IDisposable
     }
 
     /// <summary>Waits until all have the same files, and counts them.</summary>
-    private async Task<int> CompareAsync()
+    private static async Task<int> CompareAsync(NodeProcess[] nodes)
     {
         for (long begun = Stopwatch.GetTimestamp(); ; await Task.Delay(200))
         {
             string[][] all =
-                [.. _nodes.Select(n => Directory.GetFiles(n.Archive).Order(StringComparer.Ordinal).Select(Describe).ToArray())];
+                [.. nodes.Select(n => Directory.GetFiles(n.Archive).Order(StringComparer.Ordinal).Select(Describe).ToArray())];
             if (all.All(files => files.SequenceEqual(all[0])))
             {
                 return all[0].Length;

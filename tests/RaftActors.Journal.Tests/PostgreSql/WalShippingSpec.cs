@@ -12,6 +12,8 @@ public sealed class WalShippingSpec
     {
         string output = await ExampleProgram.RunAsync(Path.Combine(AppContext.BaseDirectory, "WalShipping.dll"));
 
+        Assert.Contains("another database is refused: its system identifier is ", output, StringComparison.Ordinal);
+        Assert.Matches("promoted too early is refused: its timeline branches at .*, before acknowledged WAL", output);
         Assert.Contains("the copy is the primary now; 0 of ", output, StringComparison.Ordinal);
         Assert.Contains("the archives of all members are the same", output, StringComparison.Ordinal);
     }
