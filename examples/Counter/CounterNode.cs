@@ -1,7 +1,10 @@
 using Akka.Actor;
 using Akka.Configuration;
 using RaftActors;
+using RaftActors.Journal;
 using RaftActors.Protocol;
+using RaftActors.Remoting;
+using RaftActors.Transport;
 
 namespace Counter;
 
@@ -11,19 +14,20 @@ internal sealed record CounterNode(ActorSystem System, RaftStream Stream)
     public static async Task<CounterNode> StartAsync(int id, string[] addresses, string folder)
     {
         string[] address = addresses[id - 1].Split(':');
-        ActorSystem system = ActorSystem.Create("counter", ConfigurationFactory.ParseString($$"""
-            akka.loglevel = WARNING
+        string data = Path.Combine(folder, $"node{id}").Replace('\\', '/');
+        Config config = ConfigurationFactory.ParseString($$"""
+            # This program stops members on purpose, which the others would report as warnings.
+            akka.loglevel = ERROR
             akka.actor.provider = remote
             akka.remote.retry-gate-closed-for = 200 ms
             akka.remote.dot-netty.tcp { hostname = "{{address[0]}}", port = {{address[1]}} }
-            akka.persistence.journal.plugin = "akka.persistence.journal.sql"
-            akka.persistence.journal.sql {
-              class = "Akka.Persistence.Sql.Journal.SqlWriteJournal, Akka.Persistence.Sql"
-              provider-name = "SQLite.MS"
-              connection-string = "Data Source={{folder}}/node{{id}}.db"
-              replay-filter.mode = fail
+            raft-actors {
+              journal { plugin = {{RaftJournal.JournalPluginId}}, snapshot-plugin = {{RaftJournal.SnapshotStorePluginId}} }
+              journal.wal.directory = "{{data}}/log"
+              snapshot-store.file.directory = "{{data}}/snapshots"
             }
-            """));
+            """).WithFallback(RaftTransport.Config).WithFallback(RaftJournal.DefaultConfig());
+        ActorSystem system = ActorSystem.Create("counter", MemberSystem.Setup(config));
         RaftStream stream = await RaftStreams.Get(system).StartStreamAsync(new StreamDefinition
         {
             Id = new StreamId(1),

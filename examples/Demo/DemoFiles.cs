@@ -62,6 +62,8 @@ internal sealed class DemoFiles
             files._peerAddresses[(int)node!["node_id"]!] = $"{node["ip"]}:{node["port"]}";
         }
 
+        // A demo that an earlier release began continues on the journal that it has.
+        bool isOnSqlite = File.Exists(Path.Combine(files.Data, $"node{ids[0]}", "journal.db"));
         foreach (int id in ids)
         {
             int port = FirstClientPort + id - 1;
@@ -69,7 +71,7 @@ internal sealed class DemoFiles
             {
                 NodeId = id,
                 ClusterFile = files.ClusterFile,
-                ConfigFile = Path.Combine(files.Repository, "config", "demo", "node.conf"),
+                ConfigFile = Path.Combine(files.Repository, "config", "demo", isOnSqlite ? "node.conf" : "wal.conf"),
                 DataFolder = Path.Combine(files.Data, $"node{id}"),
                 LogFile = Path.Combine(files.Data, $"node{id}.log"),
                 Endpoint = new IPEndPoint(IPAddress.Loopback, KvCluster.IsFree(port) ? port : KvCluster.FreePorts(1)[0]),

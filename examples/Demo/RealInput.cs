@@ -8,7 +8,10 @@ internal sealed record InputLine(string Place, byte[] Text);
 /// <summary>The demo's input: every line of the repository's own text files, as <c>file:line</c> and its text.</summary>
 internal static class RealInput
 {
-    private static readonly HashSet<string> SkippedFolders = new(StringComparer.Ordinal) { ".git", "bin", "obj", "artifacts", "data", "TestResults" };
+    private static readonly HashSet<string> SkippedFolders = new(StringComparer.Ordinal)
+    {
+        ".git", "bin", "obj", "artifacts", "data", "TestResults", "node_modules",
+    };
 
     private static readonly HashSet<string> TextFiles = new(StringComparer.OrdinalIgnoreCase)
     {

@@ -11,7 +11,15 @@ public sealed class ExamplesSpec
     {
         (int code, string output) = await RunAsync("Counter.dll", Environment.CurrentDirectory);
         Assert.True(code == 0, output);
-        Assert.EndsWith("count: 1500", output.TrimEnd(), StringComparison.Ordinal);
+        Assert.Equal(
+            """
+            1000 increments are committed
+            500 more are committed without the first leader
+            the member that came back reads 1500
+            count: 1500
+            """,
+            output.TrimEnd(),
+            ignoreLineEndingDifferences: true);
     }
 
     [Fact]
@@ -35,6 +43,7 @@ public sealed class ExamplesSpec
             Assert.Contains("Nothing lost", output, StringComparison.Ordinal);
             Assert.Contains("all 4 nodes have applied entry", output, StringComparison.Ordinal);
             Assert.Contains("the members are 1, 2, 3 again", output, StringComparison.Ordinal);
+            Assert.NotEmpty(Directory.GetFiles(Path.Combine(folder.FullName, "data", "demo", "node1", "1", "wal")));
 
             (code, output) = await RunAsync("Demo.dll", folder.FullName);
             Assert.True(code == 0, output);
