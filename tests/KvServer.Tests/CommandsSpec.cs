@@ -44,7 +44,7 @@ public sealed class CommandsSpec : RespServerFixture
     [InlineData("CONFIG GET save; CONFIG GET append*", "[save, ]; [appendonly, yes, appendfsync, always]")]
     [InlineData("CONFIG SET save x", "(error) ERR only CONFIG GET is supported; settings come from the configuration file")]
     [InlineData("COMMAND DOCS; COMMAND INFO get nosuch", "[]; [[get, 2, [readonly], 1, 1, 1], (nil)]")]
-    [InlineData("HELLO 3", "(error) NOPROTO unsupported protocol version, this server speaks RESP2")]
+    [InlineData("HELLO 4", "(error) NOPROTO unsupported protocol version, this server speaks RESP2 and RESP3")]
     [InlineData("NOSUCH a", "(error) ERR unknown command 'NOSUCH'")]
     [InlineData("RAFT LEADER; RAFT READ; RAFT READ stale; RAFT READ; RAFT READ LEASE; RAFT READ linearizable", "[1, 127.0.0.1:4001]; linearizable; OK; stale; OK; OK")]
     [InlineData("RAFT READ 1", "(error) ERR RAFT READ takes lease, linearizable or stale")]
@@ -92,6 +92,14 @@ public sealed class CommandsSpec : RespServerFixture
         Assert.Equal(count, (await client.SendAsync("COMMAND")).Items.Count);
         Assert.Equal(count, (await client.SendAsync("COMMAND", "LIST")).Items.Count);
         Assert.Equal(14, (await client.SendAsync("HELLO")).Items.Count);
+    }
+
+    [Fact]
+    public async Task Hello_must_switch_the_protocol_at_its_position_in_a_pipeline()
+    {
+        string answers = await TalkAsync("GET a\r\nHELLO 3\r\nGET a\r\nCONFIG GET databases\r\nHELLO 2\r\nGET a\r\n"u8.ToArray());
+
+        Assert.Matches(@"^\$-1 %7 .* proto :3 .* _ %1 \$9 databases \$1 1 \*14 .* proto :2 .* \$-1 $", answers.ReplaceLineEndings(" "));
     }
 
     [Fact]

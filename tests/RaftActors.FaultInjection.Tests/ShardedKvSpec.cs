@@ -8,21 +8,23 @@ namespace RaftActors.FaultInjection.Tests;
 /// <summary>The example with many streams: a shard is split, a server joins, one is killed, while an outside client counts.</summary>
 public sealed class ShardedKvSpec
 {
+    private static readonly string BuildOutput =
+        Path.GetRelativePath(Path.Combine(Repository.Root, "tests", "RaftActors.FaultInjection.Tests"), AppContext.BaseDirectory);
+
+    internal static string Program { get; } = Path.Combine(Repository.Root, "examples", "ShardedKv", BuildOutput, "ShardedKv.dll");
+
     [Fact]
     public async Task Counters_must_have_what_the_clients_know_whatever_moves_meanwhile()
     {
-        string tests = Path.Combine(Repository.Root, "tests", "RaftActors.FaultInjection.Tests");
-        string built = Path.GetRelativePath(tests, AppContext.BaseDirectory);
-
         string output = await ExampleProgram.RunAsync(
-            Path.Combine(Repository.Root, "examples", "ShardedKv", built, "ShardedKv.dll"),
+            Program,
             first => AskAsync(int.Parse(first.Split(' ')[^1], CultureInfo.InvariantCulture)));
 
         Assert.Contains("0 of 200 counters are wrong", output, StringComparison.Ordinal);
     }
 
     /// <summary>Clients may say ASKING before a command, as they do where a server has sent them with ASK; it is done all the same.</summary>
-    private static async Task AskAsync(int port)
+    internal static async Task AskAsync(int port)
     {
         using CancellationTokenSource late = new(TimeSpan.FromSeconds(60));
         while (true)

@@ -9,13 +9,14 @@ internal static class Replies
 
     public static byte[] Pong { get; } = "+PONG\r\n"u8.ToArray();
 
-    public static byte[] EmptyArray { get; } = "*0\r\n"u8.ToArray();
-
     public static byte[] Stopping { get; } = Error("STOPPING", "this server is stopping; not executed");
 
     public static byte[] Error(string code, string reason) => Encoding.UTF8.GetBytes($"-{code} {reason.ReplaceLineEndings(" ")}\r\n");
 
     public static byte[] WrongNumber(string command) => Error("ERR", $"wrong number of arguments for '{command.ToLowerInvariant()}' command");
+
+    public static byte[] TooLarge(RespRequestParser request) => Error(
+        "TOOLARGE", $"{(request.OversizeIsTotal ? "command" : "value")} of {request.Oversize} bytes exceeds limit {request.OversizeLimit}");
 
     public static byte[] Bulk(string text)
     {

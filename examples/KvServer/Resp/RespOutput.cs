@@ -4,12 +4,15 @@ using System.Text;
 
 namespace KvServer.Resp;
 
-/// <summary>Collects replies in the encoding of RESP2 until they are sent.</summary>
+/// <summary>Collects replies in the encoding of RESP2 or RESP3 until they are sent.</summary>
 internal sealed class RespOutput
 {
     private const int KeptCapacity = 256 * 1024;
 
-    private ArrayBufferWriter<byte> _buffer = new(16 * 1024);
+    private ArrayBufferWriter<byte> _buffer = new();
+
+    /// <summary>RESP3 has types of its own for nil and for maps; the rest is the same.</summary>
+    public bool IsResp3 { get; set; }
 
     public int Length => _buffer.WrittenCount;
 
@@ -31,7 +34,11 @@ internal sealed class RespOutput
 
     public void Ok() => Raw("+OK\r\n"u8);
 
-    public void Nil() => Raw("$-1\r\n"u8);
+    public void Nil() => Raw(IsResp3 ? "_\r\n"u8 : "$-1\r\n"u8);
+
+    public void NilArray() => Raw(IsResp3 ? "_\r\n"u8 : "*-1\r\n"u8);
+
+    public void Map(int pairs) => Number(IsResp3 ? (byte)'%' : (byte)'*', IsResp3 ? pairs : pairs * 2);
 
     public void Status(string text) => Line((byte)'+', text);
 

@@ -3,6 +3,7 @@ using System.Text;
 using KvServer.Commands;
 using KvServer.Resp;
 using KvServer.State;
+using static KvServer.Resp.ConnectionCommands;
 
 namespace KvServer.Server;
 
@@ -11,72 +12,28 @@ internal sealed class LocalCommands(RespServer server)
 {
     public Reply Execute(RespConnection connection, CommandInfo command, RespRequestParser request)
     {
-        switch (command.Kind)
+        RespOutput output = OutputFor(connection);
+        return connection.Client.TryExecute(request, output) ? new ConnectionReply(output) : command.Kind switch
         {
-            case CommandKind.Ping:
-                return request.Count switch
-                {
-                    1 => FixedReply.Pong,
-                    2 => Answer(o => o.Bulk(request[1])),
-                    _ => new FixedReply(Replies.WrongNumber(command.Name)),
-                };
-            case CommandKind.Echo:
-                return Answer(o => o.Bulk(request[1]));
-            case CommandKind.Select:
-                return Text(request[1]) == "0" ? FixedReply.Ok : Error("DB index is out of range");
-            case CommandKind.Quit:
-                connection.Quitting = true;
-                return FixedReply.Ok;
-            case CommandKind.Client:
-                return Client(connection, request);
-            case CommandKind.Config:
-                return Config(request);
-            case CommandKind.Command:
-                return Commands(request);
-            case CommandKind.Hello:
-                return Hello(connection, request);
-            case CommandKind.Info:
-                return new TaskReply(InfoAsync(request.Count > 1 ? Text(request[1]).ToLowerInvariant() : "all"));
-            default:
-                return Raft(connection, request);
-        }
+            CommandKind.Config => Config(connection, request),
+            CommandKind.Command => Commands(connection, request),
+            CommandKind.Info => new TaskReply(InfoAsync(request.Count > 1 ? Text(request[1]).ToLowerInvariant() : "all")),
+            _ => Raft(connection, request),
+        };
     }
 
-    private static FixedReply Answer(Action<RespOutput> write)
+    private static RespOutput OutputFor(RespConnection connection) => new() { IsResp3 = connection.Client.IsResp3 };
+
+    private static FixedReply Answer(RespConnection connection, Action<RespOutput> write)
     {
-        RespOutput output = new();
+        RespOutput output = OutputFor(connection);
         write(output);
         return new FixedReply(output.Written.ToArray());
     }
 
     private static FixedReply Error(string reason) => new(Replies.Error("ERR", reason));
 
-    private static string Text(ReadOnlySpan<byte> argument) => Encoding.UTF8.GetString(argument[..Math.Min(argument.Length, 256)]);
-
-    private static FixedReply Client(RespConnection connection, RespRequestParser request)
-    {
-        switch (Text(request[1]).ToUpperInvariant())
-        {
-            case "SETNAME" when request.Count == 3:
-                connection.Name = Text(request[2]);
-                return FixedReply.Ok;
-            case "GETNAME" when request.Count == 2:
-                return Answer(o => o.Bulk(connection.Name));
-            case "ID" when request.Count == 2:
-                return Answer(o => o.Integer(connection.Id));
-            case "SETINFO" when request.Count == 4:
-            case "NO-EVICT" or "NO-TOUCH" when request.Count == 3:
-                return FixedReply.Ok;
-            case "INFO" or "LIST" when request.Count == 2:
-                return Answer(o => o.Bulk($"id={connection.Id} addr={connection.Remote} name={connection.Name} db=0\n"));
-            case "SETNAME" or "GETNAME" or "ID" or "SETINFO" or "NO-EVICT" or "NO-TOUCH" or "INFO" or "LIST":
-                return new FixedReply(Replies.WrongNumber("client"));
-            default:
-                return Error($"unknown subcommand '{Text(request[1])}' of CLIENT");
-        }
-    }
-
-    private Reply Config(RespRequestParser request)
+    private Reply Config(RespConnection connection, RespRequestParser request)
     {
         if (!Text(request[1]).Equals("GET", StringComparison.OrdinalIgnoreCase))
         {
@@ -103,9 +60,9 @@ internal sealed class LocalCommands(RespServer server)
             asked.AddRange(known.Where(k => GlobPattern.IsMatch(pattern, Encoding.UTF8.GetBytes(k.Name)) && !asked.Contains(k)));
         }
 
-        return Answer(o =>
+        return Answer(connection, o =>
         {
-            o.Array(asked.Count * 2);
+            o.Map(asked.Count);
             foreach ((string name, string value) in asked)
             {
                 o.Bulk(name);
@@ -114,17 +71,17 @@ internal sealed class LocalCommands(RespServer server)
         });
     }
 
-    private static FixedReply Commands(RespRequestParser request)
+    private static FixedReply Commands(RespConnection connection, RespRequestParser request)
     {
         string sub = request.Count > 1 ? Text(request[1]).ToUpperInvariant() : "";
         switch (sub)
         {
             case "COUNT":
-                return Answer(o => o.Integer(CommandTable.All.Count));
+                return Answer(connection, o => o.Integer(CommandTable.All.Count));
             case "DOCS":
-                return new FixedReply(Replies.EmptyArray);
+                return Answer(connection, o => o.Map(0));
             case "LIST":
-                return Answer(o =>
+                return Answer(connection, o =>
                 {
                     o.Array(CommandTable.All.Count);
                     foreach (CommandInfo command in CommandTable.All)
@@ -139,9 +96,9 @@ internal sealed class LocalCommands(RespServer server)
                     asked.Add(CommandTable.Find(request[i]));
                 }
 
-                return Answer(o => Describe(o, request.Count > 2 ? asked : [.. CommandTable.All]));
+                return Answer(connection, o => Describe(o, request.Count > 2 ? asked : [.. CommandTable.All]));
             case "":
-                return Answer(o => Describe(o, CommandTable.All));
+                return Answer(connection, o => Describe(o, CommandTable.All));
             default:
                 return Error($"unknown subcommand '{Text(request[1])}' of COMMAND");
         }
@@ -154,7 +111,7 @@ internal sealed class LocalCommands(RespServer server)
         {
             if (command is null)
             {
-                output.Raw("*-1\r\n"u8);
+                output.NilArray();
                 continue;
             }
 
@@ -169,38 +126,6 @@ internal sealed class LocalCommands(RespServer server)
         }
     }
 
-    private static FixedReply Hello(RespConnection connection, RespRequestParser request)
-    {
-        if (request.Count > 1 && Text(request[1]) != "2")
-        {
-            return new FixedReply(Replies.Error("NOPROTO", "unsupported protocol version, this server speaks RESP2"));
-        }
-
-        if (request.Count > 2)
-        {
-            return Error("HELLO takes no options here");
-        }
-
-        return Answer(o =>
-        {
-            o.Array(14);
-            o.Bulk("server");
-            o.Bulk("raftactors-kv");
-            o.Bulk("version");
-            o.Bulk("7.0.0");
-            o.Bulk("proto");
-            o.Integer(2);
-            o.Bulk("id");
-            o.Integer(connection.Id);
-            o.Bulk("mode");
-            o.Bulk("standalone");
-            o.Bulk("role");
-            o.Bulk("master"); // Every node takes every command, so to a client each looks like a master.
-            o.Bulk("modules");
-            o.Array(0);
-        });
-    }
-
     private Reply Raft(RespConnection connection, RespRequestParser request)
     {
         switch (Text(request[1]).ToUpperInvariant())
@@ -208,7 +133,7 @@ internal sealed class LocalCommands(RespServer server)
             case "STATUS" when request.Count == 2:
                 return new TaskReply(StatusAsync());
             case "LEADER" when request.Count == 2:
-                return new TaskReply(LeaderAsync());
+                return new TaskReply(LeaderAsync(OutputFor(connection)));
             case "SNAPSHOT" when request.Count == 2:
                 return new TaskReply(SnapshotAsync());
             case "MEMBERS" when request.Count == 2:
@@ -228,7 +153,7 @@ internal sealed class LocalCommands(RespServer server)
                 connection.ReadLevel = level;
                 return FixedReply.Ok;
             case "READ" when request.Count == 2:
-                return Answer(o => o.Bulk(connection.ReadLevel.ToString().ToLowerInvariant()));
+                return Answer(connection, o => o.Bulk(connection.ReadLevel.ToString().ToLowerInvariant()));
             case "READ":
                 return Error("RAFT READ takes lease, linearizable or stale");
             default:
@@ -251,13 +176,12 @@ internal sealed class LocalCommands(RespServer server)
         return output.Written.ToArray();
     }
 
-    private async Task<byte[]> LeaderAsync()
+    private async Task<byte[]> LeaderAsync(RespOutput output)
     {
         (int id, string address) = await server.Log.GetLeaderAsync(CancellationToken.None).ConfigureAwait(false);
-        RespOutput output = new();
         if (id == 0)
         {
-            output.Raw("*-1\r\n"u8);
+            output.NilArray();
         }
         else
         {

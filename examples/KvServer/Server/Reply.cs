@@ -20,11 +20,19 @@ internal sealed class FixedReply(byte[] encoded) : Reply
 {
     public static FixedReply Ok { get; } = new(Replies.Ok);
 
-    public static FixedReply Pong { get; } = new(Replies.Pong);
-
     public static FixedReply Stopping { get; } = new(Replies.Stopping);
 
     public override void Write(RespConnection connection, RespOutput output) => output.Raw(encoded);
+}
+
+/// <summary>An answer that may switch the protocol: answers that still wait before it in the pipeline keep the old one.</summary>
+internal sealed class ConnectionReply(RespOutput answer) : Reply
+{
+    public override void Write(RespConnection connection, RespOutput output)
+    {
+        output.IsResp3 = answer.IsResp3;
+        output.Raw(answer.Written.Span);
+    }
 }
 
 /// <summary>An answer that something else works out.</summary>

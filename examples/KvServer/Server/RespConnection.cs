@@ -39,23 +39,20 @@ internal sealed class RespConnection
             FullMode = BoundedChannelFullMode.Wait,
         });
         Remote = socket.RemoteEndPoint?.ToString() ?? "?";
+        Client = new ConnectionCommands(id, Remote, "standalone");
     }
 
     public long Id { get; }
 
     public string Remote { get; }
 
-    /// <summary>What the client calls itself.</summary>
-    public string Name { get; set; } = "";
+    public ConnectionCommands Client { get; }
 
     /// <summary>How fresh this connection's reads are.</summary>
     public ReadLevel ReadLevel { get; set; } = ReadLevel.Linearizable;
 
     /// <summary>The index of the connection's last write that was answered as done.</summary>
     public long LastWriteIndex { get; private set; }
-
-    /// <summary>Set by a command after whose answer the connection ends.</summary>
-    public bool Quitting { get; set; }
 
     /// <summary>Serves the client until it leaves, breaks the protocol or the server stops.</summary>
     public async Task RunAsync()
@@ -106,7 +103,7 @@ internal sealed class RespConnection
         byte[] buffer = ArrayPool<byte>.Shared.Rent(32 * 1024);
         try
         {
-            while (!Quitting && !_sendFailed)
+            while (!Client.Quitting && !_sendFailed)
             {
                 int received = await _socket.ReceiveAsync(buffer.AsMemory(), SocketFlags.None, _receiving.Token).ConfigureAwait(false);
                 if (received == 0)
@@ -114,7 +111,7 @@ internal sealed class RespConnection
                     return;
                 }
 
-                for (int at = 0; at < received && !Quitting && !_sendFailed;)
+                for (int at = 0; at < received && !Client.Quitting && !_sendFailed;)
                 {
                     RespParse parsed = _parser.Parse(buffer.AsSpan(at, received - at), out int consumed);
                     at += consumed;
@@ -150,8 +147,7 @@ internal sealed class RespConnection
         _server.Statistics.Command();
         if (_parser.Oversize > 0)
         {
-            string what = _parser.OversizeIsTotal ? "command" : "value";
-            return EnqueueAsync(new FixedReply(Replies.Error("TOOLARGE", $"{what} of {_parser.Oversize} bytes exceeds limit {_parser.OversizeLimit}")));
+            return EnqueueAsync(new FixedReply(Replies.TooLarge(_parser)));
         }
 
         CommandInfo? command = CommandTable.Find(_parser[0]);
@@ -186,7 +182,7 @@ internal sealed class RespConnection
         if (name is "POST" or "Host:")
         {
             // A browser that was tricked into talking to this port: its next lines could be commands of somebody else's choice.
-            Quitting = true;
+            Client.Quitting = true;
             _server.ProtocolBroken(this, "an HTTP request");
         }
 

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Buffers.Text;
 using System.Diagnostics.CodeAnalysis;
+using KvServer.Resp;
 
 namespace KvServer.State;
 
@@ -265,10 +266,9 @@ internal sealed class KvStore
             deadline = old.Deadline;
         }
 
-        long sum = unchecked(number + delta);
-        if (((number ^ sum) & (delta ^ sum)) < 0)
+        if (!RedisInteger.TryAdd(number, delta, out long sum))
         {
-            KvWriter.Error(to, "ERR increment or decrement would overflow");
+            KvWriter.Error(to, "ERR " + RedisInteger.Overflow);
             return;
         }
 

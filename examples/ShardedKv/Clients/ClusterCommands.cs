@@ -1,11 +1,10 @@
 using System.Globalization;
-using System.Text;
 using KvServer.Resp;
 using ShardedKv.Placement;
 
 namespace ShardedKv.Clients;
 
-/// <summary>What clients of a Redis cluster ask to find their way, and what they say when they connect.</summary>
+/// <summary>What clients of a Redis cluster ask to find their way.</summary>
 internal sealed class ClusterCommands(PlacementView view, uint me)
 {
     public void Answer(string[] words, RespOutput output)
@@ -13,12 +12,6 @@ internal sealed class ClusterCommands(PlacementView view, uint me)
         PlacementMap map = view.Map;
         switch (words[0].ToUpperInvariant(), words.ElementAtOrDefault(1)?.ToUpperInvariant())
         {
-            case ("PING", null):
-                output.Status("PONG");
-                break;
-            case ("PING" or "ECHO", not null):
-                output.Bulk(Encoding.Latin1.GetBytes(words[1]));
-                break;
             case ("CLUSTER", "SLOTS"):
                 Slots(map, output);
                 break;
@@ -45,10 +38,13 @@ internal sealed class ClusterCommands(PlacementView view, uint me)
                     "# Server\r\nredis_version:7.0.0\r\nredis_mode:cluster\r\n"
                     + "# Replication\r\nrole:master\r\n# Cluster\r\ncluster_enabled:1\r\n");
                 break;
-            case ("CONFIG" or "COMMAND", _):
+            case ("CONFIG", "GET") or ("COMMAND", "DOCS"):
+                output.Map(0);
+                break;
+            case ("COMMAND", _):
                 output.Array(0);
                 break;
-            case ("CLIENT" or "READONLY" or "READWRITE" or "ASKING" or "SELECT" or "QUIT", _):
+            case ("READONLY" or "READWRITE" or "ASKING", _):
                 output.Ok();
                 break;
             default:
@@ -60,11 +56,7 @@ internal sealed class ClusterCommands(PlacementView view, uint me)
     // Redis names a node by 40 digits.
     private static string NameOf(uint server) => server.ToString("x40", CultureInfo.InvariantCulture);
 
-    private static (string Host, int Port) AddressOf(Server server)
-    {
-        int colon = server.Clients.LastIndexOf(':');
-        return (server.Clients[..colon], int.Parse(server.Clients.AsSpan(colon + 1), CultureInfo.InvariantCulture));
-    }
+    private static (string Host, int Port) AddressOf(Server server) => RedisServer.ParseAddress(server.Clients);
 
     // The leader first: clients take it for the master.
     private static Server[] ServersOf(PlacementMap map, Shard shard) =>
@@ -96,7 +88,7 @@ internal sealed class ClusterCommands(PlacementView view, uint me)
         foreach (Shard shard in map.Shards)
         {
             (int First, int Last, Shard Shard)[] ranges = [.. map.Ranges().Where(r => r.Shard.Id == shard.Id)];
-            output.Array(4);
+            output.Map(2);
             output.Bulk("slots");
             output.Array(ranges.Length * 2);
             foreach ((int first, int last, _) in ranges)
@@ -111,7 +103,7 @@ internal sealed class ClusterCommands(PlacementView view, uint me)
             foreach (Server server in servers)
             {
                 (string host, int port) = AddressOf(server);
-                output.Array(14);
+                output.Map(7);
                 foreach ((string key, object value) in new (string, object)[]
                 {
                     ("id", NameOf(server.Id)), ("port", port), ("ip", host), ("endpoint", host),

@@ -1,4 +1,5 @@
 using System.Globalization;
+using KvServer.Resp;
 using ShardedKv.Clients;
 using ShardedKv.Placement;
 
@@ -70,7 +71,9 @@ internal sealed class ShardStore : IStateMachine<ShardCommand, ShardResult>, ISn
                 _state.Values.Remove(command.Key);
                 return new ShardResult(IsHere: true, before);
             case Increase increase when TryRead(before ?? "0", out long number):
-                string after = (number + increase.By).ToString(CultureInfo.InvariantCulture);
+                string after = RedisInteger.TryAdd(number, increase.By, out long sum)
+                    ? sum.ToString(CultureInfo.InvariantCulture)
+                    : throw new CommandRejectedException(RedisInteger.Overflow);
                 _state.Values[increase.Key] = after;
                 return new ShardResult(IsHere: true, after);
             default:

@@ -58,6 +58,6 @@ internal static partial class Manual
     [GeneratedRegex(@"\s+#\s.*$")]
     private static partial Regex Remark();
 
-    [GeneratedRegex(@"[\\/](bin|obj)[\\/]")]
+    [GeneratedRegex(@"[\\/](bin|obj|node_modules)[\\/]")]
     private static partial Regex BuildOutput();
 }
