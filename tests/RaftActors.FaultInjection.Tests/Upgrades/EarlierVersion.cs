@@ -9,16 +9,7 @@ namespace RaftActors.FaultInjection.Tests.Upgrades;
 internal static class EarlierVersion
 {
     /// <summary>The version that today's nodes must get along with: a commit or a tag. A release changes this line.</summary>
-    public const string Commit = "a1791d3";
-
-    // Today's KvServer brings the write-ahead log; where an earlier one did not, it gets that of its version.
-    private const string WithWriteAheadLog = """
-        <Project>
-          <ItemGroup Condition="'$(MSBuildProjectName)' == 'KvServer'">
-            <ProjectReference Include="../../src/RaftActors.Journal/RaftActors.Journal.csproj" />
-          </ItemGroup>
-        </Project>
-        """;
+    public const string Commit = "7a8afc2";
 
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
 
@@ -43,13 +34,10 @@ internal static class EarlierVersion
         string archive = Path.Combine(folder, "source.tar");
         await RunAsync("git", Repository.Root, "archive", "--format=tar", "--output", archive, Commit);
         await TarFile.ExtractToDirectoryAsync(archive, source, overwriteFiles: false);
-        string targets = Path.Combine(folder, "write-ahead-log.targets");
-        await File.WriteAllTextAsync(targets, WithWriteAheadLog);
         string[] build =
         [
             "build", "examples/KvServer", "-c", "Release", "-o", Path.GetDirectoryName(program)!, "-v", "quiet", "-nologo",
-            "-nodeReuse:false", $"-p:CustomAfterMicrosoftCommonTargets={targets}",
-            "-p:RunAnalyzers=false", "-p:TreatWarningsAsErrors=false",
+            "-nodeReuse:false", "-p:RunAnalyzers=false", "-p:TreatWarningsAsErrors=false",
         ];
         await RunAsync(Environment.GetEnvironmentVariable("DOTNET_HOST_PATH") is { Length: > 0 } host ? host : "dotnet", source, build);
         await File.WriteAllTextAsync(built, "");

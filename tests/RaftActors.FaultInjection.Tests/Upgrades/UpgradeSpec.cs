@@ -94,7 +94,6 @@ public sealed class UpgradeSpec(ITestOutputHelper output)
         Say($"{load.Acknowledged} acknowledged, {load.Refused} refused, {load.Unknown} unknown");
         await using (RespClient client = await cluster.ConnectAsync(1))
         {
-            // Nodes of the earlier version stop on this entry: from here on there is no way back.
             Assert.Equal("OK", (await client.SendAsync("RAFT", "CLOCK", "SET")).Text);
         }
 
