@@ -7,6 +7,7 @@ var target = Argument("target", "Build");
 var configuration = Argument("configuration", "Release");
 var filter = Argument("filter", "");
 var project = Argument("project", "");
+var all = HasArgument("all") || target.Equals("verify", StringComparison.OrdinalIgnoreCase);
 
 const string Solution = "RaftActors.sln";
 
@@ -19,10 +20,16 @@ int Dotnet(string arguments, bool mayFail = false)
     return process.ExitCode;
 }
 
+// The quick tier leaves out these projects, and elsewhere the tests with [Trait("Tier", "Full")]. What is asked for by name always runs.
+string[] fullTierProjects = ["FaultInjection", "Mutants", "Node.Tests"];
+var quick = !all && filter is "" && project is "";
+if (quick) filter = "Tier!=Full";
+
 IEnumerable<string> TestProjects() =>
     System.IO.Directory.GetFiles("tests", "*.csproj", SearchOption.AllDirectories)
         .Where(p => p.EndsWith("Tests.csproj", StringComparison.Ordinal))
         .Where(p => project is "" || System.IO.Path.GetFileName(p).Contains(project, StringComparison.OrdinalIgnoreCase))
+        .Where(p => !quick || !fullTierProjects.Any(p.Contains))
         // Quick ones first: a mistake in the protocol shows before the processes start.
         .OrderBy(p => p.Contains("FaultInjection") ? 2 : p.Contains("Protocol") ? 0 : 1).ThenBy(p => p, StringComparer.Ordinal);
 
@@ -103,10 +110,13 @@ Task("Pack").Does(() => Dotnet($"pack {Solution} -c {configuration} -o artifacts
     + " -p:ContinuousIntegrationBuild=true -v quiet -nologo"
     + (Argument("suffix", "") is { Length: > 0 } suffix ? $" --version-suffix {suffix}" : "")));
 
-Task("Format").Does(() => Dotnet($"format whitespace {Solution} --no-restore"));
+// By folder: white space needs no compilation.
+const string FormatWhitespace = "format whitespace . --folder --include src/ tests/ examples/ --exclude **/obj/ **/bin/";
+
+Task("Format").Does(() => Dotnet(FormatWhitespace));
 
 // So many lines still have more than 140 characters. Write shorter ones, and lower this number when you have wrapped some.
-const int MostLongLines = 2700;
+const int MaxLongLines = 2700;
 
 Task("Rules").Does(() =>
 {
@@ -118,6 +128,13 @@ Task("Rules").Does(() =>
     var wrong = new List<string>();
     foreach (var needed in new[] { "README.md", Solution, "build.cake", "build.sh", ".ci/run", "src", "tests", "config", "examples" })
         if (!System.IO.File.Exists(needed) && !System.IO.Directory.Exists(needed)) wrong.Add($"{needed} is missing at the top level");
+    foreach (var file in files.Where(f => f.StartsWith("src/") && f.EndsWith(".csproj") && System.IO.File.Exists(f)))
+    {
+        var text = System.IO.File.ReadAllText(file);
+        if (text.Contains("../tests/")) wrong.Add($"{file} refers to something under tests");
+        var isLibrary = text.Contains("<IsPackable>true") && !file.Contains("Templates");
+        if (isLibrary && !files.Contains(file[..file.LastIndexOf('/')] + "/PublicAPI.Shipped.txt")) wrong.Add($"{file} has no PublicAPI.Shipped.txt");
+    }
     var unfinished = new Regex("NotImplemented" + "Exception|\\b(TO" + "DO|FIX" + "ME|HACK)\\b|Skip\\s*=\\s*\"");
     var longLines = new List<string>();
 
@@ -132,16 +149,16 @@ Task("Rules").Does(() =>
         {
             if (unfinished.IsMatch(lines[i])) wrong.Add($"{file}:{i + 1}: {lines[i].Trim()}");
             if (file.StartsWith("src/") && logCall.IsMatch(lines[i])) wrong.Add($"{file}:{i + 1}: lines of the log stand in LogLines.cs, each with its .Event(number)");
-            if (file.EndsWith("/LogLines.cs") && Regex.Match(lines[i], @"\.Event\((\d+)\)") is { Success: true } number && !numbers.Add(number.Value)) wrong.Add($"{file}:{i + 1}: {number.Value} is another line's number");
+            if (file.EndsWith("LogLines.cs") && Regex.Match(lines[i], @"\.Event\((\d+)\)") is { Success: true } number && !numbers.Add(number.Value)) wrong.Add($"{file}:{i + 1}: {number.Value} is another line's number");
             if (lines[i].Length > 140) longLines.Add($"{file}:{i + 1}");
         }
     }
-    if (longLines.Count > MostLongLines) wrong.Add($"{longLines.Count} lines have more than 140 characters; {MostLongLines} may. Wrap yours");
+    if (longLines.Count > MaxLongLines) wrong.Add($"{longLines.Count} lines have more than 140 characters; {MaxLongLines} may. Wrap yours");
     if (wrong.Count > 0) throw new Exception("Repository rules are broken:\n  " + string.Join("\n  ", wrong));
+    Dotnet($"{FormatWhitespace} --verify-no-changes");
 });
 
-Task("Verify").IsDependentOn("Rules").IsDependentOn("Test").Does(() =>
-    Dotnet($"format whitespace {Solution} --no-restore --verify-no-changes"));
+Task("Verify").IsDependentOn("Rules").IsDependentOn("Test");
 
 Task("Clean").Does(() =>
 {

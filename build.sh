@@ -9,8 +9,9 @@ targets() {
   cat <<'EOF'
   ./build.sh build    compile everything, warnings are errors
                       --configuration=Debug|Release
-  ./build.sh test     every test, one project after the other; closes with 'N passed, N failed, N skipped'
-                      --project=NAME (part of a project's name) --filter=EXPRESSION (as in dotnet test)
+  ./build.sh test     the quick tests; closes with 'N passed, N failed, N skipped'
+                      --all (also real processes, packages, upgrades and examples)
+                      --project=NAME (part of a project's name) --filter=EXPRESSION (as in dotnet test): from both tiers
   ./build.sh demo     the main job: three processes, real input, kill -9 of the leader, nothing lost
                       --fresh=true (throw away the data of former runs)
   ./build.sh simulate simulated clusters under faults, 100,000 seeds from a fresh one on; a failure is shrunk and drawn
@@ -18,10 +19,10 @@ targets() {
   ./build.sh bench    the whole benchmark: three processes, every load, journal and failure; table and plot under artifacts/bench
                       --seconds=S --runs=N --postgresql=CONNECTION
   ./build.sh pack     NuGet packages under artifacts/packages
-                      --suffix=TEXT (a preview: 0.1.0-TEXT)
+                      --suffix=TEXT (a preview: 0.3.0-TEXT)
   ./build.sh format   rewrite white space as .editorconfig says
-  ./build.sh verify   read-only: format, warnings as errors, tests, repository rules
-  ./build.sh rules    read-only: the repository rules alone
+  ./build.sh verify   read-only: rules, then all tests
+  ./build.sh rules    read-only: the repository rules and the format check
   ./build.sh clean    remove bin, obj and artifacts
 EOF
 }
@@ -31,7 +32,7 @@ for arg in "$@"; do
   case "$arg" in
     -h|--help) help=1 ;;
     -*) args+=("$arg") ;;
-    *) if [ -z "$target" ]; then target="${arg,,}"; else args+=("$arg"); fi ;;
+    *) if [ -z "$target" ]; then target="$(printf %s "$arg" | tr '[:upper:]' '[:lower:]')"; else args+=("$arg"); fi ;;
   esac
 done
 

@@ -3,6 +3,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Hosting.Tests;
 
 /// <summary>The first program of the README: it is printed as it is built, and does what the README says.</summary>
+[Trait("Tier", "Full")]
 public sealed class ReadmeSpec : IDisposable
 {
     private readonly TemporaryFolder _data = new();

@@ -5,6 +5,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Hosting.Tests;
 
 /// <summary>examples/WebCluster: a server that holds no member of the stream uses it all the same.</summary>
+[Trait("Tier", "Full")]
 public sealed class WebClusterSpec : IDisposable
 {
     private readonly TemporaryFolder _data = new();

@@ -8,6 +8,7 @@ using Xunit.Abstractions;
 namespace RaftActors.Journal.Tests;
 
 /// <summary>Prints what the log and the journal do in a second. RAFT_MEASURE=1 takes more events.</summary>
+[Trait("Tier", "Full")]
 public sealed class MeasureSpec(ITestOutputHelper output) : IDisposable
 {
     private static readonly bool Long = Environment.GetEnvironmentVariable("RAFT_MEASURE") == "1";

@@ -9,6 +9,7 @@ namespace RaftActors.Hosting.Tests.Kubernetes;
 /// The manifest beside WebCounter, without a cluster to run it: processes with the settings that it gives its containers, asked where its
 /// probes ask, and repaired with the commands that the README names.
 /// </summary>
+[Trait("Tier", "Full")]
 public sealed partial class KubernetesSpec : IDisposable
 {
     private static readonly string Example = Path.Combine(Repository.Root, "examples", "WebCounter");

@@ -6,6 +6,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Hosting.Tests.Packages;
 
 /// <summary>What <c>./build.sh pack</c> makes, used by somebody who has no clone of the repository.</summary>
+[Trait("Tier", "Full")]
 public sealed class PackagesSpec(PackagesFixture made) : IClassFixture<PackagesFixture>
 {
     [Fact]

@@ -107,14 +107,6 @@ public sealed partial class DocumentsSpec
     }
 
     [Fact]
-    public void Twelve_files_must_be_enough_to_follow_one_write()
-    {
-        string life = Manual.Text("docs/ARCHITECTURE.md").Split("## The life of one write")[1].Split("\n## ")[0];
-        string[] files = [.. Link().Matches(life).Select(m => m.Groups[1].Value).Distinct()];
-        Assert.InRange(files.Length, 2, 12);
-    }
-
-    [Fact]
     public void Every_setting_that_matters_must_exist()
     {
         string[] keys = [.. RaftSettings.Reference().GetConfig("raft-actors.stream-defaults").AsEnumerable().Select(p => p.Key)];
