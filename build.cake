@@ -110,6 +110,23 @@ Task("Pack").Does(() => Dotnet($"pack {Solution} -c {configuration} -o artifacts
     + " -p:ContinuousIntegrationBuild=true -v quiet -nologo"
     + (Argument("suffix", "") is { Length: > 0 } suffix ? $" --version-suffix {suffix}" : "")));
 
+// docfx is large, so only this target installs it.
+Task("Docs").Does(() =>
+{
+    CleanDirectories(new[] { "artifacts/api", "artifacts/api-assemblies", "artifacts/docs" });
+    // Between them, these bring every library and what it depends on.
+    foreach (var name in new[] { "Node", "Dcf" })
+    {
+        Dotnet($"build src/RaftActors.{name} -c {configuration} -v quiet -nologo -clp:NoSummary");
+        CopyFiles($"src/RaftActors.{name}/bin/{configuration}/net10.0/*.{{dll,xml}}", "artifacts/api-assemblies");
+    }
+    var runtime = System.IO.Path.GetDirectoryName(typeof(object).Assembly.Location);
+    var aspNetCore = runtime.Replace("Microsoft.NETCore.App", "Microsoft.AspNetCore.App");
+    CopyFiles($"{aspNetCore}/*.dll", "artifacts/api-assemblies");
+    Dotnet("tool exec docfx@2.81.0 --yes -- docs/docfx.json --logLevel warning");
+    Console.WriteLine("The API reference is in artifacts/docs/index.html.");
+});
+
 // By folder: white space needs no compilation.
 const string FormatWhitespace = "format whitespace . --folder --include src/ tests/ examples/ --exclude **/obj/ **/bin/";
 

@@ -20,6 +20,7 @@ targets() {
                       --seconds=S --runs=N --postgresql=CONNECTION
   ./build.sh pack     NuGet packages under artifacts/packages
                       --suffix=TEXT (a preview: 0.3.0-TEXT)
+  ./build.sh docs     the API reference, built with docfx, under artifacts/docs
   ./build.sh format   rewrite white space as .editorconfig says
   ./build.sh verify   read-only: rules, then all tests
   ./build.sh rules    read-only: the repository rules and the format check
