@@ -27,6 +27,8 @@ internal static class Program
             MembersCommand.Create(),
             TransferCommand.Create(),
             RecoverCommand.Create(),
+            SkipCommand.Create(),
+            RebuildCommand.Create(),
             PauseCommand.Create(),
             ReadOnlyCommand.Create(),
             SnapshotCommand.Create(),

@@ -56,6 +56,15 @@ public sealed class CommittedEntries : IEnumerable<CommittedEntry>
     /// <summary>How many entries, at least 1.</summary>
     public int Count { get; }
 
+    /// <summary>
+    /// The state machine version under which these entries were written (<see cref="IStateMachine.StateMachineVersion"/>). It is the same
+    /// on every member and in every replay, so changed logic should depend on it.
+    /// </summary>
+    public int EffectiveVersion { get; internal set; }
+
+    /// <summary>The entry at which a typed state machine threw.</summary>
+    internal LogIndex? FailedAt { get; set; }
+
     /// <summary>The first entry that the state machine has taken back; null while it has not.</summary>
     internal LogIndex? RolledBackFrom { get; private set; }
 
@@ -128,6 +137,23 @@ public sealed class CommittedEntries : IEnumerable<CommittedEntry>
     IEnumerator<CommittedEntry> IEnumerable<CommittedEntry>.GetEnumerator() => GetEnumerator();
 
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
+
+    /// <summary>Answers one entry in place of the state machine, and returns the others; null when none is left.</summary>
+    internal CommittedEntries? Without(LogIndex index, ReadOnlyMemory<byte> reply)
+    {
+        foreach (CommittedEntry entry in this)
+        {
+            if (entry.Index == index)
+            {
+                entry.Reply(reply);
+                bool[] skipped = _skipped is null ? new bool[_batch.Count] : [.. _skipped];
+                skipped[index - _batch.FirstIndex] = true;
+                return Count == 1 ? null : new CommittedEntries(_batch, _from, _to, Count - 1, _waiters, _firstWaiter, skipped);
+            }
+        }
+
+        return this;
+    }
 
     private bool IsSkipped(LogIndex index) => _skipped is not null && _skipped[index - _batch.FirstIndex];
 

@@ -37,9 +37,23 @@ public interface IStateMachine
         throw new NotSupportedException($"{GetType().Name} does not implement {nameof(Query)}.");
 
     /// <summary>
-    /// A digest of the state, for status and for comparing members. Equal states must give equal values. Called now and then, so it should be cheap.
+    /// A digest of the state. Members compare it at the same index, and one that differs from the majority stops serving. Equal states
+    /// must give equal values in every process, so do not use <c>GetHashCode</c>. Called for every status, so it should be cheap.
     /// </summary>
     ulong StateHash() => 0;
+
+    /// <summary>
+    /// The highest version of the application's logic that this class implements; a constant, 0 or more. Raise it when <see cref="Apply"/>
+    /// changes, and choose the logic by <see cref="CommittedEntries.EffectiveVersion"/>, which rises when every voter has the version.
+    /// </summary>
+    int StateMachineVersion => 0;
+
+    /// <summary>The effective version rises here, at the same log index on every member. May change the state, deterministically.</summary>
+    /// <param name="previous">The version of the entries so far; 0 in a new stream.</param>
+    /// <param name="current">The version of the entries that follow. Versions in between may be left out.</param>
+    void OnVersionRaised(int previous, int current)
+    {
+    }
 
     /// <summary>
     /// True when <see cref="SaveSnapshotAsync"/> and <see cref="LoadSnapshotAsync"/> work. Without them the log is kept whole for ever and replayed at each start.

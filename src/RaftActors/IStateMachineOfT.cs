@@ -7,8 +7,8 @@ namespace RaftActors;
 /// <remarks>
 /// Every method is called by one caller, one call at a time. To keep the log short, implement <see cref="ISnapshotOf{TState}"/> or, for a state that is too large for one object,
 /// <see cref="IStreamedSnapshots"/> too; without either the log is kept whole and replayed at each start.
-/// <para>Commands live in the log for as long as it is kept: a new version of the application must be able to read the old ones. With Akka's JSON serializer that means to keep the
-/// type's name and to add properties only; a <c>SerializerWithStringManifest</c> of your own can do more.</para>
+/// <para>Commands live in the log for as long as it is kept: a new version of the application must be able to read the old ones.
+/// docs/VERSIONING.md describes how commands, state and logic can change.</para>
 /// </remarks>
 /// <typeparam name="TCommand">The base type of all commands.</typeparam>
 /// <typeparam name="TResult">What a command answers.</typeparam>
@@ -25,12 +25,32 @@ public interface IStateMachine<in TCommand, out TResult>
     /// <param name="id">Its term and index, the same on every member.</param>
     TResult Apply(TCommand command, EntryId id) => Apply(command);
 
+    /// <summary>The same for a state machine whose logic has changed (<see cref="StateMachineVersion"/>).</summary>
+    /// <param name="command">The command.</param>
+    /// <param name="id">Its term and index, the same on every member.</param>
+    /// <param name="version">The version that was effective when it was written: the same on every member and in every replay.</param>
+    TResult Apply(TCommand command, EntryId id, int version) => Apply(command, id);
+
+    /// <summary>
+    /// The highest version of the application's logic that this class implements; a constant, 0 or more. Raise it when the logic changes
+    /// or a command with a <see cref="RequiresVersionAttribute"/> is added. It becomes effective when every voter has it.
+    /// </summary>
+    int StateMachineVersion => 0;
+
+    /// <inheritdoc cref="IStateMachine.OnVersionRaised"/>
+    void OnVersionRaised(int previous, int current)
+    {
+    }
+
     /// <summary>Answers a query without changing the state (<see cref="RaftStream{TCommand, TResult}.QueryAsync"/>).</summary>
     /// <param name="query">What the client asks. Like the answer it goes through a serializer, so it may come from another node.</param>
     /// <exception cref="NotSupportedException">The default: this state machine answers no queries.</exception>
     object? Query(object query) => throw new NotSupportedException($"{GetType().Name} does not implement {nameof(Query)}.");
 
-    /// <summary>A digest of the state, for comparing members. Equal states must give equal values.</summary>
+    /// <summary>
+    /// A digest of the state, for comparing members. Equal states must give equal values in every process, so do not use
+    /// <c>GetHashCode</c>. Without it, members compare a digest of <see cref="ISnapshotOf{TState}.Save"/>.
+    /// </summary>
     ulong StateHash() => 0;
 
     /// <summary>This member leads, and everything that earlier terms committed is applied.</summary>

@@ -60,6 +60,25 @@ public interface IStreamOperator
     /// <param name="cancellationToken">Stops waiting; the mode is ended all the same.</param>
     Task LeaveReadOnlyModeAsync(CancellationToken cancellationToken = default);
 
+    /// <summary>
+    /// Skips, on all members and for good, an entry that has stopped every member's state machine. Only the leader can. Refused if any
+    /// member has applied the entry or does not answer.
+    /// </summary>
+    /// <param name="index">The entry, as <see cref="StreamStatus.HealthReason"/> names it.</param>
+    /// <param name="confirm">False only checks the members and returns the entry in readable form.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    Task<RepairAnswer> SkipEntryAsync(LogIndex index, bool confirm, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(SkipEntryAsync)}.");
+
+    /// <summary>
+    /// Replaces this member's state with a fresh snapshot of the leader's; without snapshots, the member replays its log. It keeps its
+    /// log and its vote, and does not serve meanwhile.
+    /// </summary>
+    /// <param name="timeout">How long the copy may take; null for 10 minutes.</param>
+    /// <param name="cancellationToken">Stops waiting, not the rebuild.</param>
+    Task<RepairAnswer> RebuildAsync(TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(RebuildAsync)}.");
+
     /// <summary>Lets this very member stand for election now.</summary>
     /// <param name="cancellationToken">Stops waiting.</param>
     Task TriggerElectionAsync(CancellationToken cancellationToken = default);

@@ -98,4 +98,7 @@ public enum RefusalCode : byte
 
     /// <summary>The leader is in read-only mode (<see cref="RaftStream.EnterReadOnlyModeAsync"/>): an operator wants no writes for now.</summary>
     ReadOnly = 11,
+
+    /// <summary>The command needs a version that not every member runs yet. It can be proposed again after the upgrade.</summary>
+    VersionNotEffective = 12,
 }

@@ -60,6 +60,15 @@ public sealed record StreamStatus
     /// <summary><see cref="IStateMachine.StateHash"/> at <see cref="AppliedIndex"/>.</summary>
     public ulong StateHash { get; init; }
 
+    /// <summary>The last index at which this member's state was found equal to the majority's; 0 when none was since it started.</summary>
+    public LogIndex VerifiedIndex { get; init; }
+
+    /// <summary>The <see cref="IStateMachine.StateMachineVersion"/> of this member's code.</summary>
+    public int StateMachineVersion { get; init; }
+
+    /// <summary>The state machine version in force, as far as this member has applied the log.</summary>
+    public int EffectiveVersion { get; init; }
+
     /// <summary>Client sessions that are open at <see cref="AppliedIndex"/>.</summary>
     public int Sessions { get; init; }
 
@@ -179,4 +188,18 @@ public enum StreamHealth
     /// cref="StreamStatus.IsReady"/> is false too. It passes with the disk's trouble.
     /// </summary>
     SlowDisk = 7,
+
+    /// <summary>The log holds something that needs a newer version of the application. The member votes, but has paused applying.</summary>
+    NeedsUpgrade = 12,
+
+    /// <summary>
+    /// The member's state differs from the majority's. It votes, but does not serve until <see cref="IStreamOperator.RebuildAsync"/>.
+    /// </summary>
+    Diverged = 13,
+
+    /// <summary>The members' states differ and no majority agrees, so it is unknown which is right. The member keeps serving.</summary>
+    Disputed = 14,
+
+    /// <summary>The typed state does not read back as it was saved. The member serves, but takes no snapshots, so its log grows.</summary>
+    SnapshotMismatch = 15,
 }

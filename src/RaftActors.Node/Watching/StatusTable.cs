@@ -37,7 +37,7 @@ internal static class StatusTable
     {
         (string Address, MemberReport Report)[] all = [.. answers.SelectMany(a => a.Reports.Select(r => (a.Address, r)))];
         var streams = all.GroupBy(m => m.Report.StreamId)
-            .OrderBy(s => s.All(m => m.Report.IsReady))
+            .OrderBy(s => s.All(m => IsWell(m.Report)))
             .ThenBy(s => s.First().Report.Name, StringComparer.Ordinal)
             .ThenBy(s => s.Key);
         foreach (IGrouping<uint, (string Address, MemberReport Report)> stream in streams)
@@ -64,9 +64,11 @@ internal static class StatusTable
         Cell(Number(member.Term)),
         Cell(Number(member.Commit)),
         Cell(Number(lag), lag > 0 ? Middling : Style.Plain),
-        Cell(HealthOf(member), member.Health == "failed" ? Bad : member.IsReady ? Good : Middling),
+        Cell(HealthOf(member), member.Health is "failed" or "diverged" or "disputed" ? Bad : IsWell(member) ? Good : Middling),
         Cell(member.IsLeader && member.LeaderSince is { } since ? TimeOf(since) : ""),
     ];
+
+    private static bool IsWell(MemberReport member) => member.IsReady && member.Health == "healthy";
 
     private static string HealthOf(MemberReport member) =>
         member.HealthReason is { Length: > 0 } reason ? $"{member.Health}: {reason}"

@@ -18,6 +18,8 @@ internal static class AdminCommands
     public const string Elect = "elect";
     public const string Snapshot = "snapshot";
     public const string Truncate = "truncate";
+    public const string Skip = "skip";
+    public const string Rebuild = "rebuild";
     public const string Tune = "tune";
     public const string Recover = "recover";
 
@@ -30,7 +32,7 @@ internal static class AdminCommands
     private const string Usage =
         "allowed: status; recover STREAM ID,.. ID:TERM:INDEX:TERM:INDEX,..|- strict|shorter [ID=ADDRESS,..] LOSS-ACCEPTED; "
         + MembershipWords.Usage + "; transfer STREAM ID|0 MS; pause STREAM ID MS; read-only STREAM on|off; step-down STREAM; elect STREAM; "
-        + "snapshot STREAM; truncate STREAM INDEX; tune STREAM JSON";
+        + "snapshot STREAM; truncate STREAM INDEX; tune STREAM JSON; skip STREAM INDEX show|confirmed; rebuild STREAM MS";
 
     /// <summary>Does what the words say.</summary>
     /// <param name="streams">The streams of this node.</param>
@@ -71,6 +73,9 @@ internal static class AdminCommands
                 [Truncate, _, var index] when long.TryParse(index, NumberStyles.None, CultureInfo.InvariantCulture, out long first) =>
                     Say(stream.TruncateLogAsync(new LogIndex(first)), OperatorAnswerJson.Write),
                 [Tune, _, var json] when TryTuning(json, out RaftTuning? tuning) => Say(stream.TuneAsync(tuning!)),
+                [Skip, _, var index, "show" or "confirmed"] when long.TryParse(index, CultureInfo.InvariantCulture, out long entry) =>
+                    Say(stream.SkipEntryAsync(new LogIndex(entry), words[3] == "confirmed"), static a => a.ToJson()),
+                [Rebuild, _, var wait] when MembershipWords.TryTime(wait, out TimeSpan t) => Say(stream.RebuildAsync(t), a => a.ToJson()),
                 [Snapshot, _] => Say(stream.TakeSnapshotAsync(), OperatorAnswerJson.Write),
                 [ReadOnly, _, "on"] => Say(stream.EnterReadOnlyModeAsync()),
                 [ReadOnly, _, "off"] => Say(stream.LeaveReadOnlyModeAsync()),

@@ -49,5 +49,16 @@ internal sealed class LeaderOrMemberOperator(RaftAdmin admin, RaftStream member)
 
     public Task StepDownAsync(CancellationToken cancellationToken) => member.StepDownAsync(cancellationToken);
 
+    public async Task<RepairAnswer> SkipEntryAsync(LogIndex index, bool confirm, CancellationToken cancellationToken)
+    {
+        RepairAnswer answer = await member.SkipEntryAsync(index, confirm, cancellationToken).ConfigureAwait(false);
+        return answer.LeaderAddress is { } leader
+            ? await At(leader).SkipEntryAsync(index, confirm, cancellationToken).ConfigureAwait(false)
+            : answer;
+    }
+
+    public Task<RepairAnswer> RebuildAsync(TimeSpan? timeout, CancellationToken cancellationToken) =>
+        member.RebuildAsync(timeout, cancellationToken);
+
     private IStreamOperator At(string leader) => admin.OperatorAt(leader, admin.SystemName, Id);
 }

@@ -44,6 +44,12 @@ internal readonly struct OperatorAnswerReader : IDisposable
         ? new LogTruncated(new LogIndex(Number("first_kept")))
         : new LogNotTruncated(Reason, new LogIndex(Number("highest")));
 
+    public RepairAnswer Repair()
+    {
+        _ = Enum.TryParse(Text("outcome"), ignoreCase: true, out RepairOutcome outcome);
+        return new RepairAnswer(outcome, Reason) { Entry = Text("entry"), LeaderAddress = LeaderAddress };
+    }
+
     public RecoveryAnswer Recovery() =>
         IsDone ? new RecoveryForcedHere(
             new Generation((uint)Number("generation"), new NodeId((uint)Number("generation_origin"))),

@@ -58,6 +58,15 @@ internal sealed class RemoteStreamOperator(
 
     public Task StepDownAsync(CancellationToken cancellationToken) => DoAsync($"{AdminCommands.StepDown} {stream}", cancellationToken);
 
+    public Task<RepairAnswer> SkipEntryAsync(LogIndex index, bool confirm, CancellationToken cancellationToken) =>
+        AskAsync($"{AdminCommands.Skip} {stream} {index} {(confirm ? "confirmed" : "show")}", static a => a.Repair(), cancellationToken);
+
+    public Task<RepairAnswer> RebuildAsync(TimeSpan? timeout, CancellationToken cancellationToken)
+    {
+        TimeSpan wait = timeout ?? Internal.Replicas.PendingRebuild.DefaultTimeout;
+        return AskAsync($"{AdminCommands.Rebuild} {stream} {MembershipWords.Milliseconds(wait)}", a => a.Repair(), cancellationToken, wait);
+    }
+
     private Task DoAsync(string words, CancellationToken cancellationToken) => AskAsync(words, static _ => true, cancellationToken);
 
     private async Task<T> AskAsync<T>(

@@ -52,6 +52,9 @@ public static class StreamStatusJson
             json.WriteString("identity", status.Identity.ToString());
             json.WriteBoolean("lost_journal", status.HasLostJournal);
             json.WriteNumber("sessions", status.Sessions);
+            json.WriteNumber("verified_index", status.VerifiedIndex.Value);
+            json.WriteNumber("state_machine_version", status.StateMachineVersion);
+            json.WriteNumber("effective_version", status.EffectiveVersion);
             WriteMembership(json, status.Membership);
             WritePeers(json, status.Peers);
             WriteQueues(json, status.Queues);
@@ -64,8 +67,10 @@ public static class StreamStatusJson
         return Encoding.UTF8.GetString(buffer.WrittenSpan);
     }
 
-    private static string WordFor(StreamHealth health) => health switch
+    internal static string WordFor(StreamHealth health) => health switch
     {
+        StreamHealth.NeedsUpgrade => "needs-upgrade",
+        StreamHealth.SnapshotMismatch => "snapshot-mismatch",
         StreamHealth.CatchingUp => "catching-up",
         StreamHealth.SlowDisk => "slow-disk",
         _ => health.ToString().ToLowerInvariant(),

@@ -269,6 +269,10 @@ public sealed record StreamSettings
     [Setting]
     public required TimeSpan SnapshotRetryInterval { get; init; }
 
+    /// <summary><c>state-check-interval</c>; zero for never.</summary>
+    [Setting(Least = 0)]
+    public TimeSpan StateCheckInterval { get; init; }
+
     /// <summary><c>max-snapshot-transfers</c>.</summary>
     [Setting]
     public required int MaxSnapshotTransfers { get; init; }

@@ -71,4 +71,7 @@ public enum PeerFrameType : byte
 
     /// <summary>Frames of several streams in one; only over Akka.Remote, and for nodes that have shown that they read it.</summary>
     Bundle = 23,
+
+    /// <summary>State machine versions, state hashes, skipped entries and rebuilds. Releases up to 0.2.0 do not read it.</summary>
+    Replica = 29,
 }

@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Serialization;
 using RaftActors.Administration;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Replicas;
 using RaftActors.Internal.Wire;
 using RaftActors.Remoting;
 
@@ -55,6 +56,7 @@ public sealed class FrozenBytesSpec : Akka.TestKit.Xunit2.TestKit
         ("ForwardReply", ForwardBody.Encode([.. Answers().Select((a, i) => ((ulong)i, a))], new Term(6), Stream, From, To)),
         ("ForwardInquiry", ForwardBody.EncodeInquiry([7, 8], 9, Stream, From, To)),
         ("Traces", TraceBody.Encode([new TracedWrite(7, Trace)], areEntries: true, new Term(6), Stream, From, To, default)),
+        ("Replica", ReplicaBody.Encode(new ReplicaEnvelope(From, new Term(6), new HashPoll(new LogIndex(7))), Stream, To, default)),
         ("UserMessage", UserMessageBody.Encode(7, "abc"u8, Stream, From, To)),
         ("Fragment", Fragments.Split(new PeerFrame(new byte[100]), 99, 7, Stream, From, To).First()),
         ("FragmentReceived", Fragments.Acknowledge([7, 0, 0, 0, 0, 0, 0, 0], Stream, From, To)),
@@ -100,7 +102,7 @@ public sealed class FrozenBytesSpec : Akka.TestKit.Xunit2.TestKit
                 Assert.True(BundleBody.TryDecode(frame, out List<PeerFrame>? bundled, out error), error);
                 Assert.Equal(frame.Bytes.ToArray(), BundleBody.Encode(bundled).Bytes.ToArray());
             }
-            else if (name[0] is not ('F' or 'U' or 'Q' or 'C') && header.Type != PeerFrameType.Traces)
+            else if (name[0] is not ('F' or 'U' or 'Q' or 'C') && header.Type is not (PeerFrameType.Traces or PeerFrameType.Replica))
             {
                 Assert.True(PeerBody.TryDecode(header, body, out PeerMessage? read, out error), error);
                 Assert.Equal(frame.Bytes.ToArray(), PeerBody.Encode(read, Stream, From, To).Bytes.ToArray());
@@ -142,6 +144,7 @@ public sealed class FrozenBytesSpec : Akka.TestKit.Xunit2.TestKit
         string[] frozen =
         [
             "EntryTooLarge", "TermChanged", "StreamNotFound", "Stopping", "StateMachineFailed", "Invalid", "StreamFailed", "Cancelled", "SessionExpired", "SessionSerialTooOld", "SessionResultForgotten", "ReadOnly",
+            "VersionNotEffective",
         ];
         Assert.Equal(frozen, Enum.GetNames<RefusalCode>());
         foreach (RefusalCode code in Enum.GetValues<RefusalCode>())

@@ -95,6 +95,7 @@ public sealed class ReplicatorActorSpec : Akka.TestKit.Xunit2.TestKit
         AppendEntriesReply reply = new(new Term(1), 9, Accepted: true, new LogIndex(4));
         In(PeerBody.Encode(reply, new StreamId(5), Peer, Me));
         Assert.Equal(new RaftInput.Received(Peer, reply), ExpectMsg<RaftInput.Received>());
+        ExpectMsg(new Internal.Replicas.PeerSeen(Peer, IsOld: true));
 
         PeerFrame large = PeerBody.Encode(Append(1, 50_000), new StreamId(5), Peer, Me);
         foreach (PeerFrame fragment in Fragments.Split(large, MaxFrame, 77, new StreamId(5), Peer, Me))

@@ -13,6 +13,9 @@ internal sealed class LocalNetwork(LocalCluster cluster, ClusterRandom random, L
 
     public LocalNetworkOptions Options { get; set; } = options;
 
+    /// <summary>Changes a frame from one member to another, or drops it with null: how tests imitate an older release.</summary>
+    public Func<NodeId, NodeId, PeerFrame, PeerFrame?> Rewrite { get; set; } = static (_, _, frame) => frame;
+
     public void Cut(NodeId from, NodeId to) => _cut.Add((from, to));
 
     public void Mend(NodeId from, NodeId to) => _cut.Remove((from, to));
@@ -31,11 +34,12 @@ internal sealed class LocalNetwork(LocalCluster cluster, ClusterRandom random, L
 
     public void Send(MemberRun from, NodeId to, PeerFrame frame)
     {
-        if (!from.Alive)
+        if (!from.Alive || Rewrite(from.Member.Id, to, frame) is not { } rewritten)
         {
             return;
         }
 
+        frame = rewritten;
         NodeId source = from.Member.Id;
         (string text, PeerMessage? message) = Read(frame);
         object what = message is null ? text : message;

@@ -24,7 +24,7 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
     private LogIndex _index;
     private Term _term;
 
-    public ReadOnlyMemory<byte> Data { get; private set; } = data;
+    public ReadOnlyMemory<byte> Data { get; set; } = data;
 
     public ulong Key { get; private set; } = key;
 

@@ -50,6 +50,10 @@ internal static class RaftMeter
         Gauge("raftactors.role", "{member}", "1 for the role that this member has, 0 for the others.", Roles),
         Gauge("raftactors.term", "{term}", "The current term.", s => [Of(s, s.Term.Value)]),
         Gauge("raftactors.ready", "{member}", "1 when this member takes part, is up to date and knows a leader.", s => [Of(s, s.IsReady ? 1 : 0)]),
+        Gauge("raftactors.health", "{member}", "1 for the health that this member has, 0 for the others.", Healths),
+        Gauge("raftactors.state.diverged", "{member}", "1 when this member is diverged or disputed.", Divergence),
+        Gauge("raftactors.state.verified.index", "{entry}", "Where the state last matched.", s => [Of(s, s.VerifiedIndex.Value)]),
+        Gauge("raftactors.version.effective", "{version}", "The state machine version in force.", s => [Of(s, s.EffectiveVersion)]),
         Gauge("raftactors.commit.index", "{entry}", "The highest index known to be committed.", s => [Of(s, s.CommitIndex.Value)]),
         Gauge("raftactors.commit.lag", "{entry}", "Entries in this member's log that are not known to be committed.", s => [Of(s, Math.Max(0, s.LastEntry.Index - s.CommitIndex))]),
         Gauge("raftactors.apply.lag", "{entry}", "Committed entries that are not applied here yet.", s => [Of(s, Math.Max(0, s.CommitIndex - s.AppliedIndex))]),
@@ -112,6 +116,12 @@ internal static class RaftMeter
 
     private static IEnumerable<Measurement<long>> Roles(StreamStatus status) =>
         Enum.GetValues<Role>().Select(r => Of(status, r == status.Role ? 1 : 0, new KeyValuePair<string, object?>("raftactors.role", ProposalMeasure.Snake(r.ToString()))));
+
+    private static IEnumerable<Measurement<long>> Healths(StreamStatus status) => Enum.GetValues<StreamHealth>().Select(
+        h => Of(status, h == status.Health ? 1 : 0, new KeyValuePair<string, object?>("raftactors.health", StreamStatusJson.WordFor(h))));
+
+    private static IEnumerable<Measurement<long>> Divergence(StreamStatus status) =>
+        [Of(status, status.Health is StreamHealth.Diverged or StreamHealth.Disputed ? 1 : 0)];
 
     private static IEnumerable<Measurement<long>> Peers(StreamStatus status) =>
         status.Peers.Select(p => Of(status, Math.Max(0, status.LastEntry.Index - p.Match), new KeyValuePair<string, object?>("raftactors.peer.id", (long)p.Node.Value)));

@@ -9,6 +9,9 @@ namespace RaftActors.Internal.Node;
 /// <param name="Waiters">One per entry of the batch, from its first index on; null when nobody waits here.</param>
 internal sealed record ApplyRun(EntryBatch Batch, LogIndex From, LogIndex To, PendingProposal[]? Waiters)
 {
+    /// <summary>Entries that an operator has skipped; nearly always null.</summary>
+    public LogIndex[]? Skipped { get; init; }
+
     public int Entries => (int)(To - From) + 1;
 
     /// <summary>

@@ -1,4 +1,5 @@
 using RaftActors.Internal.Clients;
+using RaftActors.Internal.Replicas;
 using RaftActors.Internal.StateMachine;
 
 namespace RaftActors.Internal.Node;
@@ -21,6 +22,26 @@ internal sealed class Applying(int window, OpenProposals proposals)
 
     /// <summary>Why the state machine applies nothing any more; null while it works.</summary>
     public string? Failure { get; private set; }
+
+    /// <summary>The health that goes with <see cref="Failure"/>.</summary>
+    public StreamHealth FailureHealth { get; private set; }
+
+    /// <summary>One of these entries has caused <see cref="Failure"/>.</summary>
+    public ApplyRun? Suspects { get; private set; }
+
+    /// <summary>The members' states differ, and no majority agrees.</summary>
+    public string? Dispute { get; set; }
+
+    /// <summary>Why the last snapshot did not read back as it was saved.</summary>
+    public string? SnapshotMismatch { get; set; }
+
+    /// <summary>Trouble with the state that does not stop this member from serving.</summary>
+    public (StreamHealth Health, string? Why)? Warning =>
+        Dispute is not null ? (StreamHealth.Disputed, Dispute)
+        : SnapshotMismatch is not null ? (StreamHealth.SnapshotMismatch, SnapshotMismatch)
+        : null;
+
+    public SkippedEntries? Skips { get; set; }
 
     /// <summary>The state machine's actor is gone: it answers nobody.</summary>
     public bool HasEnded { get; set; }
@@ -57,14 +78,15 @@ internal sealed class Applying(int window, OpenProposals proposals)
         }
 
         List<ApplyRun> runs = [];
-        while (_givenEntries < window && _waiting.TryDequeue(out ApplyRun? run))
+        while (_givenEntries < window && _waiting.TryPeek(out ApplyRun? next) && (Skips is null ? next : Skips.Admit(next)) is { } run)
         {
+            _waiting.Dequeue();
             _givenEntries += run.Entries;
             _given.Enqueue(run);
             runs.Add(run);
         }
 
-        return new ApplyRuns(runs);
+        return runs.Count == 0 ? null : new ApplyRuns(runs);
     }
 
     /// <summary>The state machine has applied everything up to here.</summary>
@@ -98,6 +120,8 @@ internal sealed class Applying(int window, OpenProposals proposals)
     public void OnFailed(ApplyFailed failed)
     {
         Failure = failed.Reason;
+        FailureHealth = failed.Health;
+        Suspects = failed.Suspects;
         _appliedExactly = failed.IsExact ? failed.Applied : null;
         foreach (ApplyRun run in _given.Concat(_waiting))
         {

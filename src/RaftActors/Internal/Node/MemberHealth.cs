@@ -25,7 +25,7 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
     public (StreamHealth Health, string? Why) Read()
     {
         RaftCore core = node.Core;
-        return applying.Failure is { } failure ? (StreamHealth.Failed, failure)
+        return applying.Failure is { } failure ? (applying.FailureHealth, failure)
             : WhyItLacksEntries is { } why ? (core.IsRemoved && !core.HasLostJournal ? StreamHealth.Removed : StreamHealth.Failed, why)
             : core.Leader.IsNone
                 ? (StreamHealth.NoLeader, core.IsJoining ? "this member waits to be added to the stream" : "no leader is known")
@@ -33,14 +33,16 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
                 ? (StreamHealth.CatchingUp,
                     $"this member has applied {applying.Applied}, and the leader had committed {_leaderHad} when it was met")
             : disk.WhySlow is { } slow ? (StreamHealth.SlowDisk, slow)
-            : (StreamHealth.Healthy, null);
+            : applying.Warning ?? (StreamHealth.Healthy, null);
     }
 
     /// <summary>
     /// Whether clients are served here with this health. A slow disk is no reason to send them elsewhere, since the others may have the
     /// same; one that does not answer is.
     /// </summary>
-    public bool Serves(StreamHealth health) => health == StreamHealth.Healthy || (health == StreamHealth.SlowDisk && !disk.IsSilent);
+    public bool Serves(StreamHealth health) =>
+        health is StreamHealth.Healthy or StreamHealth.Disputed or StreamHealth.SnapshotMismatch
+        || (health == StreamHealth.SlowDisk && !disk.IsSilent);
 
     /// <summary>Another leader: what that one has committed is not known yet.</summary>
     public void OnNewLeader()
@@ -101,7 +103,7 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
         {
             LogLines.DiskIsSlow(node.Log, node.Link.Id, node.Link.Self, why!);
         }
-        else
+        else if (applying.Warning is null)
         {
             LogLines.TakesPartAgain(node.Log, node.Link.Id, node.Link.Self);
         }

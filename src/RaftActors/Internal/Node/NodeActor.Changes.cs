@@ -109,8 +109,7 @@ internal sealed partial class NodeActor
         _applying.OnFailed(failed);
         _snapshots.OnStateMachineFailed();
         Step(new RaftInput.StateMachineFailed());
-        LogLines.StateMachineFailed(_log, failed.Cause, _link.Id, Me, failed.Reason);
-        Context.Parent.Tell(new StateMachineFailed(failed.Reason, failed.Cause));
+        Report(failed);
         LetAnotherLead();
     }
 

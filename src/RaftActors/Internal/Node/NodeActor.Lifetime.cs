@@ -2,6 +2,7 @@ using Akka.Actor;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Log;
 using RaftActors.Internal.Peers;
+using RaftActors.Internal.Replicas;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.StateMachine;
 using RaftActors.Internal.Streams;
@@ -37,7 +38,7 @@ internal sealed partial class NodeActor
                 }
 
                 break;
-            case RaftInput or StrangerFrame or SpeaksFromElsewhere or ForwardedAnswers or TracedEntries:
+            case RaftInput or StrangerFrame or SpeaksFromElsewhere or ForwardedAnswers or TracedEntries or IReplicaEvent:
                 // Peers do not know that this member is not there yet.
                 break;
             default:

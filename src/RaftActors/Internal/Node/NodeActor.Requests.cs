@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Replicas;
 using RaftActors.Internal.StateMachine;
 
 namespace RaftActors.Internal.Node;
@@ -31,6 +32,10 @@ internal sealed partial class NodeActor
                 break;
             case PendingStatus status:
                 Take(status);
+                break;
+            case PendingRepair repair:
+                _replicas.Take(repair);
+                AfterReplicaEvent();
                 break;
             case PendingEntryRead entry:
                 _journalReads.Take(entry);
@@ -176,6 +181,7 @@ internal sealed partial class NodeActor
                 Reads = _reads.Count,
             },
         };
+        request.SoFar = _replicas.Complete(request.SoFar);
         if (_applying.HasEnded)
         {
             request.TimeOut();

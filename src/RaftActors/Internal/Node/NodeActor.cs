@@ -9,6 +9,7 @@ using RaftActors.Internal.Election;
 using RaftActors.Internal.Log;
 using RaftActors.Internal.Peers;
 using RaftActors.Internal.Quiescence;
+using RaftActors.Internal.Replicas;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.StateMachine;
 using RaftActors.Internal.Streams;
@@ -55,6 +56,7 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
     private readonly CommitNotice _commitNotice;
     private readonly SnapshotSchedule _snapshots;
     private readonly OperatorRequests _operators;
+    private readonly ReplicaOversight _replicas;
 
     /// <summary>Null when the node has started.</summary>
     private NodeStart? _start;
@@ -73,10 +75,7 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
         }
 
         Lazy<SnapshotStorage> storage = SnapshotStorage.Of(link, environment, Context.System);
-        bool publishes = environment.Settings.PublishCommits;
-        string userCode = link.Settings.StateMachineDispatcher;
-        Props stateMachine = FsmCallerActor.Props(link.Definition, link.Clients, publishes, userCode, environment.Watcher);
-        _stateMachine = Start(stateMachine, NodeSupervision.StateMachine);
+        _stateMachine = Start(FsmCallerActor.Props(link, environment), NodeSupervision.StateMachine);
         _journal = Start(LogActor.Props(link.Id, Me, environment, link.Settings), NodeSupervision.Journal);
         _snapshotActor = Start(SnapshotActor.Props(link, environment.Clock, storage), NodeSupervision.Snapshots);
         _start = new NodeStart(this, environment, _stateMachine, _snapshotActor, storage);
@@ -99,6 +98,8 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
         _commitNotice = new CommitNotice(this);
         _snapshots = new SnapshotSchedule(this, _applying, _stateMachine, _snapshotActor, storage, environment.Randomness);
         _operators = new OperatorRequests(this, _channels, _snapshots);
+        _replicas = new ReplicaOversight(this, Self, _stateMachine, _channels, _applying, _snapshots, storage);
+        _proposals.Gate = _replicas.Gate;
         _sweepEvery = TimeSpan.FromMilliseconds(Math.Clamp(link.Settings.ClientTimeout.TotalMilliseconds / 50, 10, 100));
 
         _channels.OpenDefined();
@@ -187,6 +188,7 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
         }
         else if (_start is not null)
         {
+            _replicas.OnStarting(message);
             OnStarting(_start, message);
         }
         else
@@ -258,11 +260,17 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
                 Sweep();
                 break;
             case StateRestored restored:
+                _replicas.OnSnapshotReport(restored);
                 _snapshots.OnRestored(restored.Index);
                 OnApplied(new RaftInput.Applied(restored.Index));
                 break;
             case ISnapshotReport report:
+                _replicas.OnSnapshotReport(report);
                 _snapshots.OnReport(report);
+                break;
+            case IReplicaEvent replicaEvent:
+                _replicas.Handle(replicaEvent);
+                AfterReplicaEvent();
                 break;
             case ApplyFailed failed:
                 OnApplyFailed(failed);
@@ -393,9 +401,11 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
                 _snapshots.Restore(restore.Snapshot);
                 break;
             case Effect.RoleChanged change:
+                _replicas.OnRoleChanged(change);
                 OnRoleChanged(change);
                 break;
             case Effect.MembershipChanged change:
+                _replicas.OnMembershipChanged();
                 OnMembershipChanged(change);
                 break;
             default:
@@ -415,6 +425,7 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
         {
             // Before anybody gets the batch: the journal and the peers see the same.
             BatchPacking.Pack(entries.Batch, _link.Settings);
+            _replicas.OnAppended(entries.Batch);
         }
 
         _writes.Add(persist);

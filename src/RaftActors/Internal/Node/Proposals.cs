@@ -1,6 +1,7 @@
 using Akka.Actor;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Peers;
+using RaftActors.Internal.Versions;
 
 namespace RaftActors.Internal.Node;
 
@@ -43,6 +44,9 @@ internal sealed class Proposals(
     /// <summary>The stream is being stopped: nothing waits for a leader any more.</summary>
     public bool IsStopping { get; private set; }
 
+    /// <summary>Keeps commands that some member could not apply out of the log.</summary>
+    public CommandGate? Gate { get; set; }
+
     /// <summary>Takes a proposal.</summary>
     /// <returns>True when a batch is full, and <see cref="Flush"/> should not wait for more.</returns>
     public bool Take(PendingProposal proposal)
@@ -54,6 +58,11 @@ internal sealed class Proposals(
     /// <summary>Brings everything that has arrived on its way.</summary>
     public void Flush()
     {
+        if (Gate?.Admit(open) == false)
+        {
+            return;
+        }
+
         // The first batch may end the leadership, or everything.
         while (open.PeekArrived() is { } next)
         {
@@ -197,7 +206,7 @@ internal sealed class Proposals(
     private ProposalRefused? WhyNot(PendingProposal proposal) =>
         applying.Failure is { } failure ? new ProposalRefused(RefusalCode.StateMachineFailed, failure)
         : node.Link.IsReadOnly && !IsAllowedReadOnly(proposal) ? ReadOnlyAnswer
-        : null;
+        : Gate?.WhyNot(proposal);
 
     /// <summary>Sessions that are open may be kept and closed: the mode must not cost a client what it has.</summary>
     private static bool IsAllowedReadOnly(PendingProposal proposal) =>

@@ -259,14 +259,17 @@ internal sealed class SnapshotSchedule(
     {
         End(new SnapshotFailed(notTaken.Reason) { IsNothingNew = notTaken is { Cause: null, Never: false } });
         _isUnsupported |= notTaken.Never;
-        _notBefore = node.Now + Settings.SnapshotRetryInterval;
+
+        // A state that does not read back rarely heals soon, and each attempt stalls the state machine.
+        TimeSpan wait = notTaken.Cause is Typed.SnapshotMismatchException ? Settings.SnapshotTimeout : Settings.SnapshotRetryInterval;
+        _notBefore = node.Now + wait;
         if (notTaken.Never)
         {
             return;
         }
 
         // Nothing need be applied any more that would lead to the next attempt.
-        node.Timers.StartSingleTimer(RetryKey, SnapshotRetry.Instance, Settings.SnapshotRetryInterval);
+        node.Timers.StartSingleTimer(RetryKey, SnapshotRetry.Instance, wait);
         if (notTaken.Cause is { } cause)
         {
             LogLines.SnapshotNotTaken(node.Log, cause, node.Link.Id, node.Link.Self, notTaken.Reason);

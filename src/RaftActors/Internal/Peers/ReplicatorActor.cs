@@ -7,6 +7,7 @@ using RaftActors.Internal.Compression;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.Node;
+using RaftActors.Internal.Replicas;
 using RaftActors.Internal.StateMachine;
 using RaftActors.Internal.Streams;
 using RaftActors.Internal.Wire;
@@ -36,6 +37,8 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     private readonly RateLimitedLog _badFrames;
     private readonly RateLimitedLog _lacking;
     private readonly ILoggingAdapter _log;
+    private readonly int _run;
+    private (Term Term, int Run) _peerRun;
     private ulong _nextMessage;
     private ulong _nextToken;
     private TimeSpan _pausedUntil;
@@ -49,6 +52,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         _environment = environment;
         _nextMessage = environment.Randomness.Next();
         _nextToken = environment.Randomness.Next();
+        _run = (int)(_nextToken >> 33) | 1;
         _memory = link.Peer(peer.Id);
         _settings = environment.Settings.Remoting;
         _connection = environment.Transport.Connect(peer.Address);
@@ -110,7 +114,10 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 Send(append.Append, (append.IsCompressed ? _can.ReadsCompressed : _can.TakesUnaddressed) ? append.Frame : null);
                 break;
             case AppendEntriesReply reply:
-                Send(PeerBody.EncodeTakesUnaddressed(reply, _link.Id, _link.Self, _peer, _link.Identity), FrameLane.Free);
+                Send(PeerBody.EncodeTakesUnaddressed(reply, _link.Id, _link.Self, _peer, _link.Identity, _run), FrameLane.Free);
+                break;
+            case ReplicaEnvelope envelope:
+                Send(ReplicaBody.Encode(envelope, _link.Id, _peer, _link.Identity.OfStream), FrameLane.Free);
                 break;
             case PeerMessage peerMessage:
                 Send(PeerBody.Encode(peerMessage, _link.Id, _link.Self, _peer, _link.Identity), FrameLane.Free);
@@ -169,6 +176,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 // What was on its way is gone. Entries would only pile up in the transport, so they pause; heartbeats go on trying.
                 _open = false;
                 _can.Forget();
+                _peerRun = _peerRun with { Run = -1 };
                 _pausedUntil = Now + _settings.UnreachablePause;
                 _frames.Clear();
                 Timers.Cancel(FragmentsKey);
@@ -313,6 +321,9 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 }
 
                 break;
+            case PeerFrameType.Replica when ReplicaBody.TryDecode(body, out ReplicaMessage? said):
+                Context.Parent.Tell(new ReplicaEnvelope(_peer, header.Term, said));
+                break;
             case PeerFrameType.UserMessage:
                 TakeUserMessage(body);
                 break;
@@ -345,6 +356,11 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                         Generation = header.Identity.Generation,
                         Identity = header.Identity.Stream,
                     });
+                    if (message is AppendEntriesReply { Accepted: true } && _peerRun != (header.Term, PeerBody.RunOf(body.Span)))
+                    {
+                        _peerRun = (header.Term, PeerBody.RunOf(body.Span));
+                        Context.Parent.Tell(new PeerSeen(_peer, IsOld: _peerRun.Run == 0));
+                    }
                 }
                 else
                 {
@@ -357,7 +373,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
 
     private static bool IsOfApplication(PeerFrameType type) =>
         type is PeerFrameType.ForwardPropose or PeerFrameType.ForwardSessionPropose or PeerFrameType.ForwardReply
-            or PeerFrameType.ForwardInquiry or PeerFrameType.UserMessage or PeerFrameType.Traces;
+            or PeerFrameType.ForwardInquiry or PeerFrameType.UserMessage or PeerFrameType.Traces or PeerFrameType.Replica;
 
     private void TakeFragment(ReadOnlyMemory<byte> body)
     {

@@ -1,39 +1,45 @@
 using System.Buffers.Binary;
+using RaftActors.Internal.Versions;
 
 namespace RaftActors.Internal.Snapshots;
 
 /// <summary>
 /// What stands in front of the state machine's own bytes: version 1, reserved 3, length 4 of the runtime's own part, that part. The part is a row of sections, each of which is
 /// there only when it has something to say: kind 1, reserved 3, length 4, bytes. Kinds: 1 the client sessions (<see cref="SessionTable"/>). Little-endian, extend-only; a reader skips sections that it
-/// does not know.
+/// does not know. Kind 2 holds the <see cref="LogRules"/>.
 /// </summary>
 internal static class SnapshotContent
 {
     private const int PrefixSize = 8;
     private const int SectionSize = 8;
     private const byte Sessions = 1;
+    private const byte Rules = 2;
 
     /// <summary>Writes what comes before the state machine's bytes.</summary>
-    public static void WritePrefix(Stream to, SessionTable sessions)
+    public static void WritePrefix(Stream to, SessionTable sessions, LogRules? rules = null)
     {
         // What only tells the time is worth keeping too: time never goes back.
         byte[] table = sessions.Count == 0 && sessions.LogTime == TimeSpan.Zero ? [] : sessions.Encode();
-        byte[] prefix = new byte[PrefixSize + (table.Length == 0 ? 0 : SectionSize + table.Length)];
-        prefix[0] = 1;
-        BinaryPrimitives.WriteInt32LittleEndian(prefix.AsSpan(4), prefix.Length - PrefixSize);
-        if (table.Length > 0)
+        (byte Kind, byte[] Bytes)[] sections = [(Sessions, table), (Rules, rules is { IsNone: false } ? rules.Encode() : [])];
+        sections = Array.FindAll(sections, s => s.Bytes.Length > 0);
+        WriteHead(1, sections.Sum(s => SectionSize + s.Bytes.Length));
+        foreach ((byte kind, byte[] bytes) in sections)
         {
-            prefix[PrefixSize] = Sessions;
-            BinaryPrimitives.WriteInt32LittleEndian(prefix.AsSpan(PrefixSize + 4), table.Length);
-            table.CopyTo(prefix, PrefixSize + SectionSize);
+            WriteHead(kind, bytes.Length);
+            to.Write(bytes);
         }
 
-        to.Write(prefix);
+        void WriteHead(byte first, int length)
+        {
+            Span<byte> head = [first, 0, 0, 0, 0, 0, 0, 0];
+            BinaryPrimitives.WriteInt32LittleEndian(head[4..], length);
+            to.Write(head);
+        }
     }
 
     /// <summary>Reads what comes before the state machine's bytes.</summary>
     /// <exception cref="SnapshotUnusableException">It is of another version, or damaged.</exception>
-    public static async Task<SessionTable> ReadPrefixAsync(Stream from)
+    public static async Task<SessionTable> ReadPrefixAsync(Stream from, Action<LogRules>? onRules = null)
     {
         byte[] prefix = new byte[PrefixSize];
         await from.ReadExactlyAsync(prefix).ConfigureAwait(false);
@@ -45,10 +51,10 @@ internal static class SnapshotContent
 
         byte[] part = new byte[length];
         await from.ReadExactlyAsync(part).ConfigureAwait(false);
-        return Read(part);
+        return Read(part, onRules);
     }
 
-    private static SessionTable Read(ReadOnlySpan<byte> part)
+    private static SessionTable Read(ReadOnlySpan<byte> part, Action<LogRules>? onRules)
     {
         SessionTable sessions = new();
         while (!part.IsEmpty)
@@ -64,6 +70,11 @@ internal static class SnapshotContent
                 sessions = SessionTable.TryDecode(part.Slice(SectionSize, length), out SessionTable? table, out string? error)
                     ? table
                     : throw new SnapshotUnusableException($"the snapshot holds {error}");
+            }
+            else if (part[0] == Rules)
+            {
+                onRules?.Invoke(LogRules.Decode(part.Slice(SectionSize, length))
+                    ?? throw new SnapshotUnusableException("the snapshot's version section is damaged"));
             }
 
             part = part[(SectionSize + length)..];

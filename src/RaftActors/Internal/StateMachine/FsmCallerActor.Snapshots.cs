@@ -1,5 +1,6 @@
 using Akka.Actor;
 using RaftActors.Internal.Snapshots;
+using RaftActors.Internal.Versions;
 
 namespace RaftActors.Internal.StateMachine;
 
@@ -36,7 +37,7 @@ internal sealed partial class FsmCallerActor
             }
 
             SnapshotWriteStream content = capture.Open(index);
-            SnapshotContent.WritePrefix(content, _sessions);
+            SnapshotContent.WritePrefix(content, _sessions, _rules);
             Task written = _machine.SaveSnapshotAsync(content, _ending.Token);
             Context.Parent.Tell(new SnapshotCaptured(index, content, written));
         }
@@ -51,6 +52,7 @@ internal sealed partial class FsmCallerActor
     private string? WhyNotUpTo(LogIndex index, LogIndex newest) =>
         index <= newest ? $"the application needs the log from entry {newest.Next} on"
         : index < _sessionsSince ? $"client sessions have changed up to entry {_sessionsSince}, and the application needs the log from entry {index.Next} on"
+        : index < _versionSince ? $"the version rose at entry {_versionSince}, and the application needs the log from entry {index.Next} on"
         : null;
 
     /// <summary>Nothing else is taken from the mailbox before this has ended. It goes on in the actor after each wait.</summary>
@@ -64,7 +66,10 @@ internal sealed partial class FsmCallerActor
         try
         {
             SnapshotReadStream source = new(restore.Storage, await restore.Storage.LoadHeaderAsync(restore.Index).ConfigureAwait(true));
-            SessionTable sessions = await SnapshotContent.ReadPrefixAsync(source).ConfigureAwait(true);
+            LogRules rules = LogRules.None;
+            SessionTable sessions = await SnapshotContent.ReadPrefixAsync(source, found => rules = found).ConfigureAwait(true);
+            RequireSupport(rules);
+            Adopt(rules, restore.Index);
             await _machine.LoadSnapshotAsync(source, _ending.Token).ConfigureAwait(true);
             RestoreSessions(sessions);
         }

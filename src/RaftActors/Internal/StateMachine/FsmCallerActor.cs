@@ -1,12 +1,15 @@
 using Akka.Actor;
 using Akka.Event;
+using RaftActors.Configuration;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.Node;
+using RaftActors.Internal.Replicas;
 using RaftActors.Internal.Sessions;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.Streams;
+using RaftActors.Internal.Typed;
 
 namespace RaftActors.Internal.StateMachine;
 
@@ -23,6 +26,8 @@ internal sealed partial class FsmCallerActor : UntypedActor
     private readonly ObserverCalls _observer;
     private readonly LeadershipCalls _leadership;
     private readonly ClientThreads _clients;
+    private readonly RaftClock _clock;
+    private readonly CallbackWatch _callbacks;
     private readonly List<RunReads> _held = [];
     private IStateMachine? _machine;
     private Exception? _failure;
@@ -30,27 +35,29 @@ internal sealed partial class FsmCallerActor : UntypedActor
     private LogIndex? _rolledBackTo;
     private bool _shutDown;
 
-    public FsmCallerActor(StreamDefinition definition, ClientThreads clients, bool publishCommits, ICoreWatcher? watcher = null)
+    public FsmCallerActor(StreamLink link, NodeEnvironment environment)
     {
-        _watcher = watcher;
+        StreamDefinition definition = link.Definition;
+        _watcher = environment.Watcher;
         _definition = definition;
         _log = StreamLog.Of(Context, definition);
-        _clients = clients;
-        _publishCommits = publishCommits;
+        _clients = link.Clients;
+        _publishCommits = environment.Settings.PublishCommits;
+        _clock = environment.Clock;
+        _callbacks = new CallbackWatch(link, environment.Clock);
         _observer = new ObserverCalls(definition, _log, Context.System.Scheduler);
         _leadership = new LeadershipCalls(definition.NodeId, _observer);
     }
 
-    public static Props Props(
-        StreamDefinition definition, ClientThreads clients, bool publishCommits, string dispatcher, ICoreWatcher? watcher = null) =>
-        ActorProps.Of(() => new FsmCallerActor(definition, clients, publishCommits, watcher)).WithDispatcher(dispatcher);
+    public static Props Props(StreamLink link, NodeEnvironment environment) =>
+        ActorProps.Of(() => new FsmCallerActor(link, environment)).WithDispatcher(link.Settings.StateMachineDispatcher);
 
     protected override void PreStart()
     {
         try
         {
             _machine = _definition.StateMachine() ?? throw new InvalidOperationException("StreamDefinition.StateMachine returned null.");
-            Context.Parent.Tell(new StateMachineReady(_machine.SupportsSnapshots));
+            Context.Parent.Tell(Describe(_machine));
         }
         catch (Exception e)
         {
@@ -63,6 +70,22 @@ internal sealed partial class FsmCallerActor : UntypedActor
     protected override void OnReceive(object message)
     {
         ConsensusThreads.BeforeUserCode();
+        _callbacks.Enter();
+        try
+        {
+            Handle(message);
+        }
+        finally
+        {
+            if (_callbacks.Leave())
+            {
+                ReplicaLogLines.CallbackBlocked(_log, _definition.Id, _definition.NodeId, CallbackWatch.Mistake);
+            }
+        }
+    }
+
+    private void Handle(object message)
+    {
         switch (message)
         {
             case ApplyRuns apply:
@@ -81,6 +104,12 @@ internal sealed partial class FsmCallerActor : UntypedActor
                 break;
             case CompleteStatus status:
                 Complete(status.Request);
+                break;
+            case HashPoll poll:
+                OnHashPoll(poll);
+                break;
+            case StopApplying stop:
+                Stop(stop.Health, stop.Reason);
                 break;
             case CaptureSnapshot capture:
                 Capture(capture);
@@ -116,11 +145,7 @@ internal sealed partial class FsmCallerActor : UntypedActor
         {
             ApplyRun run = runs[i];
             ConsensusThreads.BeforeUserCode();
-            if (_failure is null)
-            {
-                Apply(run);
-            }
-
+            ApplyAndHash(run);
             if (_failure is not null)
             {
                 run.Abandon("the entry is committed, but the state machine failed and its result is unknown", _rolledBackTo);
@@ -159,6 +184,7 @@ internal sealed partial class FsmCallerActor : UntypedActor
         {
             if (entries is not null)
             {
+                entries.EffectiveVersion = _rules.Version;
                 _machine!.Apply(entries);
                 entries.IsOver = true;
                 if (entries.RolledBackFrom is not null)
@@ -170,6 +196,11 @@ internal sealed partial class FsmCallerActor : UntypedActor
 
             if (protocol)
             {
+                if (!TryApplyRules(run))
+                {
+                    return;
+                }
+
                 _leadership.Begin(_machine!, run.Batch.Term);
             }
 
@@ -183,7 +214,8 @@ internal sealed partial class FsmCallerActor : UntypedActor
         }
         catch (Exception e)
         {
-            Fail($"applying the entries {run.From} to {run.To} failed", e);
+            ApplyRun suspects = entries?.FailedAt is { } at ? run with { From = at, To = at } : run;
+            Fail($"applying the entries {suspects.From} to {suspects.To} failed", e, suspects);
             return;
         }
 
@@ -228,14 +260,17 @@ internal sealed partial class FsmCallerActor : UntypedActor
         _rolledBackTo = cut.Previous;
         string reason = $"the state machine rolled back the entries from {cut} on";
         run.Abandon($"{reason}: {entries.RollbackError!.Message}", _rolledBackTo);
-        Fail(reason, entries.RollbackError);
+        Fail(reason, entries.RollbackError, run with { From = cut, To = entries.FailedAt ?? run.To });
     }
 
     /// <summary>What the state machine and observers get of a run; null when nothing.</summary>
-    private static CommittedEntries? EntriesOf(ApplyRun run, int users, SessionPass? pass) =>
-        pass is not null ? pass.Admitted(run, users)
-        : users == 0 ? null
-        : new CommittedEntries(run.Batch, run.From, run.To, users, run.Waiters, run.Batch.FirstIndex);
+    private CommittedEntries? EntriesOf(ApplyRun run, int users, SessionPass? pass)
+    {
+        CommittedEntries? entries = pass is not null ? pass.Admitted(run, users)
+            : users == 0 ? null
+            : new CommittedEntries(run.Batch, run.From, run.To, users, run.Waiters, run.Batch.FirstIndex);
+        return run.Skipped is null ? entries : WithoutSkipped(entries, run.Skipped);
+    }
 
     private void TellMembership(ApplyRun run)
     {
@@ -311,7 +346,7 @@ internal sealed partial class FsmCallerActor : UntypedActor
             catch (Exception e)
             {
                 // A query changes nothing, so its failure concerns only its client.
-                read.AnswerForLater(new ReadFailed($"the query failed: {e.Message}", _leadership.Now.Leader, CanRetry: false));
+                read.AnswerForLater(new ReadFailed($"the query failed: {Explain(e)}", _leadership.Now.Leader, CanRetry: false));
             }
         }
 
@@ -406,7 +441,25 @@ internal sealed partial class FsmCallerActor : UntypedActor
         }
     }
 
-    private void Fail(string reason, Exception cause)
+    private string Explain(Exception cause) =>
+        _callbacks.HasBlocked || CallbackWatch.ComesFromWaiting(cause) ? $"{CallbackWatch.Mistake} ({cause.Message})" : cause.Message;
+
+    private void Fail(string reason, Exception cause, ApplyRun? suspects = null)
+    {
+        if (cause is NewerVersionNeededException)
+        {
+            string what = suspects is null ? "the snapshot" : $"entry {suspects.From}";
+            Stop(StreamHealth.NeedsUpgrade, $"{what} needs a newer version of the application: {cause.Message}", cause, suspects);
+        }
+        else
+        {
+            Stop(StreamHealth.Failed, $"{reason}: {Explain(cause)}", cause, suspects);
+        }
+    }
+
+    private void Stop(StreamHealth health, string why) => Stop(health, why, new RaftActorsException(why), null);
+
+    private void Stop(StreamHealth health, string why, Exception cause, ApplyRun? suspects)
     {
         if (_failure is not null)
         {
@@ -414,11 +467,10 @@ internal sealed partial class FsmCallerActor : UntypedActor
         }
 
         _failure = cause;
-        string why = $"{reason}: {cause.Message}";
         LastCall(machine => machine.OnError(cause));
         _leadership.End(why, LastCall);
         _observer.Call(o => o.OnException(cause));
         RunHeld();
-        Context.Parent.Tell(new ApplyFailed(why, cause, _applied, _rolledBackTo is not null));
+        Context.Parent.Tell(new ApplyFailed(why, cause, _applied, _rolledBackTo is not null) { Health = health, Suspects = suspects });
     }
 }

@@ -2,6 +2,7 @@ using RaftActors.Internal.Clients;
 using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.Node;
 using RaftActors.Internal.Peers;
+using RaftActors.Internal.Typed;
 
 namespace RaftActors.Internal.StateMachine;
 
@@ -21,13 +22,22 @@ internal sealed record RoleNotice(Role Role, Term Term, NodeId Leader, string Re
 internal sealed record ShutdownStateMachine(string Reason, Exception? Failure);
 
 /// <summary>From the state machine's actor: it exists.</summary>
-internal sealed record StateMachineReady(bool SupportsSnapshots);
+internal sealed record StateMachineReady(bool SupportsSnapshots, int Version = 0, bool IsComparable = false, ITypedMachine? Typed = null);
+
+/// <summary>To the state machine's actor: its state must not be used any more.</summary>
+internal sealed record StopApplying(StreamHealth Health, string Reason);
 
 /// <summary>From the state machine's actor: the time that the log has told last, and when it should be told again (null: no need).</summary>
 internal sealed record SessionsReport(TimeSpan LogTime, TimeSpan? NextClock);
 
 /// <summary>From the state machine's actor: nothing behind <paramref name="Applied"/> will be applied. <paramref name="IsExact"/>: the state is that of <paramref name="Applied"/>, and not perhaps of a little more.</summary>
-internal sealed record ApplyFailed(string Reason, Exception Cause, LogIndex Applied, bool IsExact = false);
+internal sealed record ApplyFailed(string Reason, Exception Cause, LogIndex Applied, bool IsExact = false)
+{
+    public StreamHealth Health { get; init; } = StreamHealth.Failed;
+
+    /// <summary>One of these entries has stopped the state machine; null when something else has.</summary>
+    public ApplyRun? Suspects { get; init; }
+}
 
 /// <summary>From a replicator, through the node, to the state machine's actor: a message of the peer's application.</summary>
 internal sealed record UserMessageReceived(NodeId From, ReadOnlyMemory<byte> Data, ByteBudget Room) : IBehindClients;

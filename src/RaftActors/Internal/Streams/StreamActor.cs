@@ -27,6 +27,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
     private IActorRef? _node;
     private TimeSpan _wait;
     private TimeSpan _startedAt;
+    private bool _restartsOnPurpose;
     private Exception? _crash;
     private bool _hasRun;
     private bool _waitsForSpace;
@@ -108,6 +109,9 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
                 break;
             case StateMachineFailed failed:
                 Context.System.EventStream.Publish(new StreamFailed(_link.Id, _link.Self, failed.Reason, failed.Cause));
+                break;
+            case NodeRestarts:
+                (_restartsOnPurpose, _health) = (true, StreamHealth.Starting);
                 break;
             case NodeDrained:
                 _link.IsStopping = true;
@@ -236,6 +240,13 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
         if (!_hasRun)
         {
             Fail($"the node crashed while it started: {_crash?.Message ?? "it was stopped"}", _crash);
+            return;
+        }
+
+        if (_restartsOnPurpose)
+        {
+            _restartsOnPurpose = false;
+            Timers.StartSingleTimer(RestartKey, RestartNode.Instance, _link.Settings.RestartBackoffMin);
             return;
         }
 

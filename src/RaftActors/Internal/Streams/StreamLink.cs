@@ -6,6 +6,7 @@ using RaftActors.Internal.Balance;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Peers;
+using RaftActors.Internal.StateMachine;
 using RaftActors.Remoting;
 
 namespace RaftActors.Internal.Streams;
@@ -152,6 +153,7 @@ internal sealed class StreamLink(StreamDefinition definition, StreamSettings set
             return false;
         }
 
+        CallbackWatch.OnRequest(this, request);
         request.CountedBy(this);
         return true;
     }

@@ -30,6 +30,9 @@ internal sealed record NodeStarted
 /// <summary>From the node: it stops for good, because going on could break a promise.</summary>
 internal sealed record NodeFailed(string Reason, Exception? Cause);
 
+/// <summary>From the node: it ends on purpose, to start again at once with a new state machine.</summary>
+internal sealed record NodeRestarts;
+
 /// <summary>From the node: as asked, it has drained and ends.</summary>
 internal sealed record NodeDrained
 {

@@ -1,13 +1,25 @@
 using Akka.Actor;
+using RaftActors.Internal.StateMachine;
+using RaftActors.Internal.Versions;
 
 namespace RaftActors.Internal.Typed;
 
 /// <summary>Turns the bytes of a stream into the objects of a typed state machine, and its results into bytes.</summary>
-internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TCommand, TResult> machine, ObjectCodec codec) : IStateMachine
+internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TCommand, TResult> machine, ObjectCodec codec)
+    : IStateMachine, ITypedMachine
     where TCommand : notnull
 {
     private readonly IObjectSnapshots? _snapshots = machine as IObjectSnapshots;
     private readonly IStreamedSnapshots? _streamed = machine as IStreamedSnapshots;
+    private readonly bool _hasHash = StateDigest.ImplementsStateHash(machine.GetType(), typeof(IStateMachine<TCommand, TResult>));
+
+    public Type MachineType => machine.GetType();
+
+    public int StateMachineVersion => machine.StateMachineVersion;
+
+    public bool CanDigest => _hasHash;
+
+    public bool WritesCurrentFormat { get; set; }
 
     public bool SupportsSnapshots => _streamed is not null || _snapshots is not null;
 
@@ -15,26 +27,31 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
     {
         foreach (CommittedEntry entry in entries)
         {
-            TCommand command = codec.Decode(entry.Data) is TCommand known
-                ? known
-                : throw new InvalidDataException($"Entry {entry.Index} is no {typeof(TCommand)}.");
-            byte[]? reply;
             try
             {
-                TResult result = machine.Apply(command, new EntryId(entry.Term, entry.Index));
-                reply = entry.HasWaiter ? codec.Encode(result) : null;
+                Apply(entry, entries.EffectiveVersion);
             }
-            catch (CommandRejectedException e)
+            catch (Exception e)
             {
-                reply = ObjectCodec.EncodeRejection(e.Message);
-            }
+                entries.FailedAt = entry.Index;
+                if (e is NewerVersionNeededException)
+                {
+                    // The command was not decoded, so the state is exactly that before it.
+                    entries.RollBackFrom(entry.Index, e);
+                }
 
-            if (reply is not null)
-            {
-                entry.Reply(reply);
+                throw;
             }
         }
     }
+
+    public void OnVersionRaised(int previous, int current) => machine.OnVersionRaised(previous, current);
+
+    public ulong Digest() => machine.StateHash();
+
+    public ReadOnlyMemory<byte> ToLegacy(ReadOnlyMemory<byte> command) => CommandVersion.Unwrap(command);
+
+    public string Render(ReadOnlyMemory<byte> command) => System.Text.Encoding.UTF8.GetString(CommandVersion.Unwrap(command).Span);
 
     // An answer that is serialized shares nothing with the state, which goes on changing.
     public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query)
@@ -82,6 +99,26 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
     public void OnLeaderStop(Term term, string reason) => machine.OnLeaderStop(term, reason);
 
     public void OnShutdown() => machine.OnShutdown();
+
+    private void Apply(in CommittedEntry entry, int version)
+    {
+        ReadOnlyMemory<byte> data = CommandVersion.Unwrap(entry.Data);
+        TCommand command = codec.Decode(data) is TCommand known
+            ? known
+            : throw new InvalidDataException($"Entry {entry.Index} is no {typeof(TCommand)}.");
+        try
+        {
+            TResult result = machine.Apply(command, new EntryId(entry.Term, entry.Index), version);
+            if (entry.HasWaiter)
+            {
+                entry.Reply(codec.Encode(result));
+            }
+        }
+        catch (CommandRejectedException e)
+        {
+            entry.Reply(ObjectCodec.EncodeRejection(e.Message));
+        }
+    }
 }
 
 /// <summary>Typed state machines whose types are known at run time only: from a configuration or a container.</summary>

@@ -163,8 +163,15 @@ internal static class PeerBody
     /// The same reply as <see cref="Encode(PeerMessage, StreamId, NodeId, NodeId, FrameIdentity)"/> makes of it; an accepted one says that its
     /// sender takes appends that are for nobody in particular, and reads what is compressed.
     /// </summary>
-    public static PeerFrame EncodeTakesUnaddressed(AppendEntriesReply reply, StreamId stream, NodeId from, NodeId to, FrameIdentity identity) =>
-        Encode(reply, stream, from, to, identity, takesUnaddressed: true);
+    public static PeerFrame EncodeTakesUnaddressed(
+        AppendEntriesReply reply, StreamId stream, NodeId from, NodeId to, FrameIdentity identity, int run = 0) =>
+        Encode(reply, stream, from, to, identity, takesUnaddressed: true, run);
+
+    /// <summary>
+    /// The upper half of an accepted reply's flags: a positive number that changes when the sender restarts. Releases up to 0.2.0, which
+    /// do not read <see cref="PeerFrameType.Replica"/> frames, send 0.
+    /// </summary>
+    public static int RunOf(ReadOnlySpan<byte> reply) => BinaryPrimitives.ReadInt32LittleEndian(reply[20..]);
 
     /// <summary>Whether the sender of an accepted reply, whose body can be read, has said that.</summary>
     public static bool TakesUnaddressed(ReadOnlySpan<byte> reply) => (BinaryPrimitives.ReadInt64LittleEndian(reply[16..]) & FlagTakesUnaddressed) != 0;
@@ -258,14 +265,17 @@ internal static class PeerBody
 
     // Index: current index. Accepted: as in the message. Body: token 8; refused: hint term 8, hint index 8; accepted: applied index 8, flags 8 (1 busy, 2 takes appends with
     // destination 0, 4 may rest, 8 reads what is compressed), which older nodes take for a hint and do not look at.
-    private static PeerFrame Encode(AppendEntriesReply reply, StreamId stream, NodeId from, NodeId to, FrameIdentity identity, bool takesUnaddressed = false)
+    private static PeerFrame Encode(
+        AppendEntriesReply reply, StreamId stream, NodeId from, NodeId to, FrameIdentity identity,
+        bool takesUnaddressed = false, int run = 0)
     {
         PeerFrameHeader header = new(PeerFrameType.AppendEntriesReply, from, to, reply.Term, reply.CurrentIndex, reply.Accepted, stream, identity);
         byte[] frame = header.Allocate(24);
         Span<byte> body = frame.AsSpan(header.Length);
         BinaryPrimitives.WriteUInt64LittleEndian(body, reply.Token);
         BinaryPrimitives.WriteInt64LittleEndian(body[8..], reply.Accepted ? reply.Applied.Value : reply.ConflictHint.Term.Value);
-        BinaryPrimitives.WriteInt64LittleEndian(body[16..], reply.Accepted ? FlagsOf(reply, takesUnaddressed) : reply.ConflictHint.Index.Value);
+        long flags = FlagsOf(reply, takesUnaddressed) | ((long)run << 32);
+        BinaryPrimitives.WriteInt64LittleEndian(body[16..], reply.Accepted ? flags : reply.ConflictHint.Index.Value);
         return PeerFrameHeader.Seal(frame);
     }
 

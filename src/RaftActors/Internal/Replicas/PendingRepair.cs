@@ -1,0 +1,30 @@
+using RaftActors.Internal.Clients;
+
+namespace RaftActors.Internal.Replicas;
+
+/// <summary>An operator's request to repair a state machine.</summary>
+internal abstract class PendingRepair : PendingRequest<RepairAnswer>
+{
+    private volatile bool _mayTakeEffect;
+
+    /// <summary>To be called before the first durable change.</summary>
+    public void MarkUnderWay() => _mayTakeEffect = true;
+
+    public void GiveUp(string reason) => Answer(new RepairAnswer(_mayTakeEffect ? RepairOutcome.Unknown : RepairOutcome.Refused, reason));
+
+    public override void Abandon(string reason, RefusalCode code) => GiveUp(reason);
+
+    public override void TimeOut() => GiveUp("it did not finish in time");
+}
+
+internal sealed class PendingSkip(LogIndex entry, bool isConfirmed) : PendingRepair
+{
+    public LogIndex Entry => entry;
+
+    public bool IsConfirmed => isConfirmed;
+}
+
+internal sealed class PendingRebuild : PendingRepair
+{
+    public static readonly TimeSpan DefaultTimeout = TimeSpan.FromMinutes(10);
+}

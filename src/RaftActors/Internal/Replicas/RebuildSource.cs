@@ -1,0 +1,60 @@
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.Node;
+using RaftActors.Internal.Snapshots;
+using RaftActors.Internal.Versions;
+using RaftActors.Persistence;
+
+namespace RaftActors.Internal.Replicas;
+
+/// <summary>On the leader: serves a fresh snapshot to a member's <see cref="StateRebuild"/>, which repeats unanswered requests.</summary>
+internal sealed class RebuildSource(
+    INode node, ReplicaPeers peers, RuleEntries rules, Applying applying, SnapshotSchedule snapshots, Lazy<SnapshotStorage> storage)
+{
+    private PendingSnapshot? _taking;
+
+    public void OnWanted(NodeId member, StateWanted wanted)
+    {
+        if (_taking is { IsAnswered: false })
+        {
+            return;
+        }
+
+        string? failure = applying.Failure ?? (_taking?.Task is { IsCompleted: true, Result: SnapshotFailed no } ? no.Reason : null);
+        _taking = null;
+        if (failure is not null)
+        {
+            peers.Send(member, new StateRefused(failure));
+        }
+        else if (node.Core.Snapshot is { } snapshot && snapshot.Last.Index > wanted.After)
+        {
+            peers.Send(member, new StateOffered(snapshot.Last.Index));
+        }
+        else if (applying.Applied > wanted.After)
+        {
+            _taking = new PendingSnapshot();
+            snapshots.Take(_taking);
+        }
+        else if (node.Core.LastEntry.Index <= wanted.After)
+        {
+            // The member may have a snapshot of its own at the last index, and a stored snapshot is never overwritten.
+            rules.Append(LogRules.None);
+        }
+    }
+
+    public void OnWanted(NodeId member, StateBlockWanted wanted) => peers.Send(member, ReadAsync(wanted));
+
+    private async Task<ReplicaMessage> ReadAsync(StateBlockWanted wanted)
+    {
+        try
+        {
+            StoredSnapshotHeader header = await storage.Value.LoadHeaderAsync(wanted.Snapshot).ConfigureAwait(false);
+            StoredSnapshotBlock block = await storage.Value.LoadBlockAsync(header, wanted.Block).ConfigureAwait(false);
+            return new StateBlock(wanted.Snapshot, wanted.Block, header.Blocks.Count, header.Checksum, block.Data);
+        }
+        catch (Exception e)
+        {
+            // Snapshot store plugins may throw anything.
+            return new StateRefused(e.Message);
+        }
+    }
+}

@@ -1,0 +1,269 @@
+using Akka.Actor;
+using RaftActors.Internal.Log;
+using RaftActors.Internal.Node;
+using RaftActors.Internal.Snapshots;
+using RaftActors.Internal.StateMachine;
+using RaftActors.Internal.Typed;
+using RaftActors.Internal.Versions;
+
+namespace RaftActors.Internal.Replicas;
+
+/// <summary>
+/// The part of a node that keeps the members' state machines alike: versions, skipped entries, state comparison and rebuilds. It routes
+/// the node's events to one class for each of these.
+/// </summary>
+internal sealed class ReplicaOversight
+{
+    private readonly INode _node;
+    private readonly IActorRef _self;
+    private readonly IActorRef _stateMachine;
+    private readonly Applying _applying;
+    private readonly Lazy<SnapshotStorage> _storage;
+    private readonly MachineTraits _machine = new();
+    private readonly ReplicaPeers _peers;
+    private readonly RuleEntries _rules;
+    private readonly VersionRaising _versions;
+    private readonly SkippedEntries _skipped;
+    private readonly SkipRequests _skipRequests;
+    private readonly StateComparison _comparison;
+    private readonly OwnVerdicts _verdicts;
+    private readonly RebuildSource _source;
+    private StateRebuild? _rebuild;
+    private NodeId _hashFor;
+    private (Role, Term, NodeId) _role;
+
+    public ReplicaOversight(
+        INode node,
+        IActorRef self,
+        IActorRef stateMachine,
+        MemberChannels channels,
+        Applying applying,
+        SnapshotSchedule snapshots,
+        Lazy<SnapshotStorage> storage)
+    {
+        (_node, _self, _stateMachine, _applying, _storage) = (node, self, stateMachine, applying, storage);
+        _peers = new ReplicaPeers(node, channels, self);
+        _rules = new RuleEntries(node);
+        _versions = new VersionRaising(node, _peers, _rules, _machine);
+        _skipped = new SkippedEntries(node, _rules);
+        _skipRequests = new SkipRequests(node, _peers, _rules, applying, _machine);
+        _comparison = new StateComparison(node, _peers, _machine, stateMachine);
+        _verdicts = new OwnVerdicts(node, applying, stateMachine);
+        _source = new RebuildSource(node, _peers, _rules, applying, snapshots, storage);
+        Gate = new CommandGate(node, _rules, _versions, applying, _machine);
+        applying.Skips = _skipped;
+    }
+
+    public CommandGate Gate { get; }
+
+    /// <summary>Why the node has to restart with a new state machine; null when it need not.</summary>
+    public string? RestartReason { get; private set; }
+
+    public StreamStatus Complete(StreamStatus status) => status with
+    {
+        StateMachineVersion = _machine.Version,
+        EffectiveVersion = _rules.Applied.Version,
+        VerifiedIndex = _verdicts.Verified,
+    };
+
+    /// <summary>Sees every message that the node receives while it starts.</summary>
+    public void OnStarting(object message)
+    {
+        switch (message)
+        {
+            case StateMachineReady ready:
+                _machine.Learn(ready);
+                break;
+            case RulesApplied applied:
+                Handle(applied);
+                break;
+            case RecoveredEvents recovered:
+                foreach (EntriesAppended appended in recovered.Events.OfType<EntriesAppended>())
+                {
+                    _rules.OnAppended(appended.Batch);
+                }
+
+                break;
+        }
+    }
+
+    public void OnAppended(EntryBatch batch)
+    {
+        if (_rules.OnAppended(batch) is { } added)
+        {
+            _skipped.OnAppended(batch.LastId, added);
+        }
+    }
+
+    public void OnRoleChanged(Effect.RoleChanged change)
+    {
+        if (_role != (change.Role, change.Term, change.Leader))
+        {
+            _role = (change.Role, change.Term, change.Leader);
+            _peers.Forget();
+            _versions.OnRoleChanged();
+            _skipRequests.OnRoleChanged();
+            _comparison.OnRoleChanged();
+            Gate.OnRoleChanged();
+            OnMembershipChanged();
+        }
+    }
+
+    public void OnMembershipChanged()
+    {
+        if (_node.Core.Role == Role.Leader && _machine.NeedsRules)
+        {
+            // The effects of the current step must be done before an entry is appended.
+            _self.Tell(new LeaderViewChanged());
+        }
+    }
+
+    public void OnSnapshotReport(ISnapshotReport report)
+    {
+        switch (report)
+        {
+            case SnapshotNotTaken { Cause: SnapshotMismatchException mismatch }:
+                _applying.SnapshotMismatch = $"no snapshot is taken and the log is kept: {mismatch.Message}";
+                break;
+            case SnapshotOnDisk:
+                _applying.SnapshotMismatch = null;
+                break;
+            case StateRestored:
+                _verdicts.OnStateReplaced();
+                break;
+            case CompactionOnDisk onDisk when _rebuild is not null:
+                _rebuild.OnCompacted(onDisk.Compaction.Snapshot.Last.Index);
+                _self.Tell(ReplicaTimer.Rebuild);
+                break;
+        }
+    }
+
+    public void Take(PendingRepair request)
+    {
+        if (request is PendingSkip skip)
+        {
+            _skipRequests.Take(skip);
+        }
+        else if (_rebuild is not null)
+        {
+            request.GiveUp("this member is already being rebuilt");
+        }
+        else if (!_machine.SupportsSnapshots)
+        {
+            RestartReason = "an operator has asked for a rebuild";
+            request.Answer(new RepairAnswer(RepairOutcome.Done, "the state machine has no snapshots, so the member replays its whole log"));
+        }
+        else if (_node.Core.Leader.IsNone || _node.Core.Role == Role.Leader)
+        {
+            request.GiveUp("a member is rebuilt from the leader, so another member must lead; transfer leadership to one that you trust");
+        }
+        else
+        {
+            _rebuild = new StateRebuild((PendingRebuild)request, _node, _peers, _applying, _storage.Value, _self);
+            _rebuild.Start(_stateMachine);
+        }
+    }
+
+    public void Handle(IReplicaEvent message)
+    {
+        switch (message)
+        {
+            case ReplicaEnvelope envelope:
+                Receive(envelope);
+                break;
+            case ReplicaTimer timer:
+                OnTimer(timer);
+                break;
+            case PeerSeen seen when _node.Core.Role == Role.Leader:
+                _peers.OnSeen(seen);
+                _versions.Poll();
+                _comparison.OnPeerSeen(seen.Peer);
+                break;
+            case LeaderViewChanged:
+                _versions.Poll();
+                break;
+            case RulesApplied applied:
+                _rules.OnApplied(applied.Index, applied.Rules);
+                break;
+            case StateHashed hashed:
+                _verdicts.OnHashed(hashed.Report);
+                _comparison.OnOwnHash(hashed.Report);
+                _peers.Send(_node.Core.Role == Role.Leader ? _node.Link.Self : _hashFor, hashed.Report);
+                break;
+            case RebuildWritten written:
+                _rebuild?.OnWritten(written);
+                break;
+        }
+
+        if (_rebuild is { HasEnded: true } ended)
+        {
+            _rebuild = null;
+            RestartReason ??= ended.NeedsRestart ? "a rebuild has ended" : null;
+        }
+    }
+
+    private void OnTimer(ReplicaTimer timer)
+    {
+        if (timer == ReplicaTimer.Versions)
+        {
+            _versions.OnTimer();
+        }
+        else if (timer == ReplicaTimer.Comparison)
+        {
+            _comparison.OnTimer();
+        }
+        else if (timer == ReplicaTimer.Rebuild)
+        {
+            _rebuild?.Continue();
+        }
+        else
+        {
+            _skipRequests.OnTimer();
+            RestartReason ??= _skipped.NeedsReplay() ? "an operator has skipped an entry" : null;
+        }
+    }
+
+    private void Receive(ReplicaEnvelope envelope)
+    {
+        NodeId from = envelope.From;
+        bool isOfThisTerm = envelope.Term == _node.Core.Term;
+        bool isFromLeader = isOfThisTerm && from == _node.Core.Leader;
+        bool isFromMember = _node.Core.Membership.Find(from) is not null;
+        bool isToLeader = isOfThisTerm && isFromMember && _node.Core.Role == Role.Leader;
+        switch (envelope.Message)
+        {
+            case VersionPoll poll when isFromLeader:
+                Gate.OnPolled(envelope.Term);
+                _peers.Send(from, new VersionReport(poll.Poll, _machine.Version, LogRules.CurrentFormat));
+                break;
+            case VersionReport report when isToLeader:
+                _versions.OnReport(from, report);
+                break;
+            case SkipPoll poll when isFromLeader:
+                _peers.Send(from, _skipRequests.Report(poll));
+                break;
+            case SkipReport report when isToLeader:
+                _skipRequests.OnReport(from, report);
+                break;
+            case HashPoll poll when isFromLeader:
+                _hashFor = from;
+                _stateMachine.Tell(poll);
+                break;
+            case HashReport report when isToLeader:
+                _comparison.OnReport(from, report);
+                break;
+            case HashVerdict verdict when isFromMember:
+                _verdicts.OnVerdict(verdict);
+                break;
+            case StateWanted wanted when isToLeader:
+                _source.OnWanted(from, wanted);
+                break;
+            case StateBlockWanted wanted when isFromMember:
+                _source.OnWanted(from, wanted);
+                break;
+            case StateOffered or StateRefused or StateBlock:
+                _rebuild?.OnMessage(from, envelope.Message);
+                break;
+        }
+    }
+}

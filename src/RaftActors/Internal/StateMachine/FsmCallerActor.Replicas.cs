@@ -1,0 +1,158 @@
+using Akka.Actor;
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Node;
+using RaftActors.Internal.Replicas;
+using RaftActors.Internal.Typed;
+using RaftActors.Internal.Versions;
+
+namespace RaftActors.Internal.StateMachine;
+
+// Versions, skipped entries and state hashes: what has to happen at an exact index.
+internal sealed partial class FsmCallerActor
+{
+    private readonly SortedSet<LogIndex> _hashAt = [];
+    private LogRules _rules = LogRules.None;
+    private LogIndex _versionSince;
+    private int _version;
+    private uint? _build;
+    private bool _isComparable;
+    private bool _hasHashFailed;
+
+    private StateMachineReady Describe(IStateMachine machine)
+    {
+        _version = machine.StateMachineVersion;
+        _isComparable = StateDigest.IsAvailable(machine);
+        return _version >= 0
+            ? new StateMachineReady(machine.SupportsSnapshots, _version, _isComparable, machine as ITypedMachine)
+            : throw new InvalidOperationException($"StateMachineVersion is {_version}; it must be 0 or more.");
+    }
+
+    /// <summary>False when this member cannot follow the rules in the run, and has stopped.</summary>
+    private bool TryApplyRules(ApplyRun run)
+    {
+        if (LogRules.Of(run.Batch) is not { } added)
+        {
+            return true;
+        }
+
+        if (added.Skipped.Except(_rules.Skipped).ToArray() is [var missed, ..])
+        {
+            Stop(StreamHealth.Diverged, $"this member has applied entry {missed}, which the others skip. Run 'raftactors rebuild'");
+            return false;
+        }
+
+        RequireSupport(added);
+        if (added.Version > _rules.Version)
+        {
+            _machine!.OnVersionRaised(_rules.Version, added.Version);
+            _versionSince = run.To;
+            ReplicaLogLines.VersionRaised(_log, _definition.Id, _definition.NodeId, added.Version, run.To);
+        }
+
+        Adopt(_rules.Merge(added), run.To);
+        return true;
+    }
+
+    private void RequireSupport(LogRules rules)
+    {
+        if (rules.Version > _version)
+        {
+            throw new NewerVersionNeededException($"The stream runs state machine version {rules.Version}; this member has {_version}.");
+        }
+
+        if (rules.Format > LogRules.CurrentFormat)
+        {
+            throw new NewerVersionNeededException($"The stream uses typed format {rules.Format} of a later release of RaftActors.");
+        }
+    }
+
+    private void Adopt(LogRules rules, LogIndex index)
+    {
+        _rules = rules;
+        if (_machine is ITypedMachine typed)
+        {
+            typed.WritesCurrentFormat = rules.Format > 0;
+        }
+
+        Context.Parent.Tell(new RulesApplied(index, rules));
+    }
+
+    /// <summary>A skipped command of a session counts as answered, so that its client's retries are not applied either.</summary>
+    private CommittedEntries? WithoutSkipped(CommittedEntries? entries, LogIndex[] skipped)
+    {
+        foreach (LogIndex index in skipped)
+        {
+            byte[] reply = _machine is ITypedMachine ? ObjectCodec.EncodeRejection($"An operator has skipped entry {index}.") : [];
+            entries = entries?.Without(index, reply);
+            if (!_rules.Skipped.Contains(index))
+            {
+                _rules = _rules.Merge(LogRules.Skip(index));
+                ReplicaLogLines.Skipped(_log, _definition.Id, _definition.NodeId, index);
+            }
+        }
+
+        return entries;
+    }
+
+    private void OnHashPoll(HashPoll poll)
+    {
+        if (_isComparable && _hashAt.Count < StateComparison.MaxOpenRounds)
+        {
+            _hashAt.Add(poll.Index);
+            HashWhenDue();
+        }
+    }
+
+    /// <summary>Applies a run in parts, if a hash is wanted in the middle of it.</summary>
+    private void ApplyAndHash(ApplyRun run)
+    {
+        while (_failure is null && _hashAt.Count > 0 && _hashAt.Min >= run.From && _hashAt.Min < run.To)
+        {
+            Apply(run with { To = _hashAt.Min });
+            run = run with { From = _hashAt.Min.Next };
+            HashWhenDue();
+        }
+
+        if (_failure is null)
+        {
+            Apply(run);
+            HashWhenDue();
+        }
+    }
+
+    private void HashWhenDue()
+    {
+        while (_hashAt.Count > 0 && _hashAt.Min is var index && index <= _applied)
+        {
+            _hashAt.Remove(index);
+            if (index == _applied && _failure is null)
+            {
+                Hash(_machine!);
+            }
+        }
+    }
+
+    private void Hash(IStateMachine machine)
+    {
+        try
+        {
+            bool isFirst = _build is null;
+            _build ??= StateDigest.BuildOf(machine, _version);
+            TimeSpan begin = _clock.Now;
+            ulong hash = StateDigest.Of(machine);
+
+            // The first call mostly measures the JIT compiler.
+            TimeSpan cost = isFirst ? TimeSpan.Zero : _clock.Now - begin;
+            Context.Parent.Tell(new StateHashed(new HashReport(_applied, hash, _build.Value, cost)));
+        }
+        catch (Exception e)
+        {
+            // Hashing changes nothing, so the state machine is as good as before.
+            if (!_hasHashFailed)
+            {
+                _hasHashFailed = true;
+                ReplicaLogLines.NotHashed(_log, e, _definition.Id, _definition.NodeId);
+            }
+        }
+    }
+}

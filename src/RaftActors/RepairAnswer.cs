@@ -1,0 +1,49 @@
+using System.Text.Json.Nodes;
+
+namespace RaftActors;
+
+/// <summary>The answer to <see cref="IStreamOperator.SkipEntryAsync"/> and <see cref="IStreamOperator.RebuildAsync"/>.</summary>
+/// <param name="Outcome">What happened, for programs.</param>
+/// <param name="Reason">What happened, for people.</param>
+public sealed record RepairAnswer(RepairOutcome Outcome, string Reason)
+{
+    /// <summary>The entry to skip in readable form; null when no member has stopped at it.</summary>
+    public string? Entry { get; init; }
+
+    /// <summary>Where to ask instead, when the request was refused because only the leader can serve it.</summary>
+    public string? LeaderAddress { get; init; }
+
+    /// <summary>The answer as one line of JSON, as the <c>raftactors</c> tool prints it.</summary>
+    public string ToJson()
+    {
+        JsonObject json = new() { ["outcome"] = Outcome.ToString().ToLowerInvariant(), ["reason"] = Reason };
+        if (Entry is not null)
+        {
+            json["entry"] = Entry;
+        }
+
+        if (LeaderAddress is not null)
+        {
+            json["refusal"] = nameof(ChangeRefusal.NotLeader);
+            json["leader_address"] = LeaderAddress;
+        }
+
+        return json.ToJsonString();
+    }
+}
+
+/// <summary>How a repair ended.</summary>
+public enum RepairOutcome
+{
+    /// <summary>It may or may not take effect. Repeating the request is safe.</summary>
+    Unknown = 0,
+
+    /// <summary>It is durable. The members concerned now restart their state machines.</summary>
+    Done = 1,
+
+    /// <summary>Nothing was changed.</summary>
+    Refused = 2,
+
+    /// <summary>Nothing was changed, but the same request with a confirmation would be carried out.</summary>
+    Unconfirmed = 3,
+}

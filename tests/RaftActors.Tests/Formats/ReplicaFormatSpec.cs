@@ -1,0 +1,86 @@
+using RaftActors.Internal.Replicas;
+using RaftActors.Internal.Snapshots;
+using RaftActors.Internal.Versions;
+using RaftActors.Internal.Wire;
+using RaftActors.Remoting;
+
+namespace RaftActors.Tests.Formats;
+
+/// <summary>Frozen bytes of versions, skipped entries, state hashes and rebuilds.</summary>
+public sealed class ReplicaFormatSpec
+{
+    private const string N1 = "0100000000000000";
+    private const string N2 = "0200000000000000";
+    private const string N3 = "0300000000000000";
+    private const string N7 = "0700000000000000";
+    private const string FrozenRules = "02000000" + "01" + "01000000" + N7;
+
+    private static readonly LogIndex Seven = new(7);
+    private static readonly LogRules Rules = new(2, 1, [Seven]);
+
+    private static readonly (ReplicaMessage Message, string Body)[] Messages =
+    [
+        (new VersionPoll(3), "0101" + N3),
+        (new VersionReport(3, 2, 1), "0203" + N3 + N2 + N1),
+        (new SkipPoll(3, Seven), "0302" + N3 + N7),
+        (new SkipReport(3, true, "a"), "0402" + N3 + N1 + "61"),
+        (new HashPoll(Seven), "0501" + N7),
+        (new HashReport(Seven, ulong.MaxValue, 2, TimeSpan.FromTicks(3)), "0604" + N7 + "FFFFFFFFFFFFFFFF" + N2 + N3),
+        (new HashVerdict(Seven, 2, StreamHealth.Diverged, "a"), "0703" + N7 + N2 + "0D00000000000000" + "61"),
+        (new StateWanted(Seven), "0801" + N7),
+        (new StateOffered(Seven), "0901" + N7),
+        (new StateRefused("a"), "0A00" + "61"),
+        (new StateBlockWanted(Seven, 1), "0B02" + N7 + N1),
+        (new StateBlock(Seven, 1, 2, 3, "a"u8.ToArray()), "0C04" + N7 + N1 + N2 + N3 + "61"),
+    ];
+
+    [Fact]
+    public void Messages_must_stay_as_frozen_and_be_refused_when_truncated()
+    {
+        foreach ((ReplicaMessage message, string frozen) in Messages)
+        {
+            byte[] body = Convert.FromHexString(frozen);
+            Assert.Equal(frozen, BodyOf(message));
+            Assert.True(ReplicaBody.TryDecode(body, out ReplicaMessage? read));
+            Assert.Equal(frozen, BodyOf(read));
+            Assert.All(Enumerable.Range(0, 2 + (8 * body[1])), cut => Assert.False(ReplicaBody.TryDecode(body.AsMemory(0, cut), out _)));
+        }
+    }
+
+    [Fact]
+    public void Rules_in_the_log_must_stay_as_frozen_and_give_the_stream_no_identity()
+    {
+        EntryBatch batch = EntryBatch.Create(new Term(1), Seven, [Rules.ToEntry()]);
+
+        Assert.Equal("0000000056" + FrozenRules, Convert.ToHexString(batch[Seven].Data.Span));
+        Assert.Equal(FrozenRules, Convert.ToHexString(LogRules.Of(batch)!.Encode()));
+        Assert.False(batch.Identity.IsGiven);
+        Assert.Null(LogRules.Of(EntryBatch.Create(new Term(1), Seven, [Rules.ToEntry() with { Kind = EntryKind.Normal }])));
+    }
+
+    [Fact]
+    public async Task Rules_in_a_snapshot_must_stay_as_frozen()
+    {
+        using MemoryStream content = new();
+        SnapshotContent.WritePrefix(content, new SessionTable(), Rules);
+        content.Position = 0;
+        LogRules? read = null;
+        await SnapshotContent.ReadPrefixAsync(content, found => read = found);
+
+        Assert.Equal("0100000019000000" + "0200000011000000" + FrozenRules, Convert.ToHexString(content.ToArray()));
+        Assert.Equal(FrozenRules, Convert.ToHexString(read!.Encode()));
+    }
+
+    [Fact]
+    public void Required_version_must_stay_as_frozen() =>
+        Assert.Equal("1002000000AB", Convert.ToHexString(CommandVersion.Wrap(new Newer(), [0xAB])));
+
+    private static string BodyOf(ReplicaMessage message)
+    {
+        PeerFrame frame = ReplicaBody.Encode(new ReplicaEnvelope(new NodeId(1), new Term(1), message), default, new NodeId(2), default);
+        return Convert.ToHexString(frame.Bytes.Span[PeerFrameHeader.Size..]);
+    }
+
+    [RequiresVersion(2)]
+    private sealed record Newer;
+}
