@@ -82,7 +82,8 @@ public sealed partial class LocalCluster
     /// <summary>Something that must always hold does not; said by the next step, outside the actors.</summary>
     internal void Violate(string what) => _violation ??= what;
 
-    private Entered Enter()
+    /// <summary>Makes the calling thread the loop's thread until the result is disposed.</summary>
+    internal Entered Enter()
     {
         ObjectDisposedException.ThrowIf(_disposed, this);
         if (_turning)
@@ -185,7 +186,7 @@ public sealed partial class LocalCluster
     private long _instantSteps;
 
     // Continuations of tasks that the loop completes must run in the loop and not where the test framework likes them to run.
-    private readonly struct Entered : IDisposable
+    internal readonly struct Entered : IDisposable
     {
         private readonly LocalCluster _cluster;
         private readonly SynchronizationContext? _context;

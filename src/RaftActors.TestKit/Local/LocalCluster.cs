@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using Akka.Actor;
+using Akka.Configuration;
 using Akka.Event;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.TestKit.Local;
 using RaftActors.TestKit.Simulation;
 
@@ -162,13 +164,17 @@ public sealed partial class LocalCluster : IDisposable
         member.Run = run;
         using (Enter())
         {
-            ActorSystem system = ActorSystem.Create($"member-{member.Id}", MemberConfig.For(run, _starts.Next() | 1));
+            Config config = MemberConfig.For(run, _starts.Next() | 1);
+            ActorSystem system = ActorSystem.Create($"member-{member.Id}", _options.SystemConfig?.WithFallback(config) ?? config);
             run.System = system;
             IActorRef collector = system.ActorOf(Props.Create(() => new EventCollector(run)), "collector");
             system.EventStream.Subscribe(collector, typeof(StreamEvent));
             system.EventStream.Subscribe(collector, typeof(Error));
             system.EventStream.Subscribe(collector, typeof(Warning));
             run.Streams = RaftStreams.Get(system);
+
+            // A member's actor system is abandoned, never terminated, so the process-wide gauges would keep the whole cluster alive.
+            StatusWatch.End(run.Streams);
             run.Streams.Environment.AskSnapshotStore = (_, request, timeout) => member.Store.Ask(run, request, timeout);
             run.Streams.Environment.Watcher = Mirror.Watch(run);
             Task<RaftStream> started = run.Streams.StartStreamAsync(new StreamDefinition
@@ -186,7 +192,7 @@ public sealed partial class LocalCluster : IDisposable
                     return member.StateMachine = MakeStateMachine(member, system);
                 },
                 Settings = _options.Settings,
-                Observer = new AppliedObserver(run),
+                Observer = _options.Observer?.Invoke(member.Id) ?? new AppliedObserver(run),
             });
 
             // What is wrong with settings is known at once; what goes wrong later is a StreamFailed event. Nothing of the run waits for this task.

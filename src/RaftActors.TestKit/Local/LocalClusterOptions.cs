@@ -38,6 +38,12 @@ public sealed record LocalClusterOptions
 
     /// <summary>How many turns of actors may pass without time moving on before the run counts as caught in a loop.</summary>
     public int MaxStepsPerInstant { get; init; } = 1_000_000;
+
+    /// <summary>Overrides the configuration of each member's actor system.</summary>
+    internal Config? SystemConfig { get; init; }
+
+    /// <summary>Creates a member's observer, which replaces the one that compares applied entries between members.</summary>
+    internal Func<NodeId, IStreamObserver>? Observer { get; init; }
 }
 
 /// <summary>How the network between members behaves. Each frame draws its own delay, so frames overtake each other unless both delays are equal.</summary>

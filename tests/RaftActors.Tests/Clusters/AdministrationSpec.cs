@@ -132,14 +132,14 @@ public sealed class AdministrationSpec
     [InlineData("transfer {0} 1 -5")]
     [InlineData("transfer 999999 1 5")]
     [InlineData("read-only {0} perhaps")]
-    public async Task Request_that_makes_no_sense_must_be_refused(string verb)
+    public void Request_that_makes_no_sense_must_be_refused(string verb)
     {
-        await using TestCluster cluster = await TestCluster.StartInMemoryAsync();
-        TestNode leader = await cluster.Leader();
+        using VirtualCluster cluster = new();
+        VirtualNode leader = cluster.Leader();
         string request = string.Format(System.Globalization.CultureInfo.InvariantCulture, verb, cluster.Stream);
 
-        Administration.AdminReply reply = await Akka.Actor.Futures.Ask<Administration.AdminReply>(
-            RaftStreams.Get(leader.System).Supervisor, new Administration.AdminRequest(request), Wait);
+        Administration.AdminReply reply = leader.Ask<Administration.AdminReply>(
+            leader.Streams.Supervisor, new Administration.AdminRequest(request));
 
         Assert.False(reply.Accepted);
     }

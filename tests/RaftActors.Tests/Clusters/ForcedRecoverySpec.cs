@@ -5,7 +5,7 @@ using RaftActors.Tests.Support;
 
 namespace RaftActors.Tests.Clusters;
 
-/// <summary>A majority is gone, over real loopback remoting: the survivor goes on, and those left out are fenced; and quorums that are no majorities.</summary>
+/// <summary>Forced recovery after a majority is lost, and quorums other than majorities. RaftAdmin needs real sockets.</summary>
 public sealed class ForcedRecoverySpec
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
@@ -81,67 +81,71 @@ public sealed class ForcedRecoverySpec
     }
 
     [Fact]
-    public async Task Nothing_must_be_forced_on_a_stream_that_works()
+    public void Nothing_must_be_forced_on_a_stream_that_works()
     {
-        await using TestCluster cluster = await TestCluster.StartRemotingAsync();
-        TestNode follower = await cluster.Follower();
-        RecoveryNotForced refused = Assert.IsType<RecoveryNotForced>(await follower.Stream.ForceRecoveryAsync([follower.Stream.NodeId]));
+        using VirtualCluster cluster = new();
+        VirtualNode follower = cluster.Follower();
+        RecoveryNotForced refused = Assert.IsType<RecoveryNotForced>(cluster.Wait(follower.Stream.ForceRecoveryAsync([follower.Id])));
         Assert.Contains("nothing has to be forced", refused.Reason, StringComparison.Ordinal);
-        Assert.Equal(0u, (await follower.Stream.GetStatusAsync()).Generation.Number);
+        Assert.Equal(0u, follower.Status().Generation.Number);
     }
 
     [Fact]
-    public async Task Two_survivors_must_both_vote_again_and_a_restart_must_keep_the_generation()
+    public void Two_survivors_must_both_vote_again_and_a_restart_must_keep_the_generation()
     {
-        await using TestCluster cluster = await TestCluster.StartRemotingAsync(brief: true);
-        TestNode leader = await cluster.Leader();
-        await leader.Write("one");
-        await cluster.Converged();
-        NodeId dead = leader.Stream.NodeId;
-        TestNode[] rest = [.. cluster.Nodes.Where(n => n != leader)];
-        await cluster.Stop(dead);
+        using VirtualCluster cluster = new();
+        VirtualNode leader = cluster.Leader();
+        leader.Write("one");
+        cluster.Converged();
+        NodeId dead = leader.Id;
+        VirtualNode[] rest = [.. cluster.Nodes.Where(n => n != leader)];
+        cluster.Stop(dead);
 
         // Two of three still have a majority: take it from them by asking for three.
-        TestNode next = await cluster.Leader();
-        Assert.IsType<MembershipCommitted>(await next.Stream.ChangeQuorumAsync(new QuorumRule { Election = 3 }));
-        await next.Stream.StepDownAsync();
-        foreach (TestNode node in rest)
+        VirtualNode next = cluster.Leader();
+        Assert.IsType<MembershipCommitted>(cluster.Wait(next.Stream.ChangeQuorumAsync(new QuorumRule { Election = 3 })));
+        cluster.Wait(next.Stream.StepDownAsync());
+        foreach (VirtualNode node in rest)
         {
-            await node.Until(s => s.Leader.IsNone);
+            node.Until(s => s.Leader.IsNone);
         }
 
-        StreamStatus[] all = await Task.WhenAll(rest.Select(n => n.Stream.GetStatusAsync()));
+        StreamStatus[] all = rest.Select(n => n.Status()).ToArray();
         int furthest = all[0].LastEntry.IsAtLeastAsUpToDateAs(all[1].LastEntry) ? 0 : 1;
         SurvivorReport other = new(all[1 - furthest].Node, all[1 - furthest].LastEntry, new EntryId(all[1 - furthest].CommitTerm, all[1 - furthest].CommitIndex));
-        Assert.IsType<RecoveryForcedHere>(await rest[furthest].Stream.ForceRecoveryAsync(rest.Select(n => n.Stream.NodeId), [other]));
-        StreamStatus whole = await rest[furthest].Until(s => s.Role == Role.Leader && s.IsReady && s.Membership.Voters.Length == 2 && !s.Membership.IsJoint);
+        Assert.IsType<RecoveryForcedHere>(cluster.Wait(rest[furthest].Stream.ForceRecoveryAsync(rest.Select(n => n.Id), [other])));
+        StreamStatus whole = rest[furthest].Until(
+            s => s.Role == Role.Leader && s.IsReady && s.Membership.Voters.Length == 2 && !s.Membership.IsJoint);
         Assert.Equal([dead], whole.Membership.Recovery!.Excluded.Select(m => m.Id));
-        await rest[0].Write("two");
-        await cluster.Converged();
+        rest[0].Write("two");
+        cluster.Converged();
 
-        NodeId restarted = rest[1 - furthest].Stream.NodeId;
-        await cluster.Stop(restarted);
-        TestNode back = await cluster.Start(restarted);
-        StreamStatus status = await back.Until(s => !s.Leader.IsNone);
+        NodeId restarted = rest[1 - furthest].Id;
+        cluster.Stop(restarted);
+        VirtualNode back = cluster.Start(restarted);
+        StreamStatus status = back.Until(s => !s.Leader.IsNone);
         Assert.Equal((1u, 2), (status.Generation.Number, status.Membership.Voters.Length));
-        await back.Write("three");
-        await cluster.Converged();
+        back.Write("three");
+        cluster.Converged();
     }
 
     [Fact]
-    public async Task Rule_of_decision_must_be_changed_checked_and_shown()
+    public void Rule_of_decision_must_be_changed_checked_and_shown()
     {
-        await using TestCluster cluster = await TestCluster.StartRemotingAsync();
-        TestNode leader = await cluster.Leader();
-        MembershipNotChanged refused = Assert.IsType<MembershipNotChanged>(await leader.Stream.ChangeQuorumAsync(new QuorumRule { Commit = 1 }));
+        using VirtualCluster cluster = new();
+        VirtualNode leader = cluster.Leader();
+        MembershipNotChanged refused = Assert.IsType<MembershipNotChanged>(
+            cluster.Wait(leader.Stream.ChangeQuorumAsync(new QuorumRule { Commit = 1 })));
         Assert.Equal(ChangeRefusal.Invalid, refused.Refusal);
         Assert.Contains("above 3", refused.Reason, StringComparison.Ordinal);
 
-        Assert.IsType<MembershipCommitted>(await leader.Stream.ChangeMembershipAsync(new MembershipChange.ChangeKind(leader.Stream.NodeId, MemberKind.Voter, Group: 1)));
-        MembershipCommitted changed = Assert.IsType<MembershipCommitted>(await leader.Stream.ChangeQuorumAsync(new QuorumRule { Commit = 1, Election = 3, RequiredGroups = [1] }));
+        Assert.IsType<MembershipCommitted>(
+            cluster.Wait(leader.Stream.ChangeMembershipAsync(new MembershipChange.ChangeKind(leader.Id, MemberKind.Voter, Group: 1))));
+        MembershipCommitted changed = Assert.IsType<MembershipCommitted>(
+            cluster.Wait(leader.Stream.ChangeQuorumAsync(new QuorumRule { Commit = 1, Election = 3, RequiredGroups = [1] })));
         Assert.Equal(1, changed.Membership.Quorum.Commit);
-        await leader.Write("one disk is enough");
-        string json = StreamStatusJson.Write(await leader.Stream.GetStatusAsync());
+        leader.Write("one disk is enough");
+        string json = StreamStatusJson.Write(leader.Status());
         Assert.Contains("\"commit_quorum\":1,\"election_quorum\":3,\"required_groups\":[1]", json, StringComparison.Ordinal);
     }
 

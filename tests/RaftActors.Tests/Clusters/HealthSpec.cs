@@ -1,4 +1,3 @@
-using Akka.Configuration;
 using RaftActors.Tests.Support;
 
 namespace RaftActors.Tests.Clusters;
@@ -7,54 +6,49 @@ namespace RaftActors.Tests.Clusters;
 public sealed class HealthSpec
 {
     [Fact]
-    public async Task Member_that_was_removed_is_not_ready_and_tells_its_clients_why()
+    public void Member_that_was_removed_is_not_ready_and_tells_its_clients_why()
     {
-        await using TestCluster cluster = await TestCluster.StartInMemoryAsync();
-        TestNode leader = await cluster.Leader();
-        TestNode removed = await cluster.Follower();
-        await removed.Until(s => s is { Health: StreamHealth.Healthy, IsReady: true, HealthReason: null });
+        using VirtualCluster cluster = new();
+        VirtualNode leader = cluster.Leader();
+        VirtualNode removed = cluster.Follower();
+        removed.Until(s => s is { Health: StreamHealth.Healthy, IsReady: true, HealthReason: null });
 
-        Assert.IsType<MembershipCommitted>(await leader.Stream.RemoveMemberAsync(removed.Stream.NodeId));
+        Assert.IsType<MembershipCommitted>(cluster.Wait(leader.Stream.RemoveMemberAsync(removed.Id)));
 
-        StreamStatus status = await removed.Until(s => s.Health == StreamHealth.Removed);
+        StreamStatus status = removed.Until(s => s.Health == StreamHealth.Removed);
         Assert.False(status.IsReady);
         Assert.Contains("was removed", status.HealthReason, StringComparison.Ordinal);
         Assert.Null(status.FailureReason);
         Assert.Contains("\"health\":\"removed\"", StreamStatusJson.Write(status), StringComparison.Ordinal);
-        Assert.Contains("was removed", Assert.IsType<ReadFailed>(await removed.Stream.ReadBarrierAsync()).Reason, StringComparison.Ordinal);
-        await removed.Until(s => s.Leader.IsNone);
-        Assert.Contains("was removed", Assert.IsType<NotLeader>(await removed.Propose("one")).Reason, StringComparison.Ordinal);
-        Assert.True((await leader.Stream.GetStatusAsync()).IsReady);
+        Assert.Contains(
+            "was removed", Assert.IsType<ReadFailed>(cluster.Wait(removed.Stream.ReadBarrierAsync())).Reason, StringComparison.Ordinal);
+        removed.Until(s => s.Leader.IsNone);
+        Assert.Contains("was removed", Assert.IsType<NotLeader>(removed.Propose("one")).Reason, StringComparison.Ordinal);
+        Assert.True(leader.Status().IsReady);
     }
 
     [Fact]
-    public async Task Member_that_is_far_behind_a_leader_that_it_meets_catches_up_before_it_is_ready()
+    public void Member_that_is_far_behind_a_leader_that_it_meets_catches_up_before_it_is_ready()
     {
-        Config settings = ConfigurationFactory.ParseString("catch-up-margin = 5\nclient-timeout = 1s");
-        await using TestCluster cluster = await TestCluster.StartInMemoryAsync(settings: settings);
-        TestNode leader = await cluster.Leader();
-        TestNode late = await cluster.Follower();
-        TestNode next = cluster.Nodes.Single(n => n != leader && n != late);
-        late.Machine.Gate.Reset();
-        try
+        using VirtualCluster cluster = new("catch-up-margin = 5, client-timeout = 1s");
+        VirtualNode leader = cluster.Leader();
+        VirtualNode late = cluster.Follower();
+        VirtualNode next = cluster.Nodes.Single(n => n != leader && n != late);
+        late.BlockStateMachine();
+        for (int i = 0; i < 20; i++)
         {
-            for (int i = 0; i < 20; i++)
-            {
-                await leader.Write($"entry {i}");
-            }
-
-            await next.Until(s => s.CommitIndex.Value >= 20);
-            Assert.IsType<LeadershipTransferred>(await leader.Stream.TransferLeadershipAsync(next.Stream.NodeId));
-
-            StreamStatus status = await late.Until(s => s.Health == StreamHealth.CatchingUp);
-            Assert.False(status.IsReady);
-            Assert.Contains("\"health\":\"catching-up\"", StreamStatusJson.Write(status), StringComparison.Ordinal);
-        }
-        finally
-        {
-            late.Machine.Gate.Set();
+            leader.Write($"entry {i}");
         }
 
-        await late.Until(s => s is { Health: StreamHealth.Healthy, IsReady: true } && s.AppliedIndex.Value >= 20);
+        next.Until(s => s.CommitIndex.Value >= 20);
+        Assert.IsType<LeadershipTransferred>(cluster.Wait(leader.Stream.TransferLeadershipAsync(next.Id)));
+
+        StreamStatus status = late.Until(s => s.Health == StreamHealth.CatchingUp);
+        Assert.False(status.IsReady);
+        Assert.Contains("\"health\":\"catching-up\"", StreamStatusJson.Write(status), StringComparison.Ordinal);
+
+        late.UnblockStateMachine();
+
+        late.Until(s => s is { Health: StreamHealth.Healthy, IsReady: true } && s.AppliedIndex.Value >= 20);
     }
 }

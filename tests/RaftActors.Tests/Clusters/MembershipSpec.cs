@@ -6,60 +6,61 @@ using RaftActors.Tests.Support;
 
 namespace RaftActors.Tests.Clusters;
 
-/// <summary>Members come and go, and leadership changes hands, over real loopback remoting.</summary>
+/// <summary>Members come and go, and leadership is transferred. One test connects a new node over real sockets.</summary>
 public sealed class MembershipSpec
 {
-    private static readonly Config Patient = ConfigurationFactory.ParseString("catch-up-timeout = 10s");
+    private const string Patient = "catch-up-timeout = 10s";
 
     [Fact]
-    public async Task Stream_must_grow_from_three_to_five_and_shrink_again()
+    public void Stream_must_grow_from_three_to_five_and_shrink_again()
     {
-        await using TestCluster cluster = await TestCluster.StartRemotingAsync(settings: Patient);
-        TestNode leader = await cluster.Leader();
+        using VirtualCluster cluster = new(Patient);
+        VirtualNode leader = cluster.Leader();
         for (int i = 0; i < 20; i++)
         {
-            await leader.Write($"before-{i}");
+            leader.Write($"before-{i}");
         }
 
-        foreach (uint id in (uint[])[4, 5])
+        for (int i = 0; i < 2; i++)
         {
-            Member member = await cluster.StartJoining(id);
-            MembershipCommitted grown = await Committed(l => l.AddMemberAsync(member), cluster);
+            Member member = cluster.StartJoining();
+            MembershipCommitted grown = Committed(l => l.AddMemberAsync(member), cluster);
             Assert.Contains(member.Id, grown.Membership.Voters);
         }
 
-        await cluster[new NodeId(5)].Write("from a new member");
-        await cluster.Converged();
-        foreach (TestNode node in cluster.Nodes)
+        cluster[new NodeId(5)].Write("from a new member");
+        cluster.Converged();
+        foreach (VirtualNode node in cluster.Nodes)
         {
             Assert.Equal(21, node.Machine.Applied.Count);
-            Assert.Equal(5, (await node.Stream.GetStatusAsync()).Membership.Voters.Length);
-            Assert.Equal(0, RaftStreams.Get(node.System).Traffic.BadFrames);
+            Assert.Equal(5, node.Status().Membership.Voters.Length);
+            Assert.Equal(0, node.Streams.Traffic.BadFrames);
         }
 
         foreach (uint id in (uint[])[1, 2])
         {
-            MembershipCommitted shrunk = await Committed(l => l.RemoveMemberAsync(new NodeId(id)), cluster);
+            MembershipCommitted shrunk = Committed(l => l.RemoveMemberAsync(new NodeId(id)), cluster);
             Assert.DoesNotContain(new NodeId(id), shrunk.Membership.Voters);
-            await cluster.Stop(new NodeId(id));
+            cluster.Stop(new NodeId(id));
         }
 
-        await (await cluster.Leader()).Write("without the first two");
-        await cluster.Converged();
+        cluster.Leader().Write("without the first two");
+        cluster.Converged();
         Assert.All(cluster.Nodes, n => Assert.Equal("without the first two", n.Machine.Applied.Last()));
     }
 
     [Fact]
     public async Task Dead_node_must_be_replaced_while_the_stream_serves()
     {
-        await using TestCluster cluster = await TestCluster.StartRemotingAsync(settings: Patient);
+        await using TestCluster cluster = await TestCluster.StartRemotingAsync(settings: ConfigurationFactory.ParseString(Patient));
         TestNode follower = await cluster.Follower();
         NodeId dead = follower.Stream.NodeId;
         await cluster.Stop(dead);
         Member fresh = await cluster.StartJoining(4);
         ImmutableArray<Member> wanted = [.. cluster.Members.Where(m => m.Id != dead), fresh];
 
-        MembershipCommitted changed = await Committed(l => l.ChangeMembersAsync(wanted), cluster);
+        MembershipCommitted changed = Assert.IsType<MembershipCommitted>(
+            await Poll.UntilAsync(async () => await (await cluster.Leader()).Stream.ChangeMembersAsync(wanted), IsFinal));
 
         Assert.Equal(wanted.Select(m => m.Id), changed.Membership.Members.Select(m => m.Id));
         await cluster[fresh.Id].Write("replaced");
@@ -68,132 +69,110 @@ public sealed class MembershipSpec
     }
 
     [Fact]
-    public async Task Removed_leader_must_hand_over_and_do_no_harm()
+    public void Removed_leader_must_hand_over_and_do_no_harm()
     {
-        await using TestCluster cluster = await TestCluster.StartRemotingAsync(settings: Patient, brief: true);
-        TestNode old = await cluster.Leader();
-        NodeId removed = old.Stream.NodeId;
+        using VirtualCluster cluster = new(Patient);
+        VirtualNode old = cluster.Leader();
+        NodeId removed = old.Id;
 
-        await Committed(l => l.RemoveMemberAsync(removed), cluster);
+        Committed(l => l.RemoveMemberAsync(removed), cluster);
 
-        StreamStatus after = await old.Until(s => s.Role == Role.Follower);
+        StreamStatus after = old.Until(s => s.Role == Role.Follower);
         Assert.DoesNotContain(removed, after.Membership.Voters);
-        TestNode[] rest = [.. cluster.Nodes.Where(n => n != old)];
-        await rest[0].Until(s => !s.Leader.IsNone && s.Leader != removed);
-        await rest[0].Write("after the handover");
+        VirtualNode[] rest = [.. cluster.Nodes.Where(n => n != old)];
+        rest[0].Until(s => !s.Leader.IsNone && s.Leader != removed);
+        rest[0].Write("after the handover");
 
         // Longer than its longest election timeout: it asks nobody for a vote.
-        await Task.Delay(2500);
-        StreamStatus later = await old.Stream.GetStatusAsync();
+        cluster.Advance(TimeSpan.FromMilliseconds(2500));
+        StreamStatus later = old.Status();
         Assert.Equal((Role.Follower, after.Term), (later.Role, later.Term));
-        Assert.All(await Task.WhenAll(rest.Select(n => n.Until(s => !s.Leader.IsNone))), s => Assert.NotEqual(removed, s.Leader));
+        Assert.All(rest.Select(n => n.Until(s => !s.Leader.IsNone)).ToArray(), s => Assert.NotEqual(removed, s.Leader));
     }
 
     [Fact]
-    public async Task New_member_that_is_not_there_must_be_taken_out_again()
+    public void New_member_that_is_not_there_must_be_taken_out_again()
     {
-        await using TestCluster cluster = await TestCluster.StartRemotingAsync(settings: ConfigurationFactory.ParseString("catch-up-timeout = 1s"));
-        TestNode leader = await cluster.Leader();
-        Member ghost = new(new NodeId(9), MemberKind.Voter, $"127.0.0.1:{FreePort.Next()}");
+        using VirtualCluster cluster = new("catch-up-timeout = 1s");
+        VirtualNode leader = cluster.Leader();
+        Member ghost = cluster.StartJoining();
+        cluster.Stop(ghost.Id);
 
-        MembershipNotChanged refused = Assert.IsType<MembershipNotChanged>(await leader.Stream.AddMemberAsync(ghost));
+        MembershipNotChanged refused = Assert.IsType<MembershipNotChanged>(cluster.Wait(leader.Stream.AddMemberAsync(ghost)));
 
         Assert.Equal(ChangeRefusal.DidNotCatchUp, refused.Refusal);
-        StreamStatus status = await leader.Until(s => s.Membership.Members.Length == 3);
+        StreamStatus status = leader.Until(s => s.Membership.Members.Length == 3);
         Assert.Null(status.Membership.Find(ghost.Id));
-        await leader.Write("still serving");
+        leader.Write("still serving");
     }
 
     [Fact]
-    public async Task Follower_must_name_the_leader_that_can_change_the_membership()
+    public void Follower_must_name_the_leader_that_can_change_the_membership()
     {
-        await using TestCluster cluster = await TestCluster.StartRemotingAsync();
-        TestNode follower = await cluster.Follower();
-        TestNode leader = await cluster.Leader();
+        using VirtualCluster cluster = new();
+        VirtualNode follower = cluster.Follower();
+        VirtualNode leader = cluster.Leader();
 
-        MembershipNotChanged refused = Assert.IsType<MembershipNotChanged>(await follower.Stream.RemoveMemberAsync(new NodeId(1)));
+        MembershipNotChanged refused = Assert.IsType<MembershipNotChanged>(cluster.Wait(follower.Stream.RemoveMemberAsync(new NodeId(1))));
 
-        Assert.Equal((ChangeRefusal.NotLeader, leader.Stream.NodeId), (refused.Refusal, refused.Leader));
+        Assert.Equal((ChangeRefusal.NotLeader, leader.Id), (refused.Refusal, refused.Leader));
         Assert.Equal(cluster.Members.Single(m => m.Id == refused.Leader).Address, refused.LeaderAddress);
     }
 
     [Fact]
-    public async Task Leadership_must_change_hands_under_load_without_losing_an_acknowledged_write()
+    public void Leadership_must_change_hands_under_load_without_losing_an_acknowledged_write()
     {
-        await using TestCluster cluster = await TestCluster.StartRemotingAsync();
-        TestNode leader = await cluster.Leader();
-        using CancellationTokenSource stop = new();
-        System.Collections.Concurrent.ConcurrentQueue<string> acknowledged = new();
-        int failed = 0;
-        Task load = Task.Run(async () =>
-        {
-            for (int i = 0; !stop.IsCancellationRequested; i++)
-            {
-                TestNode at = cluster.Nodes.ElementAt(i % 3);
-                ProposalAnswer answer = await at.Propose($"w-{i}");
-                if (answer is ProposalCommitted)
-                {
-                    acknowledged.Enqueue($"w-{i}");
-                }
-                else
-                {
-                    failed++;
-                }
-            }
-        });
+        using VirtualCluster cluster = new();
+        VirtualNode leader = cluster.Leader();
+        List<Task<ProposalAnswer>> writes = [];
+        Cancelable load = new(leader.System.Scheduler);
+        leader.System.Scheduler.Advanced.ScheduleRepeatedly(
+            TimeSpan.Zero,
+            TimeSpan.FromMilliseconds(0.5),
+            () => writes.Add(cluster.Nodes.ElementAt(writes.Count % 3).BeginPropose($"w-{writes.Count}")),
+            load);
 
         for (int round = 0; round < 4; round++)
         {
-            leader = await cluster.Leader();
-            NodeId target = cluster.Nodes.First(n => n != leader).Stream.NodeId;
-            TransferAnswer answer = await leader.Stream.TransferLeadershipAsync(round == 3 ? NodeId.None : target, TimeSpan.FromSeconds(30));
+            leader = cluster.Leader();
+            NodeId target = cluster.Nodes.First(n => n != leader).Id;
+            TransferAnswer answer = cluster.Wait(
+                leader.Stream.TransferLeadershipAsync(round == 3 ? NodeId.None : target, TimeSpan.FromSeconds(30)));
             LeadershipTransferred done = Assert.IsType<LeadershipTransferred>(answer);
             Assert.True(round == 3 || done.Leader == target, $"{done}, wanted {target}");
         }
 
-        DateTime end = DateTime.UtcNow + TimeSpan.FromSeconds(60);
-        while (acknowledged.Count < 50 && DateTime.UtcNow < end)
-        {
-            await Task.Delay(10);
-        }
-
-        await stop.CancelAsync();
-        await load;
-        await cluster.Converged();
-        Assert.True(acknowledged.Count >= 50, $"{acknowledged.Count} acknowledged, {failed} not");
-        Assert.All(cluster.Nodes, n => Assert.Subset(n.Machine.Applied.ToHashSet(), acknowledged.ToHashSet()));
+        cluster.Advance(TimeSpan.FromMilliseconds(50));
+        load.Cancel();
+        ProposalAnswer[] answers = cluster.WaitAll(writes);
+        HashSet<string> acknowledged = [.. answers.Index().Where(a => a.Item is ProposalCommitted).Select(a => $"w-{a.Index}")];
+        cluster.Converged();
+        Assert.True(acknowledged.Count >= 50, $"{acknowledged.Count} of {answers.Length} acknowledged");
+        Assert.All(cluster.Nodes, n => Assert.Subset(n.Machine.Applied.ToHashSet(), acknowledged));
         Assert.All(cluster.Nodes, n => Assert.Equal(n.Machine.Applied.Count, n.Machine.Applied.Distinct().Count()));
     }
 
     [Fact]
-    public async Task Membership_must_survive_a_restart_and_overrule_the_definition()
+    public void Membership_must_survive_a_restart_and_overrule_the_definition()
     {
-        await using TestCluster cluster = await TestCluster.StartRemotingAsync(settings: Patient, brief: true);
-        TestNode leader = await cluster.Leader();
-        NodeId removed = cluster.Nodes.First(n => n != leader).Stream.NodeId;
-        NodeId other = cluster.Nodes.First(n => n != leader && n.Stream.NodeId != removed).Stream.NodeId;
-        await Committed(l => l.RemoveMemberAsync(removed), cluster);
-        await cluster.Stop(removed);
-        await cluster.Stop(other);
+        using VirtualCluster cluster = new(Patient);
+        VirtualNode leader = cluster.Leader();
+        NodeId removed = cluster.Nodes.First(n => n != leader).Id;
+        NodeId other = cluster.Nodes.First(n => n != leader && n.Id != removed).Id;
+        Committed(l => l.RemoveMemberAsync(removed), cluster);
+        cluster.Stop(removed);
+        cluster.Stop(other);
 
-        TestNode back = await cluster.Start(other);
+        VirtualNode back = cluster.Start(other);
 
-        StreamStatus status = await back.Until(s => !s.Leader.IsNone);
+        StreamStatus status = back.Until(s => !s.Leader.IsNone);
         Assert.Equal(2, status.Membership.Voters.Length);
-        await back.Write("two are a stream");
+        back.Write("two are a stream");
     }
 
-    private static async Task<MembershipCommitted> Committed(Func<RaftStream, Task<MembershipAnswer>> change, TestCluster cluster)
-    {
-        DateTime end = DateTime.UtcNow + TimeSpan.FromSeconds(60);
-        while (true)
-        {
-            MembershipAnswer answer = await change((await cluster.Leader()).Stream);
-            bool mayBeRepeated = answer is MembershipNotChanged { Refusal: ChangeRefusal.NotLeader or ChangeRefusal.NotReady or ChangeRefusal.Busy } or MembershipOutcomeUnknown;
-            if (!mayBeRepeated || DateTime.UtcNow > end)
-            {
-                return Assert.IsType<MembershipCommitted>(answer);
-            }
-        }
-    }
+    private static MembershipCommitted Committed(Func<RaftStream, Task<MembershipAnswer>> change, VirtualCluster cluster) =>
+        Assert.IsType<MembershipCommitted>(cluster.Until(() => cluster.Wait(change(cluster.Leader().Stream)), IsFinal));
+
+    private static bool IsFinal(MembershipAnswer answer) => answer is not (MembershipOutcomeUnknown
+        or MembershipNotChanged { Refusal: ChangeRefusal.NotLeader or ChangeRefusal.NotReady or ChangeRefusal.Busy });
 }

@@ -129,24 +129,24 @@ public sealed class ObserverSpec
     }
 
     [Fact]
-    public async Task State_machines_must_be_told_whom_they_follow()
+    public void State_machines_must_be_told_whom_they_follow()
     {
-        await using TestCluster cluster = await TestCluster.StartInMemoryAsync(brief: true);
-        TestNode leader = await cluster.Leader();
-        TestNode follower = await cluster.Follower();
-        await leader.Write("one");
-        await cluster.Converged();
+        using VirtualCluster cluster = new();
+        VirtualNode leader = cluster.Leader();
+        VirtualNode follower = cluster.Follower();
+        leader.Write("one");
+        cluster.Converged();
 
         Assert.Equal("leader-start", leader.Machine.Calls.Last());
-        Assert.Equal($"follow {leader.Stream.NodeId}", follower.Machine.Calls.Last());
-        NodeId old = leader.Stream.NodeId;
-        await cluster.Stop(old);
-        TestNode next = await cluster.Leader();
-        await next.Write("two");
-        await cluster.Converged();
-        TestNode still = cluster.Nodes.First(n => n != next);
+        Assert.Equal($"follow {leader.Id}", follower.Machine.Calls.Last());
+        NodeId old = leader.Id;
+        cluster.Stop(old);
+        VirtualNode next = cluster.Leader();
+        next.Write("two");
+        cluster.Converged();
+        VirtualNode still = cluster.Nodes.First(n => n != next);
         Assert.Contains($"unfollow {old}", still.Machine.Calls);
-        Assert.Equal($"follow {next.Stream.NodeId}", still.Machine.Calls.Last());
+        Assert.Equal($"follow {next.Id}", still.Machine.Calls.Last());
         Assert.Equal("leader-start", next.Machine.Calls.Last());
         Assert.Equal("shutdown", leader.Machine.Calls.Last());
     }

@@ -1,7 +1,4 @@
-using System.Collections.Concurrent;
-using Akka.Actor;
-using Akka.Configuration;
-using RaftActors.Internal.Streams;
+using RaftActors.TestKit;
 using RaftActors.Tests.Support;
 
 namespace RaftActors.Tests.Clusters;
@@ -12,152 +9,123 @@ public sealed class RollbackSpec
     private static readonly NodeId Self = new(1);
 
     [Fact]
-    public async Task Entries_in_front_of_the_rollback_must_be_applied_and_those_behind_it_answered_as_committed_only()
+    public void Entries_in_front_of_the_rollback_must_be_applied_and_those_behind_it_answered_as_committed_only()
     {
-        await using TestNode node = await StartAsync(m => m.RollBackOn = "bad");
-        await node.Write("one");
+        using VirtualCluster cluster = new(members: 1);
+        VirtualNode node = cluster.Leader();
+        node.Machine.RollBackOn = "bad";
+        node.Write("one");
         RecordingStateMachine machine = node.Machine;
-        machine.Gate.Reset();
-        Task<ProposalAnswer> blocked = node.Propose("two");
-        await node.Until(s => s.CommitIndex > s.AppliedIndex);
+        node.BlockStateMachine();
+        Task<ProposalAnswer> blocked = node.BeginPropose("two");
+        node.Until(s => s.CommitIndex > s.AppliedIndex);
 
         // These wait together, so they become one batch, and one call.
-        Task<ProposalAnswer>[] together = [node.Propose("three"), node.Propose("bad"), node.Propose("four"), node.Propose("five")];
-        await node.Until(s => s.CommitIndex - s.AppliedIndex >= 5);
-        machine.Gate.Set();
+        Task<ProposalAnswer>[] together =
+            [node.BeginPropose("three"), node.BeginPropose("bad"), node.BeginPropose("four"), node.BeginPropose("five")];
+        node.Until(s => s.CommitIndex - s.AppliedIndex >= 5);
+        node.UnblockStateMachine();
 
-        Assert.IsType<ProposalCommitted>(await blocked);
-        ProposalCommitted three = Assert.IsType<ProposalCommitted>(await together[0]);
+        Assert.IsType<ProposalCommitted>(cluster.Wait(blocked));
+        ProposalCommitted three = Assert.IsType<ProposalCommitted>(cluster.Wait(together[0]));
         for (int i = 1; i < together.Length; i++)
         {
-            CommittedNotApplied answer = Assert.IsType<CommittedNotApplied>(await together[i]);
+            CommittedNotApplied answer = Assert.IsType<CommittedNotApplied>(cluster.Wait(together[i]));
             Assert.Equal(three.Index + i, answer.Index);
             Assert.Equal(three.Term, answer.Term);
         }
 
-        StreamStatus status = await node.Until(s => s.Health == StreamHealth.Failed);
+        StreamStatus status = node.Until(s => s.Health == StreamHealth.Failed);
         Assert.Equal(three.Index, status.AppliedIndex);
         Assert.Equal(three.Index + 3, status.CommitIndex);
         Assert.Contains("told to roll back", status.FailureReason, StringComparison.Ordinal);
         Assert.Equal(["one", "two", "three"], machine.Applied);
         Assert.Single(machine.Calls, "error");
-        Assert.Equal(RefusalCode.StateMachineFailed, Assert.IsType<ProposalRefused>(await node.Propose("after")).Code);
+        Assert.Equal(RefusalCode.StateMachineFailed, Assert.IsType<ProposalRefused>(node.Propose("after")).Code);
     }
 
     [Fact]
-    public async Task Restart_must_apply_again_from_the_rollback_on()
+    public void Restart_must_apply_again_from_the_rollback_on()
     {
-        await using TestNode node = await StartAsync(m => m.RollBackOn = "bad");
-        await node.Write("one");
-        CommittedNotApplied answer = Assert.IsType<CommittedNotApplied>(await node.Propose("bad"));
-        await RaftStreams.Get(node.System).StopStreamAsync(node.Stream.Id);
+        using VirtualCluster cluster = new(members: 1);
+        VirtualNode node = cluster.Leader();
+        node.Machine.RollBackOn = "bad";
+        node.Write("one");
+        CommittedNotApplied answer = Assert.IsType<CommittedNotApplied>(node.Propose("bad"));
+        node.StopStream();
 
-        TestNode again = await TestNode.StartAsync(node.System, node.Stream.Id, Self, node.Stream.Definition.Members);
-        await again.Until(s => s.IsReady && s.AppliedIndex > answer.Index);
-        Assert.Equal(["one", "bad"], again.Machine.Applied);
-        await again.Write("two");
+        node.StartStream();
+        node.Until(s => s.IsReady && s.AppliedIndex > answer.Index);
+        Assert.Equal(["one", "bad"], node.Machine.Applied);
+        node.Write("two");
     }
 
     [Fact]
-    public async Task Rollback_at_the_leader_must_let_another_lead_who_applies_the_entry()
+    public void Rollback_at_the_leader_must_let_another_lead_who_applies_the_entry()
     {
-        ConcurrentQueue<StreamEvent> events = new();
-        await using TestCluster cluster = await TestCluster.StartInMemoryAsync(ConfigurationFactory.ParseString("akka.loglevel = OFF"));
-        TestNode leader = await cluster.Leader();
-        await leader.Write("one");
-        await cluster.Converged();
-        leader.System.EventStream.Subscribe(leader.System.ActorOf(Props.Create(() => new Listener(events))), typeof(StreamFailed));
+        using VirtualCluster cluster = new();
+        VirtualNode leader = cluster.Leader();
+        leader.Write("one");
+        cluster.Converged();
+        IEnumerable<StreamFailed> failures = leader.Subscribe<StreamFailed>();
         leader.Machine.RollBackOn = "bad";
 
-        CommittedNotApplied answer = Assert.IsType<CommittedNotApplied>(await leader.Propose("bad"));
+        CommittedNotApplied answer = Assert.IsType<CommittedNotApplied>(leader.Propose("bad"));
 
-        TestNode next = await cluster.Leader(other: leader);
-        await next.Until(s => s.AppliedIndex >= answer.Index);
+        VirtualNode next = cluster.Leader(other: leader);
+        next.Until(s => s.AppliedIndex >= answer.Index);
         Assert.Equal(["one", "bad"], next.Machine.Applied);
-        await next.Write("two");
+        next.Write("two");
 
         // It keeps the log and votes, without applying anything.
-        StreamStatus failed = await leader.Until(s => s.CommitIndex > answer.Index);
+        StreamStatus failed = leader.Until(s => s.CommitIndex > answer.Index);
         Assert.Equal(new LogIndex(answer.Index.Value - 1), failed.AppliedIndex);
         Assert.Equal(["error", "leader-stop"], leader.Machine.Calls.TakeLast(2));
-        Assert.Contains("rolled back", Assert.Single(events.OfType<StreamFailed>()).Reason, StringComparison.Ordinal);
-        await cluster.Stop(cluster.Nodes.First(n => n != leader && n != next).Stream.NodeId);
-        await next.Write("three");
+        Assert.Contains("rolled back", Assert.Single(failures).Reason, StringComparison.Ordinal);
+        cluster.Stop(cluster.Nodes.First(n => n != leader && n != next).Id);
+        next.Write("three");
     }
 
     [Fact]
-    public async Task Forwarded_proposal_that_is_rolled_back_must_be_answered_over_the_wire()
+    public void Forwarded_proposal_that_is_rolled_back_must_be_answered_over_the_wire()
     {
-        await using TestCluster cluster = await TestCluster.StartInMemoryAsync(ConfigurationFactory.ParseString("akka.loglevel = OFF"));
-        TestNode leader = await cluster.Leader();
-        await leader.Write("one");
-        TestNode follower = await cluster.Follower();
+        using VirtualCluster cluster = new();
+        VirtualNode leader = cluster.Leader();
+        leader.Write("one");
+        VirtualNode follower = cluster.Follower();
         leader.Machine.RollBackOn = "bad";
 
-        CommittedNotApplied answer = Assert.IsType<CommittedNotApplied>(await follower.Propose("bad"));
+        CommittedNotApplied answer = Assert.IsType<CommittedNotApplied>(follower.Propose("bad"));
 
         Assert.Contains("told to roll back", answer.Reason, StringComparison.Ordinal);
-        await follower.Until(s => s.AppliedIndex >= answer.Index);
-        Assert.Equal("2", await follower.Read("count", ReadConsistency.Stale));
+        follower.Until(s => s.AppliedIndex >= answer.Index);
+        Assert.Equal("2", follower.Read("count", ReadConsistency.Stale));
     }
 
     [Fact]
-    public async Task Rollback_must_be_refused_outside_of_the_call_and_for_entries_that_are_not_in_it()
+    public void Rollback_must_be_refused_outside_of_the_call_and_for_entries_that_are_not_in_it()
     {
         Misuse misuse = new();
-        ActorSystem system = ActorSystem.Create("rollback", TestConfig.Fast);
-        try
-        {
-            RaftStream stream = await Start(system, () => misuse);
-            Assert.IsType<ProposalCommitted>(await stream.ProposeAsync("one"u8.ToArray()));
-            Assert.IsType<ProposalCommitted>(await stream.ProposeAsync("two"u8.ToArray()));
-            Assert.Equal(["ArgumentOutOfRangeException", "ArgumentOutOfRangeException", "ArgumentOutOfRangeException", "InvalidOperationException"], misuse.Thrown.Take(4));
-        }
-        finally
-        {
-            await system.Terminate();
-        }
+        using LocalCluster cluster = new(1, () => misuse);
+        cluster.WaitForLeader();
+        Assert.IsType<ProposalCommitted>(cluster.Propose(Self, "one"));
+        Assert.IsType<ProposalCommitted>(cluster.Propose(Self, "two"));
+        Assert.Equal(
+            ["ArgumentOutOfRangeException", "ArgumentOutOfRangeException", "ArgumentOutOfRangeException", "InvalidOperationException"],
+            misuse.Thrown.Take(4));
     }
 
     [Fact]
-    public async Task The_earliest_of_several_rollbacks_must_count_and_an_exception_behind_it_must_not()
+    public void The_earliest_of_several_rollbacks_must_count_and_an_exception_behind_it_must_not()
     {
-        ActorSystem system = ActorSystem.Create("rollback", ConfigurationFactory.ParseString("akka.loglevel = OFF").WithFallback(TestConfig.Fast));
-        try
-        {
-            RaftStream stream = await Start(system, () => new Twice());
-            Assert.IsType<CommittedNotApplied>(await stream.ProposeAsync("any"u8.ToArray()));
+        using LocalCluster cluster = new(1, () => new Twice());
+        cluster.WaitForLeader();
+        Assert.IsType<CommittedNotApplied>(cluster.Propose(Self, "any"));
 
-            // The client is answered by the state machine's actor, and the status by the node, which hears of the failure right behind that.
-            StreamStatus status = await stream.GetStatusAsync();
-            for (DateTime end = DateTime.UtcNow.AddSeconds(30); status.FailureReason is null && DateTime.UtcNow < end;)
-            {
-                await Task.Delay(10);
-                status = await stream.GetStatusAsync();
-            }
-
-            Assert.Contains("earlier", status.FailureReason, StringComparison.Ordinal);
-        }
-        finally
-        {
-            await system.Terminate();
-        }
+        // The client is answered by the state machine's actor, and the status by the node, which hears of the failure right behind that.
+        cluster.Advance(TimeSpan.Zero);
+        Assert.Contains("earlier", cluster.Status(Self).FailureReason, StringComparison.Ordinal);
     }
-
-    private static Task<RaftStream> Start(ActorSystem system, Func<IStateMachine> machine) => RaftStreams.Get(system).StartStreamAsync(new StreamDefinition
-    {
-        Id = TestConfig.NewStream(),
-        NodeId = Self,
-        Members = [new Member(Self, MemberKind.Voter, "localhost:1")],
-        StateMachine = machine,
-    });
-
-    private static Task<TestNode> StartAsync(Action<RecordingStateMachine> prepare) => TestNode.StartAsync(
-        TestConfig.NewStream(),
-        Self,
-        [new Member(Self, MemberKind.Voter, "localhost:1")],
-        ConfigurationFactory.ParseString("akka.loglevel = OFF"),
-        prepare: prepare);
 
     private sealed class Twice : IStateMachine
     {
@@ -199,10 +167,5 @@ public sealed class RollbackSpec
                 Thrown.Add(e.GetType().Name);
             }
         }
-    }
-
-    private sealed class Listener(ConcurrentQueue<StreamEvent> events) : UntypedActor
-    {
-        protected override void OnReceive(object message) => events.Enqueue((StreamEvent)message);
     }
 }

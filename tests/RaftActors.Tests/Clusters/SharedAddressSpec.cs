@@ -43,17 +43,7 @@ public sealed class SharedAddressSpec
     private static async Task WriteAsync(RaftStream stream, string text) =>
         Assert.IsType<ProposalCommitted>(await stream.ProposeAsync(Encoding.UTF8.GetBytes(text), new ProposeOptions { Forward = true, Timeout = TimeSpan.FromSeconds(30) }));
 
-    private static async Task UntilSameAsync(params RaftStream[] members)
-    {
-        for (long begin = Environment.TickCount64; ; await Task.Delay(20))
-        {
-            StreamStatus[] all = await Task.WhenAll(members.Select(m => m.GetStatusAsync()));
-            if (all.All(s => s.StateHash == all[0].StateHash && s.AppliedIndex == all[0].AppliedIndex && s.StateHash != 0))
-            {
-                return;
-            }
-
-            Assert.True(Environment.TickCount64 - begin < 30_000, string.Join('\n', all.Select(s => s.ToString())));
-        }
-    }
+    private static Task UntilSameAsync(params RaftStream[] members) => Poll.UntilAsync(
+        () => Task.WhenAll(members.Select(m => m.GetStatusAsync())),
+        all => all.All(s => s.StateHash == all[0].StateHash && s.AppliedIndex == all[0].AppliedIndex && s.StateHash != 0));
 }

@@ -2,7 +2,7 @@ using RaftActors.Tests.Support;
 
 namespace RaftActors.Tests.Clusters;
 
-/// <summary>Many streams behind one port of each node, over real loopback remoting: none gets, waits for or loses anything because of another.</summary>
+/// <summary>Many streams share one port of each node: none receives, waits for or loses anything because of another.</summary>
 public sealed class SharedPortStreamsSpec
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
@@ -11,7 +11,7 @@ public sealed class SharedPortStreamsSpec
     public async Task Ten_streams_with_a_hundred_messages_each_at_once_must_keep_to_themselves()
     {
         await using TestCluster cluster = await TestCluster.StartRemotingAsync();
-        TestNode[][] streams = await Task.WhenAll(Enumerable.Range(0, 10).Select(_ => StartStreamAsync(cluster)));
+        TestNode[][] streams = await Task.WhenAll(Enumerable.Range(0, 10).Select(_ => cluster.AddStream()));
 
         await Task.WhenAll(streams.SelectMany((nodes, s) =>
             Enumerable.Range(0, 100).Select(i => nodes[i % nodes.Length].Write($"{s}: {i}"))));
@@ -38,7 +38,7 @@ public sealed class SharedPortStreamsSpec
 
         for (int round = 0; round < 5; round++)
         {
-            TestNode[] passing = await StartStreamAsync(cluster);
+            TestNode[] passing = await cluster.AddStream();
             await passing[round % 3].Write("here");
             await Task.WhenAll(passing.Select(n => RaftStreams.Get(n.System).StopStreamAsync(n.Stream.Id)));
         }
@@ -54,7 +54,7 @@ public sealed class SharedPortStreamsSpec
     public async Task State_machine_that_blocks_must_hold_up_its_own_stream_only()
     {
         await using TestCluster cluster = await TestCluster.StartRemotingAsync();
-        TestNode[] blocked = await StartStreamAsync(cluster);
+        TestNode[] blocked = await cluster.AddStream();
         await blocked[0].Write("first");
         Array.ForEach(blocked, n => n.Machine.Gate.Reset());
         Task<ProposalCommitted> waits = blocked[0].Write("second");
@@ -68,39 +68,32 @@ public sealed class SharedPortStreamsSpec
     }
 
     [Fact]
-    public async Task Leaders_that_were_all_put_on_one_node_must_spread_again()
+    public void Leaders_that_were_all_put_on_one_node_must_spread_again()
     {
-        await using TestCluster cluster = await TestCluster.StartRemotingAsync();
-        TestNode[][] streams = await Task.WhenAll(Enumerable.Range(0, 12).Select(_ => StartStreamAsync(cluster)));
+        using VirtualCluster cluster = new();
+        RaftStream[][] streams =
+            [.. Enumerable.Range(1, 12).Select(id => cluster.Nodes.Select(n => n.AddStream(new StreamId((uint)id))).ToArray())];
         NodeId crowded = cluster.Members[0].Id;
-        foreach (TestNode[] nodes in streams)
+        foreach (RaftStream[] members in streams)
         {
-            await nodes[0].Write("there is a leader");
-            StreamStatus status = await nodes[0].Stream.GetStatusAsync();
-            if (status.Leader != crowded)
+            Assert.IsType<ProposalCommitted>(cluster.Wait(members[0].ProposeAsync("there is a leader"u8.ToArray())));
+            RaftStream leader = members.Single(Leads);
+            if (leader.NodeId != crowded)
             {
-                Assert.IsType<LeadershipTransferred>(await nodes.Single(n => n.Stream.NodeId == status.Leader).Stream.TransferLeadershipAsync(crowded));
+                Assert.IsType<LeadershipTransferred>(cluster.Wait(leader.TransferLeadershipAsync(crowded)));
             }
         }
 
-        using CancellationTokenSource late = new(Patience);
-        int[] leads;
-        do
-        {
-            // A stream that is being handed over counts for nobody.
-            await Task.Delay(500);
-            leads = await Task.WhenAll(cluster.Members.Select(m => LedByAsync(streams, m.Id)));
-        }
-        while ((leads.Sum() != streams.Length || leads.Any(n => n is < 1 or > 6)) && !late.IsCancellationRequested);
+        Assert.Equal([12, 0, 0], LeadersByNode());
 
+        cluster.Advance(TimeSpan.FromMinutes(1));
+
+        int[] leads = LeadersByNode();
         Assert.Equal(streams.Length, leads.Sum());
         Assert.All(leads, n => Assert.InRange(n, 1, 6));
-    }
 
-    private static async Task<int> LedByAsync(TestNode[][] streams, NodeId node)
-    {
-        StreamStatus[] all = await Task.WhenAll(streams.Select(nodes => nodes.Single(n => n.Stream.NodeId == node).Stream.GetStatusAsync()));
-        return all.Count(status => status.Role == Role.Leader);
+        bool Leads(RaftStream member) => cluster.Wait(member.GetStatusAsync()).Role == Role.Leader;
+        int[] LeadersByNode() => [.. Enumerable.Range(0, 3).Select(node => streams.Count(members => Leads(members[node])))];
     }
 
     private static async Task<int> WriteUntilAsync(TestNode node, CancellationToken stop)
@@ -113,11 +106,5 @@ public sealed class SharedPortStreamsSpec
         }
 
         return written;
-    }
-
-    private static Task<TestNode[]> StartStreamAsync(TestCluster cluster)
-    {
-        StreamId stream = TestConfig.NewStream();
-        return Task.WhenAll(cluster.Nodes.Select(n => TestNode.StartAsync(n.System, stream, n.Stream.NodeId, cluster.Members)));
     }
 }

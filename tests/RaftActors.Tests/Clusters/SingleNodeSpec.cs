@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
@@ -17,12 +16,13 @@ public sealed class SingleNodeSpec
     private static readonly NodeId Self = new(1);
 
     [Fact]
-    public async Task Write_must_be_applied_and_answered_with_its_result()
+    public void Write_must_be_applied_and_answered_with_its_result()
     {
-        await using TestNode node = await StartAsync();
+        using VirtualCluster cluster = new(members: 1);
+        VirtualNode node = cluster.Nodes.Single();
 
-        ProposalCommitted first = await node.Write("one");
-        ProposalCommitted second = await node.Write("two");
+        ProposalCommitted first = node.Write("one");
+        ProposalCommitted second = node.Write("two");
 
         Assert.Equal("applied 1: one", Encoding.UTF8.GetString(first.Result.Span));
         Assert.Equal("applied 2: two", Encoding.UTF8.GetString(second.Result.Span));
@@ -31,27 +31,29 @@ public sealed class SingleNodeSpec
     }
 
     [Fact]
-    public async Task Read_must_see_every_write_acknowledged_before_it()
+    public void Read_must_see_every_write_acknowledged_before_it()
     {
-        await using TestNode node = await StartAsync();
+        using VirtualCluster cluster = new(members: 1);
+        VirtualNode node = cluster.Nodes.Single();
         for (int i = 1; i <= 20; i++)
         {
-            await node.Write($"{i}");
-            Assert.Equal($"{i}", await node.Read("count"));
+            node.Write($"{i}");
+            Assert.Equal($"{i}", node.Read("count"));
         }
 
-        Assert.Equal("20", await node.Read("last", ReadConsistency.Lease));
-        Assert.Equal("20", await node.Read("last", ReadConsistency.Stale));
-        ReadCompleted barrier = Assert.IsType<ReadCompleted>(await node.Stream.ReadBarrierAsync());
-        Assert.Equal((await node.Stream.GetStatusAsync()).AppliedIndex, barrier.AppliedIndex);
+        Assert.Equal("20", node.Read("last", ReadConsistency.Lease));
+        Assert.Equal("20", node.Read("last", ReadConsistency.Stale));
+        ReadCompleted barrier = Assert.IsType<ReadCompleted>(cluster.Wait(node.Stream.ReadBarrierAsync()));
+        Assert.Equal(node.Status().AppliedIndex, barrier.AppliedIndex);
     }
 
     [Fact]
-    public async Task Concurrent_writes_must_share_batches_and_keep_their_answers()
+    public void Concurrent_writes_must_share_batches_and_keep_their_answers()
     {
-        await using TestNode node = await StartAsync();
-        await node.Write("first");
-        ProposalAnswer[] answers = await Task.WhenAll(Enumerable.Range(0, 2000).Select(i => node.Propose($"w{i}")));
+        using VirtualCluster cluster = new(members: 1);
+        VirtualNode node = cluster.Nodes.Single();
+        node.Write("first");
+        ProposalAnswer[] answers = cluster.WaitAll(Enumerable.Range(0, 2000).Select(i => node.BeginPropose($"w{i}")));
 
         Assert.All(answers, (answer, i) =>
             Assert.EndsWith($": w{i}", Encoding.UTF8.GetString(Assert.IsType<ProposalCommitted>(answer).Result.Span), StringComparison.Ordinal));
@@ -102,40 +104,43 @@ public sealed class SingleNodeSpec
     }
 
     [Fact]
-    public async Task Stopped_leader_must_tell_nothing_to_actors_that_it_has_stopped()
+    public void Stopped_leader_must_tell_nothing_to_actors_that_it_has_stopped()
     {
         // No timer comes in between: what is told just before the stop is another matter.
-        await using TestNode node = await StartAsync(settings: "election-timeout-min = 25s\nelection-timeout-max = 29s\nheartbeat-interval = 8s");
-        await node.Stream.TriggerElectionAsync();
-        await node.Write("one");
-        ConcurrentQueue<DeadLetter> letters = new();
-        IActorRef listener = node.System.ActorOf(Props.Create(() => new DeadLetterListener(letters)));
-        node.System.EventStream.Subscribe(listener, typeof(DeadLetter));
+        using VirtualCluster cluster = new("election-timeout-min = 25s\nelection-timeout-max = 29s\nheartbeat-interval = 8s", members: 1);
+        VirtualNode node = cluster.Nodes.Single();
+        cluster.Wait(node.Stream.TriggerElectionAsync());
+        node.Write("one");
 
-        await RaftStreams.Get(node.System).StopStreamAsync(node.Stream.Id);
-        await listener.GracefulStop(TimeSpan.FromSeconds(60));
+        // A new stream is still persisting its identity when the first write is answered.
+        cluster.Advance(TimeSpan.FromMilliseconds(100));
+        IEnumerable<DeadLetter> letters = node.Subscribe<DeadLetter>();
+
+        node.StopStream();
+        cluster.Advance(TimeSpan.Zero);
 
         Assert.DoesNotContain(letters, letter => letter.Message is Effect or StopTransfers);
     }
 
     [Fact]
-    public async Task Stream_must_be_stoppable_and_startable_in_one_system()
+    public void Stream_must_be_stoppable_and_startable_in_one_system()
     {
-        await using TestNode node = await StartAsync();
-        await node.Write("one");
-        RaftStreams streams = RaftStreams.Get(node.System);
+        using VirtualCluster cluster = new(members: 1);
+        VirtualNode node = cluster.Nodes.Single();
+        node.Write("one");
+        RaftStreams streams = node.Streams;
 
-        await streams.StopStreamAsync(node.Stream.Id);
+        node.StopStream();
 
         Assert.Contains("shutdown", node.Machine.Calls);
         Assert.Empty(streams.Streams);
         Assert.Throws<StreamNotFoundException>(() => streams.GetStream(node.Stream.Id));
-        Assert.Equal(RefusalCode.Stopping, Assert.IsType<ProposalRefused>(await node.Propose("late")).Code);
-        Assert.IsType<ReadFailed>(await node.Stream.ReadBarrierAsync());
+        Assert.Equal(RefusalCode.Stopping, Assert.IsType<ProposalRefused>(node.Propose("late")).Code);
+        Assert.IsType<ReadFailed>(cluster.Wait(node.Stream.ReadBarrierAsync()));
 
-        TestNode again = await TestNode.StartAsync(node.System, node.Stream.Id, Self, node.Stream.Definition.Members);
-        await again.Write("two");
-        Assert.Equal("2", await again.Read("count"));
+        node.StartStream();
+        node.Write("two");
+        Assert.Equal("2", node.Read("count"));
     }
 
     [Fact]
@@ -155,69 +160,80 @@ public sealed class SingleNodeSpec
     }
 
     [Fact]
-    public async Task Second_start_of_a_running_stream_must_be_refused()
+    public void Second_start_of_a_running_stream_must_be_refused()
     {
-        await using TestNode node = await StartAsync();
+        using VirtualCluster cluster = new(members: 1);
+        VirtualNode node = cluster.Nodes.Single();
 
-        StreamStartException e = await Assert.ThrowsAsync<StreamStartException>(() => TestNode.StartAsync(node.System, node.Stream.Id, Self, node.Stream.Definition.Members));
+        StreamStartException e = Assert.Throws<StreamStartException>(node.StartStream);
         Assert.Contains("runs already", e.Message, StringComparison.Ordinal);
-        await node.Write("unharmed");
+        node.Write("unharmed");
     }
 
     [Fact]
-    public async Task Committed_entry_must_be_readable_by_index()
+    public void Committed_entry_must_be_readable_by_index()
     {
-        await using TestNode node = await StartAsync();
-        LogIndex index = (Assert.IsType<ProposalCommitted>(await node.Propose("hello", new ProposeOptions { Key = 77 }))).Index;
+        using VirtualCluster cluster = new(members: 1);
+        VirtualNode node = cluster.Nodes.Single();
+        LogIndex index = (Assert.IsType<ProposalCommitted>(node.Propose("hello", new ProposeOptions { Key = 77 }))).Index;
 
-        CommittedEntryFound found = Assert.IsType<CommittedEntryFound>(await node.Stream.ReadCommittedAsync(index));
+        CommittedEntryFound found = Assert.IsType<CommittedEntryFound>(cluster.Wait(node.Stream.ReadCommittedAsync(index)));
         Assert.Equal(("hello", 77UL, EntryKind.Normal), (Encoding.UTF8.GetString(found.Data.Span), found.Key, found.Kind));
-        Assert.Equal(EntryKind.NoOp, Assert.IsType<CommittedEntryFound>(await node.Stream.ReadCommittedAsync(new LogIndex(1))).Kind);
-        Assert.IsType<CommittedEntryNotYet>(await node.Stream.ReadCommittedAsync(index.Next));
+        Assert.Equal(
+            EntryKind.NoOp, Assert.IsType<CommittedEntryFound>(cluster.Wait(node.Stream.ReadCommittedAsync(new LogIndex(1)))).Kind);
+        Assert.IsType<CommittedEntryNotYet>(cluster.Wait(node.Stream.ReadCommittedAsync(index.Next)));
     }
 
     [Fact]
-    public async Task Oversized_value_must_be_refused_with_the_limit()
+    public void Oversized_value_must_be_refused_with_the_limit()
     {
-        await using TestNode node = await StartAsync(settings: "max-entry-size = 1000");
+        using VirtualCluster cluster = new("max-entry-size = 1000", members: 1);
+        VirtualNode node = cluster.Nodes.Single();
 
-        ProposalRefused refused = Assert.IsType<ProposalRefused>(await node.Propose(new string('x', 1001)));
+        ProposalRefused refused = Assert.IsType<ProposalRefused>(node.Propose(new string('x', 1001)));
         Assert.Equal(RefusalCode.EntryTooLarge, refused.Code);
         Assert.Contains("1000", refused.Reason, StringComparison.Ordinal);
-        await node.Write(new string('x', 1000));
+        node.Write(new string('x', 1000));
     }
 
     [Fact]
-    public async Task Proposal_for_another_term_must_be_refused()
+    public void Proposal_for_another_term_must_be_refused()
     {
-        await using TestNode node = await StartAsync();
-        Term term = (await node.Write("one")).Term;
+        using VirtualCluster cluster = new(members: 1);
+        VirtualNode node = cluster.Nodes.Single();
+        Term term = node.Write("one").Term;
 
-        Assert.IsType<ProposalCommitted>(await node.Propose("same", new ProposeOptions { ExpectedTerm = term }));
-        Assert.Equal(RefusalCode.TermChanged, Assert.IsType<ProposalRefused>(await node.Propose("other", new ProposeOptions { ExpectedTerm = term.Next })).Code);
-        Assert.Equal(RefusalCode.Invalid, Assert.IsType<ProposalRefused>(await node.Propose("never", new ProposeOptions { Timeout = TimeSpan.Zero })).Code);
+        Assert.IsType<ProposalCommitted>(node.Propose("same", new ProposeOptions { ExpectedTerm = term }));
+        Assert.Equal(
+            RefusalCode.TermChanged,
+            Assert.IsType<ProposalRefused>(node.Propose("other", new ProposeOptions { ExpectedTerm = term.Next })).Code);
+        Assert.Equal(
+            RefusalCode.Invalid,
+            Assert.IsType<ProposalRefused>(node.Propose("never", new ProposeOptions { Timeout = TimeSpan.Zero })).Code);
     }
 
     [Fact]
-    public async Task Actors_must_be_able_to_propose_and_query_by_message()
+    public void Actors_must_be_able_to_propose_and_query_by_message()
     {
-        await using TestNode node = await StartAsync();
+        using VirtualCluster cluster = new(members: 1);
+        VirtualNode node = cluster.Nodes.Single();
 
-        ProposalAnswer answer = await node.System.AskFrom<ProposalAnswer>(node.Stream.Ref, new Propose("by message"u8.ToArray()));
+        ProposalAnswer answer = node.Ask<ProposalAnswer>(new Propose("by message"u8.ToArray()));
         Assert.IsType<ProposalCommitted>(answer);
-        ReadAnswer read = await node.System.AskFrom<ReadAnswer>(node.Stream.Ref, new Query("last"u8.ToArray()));
+        ReadAnswer read = node.Ask<ReadAnswer>(new Query("last"u8.ToArray()));
         Assert.Equal("by message", Encoding.UTF8.GetString(Assert.IsType<ReadCompleted>(read).Result.Span));
     }
 
     [Fact]
-    public async Task Failing_query_must_concern_only_whoever_asked()
+    public void Failing_query_must_concern_only_whoever_asked()
     {
-        await using TestNode node = await StartAsync();
-        await node.Write("one");
+        using VirtualCluster cluster = new(members: 1);
+        VirtualNode node = cluster.Nodes.Single();
+        node.Write("one");
 
-        ReadFailed failed = Assert.IsType<ReadFailed>(await node.Stream.QueryAsync("nonsense"u8.ToArray()));
+        ReadFailed failed = Assert.IsType<ReadFailed>(cluster.Wait(node.Stream.QueryAsync("nonsense"u8.ToArray())));
         Assert.Contains("no such query", failed.Reason, StringComparison.Ordinal);
-        Assert.Equal("1", await node.Read("count"));
+        Assert.Equal("1", node.Read("count"));
     }
 
     [Fact]
@@ -243,18 +259,19 @@ public sealed class SingleNodeSpec
     }
 
     [Fact]
-    public async Task Failing_state_machine_must_stop_applying_and_say_so()
+    public void Failing_state_machine_must_stop_applying_and_say_so()
     {
-        await using TestNode node = await StartAsync(prepare: m => m.FailOn = "bomb");
-        await node.Write("one");
+        using VirtualCluster cluster = new(members: 1, prepare: m => m.FailOn = "bomb");
+        VirtualNode node = cluster.Nodes.Single();
+        node.Write("one");
 
-        Assert.IsType<OutcomeUnknown>(await node.Propose("bomb"));
+        Assert.IsType<OutcomeUnknown>(node.Propose("bomb"));
 
-        StreamStatus status = await node.Until(s => s.Health == StreamHealth.Failed);
+        StreamStatus status = node.Until(s => s.Health == StreamHealth.Failed);
         Assert.Contains("told to fail", status.FailureReason, StringComparison.Ordinal);
         Assert.False(status.IsReady);
-        Assert.Equal(RefusalCode.StateMachineFailed, Assert.IsType<ProposalRefused>(await node.Propose("after")).Code);
-        Assert.False(Assert.IsType<ReadFailed>(await node.Stream.ReadBarrierAsync()).CanRetry);
+        Assert.Equal(RefusalCode.StateMachineFailed, Assert.IsType<ProposalRefused>(node.Propose("after")).Code);
+        Assert.False(Assert.IsType<ReadFailed>(cluster.Wait(node.Stream.ReadBarrierAsync())).CanRetry);
         Assert.Equal(["one"], node.Machine.Applied);
         Assert.Single(node.Machine.Calls, "error");
     }
@@ -267,31 +284,48 @@ public sealed class SingleNodeSpec
     }
 
     [Fact]
-    public async Task Too_many_open_requests_must_be_answered_as_overload()
+    public void Too_many_open_requests_must_be_answered_as_overload()
     {
-        await using TestNode node = await StartAsync(settings: "max-open-requests = 10");
-        await node.Write("one");
-        node.Machine.Gate.Reset();
-        Task<ProposalAnswer>[] open = [.. Enumerable.Range(0, 12).Select(i => node.Propose($"w{i}"))];
+        using VirtualCluster cluster = new("max-open-requests = 10", members: 1);
+        VirtualNode node = cluster.Nodes.Single();
+        node.Write("one");
+        node.BlockStateMachine();
+        Task<ProposalAnswer>[] open = [.. Enumerable.Range(0, 12).Select(i => node.BeginPropose($"w{i}"))];
 
-        Assert.IsType<Overloaded>(await open[10]);
-        Assert.IsType<Overloaded>(await open[11]);
-        node.Machine.Gate.Set();
-        Assert.All(await Task.WhenAll(open[..10]), a => Assert.IsType<ProposalCommitted>(a));
+        Assert.IsType<Overloaded>(cluster.Wait(open[10]));
+        Assert.IsType<Overloaded>(cluster.Wait(open[11]));
+        node.UnblockStateMachine();
+        Assert.All(cluster.WaitAll(open[..10]), a => Assert.IsType<ProposalCommitted>(a));
     }
 
     [Fact]
-    public async Task Leader_that_steps_down_must_tell_its_state_machine()
+    public void Leader_that_steps_down_must_tell_its_state_machine()
     {
-        await using TestNode node = await StartAsync(settings: "election-timeout-min = 2s, election-timeout-max = 3s");
-        Term term = (await node.Write("one")).Term;
+        using VirtualCluster cluster = new(members: 1);
+        VirtualNode node = cluster.Nodes.Single();
+        Term term = node.Write("one").Term;
         Assert.Contains("leader-start", node.Machine.Calls);
 
-        await node.Stream.StepDownAsync();
+        cluster.Wait(node.Stream.StepDownAsync());
 
-        await node.Until(s => s.Role == Role.Leader && s.Term > term && s.IsReady);
+        node.Until(s => s.Role == Role.Leader && s.Term > term && s.IsReady);
         Assert.Equal(["leader-start", "leader-stop", "leader-start"], node.Machine.Calls);
-        await node.Write("two");
+        node.Write("two");
+    }
+
+    [Fact]
+    public void Leader_that_steps_down_must_not_campaign_while_elections_are_tuned_to_manual()
+    {
+        using VirtualCluster cluster = new(members: 1);
+        VirtualNode node = cluster.Leader();
+        cluster.Wait(node.Stream.TuneAsync(new RaftTuning { ManualElection = true }));
+
+        cluster.Wait(node.Stream.StepDownAsync());
+        cluster.Advance(TimeSpan.FromMinutes(1));
+
+        Assert.Equal(Role.Follower, node.Status().Role);
+        cluster.Wait(node.Stream.TuneAsync(new RaftTuning { ManualElection = false }));
+        node.Until(s => s.Role == Role.Leader);
     }
 
     [Fact]
@@ -311,16 +345,10 @@ public sealed class SingleNodeSpec
         Assert.IsType<ProposalRefused>(await node.Propose("late").WaitAsync(TimeSpan.FromSeconds(20)));
     }
 
-    private static Task<TestNode> StartAsync(StreamId? stream = null, string? settings = null, Action<RecordingStateMachine>? prepare = null) => TestNode.StartAsync(
+    private static Task<TestNode> StartAsync(StreamId? stream = null, Action<RecordingStateMachine>? prepare = null) => TestNode.StartAsync(
         stream ?? TestConfig.NewStream(),
         Self,
         [new Member(Self, MemberKind.Voter, "localhost:1")],
         Config.Empty,
-        settings is null ? null : ConfigurationFactory.ParseString(settings),
-        prepare);
-
-    private sealed class DeadLetterListener : ReceiveActor
-    {
-        public DeadLetterListener(ConcurrentQueue<DeadLetter> letters) => Receive<DeadLetter>(letters.Enqueue);
-    }
+        prepare: prepare);
 }

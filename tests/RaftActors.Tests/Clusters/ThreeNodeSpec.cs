@@ -1,14 +1,12 @@
-using System.Collections.Concurrent;
 using System.Text;
 using Akka.Actor;
-using Akka.Configuration;
 using RaftActors.Internal.Wire;
 using RaftActors.Remoting;
 using RaftActors.Tests.Support;
 
 namespace RaftActors.Tests.Clusters;
 
-/// <summary>Three members over real loopback remoting.</summary>
+/// <summary>Three members: over real loopback remoting where sockets or threads matter, otherwise in virtual time.</summary>
 public sealed class ThreeNodeSpec
 {
     [Fact]
@@ -35,15 +33,15 @@ public sealed class ThreeNodeSpec
     }
 
     [Fact]
-    public async Task Follower_must_answer_who_leads_when_it_may_not_forward()
+    public void Follower_must_answer_who_leads_when_it_may_not_forward()
     {
-        await using TestCluster cluster = await TestCluster.StartRemotingAsync();
-        TestNode follower = await cluster.Follower();
+        using VirtualCluster cluster = new();
+        VirtualNode follower = cluster.Follower();
 
-        NotLeader answer = Assert.IsType<NotLeader>(await follower.Propose("x", new ProposeOptions { Forward = false }));
+        NotLeader answer = Assert.IsType<NotLeader>(follower.Propose("x", new ProposeOptions { Forward = false }));
 
-        TestNode leader = await cluster.Leader();
-        Assert.Equal(leader.Stream.NodeId, answer.Leader);
+        VirtualNode leader = cluster.Leader();
+        Assert.Equal(leader.Id, answer.Leader);
         Assert.Equal(cluster.Members.Single(m => m.Id == answer.Leader).Address, answer.LeaderAddress);
     }
 
@@ -100,42 +98,47 @@ public sealed class ThreeNodeSpec
     }
 
     [Fact]
-    public async Task Garbage_and_foreign_frames_must_be_counted_and_change_nothing()
+    public void Garbage_and_foreign_frames_must_be_counted_and_change_nothing()
     {
-        await using TestCluster cluster = await TestCluster.StartRemotingAsync();
-        TestNode leader = await cluster.Leader();
-        TestNode follower = await cluster.Follower();
+        using VirtualCluster cluster = new();
+        VirtualNode leader = cluster.Leader();
+        VirtualNode follower = cluster.Follower();
         // What came while the nodes started is not of interest: a peer may write to a node whose stream is not there yet.
-        PeerTrafficCounts before = RaftStreams.Get(leader.System).Traffic;
-        IActorRef target = RaftStreams.Get(leader.System).Supervisor;
-        PeerFrame good = PeerBody.Encode(new RequestVote(new Term(99), new EntryId(new Term(98), new LogIndex(1000)), PreVote: false, Transfer: true), cluster.Stream, follower.Stream.NodeId, leader.Stream.NodeId);
+        PeerTrafficCounts before = leader.Streams.Traffic;
+        IActorRef target = leader.Streams.Supervisor;
+        PeerFrame good = PeerBody.Encode(
+            new RequestVote(new Term(99), new EntryId(new Term(98), new LogIndex(1000)), PreVote: false, Transfer: true),
+            cluster.Stream,
+            follower.Id,
+            leader.Id);
         byte[] damaged = good.Bytes.ToArray();
         damaged[^1] ^= 1;
 
         target.Tell(new PeerFrame(default));
         target.Tell(new PeerFrame(new byte[500]));
         target.Tell(new PeerFrame(damaged));
-        target.Tell(PeerBody.Encode(new RequestVote(new Term(99), EntryId.Zero, false), new StreamId(999_999), follower.Stream.NodeId, leader.Stream.NodeId));
-        target.Tell(PeerBody.Encode(new RequestVote(new Term(99), EntryId.Zero, false), cluster.Stream, new NodeId(55), leader.Stream.NodeId));
+        target.Tell(PeerBody.Encode(new RequestVote(new Term(99), EntryId.Zero, false), new StreamId(999_999), follower.Id, leader.Id));
+        target.Tell(PeerBody.Encode(new RequestVote(new Term(99), EntryId.Zero, false), cluster.Stream, new NodeId(55), leader.Id));
 
         // The fence: a write comes after them through the same actors.
-        await leader.Write("still fine");
-        PeerTrafficCounts counts = await Eventually(() => RaftStreams.Get(leader.System).Traffic, c => c.BadFrames >= before.BadFrames + 3 && c.UnknownStreams >= before.UnknownStreams + 2);
+        leader.Write("still fine");
+        PeerTrafficCounts counts = cluster.Until(
+            () => leader.Streams.Traffic, c => c.BadFrames >= before.BadFrames + 3 && c.UnknownStreams >= before.UnknownStreams + 2);
         Assert.Equal((3L, 2L), (counts.BadFrames - before.BadFrames, counts.UnknownStreams - before.UnknownStreams));
-        StreamStatus after = await leader.Stream.GetStatusAsync();
+        StreamStatus after = leader.Status();
         Assert.True(after.Term < new Term(99), $"the term of a frame that had to be refused was taken over: {after}");
     }
 
     [Fact]
-    public async Task Both_followers_must_get_the_very_same_array_and_one_that_was_cut_off_its_own()
+    public void Both_followers_must_get_the_very_same_array_and_one_that_was_cut_off_its_own()
     {
-        await using TestCluster cluster = await TestCluster.StartInMemoryAsync(settings: ConfigurationFactory.ParseString("election-timeout-min = 3s, election-timeout-max = 4s"));
-        TestNode leader = await cluster.Leader();
-        await leader.Write("the first answers tell that such frames are taken");
-        await cluster.Converged();
-        ConcurrentQueue<(string To, PeerFrame Frame)> appends = [];
-        string? cut = null;
-        cluster.Network.Filter((_, to, frame) =>
+        using VirtualCluster cluster = new();
+        VirtualNode leader = cluster.Leader();
+        leader.Write("the first answers tell that such frames are taken");
+        cluster.Converged();
+        Queue<(NodeId To, PeerFrame Frame)> appends = [];
+        NodeId? cut = null;
+        cluster.Filter((_, to, frame) =>
         {
             if (PeerFrameHeader.TryRead(frame.Bytes, out PeerFrameHeader header, out ReadOnlyMemory<byte> body, out string? _) && header.Type == PeerFrameType.AppendEntries
                 && PeerBody.TryDecode(header, body, out PeerMessage? message, out string? _) && message is AppendEntries { Batches.Count: > 0 })
@@ -148,45 +151,44 @@ public sealed class ThreeNodeSpec
         });
 
         // One follower is enough for the answer; what goes to the other may be sent behind it.
-        await leader.Write("to both");
-        (string To, PeerFrame Frame)[] sent = await Eventually(() => appends.DistinctBy(a => a.To).ToArray(), s => s.Length == 2);
+        leader.Write("to both");
+        (NodeId To, PeerFrame Frame)[] sent = cluster.Until(() => appends.DistinctBy(a => a.To).ToArray(), s => s.Length == 2);
         Assert.Equal(2, sent.Length);
         Assert.Same(sent[0].Frame, sent[1].Frame);
         Assert.True(PeerFrameHeader.TryReadRoute(sent[0].Frame.Bytes.Span, out PeerFrameHeader route, out _) && route.Destination.IsNone);
 
         // What was lost is sent again, to that follower alone and in a frame that names it.
-        TestNode follower = await cluster.Follower();
-        Member member = cluster.Members.Single(m => m.Id == follower.Stream.NodeId);
-        await cluster.Converged();
+        VirtualNode follower = cluster.Follower();
+        cluster.Converged();
         appends.Clear();
-        cut = member.Address;
-        await leader.Write("lost to one");
-        Assert.Equal(2, await Eventually(() => appends.DistinctBy(a => a.To).Count(), count => count == 2));
+        cut = follower.Id;
+        leader.Write("lost to one");
+        Assert.Equal(2, cluster.Until(() => appends.DistinctBy(a => a.To).Count(), count => count == 2));
         appends.Clear();
         cut = null;
-        await cluster.Converged();
+        cluster.Converged();
         Assert.NotEmpty(appends);
         Assert.All(appends, a =>
         {
-            Assert.Equal(member.Address, a.To);
+            Assert.Equal(follower.Id, a.To);
             Assert.True(PeerFrameHeader.TryReadRoute(a.Frame.Bytes.Span, out PeerFrameHeader again, out _));
-            Assert.Equal(member.Id, again.Destination);
+            Assert.Equal(follower.Id, again.Destination);
         });
         Assert.Equal(3, follower.Machine.Applied.Count);
     }
 
     [Fact]
-    public async Task Frame_for_nobody_in_particular_must_be_counted_as_unknown_where_the_stream_is_not()
+    public void Frame_for_nobody_in_particular_must_be_counted_as_unknown_where_the_stream_is_not()
     {
-        await using TestCluster cluster = await TestCluster.StartInMemoryAsync();
-        TestNode leader = await cluster.Leader();
-        PeerTrafficCounts before = RaftStreams.Get(leader.System).Traffic;
+        using VirtualCluster cluster = new();
+        VirtualNode leader = cluster.Leader();
+        PeerTrafficCounts before = leader.Streams.Traffic;
         EntryBatch batch = EntryBatch.Create(new Term(99), new LogIndex(1000), [new ProposedEntry(EntryKind.Normal, new byte[3])], PeerBody.RoomOfAppend);
         AppendEntries append = new(new Term(99), 1, new EntryId(new Term(98), new LogIndex(999)), LogIndex.Zero, [batch]);
-        RaftStreams.Get(leader.System).Supervisor.Tell(PeerBody.EncodeInPlace(append, new StreamId(999_999), (await cluster.Follower()).Stream.NodeId, default)!);
-        PeerTrafficCounts counts = await Eventually(() => RaftStreams.Get(leader.System).Traffic, c => c.UnknownStreams > before.UnknownStreams);
+        leader.Streams.Supervisor.Tell(PeerBody.EncodeInPlace(append, new StreamId(999_999), cluster.Follower().Id, default)!);
+        PeerTrafficCounts counts = cluster.Until(() => leader.Streams.Traffic, c => c.UnknownStreams > before.UnknownStreams);
         Assert.Equal((1L, 0L), (counts.UnknownStreams - before.UnknownStreams, counts.BadFrames - before.BadFrames));
-        await leader.Write("still fine");
+        leader.Write("still fine");
     }
 
     [Fact]
@@ -209,27 +211,11 @@ public sealed class ThreeNodeSpec
     public async Task Several_streams_must_share_one_port()
     {
         await using TestCluster cluster = await TestCluster.StartRemotingAsync();
-        StreamId second = TestConfig.NewStream();
-        TestNode[] nodes = await Task.WhenAll(cluster.Nodes.Select(n => TestNode.StartAsync(n.System, second, n.Stream.NodeId, cluster.Members)));
+        TestNode[] nodes = await cluster.AddStream();
 
         await (await cluster.Leader()).Write("in the first");
         await nodes[0].Write("in the second");
         Assert.Equal("in the second", await nodes[2].Read("last"));
         Assert.Equal("in the first", await cluster.Nodes.Last().Read("last"));
-    }
-
-    private static async Task<T> Eventually<T>(Func<T> get, Func<T, bool> condition)
-    {
-        DateTime end = DateTime.UtcNow + TimeSpan.FromSeconds(30);
-        while (true)
-        {
-            T value = get();
-            if (condition(value) || DateTime.UtcNow > end)
-            {
-                return value;
-            }
-
-            await Task.Delay(10);
-        }
     }
 }

@@ -29,7 +29,10 @@ public sealed class TwoClustersSpec
         await leaderOfA.Stream.StepDownAsync();
         ImmutableArray<Member> ofB = [gone, NewMember(4), NewMember(5)];
         await using TestNode three = await Start(a.Stream, ofB, 0);
-        await Task.Delay(TimeSpan.FromSeconds(1));
+        await a.Leader();
+        RaftStreams atThree = RaftStreams.Get(three.System);
+        long received = atThree.Traffic.FramesReceived;
+        await Poll.UntilAsync(() => atThree.Traffic.FramesReceived >= received + 3);
         Assert.NotEqual(new NodeId(1), (await three.Stream.GetStatusAsync()).Leader);
         Assert.NotEqual(new NodeId(2), (await three.Stream.GetStatusAsync()).Leader);
 

@@ -1,6 +1,7 @@
 using System.Text;
 using Akka.Actor;
 using Akka.Configuration;
+using RaftActors.Tests.Shared;
 using RaftActors.Tests.Support;
 
 namespace RaftActors.Tests.Configuration;
@@ -200,14 +201,9 @@ public sealed class ConfiguredStartSpec
 
     private static async Task<RaftStream> Started(RaftStreams streams, uint id)
     {
-        DateTime end = DateTime.UtcNow + TimeSpan.FromSeconds(30);
-        RaftStream? stream;
-        while (!streams.TryGetStream(new StreamId(id), out stream) || (await stream.GetStatusAsync()).Health == StreamHealth.Starting)
-        {
-            Assert.True(DateTime.UtcNow < end);
-            await Task.Delay(10);
-        }
-
+        await Poll.UntilAsync(() => streams.Streams.Contains(new StreamId(id)));
+        RaftStream stream = streams.GetStream(new StreamId(id));
+        await Poll.UntilAsync(() => stream.GetStatusAsync(), s => s.Health != StreamHealth.Starting);
         return stream;
     }
 }

@@ -1,14 +1,13 @@
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
-using Akka.TestKit.Xunit2;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Support;
 
 namespace RaftActors.Tests.Configuration;
 
 /// <summary>A member whose peers cannot reach it says so when its stream starts, instead of waiting for a leader in silence.</summary>
-public sealed class OwnAddressSpec : TestKit
+public sealed class OwnAddressSpec : Akka.TestKit.Xunit2.TestKit
 {
     private static readonly int Port = FreePort.Next();
 

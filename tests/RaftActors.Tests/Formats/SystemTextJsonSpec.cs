@@ -57,10 +57,10 @@ public sealed class SystemTextJsonSpec
     }
 
     [Fact]
-    public async Task Status_of_a_running_stream_must_be_written_and_read()
+    public void Status_of_a_running_stream_must_be_written_and_read()
     {
-        await using TestCluster cluster = await TestCluster.StartInMemoryAsync();
-        StreamStatus status = await (await cluster.Leader()).Stream.GetStatusAsync();
+        using VirtualCluster cluster = new();
+        StreamStatus status = cluster.Leader().Status();
 
         StreamStatus? read = JsonSerializer.Deserialize<StreamStatus>(JsonSerializer.Serialize(status, JsonSerializerOptions.Web), JsonSerializerOptions.Web);
 

@@ -1,5 +1,4 @@
 using Akka.Actor;
-using Akka.TestKit.Xunit2;
 using RaftActors.Internal.Wire;
 using RaftActors.Persistence;
 using RaftActors.Remoting;
@@ -7,7 +6,7 @@ using RaftActors.Remoting;
 namespace RaftActors.Tests.Persistence;
 
 /// <summary>The byte forms of incarnations, frozen.</summary>
-public sealed class IncarnationFormatSpec : TestKit
+public sealed class IncarnationFormatSpec : Akka.TestKit.Xunit2.TestKit
 {
     private const ulong Own = 0x1122334455667788;
     private static readonly MemberMet Met = new(new NodeId(3), new EntryId(new Term(2), new LogIndex(9)), 0xAABBCCDD);

@@ -1,12 +1,11 @@
 using Akka.Event;
-using Akka.TestKit.Xunit2;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Support;
 
 namespace RaftActors.Tests.Persistence;
 
 /// <summary>A node whose streams are gone when it ends says so, before somebody finds out.</summary>
-public sealed class JournalInMemorySpec : TestKit
+public sealed class JournalInMemorySpec : Akka.TestKit.Xunit2.TestKit
 {
     private static readonly int Port = FreePort.Next();
 

@@ -18,7 +18,6 @@ namespace RaftActors.Tests.Remoting;
 /// <summary>One peer whose TLS handshake fails must not end a healthy node, as it does with Akka.Remote's own transport.</summary>
 public sealed class BadCertificateSpec : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
     private readonly X509Certificate2 _ours = Certificate("ours");
     private readonly X509Certificate2 _foreign = Certificate("foreign");
 
@@ -53,8 +52,7 @@ public sealed class BadCertificateSpec : IDisposable
         node.EventStream.Subscribe(node.ActorOf(Props.Create(() => new LineReader(lines))), typeof(LogEvent));
         using (new Timer(_ => node.ActorSelection($"{address}/user").Tell("hello"), null, 0, 50))
         {
-            await Task.WhenAny(failedOften.Task, Task.Delay(Patience));
-            Assert.True(failedOften.Task.IsCompleted, $"{address}\n{string.Join('\n', lines)}");
+            await Poll.UntilAsync(() => Task.FromResult(lines), _ => failedOften.Task.IsCompleted);
         }
 
         Assert.Null(CoordinatedShutdown.Get(node).ShutdownReason);
@@ -76,11 +74,11 @@ public sealed class BadCertificateSpec : IDisposable
             }
             else
             {
-                for (int attempt = 0; attempt < 5; attempt++)
-                {
-                    Assert.False(await AnswersAsync(node, AddressOf(peer)));
-                    await Task.Delay(TimeSpan.FromMilliseconds(250)); // Real time: until Akka tries the address again.
-                }
+                Address address = AddressOf(peer);
+                TaskCompletionSource failedOften = new(TaskCreationOptions.RunContinuationsAsynchronously);
+                IActorRef counter = node.ActorOf(Props.Create(() => new FailureCounter(address, 5, failedOften)));
+                node.EventStream.Subscribe(counter, typeof(AssociationErrorEvent));
+                Assert.False(await Poll.UntilAsync(() => AnswersAsync(node, address), answers => answers || failedOften.Task.IsCompleted));
             }
 
             await peer.Terminate();
@@ -90,15 +88,7 @@ public sealed class BadCertificateSpec : IDisposable
         await node.Terminate();
     }
 
-    private static async Task MustAnswerAsync(ActorSystem node, Address peer)
-    {
-        using CancellationTokenSource patience = new(Patience);
-        while (!await AnswersAsync(node, peer))
-        {
-            Assert.False(patience.IsCancellationRequested, $"{peer} does not answer.");
-            await Task.Delay(50);
-        }
-    }
+    private static Task MustAnswerAsync(ActorSystem node, Address peer) => Poll.UntilAsync(() => AnswersAsync(node, peer));
 
     // While the address is closed after a failure, the dead letters answer that there is nobody.
     private static async Task<bool> AnswersAsync(ActorSystem node, Address peer)

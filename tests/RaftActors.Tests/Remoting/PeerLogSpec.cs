@@ -11,8 +11,6 @@ namespace RaftActors.Tests.Remoting;
 /// <summary>What a node logs about members that are away, with Akka's own lines and after its filters.</summary>
 public sealed class PeerLogSpec
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
-
     [Fact]
     public async Task Dead_member_must_cost_one_line_when_it_goes_and_one_when_it_returns()
     {
@@ -21,14 +19,15 @@ public sealed class PeerLogSpec
         StreamId stream = TestConfig.NewStream();
         using ActorSystem system = Create(ports[0]);
         ConcurrentQueue<string> lines = new();
-        IActorRef reader = system.ActorOf(Props.Create(() => new Reader(lines)));
+        ConcurrentQueue<string> unfiltered = new();
+        IActorRef reader = system.ActorOf(Props.Create(() => new Reader(lines, unfiltered)));
         system.EventStream.Subscribe(reader, typeof(LogEvent));
         await StartAsync(system, stream, 1, ports);
 
         // Five attempts a second for each member, and one of the application's own.
         await UntilAsync(() => lines.Count(l => l.Contains("cannot be reached", StringComparison.Ordinal)) == 2, lines);
         system.ActorSelection($"akka.tcp://log@127.0.0.1:{strangers}/user/x").Tell("hello");
-        await Task.Delay(TimeSpan.FromSeconds(3)); // Real time: what Akka writes in it is what this is about.
+        await UntilAsync(() => ports[1..].All(p => FailedAttempts(p) >= 4) && FailedAttempts(strangers) > 0, unfiltered);
         string[] about = [.. lines.Where(l => ports[1..].Any(p => l.Contains($":{p}", StringComparison.Ordinal) || l.Contains($"%3A{p}", StringComparison.Ordinal)))];
         Assert.True(about.Length == 2, string.Join('\n', about));
         Assert.Contains(lines, l => l.Contains($":{strangers}", StringComparison.Ordinal) && l.Contains("Tried to associate", StringComparison.Ordinal));
@@ -37,6 +36,9 @@ public sealed class PeerLogSpec
         await StartAsync(back, stream, 2, ports);
         await UntilAsync(() => lines.Any(l => l.Contains($":{ports[1]} can be reached again", StringComparison.Ordinal)), lines);
         await Task.WhenAll(system.Terminate(), back.Terminate());
+
+        int FailedAttempts(int port) => unfiltered.Count(
+            l => l.Contains($":{port}", StringComparison.Ordinal) && l.Contains("Tried to associate", StringComparison.Ordinal));
     }
 
     private static ActorSystem Create(int port) =>
@@ -50,25 +52,20 @@ public sealed class PeerLogSpec
         StateMachine = () => new ChainedHashStateMachine(),
     });
 
-    private static async Task UntilAsync(Func<bool> done, ConcurrentQueue<string> lines)
-    {
-        using CancellationTokenSource patience = new(Patience);
-        while (!done())
-        {
-            Assert.False(patience.IsCancellationRequested, string.Join('\n', lines));
-            await Task.Delay(20);
-        }
-    }
+    private static Task UntilAsync(Func<bool> done, ConcurrentQueue<string> lines) =>
+        Poll.UntilAsync(() => Task.FromResult(lines), _ => done());
 
     /// <summary>Decides as Akka's loggers do.</summary>
     private sealed class Reader : ReceiveActor
     {
-        public Reader(ConcurrentQueue<string> lines) => Receive<LogEvent>(e =>
+        public Reader(ConcurrentQueue<string> lines, ConcurrentQueue<string> unfiltered) => Receive<LogEvent>(e =>
         {
             if (Context.System.Settings.LogFilter.ShouldTryKeepMessage(e, out string? line))
             {
                 lines.Enqueue(line);
             }
+
+            unfiltered.Enqueue(e.ToString());
         });
     }
 }

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text;
 using Akka.Actor;
-using Akka.Configuration;
 using RaftActors.Internal.Clients;
 using RaftActors.Tests.Support;
 
@@ -10,59 +9,60 @@ namespace RaftActors.Tests.Runtime;
 /// <summary>Taking a proposal back: certain while it waits in a queue, too late when a log may have it.</summary>
 public sealed class CancellationSpec
 {
-    private static readonly NodeId Self = new(1);
     private static readonly ProposeOptions Patient = new() { Timeout = TimeSpan.FromMinutes(1) };
 
     [Fact]
-    public async Task Proposal_that_waits_for_a_leader_must_be_taken_back_for_certain()
+    public void Proposal_that_waits_for_a_leader_must_be_taken_back_for_certain()
     {
-        await using TestCluster cluster = await TestCluster.StartInMemoryAsync(settings: Slow, brief: true);
-        TestNode node = await cluster.Leader();
-        cluster.Network.Isolate(AddressOf(cluster, node));
-        await node.Until(s => s.Leader.IsNone);
+        using VirtualCluster cluster = new(Slow);
+        VirtualNode node = cluster.Leader();
+        cluster.Isolate(node.Id);
+        node.Until(s => s.Leader.IsNone);
         using CancellationTokenSource source = new();
         Task<ProposalAnswer> proposal = node.Stream.ProposeAsync("never"u8.ToArray(), Patient, source.Token);
-        await node.Until(s => s.Queues.WaitingForLeader == 1);
+        node.Until(s => s.Queues.WaitingForLeader == 1);
 
-        await source.CancelAsync();
+        source.Cancel();
 
-        ProposalCanceledException e = await Assert.ThrowsAsync<ProposalCanceledException>(() => proposal);
+        ProposalCanceledException e = Assert.Throws<ProposalCanceledException>(() => VirtualCluster.Join(proposal));
         Assert.True(e.IsCertainlyNotProposed);
         Assert.True(proposal.IsCanceled);
         Assert.Equal(source.Token, e.CancellationToken);
-        await node.Until(s => s.Queues is { WaitingForLeader: 0, OpenRequests: 0 });
-        cluster.Network.Heal();
-        await (await cluster.Leader()).Write("later");
-        await cluster.Converged();
+        node.Until(s => s.Queues is { WaitingForLeader: 0, OpenRequests: 0 });
+        cluster.Heal();
+        cluster.Leader().Write("later");
+        cluster.Converged();
         Assert.All(cluster.Nodes, n => Assert.Equal(["later"], n.Machine.Applied));
     }
 
     [Fact]
-    public async Task Proposal_in_the_log_must_take_its_course()
+    public void Proposal_in_the_log_must_take_its_course()
     {
-        await using TestNode node = await StartAsync();
-        await node.Write("one");
-        node.Machine.Gate.Reset();
+        using VirtualCluster cluster = new(members: 1);
+        VirtualNode node = cluster.Nodes.Single();
+        node.Write("one");
+        node.BlockStateMachine();
         using CancellationTokenSource source = new();
         Task<ProposalAnswer> proposal = node.Stream.ProposeAsync("two"u8.ToArray(), Patient, source.Token);
-        await node.Until(s => s.CommitIndex > s.AppliedIndex);
+        node.Until(s => s.CommitIndex > s.AppliedIndex);
 
-        await source.CancelAsync();
+        source.Cancel();
 
-        Assert.False((await Assert.ThrowsAsync<ProposalCanceledException>(() => proposal)).IsCertainlyNotProposed);
-        node.Machine.Gate.Set();
-        await node.Until(s => s is { Queues.OpenRequests: 0 } && s.AppliedIndex == s.CommitIndex);
+        Assert.False(Assert.Throws<ProposalCanceledException>(() => VirtualCluster.Join(proposal)).IsCertainlyNotProposed);
+        node.UnblockStateMachine();
+        node.Until(s => s is { Queues.OpenRequests: 0 } && s.AppliedIndex == s.CommitIndex);
         Assert.Equal(["one", "two"], node.Machine.Applied);
     }
 
     [Fact]
-    public async Task Proposal_with_a_token_that_has_fired_must_not_go_anywhere()
+    public void Proposal_with_a_token_that_has_fired_must_not_go_anywhere()
     {
-        await using TestNode node = await StartAsync();
+        using VirtualCluster cluster = new(members: 1);
+        VirtualNode node = cluster.Nodes.Single();
         Task<ProposalAnswer> proposal = node.Stream.ProposeAsync("never"u8.ToArray(), null, new CancellationToken(canceled: true));
-        Assert.True((await Assert.ThrowsAsync<ProposalCanceledException>(() => proposal)).IsCertainlyNotProposed);
+        Assert.True(Assert.Throws<ProposalCanceledException>(() => VirtualCluster.Join(proposal)).IsCertainlyNotProposed);
         Assert.True(proposal.IsCanceled);
-        await node.Write("one");
+        node.Write("one");
         Assert.Equal(["one"], node.Machine.Applied);
     }
 
@@ -133,53 +133,45 @@ public sealed class CancellationSpec
     }
 
     [Fact]
-    public async Task Actors_must_be_able_to_take_back_what_waits_and_only_their_own()
+    public void Actors_must_be_able_to_take_back_what_waits_and_only_their_own()
     {
-        await using TestCluster cluster = await TestCluster.StartInMemoryAsync(settings: Slow, brief: true);
-        TestNode node = await cluster.Leader();
-        await node.Write("one");
-        cluster.Network.Isolate(AddressOf(cluster, node));
-        await node.Until(s => s.Leader.IsNone);
+        using VirtualCluster cluster = new(Slow);
+        VirtualNode node = cluster.Leader();
+        node.Write("one");
+        cluster.Isolate(node.Id);
+        node.Until(s => s.Leader.IsNone);
         ConcurrentQueue<object> heard = new();
         ConcurrentQueue<object> other = new();
         IActorRef client = node.System.ActorOf(Props.Create(() => new Client(node.Stream.Ref, heard)));
         IActorRef stranger = node.System.ActorOf(Props.Create(() => new Client(node.Stream.Ref, other)));
         client.Tell(new Propose("mine"u8.ToArray(), Timeout: TimeSpan.FromMinutes(1)) { CancellationId = 7 });
         client.Tell(new Propose("kept"u8.ToArray(), Timeout: TimeSpan.FromMinutes(1)) { CancellationId = 8 });
-        await node.Until(s => s.Queues.WaitingForLeader == 2);
+        node.Until(s => s.Queues.WaitingForLeader == 2);
 
         stranger.Tell(new CancelProposal(7));
         stranger.Tell(new CancelProposal(8));
         client.Tell(new CancelProposal(7));
         client.Tell(new CancelProposal(99));
 
-        await node.Until(s => s.Queues is { WaitingForLeader: 1, OpenRequests: 1 });
+        node.Until(s => s.Queues is { WaitingForLeader: 1, OpenRequests: 1 });
         Assert.Equal(RefusalCode.Cancelled, Assert.IsType<ProposalRefused>(Assert.Single(heard)).Code);
         Assert.Empty(other);
-        cluster.Network.Heal();
-        await node.Until(_ => heard.Count == 2);
+        cluster.Heal();
+        node.Until(_ => heard.Count == 2);
         Assert.IsType<ProposalCommitted>(heard.Last());
 
         // The number is free again.
         client.Tell(new Propose("again"u8.ToArray()) { CancellationId = 8 });
-        await node.Until(_ => heard.Count == 3);
+        node.Until(_ => heard.Count == 3);
         client.Tell(new CancelProposal(8));
-        await node.Write("last");
-        await cluster.Converged();
+        node.Write("last");
+        cluster.Converged();
         Assert.Equal(["one", "kept", "again", "last"], node.Machine.Applied);
         Assert.Equal(3, heard.Count);
     }
 
     // Two longest election timeouts must be enough for a look at what waits.
-    private static Config Slow => ConfigurationFactory.ParseString("client-timeout = 60s");
-
-    private static string AddressOf(TestCluster cluster, TestNode node) => cluster.Members.Single(m => m.Id == node.Stream.NodeId).Address;
-
-    private static Task<TestNode> StartAsync() => TestNode.StartAsync(
-        TestConfig.NewStream(),
-        Self,
-        [new Member(Self, MemberKind.Voter, "localhost:1")],
-        Config.Empty);
+    private const string Slow = "client-timeout = 60s";
 
     private sealed class Client(IActorRef stream, ConcurrentQueue<object> heard) : UntypedActor
     {

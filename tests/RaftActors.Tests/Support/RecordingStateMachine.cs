@@ -35,10 +35,14 @@ internal sealed class RecordingStateMachine : IStateMachine
     /// <summary>Loading waits for this before it reads.</summary>
     public Task LoadGate { get; set; } = Task.CompletedTask;
 
+    /// <summary>How many snapshots it was asked to save.</summary>
+    public int Saves { get; private set; }
+
     public bool SupportsSnapshots => true;
 
     public async Task SaveSnapshotAsync(Stream destination, CancellationToken cancellationToken)
     {
+        Saves++;
         string[] copy = [.. Applied];
         await SaveGate.WaitAsync(cancellationToken).ConfigureAwait(false);
         foreach (string text in copy)

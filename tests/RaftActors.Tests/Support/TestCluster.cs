@@ -5,8 +5,8 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Tests.Support;
 
 /// <summary>
-/// Three members of one stream in this process, over real loopback remoting or over memory. Their leader is elected at once and stays, however busy the machine is, unless a test asks for short
-/// election timeouts.
+/// Three members on real threads, over loopback remoting or in memory. Use <see cref="VirtualCluster"/> unless sockets or threads
+/// matter. The leader is elected at once and stays on a busy machine, unless a test asks for short election timeouts.
 /// </summary>
 internal sealed class TestCluster : IAsyncDisposable
 {
@@ -16,9 +16,11 @@ internal sealed class TestCluster : IAsyncDisposable
     // Somebody waits for the next leader. Proposals wait for one for four seconds at the most.
     private static readonly Config Brief = ConfigurationFactory.ParseString("election-timeout-min = 1s, election-timeout-max = 2s");
 
+    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
+
     private readonly Func<Member, Config> _config;
     private readonly Config _settings;
-    private readonly Dictionary<NodeId, TestNode> _nodes = [];
+    private readonly SortedDictionary<NodeId, TestNode> _nodes = [];
 
     private TestCluster(StreamId stream, ImmutableArray<Member> members, Func<Member, Config> config, Config settings)
     {
@@ -61,10 +63,12 @@ internal sealed class TestCluster : IAsyncDisposable
         return StartAsync(members, m => (extra ?? Config.Empty).WithFallback(TestConfig.InMemoryNetwork($"net-{stream}", m.Address)), settings, brief, stream, observers);
     }
 
-    public async Task<TestNode> Start(NodeId id)
+    public async Task<TestNode> Start(NodeId id, NodeId firstLeader = default)
     {
         Member member = Members.Single(m => m.Id == id);
-        TestNode node = await TestNode.StartAsync(Stream, id, Members, _config(member), _settings, observer: Observers?.Invoke(id)).ConfigureAwait(false);
+        TestNode node = await TestNode.StartAsync(
+            Stream, id, Members, _config(member), _settings, observer: Observers?.Invoke(id), firstLeader: firstLeader)
+            .ConfigureAwait(false);
         _nodes[id] = node;
         return node;
     }
@@ -89,21 +93,10 @@ internal sealed class TestCluster : IAsyncDisposable
     /// <param name="other">Not this one: a member that is about to step down may not have done so yet.</param>
     public async Task<TestNode> Leader(TestNode? other = null)
     {
-        DateTime end = DateTime.UtcNow + TimeSpan.FromSeconds(60);
-        while (true)
-        {
-            foreach (TestNode node in _nodes.Values)
-            {
-                StreamStatus status = await node.Stream.GetStatusAsync().ConfigureAwait(false);
-                if (status.Role == Role.Leader && status.IsReady && node != other)
-                {
-                    return node;
-                }
-            }
+        StreamStatus[] all = await Poll.UntilAsync(Statuses, statuses => statuses.Any(Leads), Limit).ConfigureAwait(false);
+        return _nodes[all.First(Leads).Node];
 
-            Assert.True(DateTime.UtcNow < end, "no leader in time");
-            await Task.Delay(10).ConfigureAwait(false);
-        }
+        bool Leads(StreamStatus status) => status is { Role: Role.Leader, IsReady: true } && _nodes[status.Node] != other;
     }
 
     public async Task<TestNode> Follower()
@@ -115,40 +108,46 @@ internal sealed class TestCluster : IAsyncDisposable
     }
 
     /// <summary>Waits until every running member has applied the same and has the same state.</summary>
-    public async Task Converged()
-    {
-        DateTime end = DateTime.UtcNow + TimeSpan.FromSeconds(60);
-        while (true)
-        {
-            StreamStatus[] all = await Task.WhenAll(_nodes.Values.Select(n => n.Stream.GetStatusAsync())).ConfigureAwait(false);
-            if (all.Select(s => (s.AppliedIndex, s.StateHash)).Distinct().Count() == 1 && all.All(s => s.AppliedIndex == s.LastEntry.Index))
-            {
-                return;
-            }
+    public Task Converged() => Poll.UntilAsync(
+        Statuses,
+        all => all.All(s => s.AppliedIndex == s.LastEntry.Index) && all.DistinctBy(s => (s.AppliedIndex, s.StateHash)).Count() == 1,
+        Limit);
 
-            Assert.True(DateTime.UtcNow < end, $"not the same in time: {string.Join("; ", all.Select(s => $"{s.Node}: {s.AppliedIndex} {s.StateHash:x}"))}");
-            await Task.Delay(10).ConfigureAwait(false);
-        }
+    /// <summary>Starts another stream on all nodes. Its members stop together, so its leader waits only briefly for a successor.</summary>
+    public Task<TestNode[]> AddStream()
+    {
+        StreamId stream = TestConfig.NewStream();
+        Config settings = ConfigurationFactory.ParseString("stop-timeout = 200ms").WithFallback(_settings);
+        NodeId first = FirstLeaderOf(stream);
+        return Task.WhenAll(
+            Nodes.Select(n => TestNode.StartAsync(n.System, stream, n.Stream.NodeId, Members, settings, firstLeader: first)));
     }
 
-    public async ValueTask DisposeAsync() => await Task.WhenAll(_nodes.Values.Select(n => n.DisposeAsync().AsTask())).ConfigureAwait(false);
+    public async ValueTask DisposeAsync()
+    {
+        // A leader that stops together with its followers would spend the whole stop timeout trying to transfer leadership.
+        Task steppedDown = Task.WhenAll(Nodes.Select(n => n.Stream.StepDownAsync()));
+        await steppedDown.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll(Nodes.Select(n => n.DisposeAsync().AsTask())).ConfigureAwait(false);
+    }
 
     private static async Task<TestCluster> StartAsync(ImmutableArray<Member> members, Func<Member, Config> config, Config? settings, bool brief, StreamId? stream = null, Func<NodeId, IStreamObserver>? observers = null)
     {
         TestCluster cluster = new(stream ?? TestConfig.NewStream(), members, config, (settings ?? Config.Empty).WithFallback(brief ? Brief : Steady)) { Observers = observers };
-        foreach (Member member in members)
+
+        // The first leader starts last, so that its first vote requests find the others listening.
+        NodeId first = FirstLeaderOf(cluster.Stream);
+        foreach (Member member in members.OrderBy(m => m.Id == first))
         {
-            await cluster.Start(member.Id).ConfigureAwait(false);
+            await cluster.Start(member.Id, first).ConfigureAwait(false);
         }
 
-        // Now one here, now another there. A member that has just started may not stand before it has heard of the others.
-        RaftStream candidate = cluster[members[(int)(cluster.Stream.Value % 3)].Id].Stream;
-        while ((await candidate.GetStatusAsync().ConfigureAwait(false)).Leader.IsNone)
-        {
-            await candidate.TriggerElectionAsync().ConfigureAwait(false);
-            await Task.Delay(10).ConfigureAwait(false);
-        }
-
+        await Poll.UntilAsync(cluster.Statuses, all => all.All(s => s.IsReady), Limit).ConfigureAwait(false);
         return cluster;
     }
+
+    // Naming one saves an election timeout. It varies, so that no test comes to depend on it.
+    private static NodeId FirstLeaderOf(StreamId stream) => new((stream.Value % 3) + 1);
+
+    private Task<StreamStatus[]> Statuses() => Task.WhenAll(Nodes.Select(n => n.Stream.GetStatusAsync()));
 }

@@ -2,10 +2,11 @@ using System.Collections.Immutable;
 using System.Text;
 using Akka.Actor;
 using Akka.Configuration;
+using RaftActors.Tests.Shared;
 
 namespace RaftActors.Tests.Support;
 
-/// <summary>One actor system with one stream, for tests.</summary>
+/// <summary>One actor system with one stream, on real threads. Prefer <see cref="VirtualCluster"/>.</summary>
 internal sealed class TestNode : IAsyncDisposable
 {
     private TestNode(ActorSystem system, RaftStream stream, Func<RecordingStateMachine> machine)
@@ -24,12 +25,21 @@ internal sealed class TestNode : IAsyncDisposable
     /// <summary>The state machine of the newest run of the node.</summary>
     public RecordingStateMachine Machine => _machine();
 
-    public static async Task<TestNode> StartAsync(StreamId stream, NodeId self, ImmutableArray<Member> members, Config config, Config? settings = null, Action<RecordingStateMachine>? prepare = null, bool join = false, IStreamObserver? observer = null)
+    public static async Task<TestNode> StartAsync(
+        StreamId stream,
+        NodeId self,
+        ImmutableArray<Member> members,
+        Config config,
+        Config? settings = null,
+        Action<RecordingStateMachine>? prepare = null,
+        bool join = false,
+        IStreamObserver? observer = null,
+        NodeId firstLeader = default)
     {
         ActorSystem system = ActorSystem.Create("tests", config.WithFallback(TestConfig.Fast));
         try
         {
-            return await StartAsync(system, stream, self, members, settings, prepare, join, observer).ConfigureAwait(false);
+            return await StartAsync(system, stream, self, members, settings, prepare, join, observer, firstLeader).ConfigureAwait(false);
         }
         catch
         {
@@ -38,7 +48,16 @@ internal sealed class TestNode : IAsyncDisposable
         }
     }
 
-    public static async Task<TestNode> StartAsync(ActorSystem system, StreamId stream, NodeId self, ImmutableArray<Member> members, Config? settings = null, Action<RecordingStateMachine>? prepare = null, bool join = false, IStreamObserver? observer = null)
+    public static async Task<TestNode> StartAsync(
+        ActorSystem system,
+        StreamId stream,
+        NodeId self,
+        ImmutableArray<Member> members,
+        Config? settings = null,
+        Action<RecordingStateMachine>? prepare = null,
+        bool join = false,
+        IStreamObserver? observer = null,
+        NodeId firstLeader = default)
     {
         RecordingStateMachine? newest = null;
         RaftStream handle = await RaftStreams.Get(system).StartStreamAsync(new StreamDefinition
@@ -47,6 +66,7 @@ internal sealed class TestNode : IAsyncDisposable
             NodeId = self,
             Members = members,
             Join = join,
+            FirstLeader = firstLeader,
             Settings = settings,
             Observer = observer,
             StateMachine = () =>
@@ -75,21 +95,8 @@ internal sealed class TestNode : IAsyncDisposable
         return Encoding.UTF8.GetString(answer.Result.Span);
     }
 
-    public async Task<StreamStatus> Until(Func<StreamStatus, bool> condition, TimeSpan? within = null)
-    {
-        DateTime end = DateTime.UtcNow + (within ?? TimeSpan.FromSeconds(30));
-        while (true)
-        {
-            StreamStatus status = await Stream.GetStatusAsync().ConfigureAwait(false);
-            if (condition(status))
-            {
-                return status;
-            }
-
-            Assert.True(DateTime.UtcNow < end, $"not in time: {status}");
-            await Task.Delay(10).ConfigureAwait(false);
-        }
-    }
+    public Task<StreamStatus> Until(Func<StreamStatus, bool> condition, TimeSpan? within = null) =>
+        Poll.UntilAsync(() => Stream.GetStatusAsync(), condition, within);
 
     public async ValueTask DisposeAsync() => await System.Terminate().ConfigureAwait(false);
 }

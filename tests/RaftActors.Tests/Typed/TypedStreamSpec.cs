@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Configuration;
+using RaftActors.Tests.Shared;
 using RaftActors.Tests.Support;
 
 namespace RaftActors.Tests.Typed;
@@ -75,13 +76,11 @@ public sealed class TypedStreamSpec : IAsyncLifetime
             }
             """).WithFallback("akka.persistence.journal.plugin = akka.persistence.journal.inmem").WithFallback(TestConfig.Fast));
         RaftStreams streams = RaftStreams.Get(configured);
-        RaftStream? stream;
 
         // The extension starts it by itself; until its journal is read nothing is accepted.
-        while (!streams.TryGetStream(new StreamId(7), out stream) || !(await stream.GetStatusAsync()).IsReady)
-        {
-            await Task.Delay(10);
-        }
+        await Poll.UntilAsync(() => streams.Streams.Contains(new StreamId(7)));
+        RaftStream stream = streams.GetStream(new StreamId(7));
+        await Poll.UntilAsync(() => stream.GetStatusAsync(), s => s.IsReady);
 
         Assert.Equal(4, await stream.Typed<IAccountCommand, long>(configured).ProposeAsync(new Deposit("emil", 4)));
         await configured.Terminate();

@@ -14,6 +14,7 @@ internal sealed class ClusterMirror
     private const int LargestBatch = 64 * 1024;
     private readonly LocalCluster _cluster;
     private readonly CoreCluster _cores;
+    private bool _detached;
 
     public ClusterMirror(LocalCluster cluster)
     {
@@ -36,7 +37,17 @@ internal sealed class ClusterMirror
         trace.Follow(() => _cluster.Now);
     }
 
-    public ICoreWatcher Watch(MemberRun run) => new Watcher(this, run, Of(run.Member.Id));
+    public ICoreWatcher? Watch(MemberRun run) => _detached ? null : new Watcher(this, run, Of(run.Member.Id));
+
+    /// <summary>Stops checking the invariants. They model one stream, so this must precede the start of a second.</summary>
+    public void Detach()
+    {
+        _detached = true;
+        foreach (NodeId member in _cluster.Running)
+        {
+            _cluster.MemberOf(member).Run!.Streams!.Environment.Watcher = null;
+        }
+    }
 
     public void Durable(NodeId member, object payload)
     {
@@ -49,7 +60,7 @@ internal sealed class ClusterMirror
             JournaledRecovery recovery => recovery.Event,
             _ => null,
         };
-        if (fact is not null)
+        if (fact is not null && !_detached)
         {
             Of(member).MirrorDurable(fact);
         }

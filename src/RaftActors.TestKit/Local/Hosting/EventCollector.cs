@@ -14,7 +14,7 @@ internal sealed class EventCollector : UntypedActor
     {
         switch (message)
         {
-            case StreamEvent streamEvent:
+            case StreamEvent streamEvent when streamEvent.Stream == LocalCluster.Stream:
                 _run.Cluster.OnEvent(_run, streamEvent);
                 break;
             case LogEvent log:

@@ -17,6 +17,8 @@ internal sealed class MemberRun
 
     private readonly Lock _lock = new();
     private readonly List<IRunnable> _ready = [];
+    private IRunnable? _blocked;
+    private bool _blockedIsReady;
 
     public MemberRun(LocalCluster cluster, LocalMember member)
     {
@@ -63,10 +65,43 @@ internal sealed class MemberRun
         lock (_lock)
         {
             // What a crashed process would have done next does not happen.
-            if (Alive)
+            if (!Alive)
+            {
+                return;
+            }
+
+            if (work == _blocked)
+            {
+                _blockedIsReady = true;
+            }
+            else
             {
                 _ready.Add(work);
             }
+        }
+    }
+
+    /// <summary>Gives one actor no turn until <see cref="Unblock"/>, as if its thread were blocked.</summary>
+    public void Block(IActorRef actor)
+    {
+        lock (_lock)
+        {
+            Unblock();
+            _blocked = ((ActorCell)((ActorRefWithCell)actor).Underlying).Mailbox;
+            _blockedIsReady = _ready.Remove(_blocked!);
+        }
+    }
+
+    public void Unblock()
+    {
+        lock (_lock)
+        {
+            if (_blockedIsReady && Alive)
+            {
+                _ready.Add(_blocked!);
+            }
+
+            (_blocked, _blockedIsReady) = (null, false);
         }
     }
 

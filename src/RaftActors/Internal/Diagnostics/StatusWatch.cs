@@ -36,6 +36,15 @@ internal sealed class StatusWatch
         }
     }
 
+    /// <summary>Hides these streams from the instruments although their actor system has not terminated.</summary>
+    public static void End(RaftStreams streams)
+    {
+        foreach (StatusWatch watch in All.Keys.Where(w => w._streams == streams))
+        {
+            All.TryRemove(watch, out _);
+        }
+    }
+
     /// <summary>What is known of all streams of this process. Never waits.</summary>
     public static IEnumerable<StreamStatus> Latest()
     {
@@ -61,7 +70,7 @@ internal sealed class StatusWatch
     {
         try
         {
-            while (RaftMeter.NeedsStatus && !_terminated.IsCompleted)
+            while (RaftMeter.NeedsStatus && !_terminated.IsCompleted && All.ContainsKey(this))
             {
                 Task<IReadOnlyList<StreamStatus>> status = _streams.GetStatusAsync();
                 if (await Task.WhenAny(status, _terminated).ConfigureAwait(false) == status)
