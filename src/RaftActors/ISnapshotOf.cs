@@ -2,8 +2,8 @@ using System.ComponentModel;
 
 namespace RaftActors;
 
-/// <summary>A typed state machine whose whole state is one object, which Akka's serializers can carry.</summary>
-/// <typeparam name="TState">The state. It must be serializable, and old versions of it readable.</typeparam>
+/// <summary>A typed state machine whose whole state is one object. Each snapshot is read back and compared.</summary>
+/// <typeparam name="TState">The state. It is stored by its fields; docs/SERIALIZATION.md has the rules.</typeparam>
 public interface ISnapshotOf<TState> : IObjectSnapshots
     where TState : notnull
 {

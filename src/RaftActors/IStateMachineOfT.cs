@@ -1,7 +1,8 @@
 namespace RaftActors;
 
 /// <summary>
-/// A replicated state that takes commands and gives results as objects. Akka's serializers carry them, as the application has bound them. All members apply the same commands in the
+/// A replicated state that takes commands and gives results as objects. They arrive unchanged or are refused.
+/// All members apply the same commands in the
 /// same order, so an implementation must be deterministic: no clock, no randomness, no outside state may decide what it does.
 /// </summary>
 /// <remarks>
@@ -42,7 +43,7 @@ public interface IStateMachine<in TCommand, out TResult>
     {
     }
 
-    /// <summary>Answers a query without changing the state (<see cref="RaftStream{TCommand, TResult}.QueryAsync"/>).</summary>
+    /// <summary>Answers a query without changing the state (<see cref="RaftStream{TCommand, TResult}"/>).</summary>
     /// <param name="query">What the client asks. Like the answer it goes through a serializer, so it may come from another node.</param>
     /// <exception cref="NotSupportedException">The default: this state machine answers no queries.</exception>
     object? Query(object query) => throw new NotSupportedException($"{GetType().Name} does not implement {nameof(Query)}.");

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using RaftActors.Internal.Typed;
 
 namespace RaftActors;
@@ -25,12 +26,28 @@ public sealed class RaftSession<TCommand, TResult> : IAsyncDisposable
     /// <param name="cancellationToken">Gives up; <see cref="ProposalCanceledException"/> says whether the command may be applied.</param>
     /// <exception cref="CommandRejectedException">The state machine refused it.</exception>
     /// <exception cref="ProposalFailedException">There is no result; the exception says whether the command may be applied.</exception>
-    public async Task<TResult> ProposeAsync(TCommand command, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        TypedAnswers.ResultOf<TResult>(_codec, await Session.ProposeAsync(_codec.Encode(command), timeout, cancellationToken: cancellationToken).ConfigureAwait(false));
+    /// <exception cref="RaftSerializationException">The command or its result would not arrive unchanged.</exception>
+    public Task<TResult> ProposeAsync(TCommand command, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+        SendAsync<TResult>(command, timeout, cancellationToken);
+
+    /// <inheritdoc cref="ProposeAsync(TCommand, TimeSpan?, CancellationToken)"/>
+    /// <typeparam name="TDeclared">The result type that the command declares.</typeparam>
+    /// <exception cref="ArgumentException">The command is not a <typeparamref name="TCommand"/>.</exception>
+    [OverloadResolutionPriority(1)]
+    public Task<TDeclared> ProposeAsync<TDeclared>(
+        ICommand<TDeclared> command, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+        SendAsync<TDeclared>(command, timeout, cancellationToken);
 
     /// <summary>Ends the session when what is under way has ended.</summary>
     public ValueTask DisposeAsync() => Session.DisposeAsync();
 
     /// <inheritdoc/>
     public override string ToString() => Session.ToString();
+
+    private async Task<T> SendAsync<T>(object command, TimeSpan? timeout, CancellationToken cancellationToken)
+    {
+        byte[] data = _codec.EncodeCommand(command, Declared<TCommand>.Shape);
+        ProposalAnswer answer = await Session.ProposeAsync(data, timeout, cancellationToken: cancellationToken).ConfigureAwait(false);
+        return TypedAnswers.ResultOf<T>(_codec, answer);
+    }
 }

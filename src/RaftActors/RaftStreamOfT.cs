@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using RaftActors.Internal.Typed;
 
 namespace RaftActors;
@@ -5,19 +6,29 @@ namespace RaftActors;
 /// <summary>A stream of typed commands on this node, for clients. Thread-safe and cheap. Made by <see cref="TypedStreams"/>.</summary>
 /// <typeparam name="TCommand">The base type of all commands.</typeparam>
 /// <typeparam name="TResult">What a command answers.</typeparam>
-public sealed class RaftStream<TCommand, TResult>
+public class RaftStream<TCommand, TResult>
     where TCommand : notnull
 {
     private readonly ObjectCodec _codec;
+    private readonly Task<RaftStream> _stream;
 
-    internal RaftStream(RaftStream stream, ObjectCodec codec)
+    internal RaftStream(Task<RaftStream> stream, ObjectCodec codec)
     {
-        Stream = stream;
+        _stream = stream;
         _codec = codec;
     }
 
+    private protected RaftStream(RaftStream<TCommand, TResult> stream)
+        : this((stream ?? throw new ArgumentNullException(nameof(stream)))._stream, stream._codec)
+    {
+    }
+
     /// <summary>The same stream without types: status, membership, leadership, snapshots.</summary>
-    public RaftStream Stream { get; }
+    /// <exception cref="InvalidOperationException">The stream has not started yet.</exception>
+    public RaftStream Stream => Started ?? throw new InvalidOperationException(
+        "The stream has not started yet: use this property once the host has started.", _stream.Exception?.InnerException);
+
+    private RaftStream? Started => _stream.IsCompletedSuccessfully ? _stream.Result : null;
 
     /// <summary>Replicates a command, applies it and gives its result. Any member takes it and sends it on to the leader.</summary>
     /// <param name="command">The command.</param>
@@ -25,19 +36,17 @@ public sealed class RaftStream<TCommand, TResult>
     /// <param name="cancellationToken">Takes the command back while it waits; <see cref="ProposalCanceledException"/> says whether it may be applied.</param>
     /// <exception cref="CommandRejectedException">The state machine refused it.</exception>
     /// <exception cref="ProposalFailedException">There is no result; the exception says whether the command may be applied.</exception>
-    public async Task<TResult> ProposeAsync(TCommand command, TimeSpan? timeout = null, CancellationToken cancellationToken = default)
-    {
-        ProposeOptions options = timeout is null ? ProposeOptions.Default : new ProposeOptions { Timeout = timeout };
-        byte[] data = _codec.Encode(command);
-        if (cancellationToken.CanBeCanceled)
-        {
-            return TypedAnswers.ResultOf<TResult>(_codec, await Stream.ProposeAsync(data, options, cancellationToken).ConfigureAwait(false));
-        }
+    /// <exception cref="RaftSerializationException">The command or its result would not arrive unchanged.</exception>
+    public Task<TResult> ProposeAsync(TCommand command, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+        SendAsync<TResult>(command, timeout, cancellationToken);
 
-        // The clients of a batch go on together, which costs less than a piece of work on the thread pool for each.
-        ProposalOutcome outcome = await Stream.ProposeOutcomeAsync(data, options).ConfigureAwait(false);
-        return outcome.IsCommitted ? (TResult)_codec.Decode(outcome.Result)! : throw new ProposalFailedException(outcome.Answer);
-    }
+    /// <inheritdoc cref="ProposeAsync(TCommand, TimeSpan?, CancellationToken)"/>
+    /// <typeparam name="TDeclared">The result type that the command declares.</typeparam>
+    /// <exception cref="ArgumentException">The command is not a <typeparamref name="TCommand"/>.</exception>
+    [OverloadResolutionPriority(1)]
+    public Task<TDeclared> ProposeAsync<TDeclared>(
+        ICommand<TDeclared> command, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+        SendAsync<TDeclared>(command, timeout, cancellationToken);
 
     /// <summary>Asks the state machine here, when its state is as fresh as asked for.</summary>
     /// <typeparam name="TAnswer">What the state machine answers to such a query.</typeparam>
@@ -46,20 +55,47 @@ public sealed class RaftStream<TCommand, TResult>
     /// <param name="cancellationToken">Stops waiting.</param>
     /// <exception cref="CommandRejectedException">The state machine refused it.</exception>
     /// <exception cref="QueryFailedException">It was not answered.</exception>
-    public async Task<TAnswer> QueryAsync<TAnswer>(object query, ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellationToken = default) =>
-        await Stream.QueryAsync(_codec.Encode(query), consistency, cancellationToken).ConfigureAwait(false) switch
-        {
-            ReadCompleted answer => (TAnswer)_codec.Decode(answer.Result)!,
-            ReadAnswer failure => throw new QueryFailedException((ReadFailed)failure),
-        };
+    /// <exception cref="RaftSerializationException">The query or its answer would not arrive unchanged.</exception>
+    public async Task<TAnswer> QueryAsync<TAnswer>(
+        object query, ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellationToken = default)
+    {
+        byte[] data = _codec.EncodeQuery(query);
+        RaftStream stream = Started ?? await _stream.WaitAsync(cancellationToken).ConfigureAwait(false);
+        return TypedAnswers.AnswerOf<TAnswer>(_codec, await stream.QueryAsync(data, consistency, cancellationToken).ConfigureAwait(false));
+    }
+
+    /// <inheritdoc cref="QueryAsync{TAnswer}(object, ReadConsistency, CancellationToken)"/>
+    public Task<TAnswer> QueryAsync<TAnswer>(
+        IQuery<TAnswer> query, ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellationToken = default) =>
+        QueryAsync<TAnswer>((object)query, consistency, cancellationToken);
 
     /// <summary>Opens a session: what is proposed through it is applied exactly once, and repeated until that is certain.</summary>
     /// <param name="options">Timeouts, and how much may be under way; null for the defaults.</param>
     /// <param name="cancellationToken">Gives up.</param>
     /// <exception cref="SessionNotOpenedException">It could not be opened in time, or the stream has stopped here.</exception>
-    public async Task<RaftSession<TCommand, TResult>> OpenSessionAsync(SessionOptions? options = null, CancellationToken cancellationToken = default) =>
-        new(await Stream.OpenSessionAsync(options, cancellationToken).ConfigureAwait(false), _codec);
+    public async Task<RaftSession<TCommand, TResult>> OpenSessionAsync(
+        SessionOptions? options = null, CancellationToken cancellationToken = default)
+    {
+        RaftStream stream = Started ?? await _stream.WaitAsync(cancellationToken).ConfigureAwait(false);
+        return new(await stream.OpenSessionAsync(options, cancellationToken).ConfigureAwait(false), _codec);
+    }
 
     /// <inheritdoc/>
-    public override string ToString() => Stream.ToString();
+    public override string ToString() => Started?.ToString() ?? "a stream that has not started";
+
+    private async Task<T> SendAsync<T>(object command, TimeSpan? timeout, CancellationToken cancellationToken)
+    {
+        ProposeOptions options = timeout is null ? ProposeOptions.Default : new ProposeOptions { Timeout = timeout };
+        byte[] data = _codec.EncodeCommand(command, Declared<TCommand>.Shape);
+        RaftStream stream = Started
+            ?? await _stream.WaitAsync(timeout ?? Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false);
+        if (cancellationToken.CanBeCanceled)
+        {
+            return TypedAnswers.ResultOf<T>(_codec, await stream.ProposeAsync(data, options, cancellationToken).ConfigureAwait(false));
+        }
+
+        // The continuations of a batch run together, which costs less than a thread pool work item for each.
+        ProposalOutcome outcome = await stream.ProposeOutcomeAsync(data, options).ConfigureAwait(false);
+        return outcome.IsCommitted ? _codec.DecodeReply<T>(outcome.Result) : throw new ProposalFailedException(outcome.Answer);
+    }
 }

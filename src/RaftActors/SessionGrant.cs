@@ -3,7 +3,8 @@ using System.Buffers.Binary;
 namespace RaftActors;
 
 /// <summary>
-/// What a session that was opened may take up. It is the result of the entry that opens it, as bytes: version 1, reserved 3, results at the most 4, timeout in milliseconds 8; little-endian, extend-only.
+/// What a session that was opened may take up. It is the result of the entry that opens it, as bytes: version 1, flags 1,
+/// reserved 2, results at the most 4, timeout in milliseconds 8; little-endian, extend-only.
 /// </summary>
 /// <param name="SessionId">The session: the index of the entry that opened it.</param>
 /// <param name="Timeout">How long it lives without being used.</param>
@@ -30,10 +31,14 @@ public sealed record SessionGrant(ulong SessionId, TimeSpan Timeout, int MaxResu
             BinaryPrimitives.ReadInt32LittleEndian(bytes[4..]));
     }
 
-    internal static byte[] Encode(SessionLimits limits)
+    /// <summary>Flag 1: all members read the current format of typed commands.</summary>
+    internal static bool AllowsCurrentFormat(ProposalCommitted grant) => (grant.Result.Span[1] & 1) != 0;
+
+    internal static byte[] Encode(SessionLimits limits, bool allowsCurrentFormat = false)
     {
         byte[] bytes = new byte[Size];
         bytes[0] = 1;
+        bytes[1] = allowsCurrentFormat ? (byte)1 : (byte)0;
         BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(4), limits.MaxResults);
         BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(8), (long)limits.Timeout.TotalMilliseconds);
         return bytes;

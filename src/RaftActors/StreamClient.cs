@@ -37,6 +37,7 @@ public static class StreamClient
 
         SystemDefaults.AddTo(system);
         ObjectCodec codec = new((ExtendedActorSystem)system);
+        codec.Check(typeof(TCommand));
         return Akka.Actor.Props.Create(() => new StreamClientActor(typeof(TCommand), options, codec));
     }
 }

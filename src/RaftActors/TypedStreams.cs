@@ -45,7 +45,26 @@ public static class TypedStreams
         where TCommand : notnull
     {
         ArgumentNullException.ThrowIfNull(stream);
-        ArgumentNullException.ThrowIfNull(system);
-        return new RaftStream<TCommand, TResult>(stream, new ObjectCodec((ExtendedActorSystem)system));
+        return Task.FromResult(stream).Typed<TCommand, TResult>(system);
     }
+
+    /// <summary>The same for a stream that is still starting. Calls wait until it has started.</summary>
+    /// <param name="starting">Completes when the stream has started.</param>
+    /// <param name="system">The actor system that it runs in.</param>
+    /// <typeparam name="TCommand">The base type of all commands.</typeparam>
+    /// <typeparam name="TResult">What a command answers.</typeparam>
+    public static RaftStream<TCommand, TResult> Typed<TCommand, TResult>(this Task<RaftStream> starting, ActorSystem system)
+        where TCommand : notnull
+    {
+        ArgumentNullException.ThrowIfNull(starting);
+        ArgumentNullException.ThrowIfNull(system);
+        return new RaftStream<TCommand, TResult>(starting, new ObjectCodec((ExtendedActorSystem)system));
+    }
+
+    /// <summary>The same for commands that declare their result types.</summary>
+    /// <param name="stream">The stream.</param>
+    /// <param name="system">The actor system that it runs in.</param>
+    /// <typeparam name="TCommand">The base type of all commands.</typeparam>
+    public static RaftStream<TCommand> Typed<TCommand>(this RaftStream stream, ActorSystem system)
+        where TCommand : notnull => new(stream.Typed<TCommand, object?>(system));
 }

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using RaftActors.Internal.Typed;
+using RaftActors.Internal.Values;
 using RaftActors.TestKit.Local;
 
 namespace RaftActors.TestKit;
@@ -25,10 +26,19 @@ public sealed partial class LocalCluster
     public TResult Propose<TResult>(NodeId member, object command) =>
         TypedAnswers.ResultOf<TResult>(CodecOf(member), Wait(BeginPropose(member, command)));
 
+    /// <inheritdoc cref="Propose{TResult}(NodeId, object)"/>
+    public TResult Propose<TResult>(NodeId member, ICommand<TResult> command) => Propose<TResult>(member, (object)command);
+
     /// <summary>Proposes a command at a member; the answer comes while time passes.</summary>
     /// <param name="member">The member.</param>
     /// <param name="command">The command.</param>
-    public ClusterCall<ProposalAnswer> BeginPropose(NodeId member, object command) => BeginPropose(member, CodecOf(member).Encode(command));
+    public ClusterCall<ProposalAnswer> BeginPropose(NodeId member, object command)
+    {
+        Type? declared = MemberOf(member).TypedStateMachine is { } machine
+            ? ShapeAnalysis.ArgumentOf(machine.GetType(), typeof(IStateMachine<,>))
+            : null;
+        return BeginPropose(member, CodecOf(member).EncodeCommand(command, Shape.Of(declared ?? typeof(object))));
+    }
 
     /// <summary>Asks the state machine at a member and lets time pass until there is an answer.</summary>
     /// <typeparam name="TAnswer">What the state machine answers to such a query.</typeparam>
@@ -39,12 +49,11 @@ public sealed partial class LocalCluster
     public TAnswer Query<TAnswer>(NodeId member, object query)
     {
         ObjectCodec codec = CodecOf(member);
-        return Query(member, codec.Encode(query)) switch
-        {
-            ReadCompleted answer => (TAnswer)codec.Decode(answer.Result)!,
-            ReadAnswer failure => throw new QueryFailedException((ReadFailed)failure),
-        };
+        return TypedAnswers.AnswerOf<TAnswer>(codec, Query(member, codec.EncodeQuery(query)));
     }
+
+    /// <inheritdoc cref="Query{TAnswer}(NodeId, object)"/>
+    public TAnswer Query<TAnswer>(NodeId member, IQuery<TAnswer> query) => Query<TAnswer>(member, (object)query);
 
     /// <summary>The typed state machine of a member's current life, or of its last one.</summary>
     /// <typeparam name="T">Its type.</typeparam>

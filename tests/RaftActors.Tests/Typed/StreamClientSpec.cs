@@ -103,7 +103,7 @@ public sealed class StreamClientSpec : IAsyncLifetime
     {
         IActorRef bank = Client();
         Task<long> deposit = bank.Ask<long>(new Deposit("emil", 1));
-        await Assert.ThrowsAnyAsync<Exception>(() => bank.Ask<long>(new Unwritable()));
+        await Assert.ThrowsAsync<RaftSerializationException>(() => bank.Ask<long>(new Unwritable(new Random())));
         Assert.Equal(1, await deposit);
     }
 
@@ -118,8 +118,5 @@ public sealed class StreamClientSpec : IAsyncLifetime
         return _elsewhere.ActorOf(StreamClient.Props<IAccountCommand>(_elsewhere, change?.Invoke(options) ?? options));
     }
 
-    private sealed record Unwritable : IAccountCommand
-    {
-        public long Amount => throw new InvalidOperationException("This one has no amount.");
-    }
+    private sealed record Unwritable(object Amount) : IAccountCommand;
 }

@@ -27,7 +27,7 @@ internal sealed class SessionPass
 
     /// <summary>Goes through a run that has such entries, in order.</summary>
     /// <exception cref="RaftActorsException">An entry about sessions that this version cannot read: going on would make the members differ.</exception>
-    public static SessionPass Begin(SessionTable table, ApplyRun run)
+    public static SessionPass Begin(SessionTable table, ApplyRun run, bool allowsCurrentFormat)
     {
         SessionPass pass = new(table, run);
         foreach (LogEntry entry in run.Batch)
@@ -44,7 +44,7 @@ internal sealed class SessionPass
                 pass._verdicts[at] = SessionControl.TryDecode(entry.Data.Span, out SessionControl? control)
                     ? table.Control(entry.Id.Index, control)
                     : throw new RaftActorsException($"Entry {entry.Id.Index} says something about sessions that this version does not know.");
-                pass.Grant(at, control);
+                pass.Grant(at, control, allowsCurrentFormat);
             }
             else if (entry.Kind == EntryKind.Normal && entry.SessionId != 0)
             {
@@ -134,11 +134,11 @@ internal sealed class SessionPass
         }
     }
 
-    private void Grant(int at, SessionControl control)
+    private void Grant(int at, SessionControl control, bool allowsCurrentFormat)
     {
         if (control is { Operation: SessionOperation.Open, Limits: { } limits })
         {
-            _replies[at]?.SetResult(SessionGrant.Encode(limits), 0);
+            _replies[at]?.SetResult(SessionGrant.Encode(limits, allowsCurrentFormat), 0);
         }
     }
 

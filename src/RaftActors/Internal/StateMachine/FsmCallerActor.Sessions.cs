@@ -22,7 +22,7 @@ internal sealed partial class FsmCallerActor
 
         try
         {
-            pass = SessionPass.Begin(_sessions, run);
+            pass = SessionPass.Begin(_sessions, run, _rules.Format > 0);
             return true;
         }
         catch (RaftActorsException e)

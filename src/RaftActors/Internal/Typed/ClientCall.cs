@@ -52,13 +52,20 @@ internal sealed class QueryCall(IActorRef sender, TimeSpan deadline, ReadOnlyMem
 {
     public ReadFailed LastAnswer { get; set; } = new("no member answered in time", NodeId.None, true);
 
-    public override object Message(TimeSpan patience) => new Query(query, consistency, patience);
+    public ReadOnlyMemory<byte> Data { get; set; } = query;
+
+    /// <summary>A node of release 0.2.0 could not read it.</summary>
+    public bool NeedsOldFormat { get; set; }
+
+    public override object Message(TimeSpan patience) => new Query(Data, consistency, patience);
 
     public override Exception TimeUp() => new QueryFailedException(LastAnswer);
 }
 
 internal sealed class CommandCall(IActorRef sender, TimeSpan deadline, ReadOnlyMemory<byte> command) : ClientCall(sender, deadline)
 {
+    public ReadOnlyMemory<byte> Data { get; set; } = command;
+
     /// <summary>Its place among those that wait.</summary>
     public long Ticket { get; set; }
 
@@ -74,7 +81,7 @@ internal sealed class CommandCall(IActorRef sender, TimeSpan deadline, ReadOnlyM
     public ProposalAnswer LastAnswer { get; set; } = new NotLeader(NodeId.None, null);
 
     // Not forwarded: the answer of a member that does not lead says who does, and the next command goes there at once.
-    public override object Message(TimeSpan patience) => new Propose(command, Forward: false, Timeout: patience) { Session = Serial };
+    public override object Message(TimeSpan patience) => new Propose(Data, Forward: false, Timeout: patience) { Session = Serial };
 
     public override Exception TimeUp() =>
         new ProposalFailedException(IsUncertain ? new OutcomeUnknown("no member answered in time") : LastAnswer);

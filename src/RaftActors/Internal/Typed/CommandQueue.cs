@@ -32,6 +32,13 @@ internal sealed class CommandQueue
         _underWay.Clear();
     }
 
+    /// <summary>Further commands wait for a new session. True if no command is under way in the current one.</summary>
+    public bool Retire()
+    {
+        Session = null;
+        return _underWay.Count == 0;
+    }
+
     /// <summary>The session of this command is over.</summary>
     public void Expire(CommandCall command)
     {

@@ -1,73 +1,241 @@
-using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 using System.Text;
+using System.Text.Unicode;
 using Akka.Actor;
-using Akka.Serialization;
+using RaftActors.Internal.Values;
+using RaftActors.Internal.Versions;
 
 namespace RaftActors.Internal.Typed;
 
 /// <summary>
-/// Objects as bytes, by the serializers that the application has bound. The format stands in logs and snapshots for good (docs/FORMATS.md): kind 1, serializer id 4, length of the manifest 2,
-/// manifest, payload. Kind 0 is null and has nothing behind it, kind 2 is the reason of a refusal as UTF-8. Little-endian.
+/// The objects of typed streams as bytes. The first byte is the kind: 0 null; 1 and 4 <see cref="AkkaFormat"/>; 3
+/// <see cref="ValueFormat"/>; 2 a rejection and 5 a reply that could not be encoded, both followed by the reason as UTF-8. Thread-safe.
 /// </summary>
 internal sealed class ObjectCodec(ExtendedActorSystem system)
 {
+    /// <summary>Release 0.2.0 answers a query in the current format with these words, by which clients recognize it.</summary>
+    public const string NotTyped = "These bytes were not written by a typed stream: everybody who proposes to it must do so with objects.";
+
     private const byte Null = 0;
-    private const byte Value = 1;
     private const byte Rejection = 2;
-    private const int HeaderBytes = 7;
+    private const byte Failure = 5;
+    private const int MaxDescribedBytes = 4096;
+
+    // Typed views of a stream are made freely, and what is known about bindings should outlive them.
+    private static readonly ConditionalWeakTable<ExtendedActorSystem, AkkaFormat> Formats = [];
+
+    private readonly AkkaFormat _akka = Formats.GetValue(system, static s => new AkkaFormat(s));
 
     public ExtendedActorSystem System => system;
 
-    public static byte[] EncodeRejection(string reason)
+    public static byte[] EncodeRejection(string reason) => [Rejection, .. Encoding.UTF8.GetBytes(reason)];
+
+    public static bool IsRejection(ReadOnlySpan<byte> reply) => reply is [Rejection, ..];
+
+    public static void ThrowIfFailure(ReadOnlySpan<byte> reply)
     {
-        byte[] bytes = new byte[1 + Encoding.UTF8.GetByteCount(reason)];
-        bytes[0] = Rejection;
-        Encoding.UTF8.GetBytes(reason, bytes.AsSpan(1));
-        return bytes;
+        if (reply is [Failure, .. var reason])
+        {
+            throw new RaftSerializationException(Encoding.UTF8.GetString(reason)) { IsApplied = true };
+        }
     }
 
-    public byte[] Encode(object? value)
+    /// <summary>An encoded value as one line for people. It needs none of the application's types and never throws.</summary>
+    public static string Describe(ReadOnlySpan<byte> bytes) => bytes switch
     {
-        if (value is null)
+        [Null] => "null",
+        [ValueFormat.Kind, ..] => Printable(bytes[1..]),
+        [Rejection, ..] => $"rejected: {Printable(bytes[1..])}",
+        [AkkaFormat.LegacyKind or AkkaFormat.BoundKind, ..]
+            when AkkaFormat.TrySplit(bytes, out int serializer, out string manifest, out ReadOnlySpan<byte> payload) =>
+            $"{Printable(payload)} (Akka serializer {serializer}, manifest '{Printable(Encoding.UTF8.GetBytes(manifest))}')",
+        _ => Printable(bytes),
+    };
+
+    /// <summary>Refuses a type whose declaration, or that of a subtype, shows that it cannot be stored.</summary>
+    public void Check(Type contract)
+    {
+        ApplicationTypes.AddRoot(contract);
+        foreach (Type type in ApplicationTypes.SubtypesOf(contract).Prepend(contract).Where(t => !_akka.IsBound(t)))
         {
-            return [Null];
+            if (ShapeAnalysis.Reachable(type).FirstOrDefault(r => r.Shape is RefusedShape) is (string path, RefusedShape refused))
+            {
+                throw RaftSerializationException.CannotStore(path, refused.Reason);
+            }
+        }
+    }
+
+    /// <exception cref="RaftSerializationException">The command would not arrive unchanged.</exception>
+    public byte[] EncodeCommand(object command, Shape declared)
+    {
+        ArgumentNullException.ThrowIfNull(command);
+        return declared.Type.IsInstanceOfType(command)
+            ? CommandVersion.Wrap(command, Encode(command, declared, ValueUse.Request))
+            : throw new ArgumentException($"This stream takes commands of type {declared.Type}, not {command.GetType()}.", nameof(command));
+    }
+
+    public byte[] EncodeQuery(object? query) => Encode(query, Shape.Any, ValueUse.Request);
+
+    /// <summary>A result or answer, in a format that the sender of the request reads. A failure is encoded too.</summary>
+    public byte[] EncodeReply(object? reply, Shape declared, ReadOnlySpan<byte> request, string ifItFails)
+    {
+        try
+        {
+            return reply is not null && request is [AkkaFormat.LegacyKind or Null, ..]
+                ? EncodeLegacyReply(reply, declared)
+                : Encode(reply, declared, ValueUse.Reply);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return [Failure, .. Encoding.UTF8.GetBytes($"{ifItFails} {e.Message}")];
+        }
+    }
+
+    /// <summary>A snapshot that has been read back and compared.</summary>
+    /// <exception cref="RaftSerializationException">It cannot be encoded, or does not read back equal.</exception>
+    public byte[] EncodeState(object state, Shape declared, bool exact)
+    {
+        if (_akka.IsBound(state.GetType()))
+        {
+            return EncodeBoundState(state, declared);
         }
 
-        Serializer serializer = system.Serialization.FindSerializerFor(value);
-        byte[] payload = Serialization.WithTransport(system, (serializer, value), static s => s.serializer.ToBinary(s.value));
-        string manifest = Serialization.ManifestFor(serializer, value) ?? string.Empty;
-        int manifestBytes = Encoding.UTF8.GetByteCount(manifest);
-        byte[] bytes = new byte[HeaderBytes + manifestBytes + payload.Length];
-        bytes[0] = Value;
-        BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(1), serializer.Identifier);
-        BinaryPrimitives.WriteUInt16LittleEndian(bytes.AsSpan(5), checked((ushort)manifestBytes));
-        Encoding.UTF8.GetBytes(manifest, bytes.AsSpan(HeaderBytes));
-        payload.CopyTo(bytes, HeaderBytes + manifestBytes);
-        return bytes;
+        if (exact)
+        {
+            return ValueFormat.Encode(state, declared, ValueUse.State, system);
+        }
+
+        return WhatLegacyChanges(state, Likeness.Exact, out byte[]? legacy) is null
+            ? legacy!
+            : _akka.Attach(EncodeLegacy(state, Likeness.ExceptOrdinalOrder), ValueFormat.Encode(state, declared, ValueUse.State, system));
     }
 
-    /// <exception cref="CommandRejectedException">The bytes are a refusal.</exception>
+    /// <summary>A command or query in the format of release 0.2.0; null if it is in that format already.</summary>
+    /// <exception cref="RaftSerializationException">That format would change it.</exception>
+    public byte[]? ToLegacy(ReadOnlyMemory<byte> request, Shape declared) => request.Span switch
+    {
+        [ValueFormat.Kind, ..] => EncodeLegacy(Decode(request, declared, ValueUse.Request)!, Likeness.Exact),
+        [AkkaFormat.BoundKind, .. var rest] => [AkkaFormat.LegacyKind, .. rest],
+        _ => null,
+    };
+
+    /// <exception cref="CommandRejectedException">The bytes are a rejection.</exception>
+    /// <exception cref="RaftSerializationException">The request was carried out, but its reply is not available as this type.</exception>
+    public T DecodeReply<T>(ReadOnlyMemory<byte> reply)
+    {
+        ThrowIfFailure(reply.Span);
+        if (IsRejection(reply.Span))
+        {
+            throw new CommandRejectedException(Encoding.UTF8.GetString(reply.Span[1..]));
+        }
+
+        try
+        {
+            object? value = Decode(reply, Declared<T>.Shape, ValueUse.Reply);
+            return value is null && default(T) is not null ? throw new InvalidDataException("It is null.") : (T)value!;
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            string message = $"The request was carried out, but its reply cannot be read as {TypeNames.Display(typeof(T))}. {e.Message}";
+            throw new RaftSerializationException(message, e) { IsApplied = true };
+        }
+    }
+
+    /// <exception cref="NewerVersionNeededException">The bytes name something that the application does not have.</exception>
     /// <exception cref="InvalidDataException">The bytes are not of this format.</exception>
-    public object? Decode(ReadOnlyMemory<byte> encoded)
+    public object? Decode(ReadOnlyMemory<byte> bytes, Shape declared, ValueUse use) => bytes.Span switch
     {
-        ReadOnlySpan<byte> bytes = encoded.Span;
-        switch (bytes.IsEmpty ? byte.MaxValue : bytes[0])
-        {
-            case Null when bytes.Length == 1:
-                return null;
-            case Rejection:
-                throw new CommandRejectedException(Encoding.UTF8.GetString(bytes[1..]));
-            case Value when bytes.Length >= HeaderBytes:
-                int serializer = BinaryPrimitives.ReadInt32LittleEndian(bytes[1..]);
-                int payload = HeaderBytes + BinaryPrimitives.ReadUInt16LittleEndian(bytes[5..]);
-                if (payload <= bytes.Length)
-                {
-                    return system.Serialization.Deserialize(bytes[payload..].ToArray(), serializer, Encoding.UTF8.GetString(bytes[HeaderBytes..payload]));
-                }
+        [ValueFormat.Kind, ..] => ValueFormat.Decode(bytes, declared, use, system),
+        [AkkaFormat.LegacyKind or AkkaFormat.BoundKind, ..] => _akka.Decode(bytes.Span, declared, use),
+        [Null] => null,
+        _ => throw new InvalidDataException(NotTyped),
+    };
 
-                break;
+    public bool IsBound(Type type) => _akka.IsBound(type);
+
+    private static string Printable(ReadOnlySpan<byte> bytes) =>
+        Utf8.IsValid(bytes) && ValueFormat.Excerpt(bytes, MaxDescribedBytes) is var text && !text.Any(char.IsControl)
+            ? text
+            : $"{bytes.Length} bytes: {Convert.ToHexString(bytes[..Math.Min(bytes.Length, MaxDescribedBytes / 2)])}";
+
+    private byte[] Encode(object? value, Shape declared, ValueUse use) => value switch
+    {
+        null => [Null],
+        _ when _akka.IsBound(value.GetType()) => _akka.Encode(value, AkkaFormat.BoundKind),
+        _ => ValueFormat.Encode(value, declared, use, system),
+    };
+
+    private byte[] EncodeLegacy(object value, Likeness by) => WhatLegacyChanges(value, by, out byte[]? legacy) is { } change
+        ? throw new RaftSerializationException(
+            $"Until all members are upgraded, the old format is used, "
+            + $"and it would change this {TypeNames.Display(value.GetType())}: {change}")
+        : legacy!;
+
+    // The request may be from an old client, or from a new one during an upgrade.
+    private byte[] EncodeLegacyReply(object reply, Shape declared)
+    {
+        if (reply is int or long or bool || _akka.IsBound(reply.GetType()) || Comparable(reply) is null)
+        {
+            return _akka.Encode(reply, AkkaFormat.LegacyKind);
         }
 
-        throw new InvalidDataException("These bytes were not written by a typed stream: everybody who proposes to it must do so with objects.");
+        if (WhatLegacyChanges(reply, Likeness.Exact, out byte[]? legacy) is null)
+        {
+            return legacy!;
+        }
+
+        byte[] exact = Encode(reply, declared, ValueUse.Reply);
+        return legacy is null ? exact : _akka.Attach(legacy, exact);
+    }
+
+    private string? WhatLegacyChanges(object value, Likeness by, out byte[]? legacy)
+    {
+        legacy = null;
+        byte[] expected = ValueFormat.Write(value, Shape.Any, ValueUse.Comparison, system, out ValueTraits traits);
+        try
+        {
+            legacy = _akka.Encode(value, AkkaFormat.LegacyKind);
+            return traits.HasFlag(ValueTraits.HasLocalTime)
+                ? "a local DateTime depends on the reader's time zone. Use UTC."
+                : ValueFormat.Difference(expected, _akka.DecodeAsReleased(legacy), Shape.Any, by, system);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return $"it cannot be read back: {e.Message}";
+        }
+    }
+
+    private byte[] EncodeBoundState(object state, Shape declared)
+    {
+        byte[] bytes = _akka.Encode(state, AkkaFormat.LegacyKind);
+        string? difference;
+        try
+        {
+            // A state whose fields are not plain data can only be checked for being readable.
+            object? copy = Decode(bytes, declared, ValueUse.State);
+            difference = state.Equals(copy) || Comparable(state) is not { } expected
+                ? null
+                : ValueFormat.Difference(expected, copy, Shape.Any, Likeness.Content, system);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            difference = e.Message;
+        }
+
+        return difference is null ? bytes : throw new RaftSerializationException(
+            $"{TypeNames.Display(state.GetType())} does not read back as its Akka serializer wrote it: {difference}. "
+            + "Fix the serializer, or mark a field that it omits on purpose with [NonSerialized].");
+    }
+
+    private byte[]? Comparable(object value)
+    {
+        try
+        {
+            return ValueFormat.Write(value, Shape.Any, ValueUse.Comparison, system, out _);
+        }
+        catch (RaftSerializationException)
+        {
+            return null;
+        }
     }
 }

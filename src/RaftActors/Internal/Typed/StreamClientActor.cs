@@ -19,6 +19,7 @@ internal sealed class StreamClientActor : UntypedActor, IWithTimers
     private readonly Type _command;
     private readonly StreamClientOptions _options;
     private readonly ObjectCodec _codec;
+    private readonly ClientFormat _format;
     private readonly MemberContacts _members;
     private readonly CommandQueue _commands = new();
     private readonly HashSet<ClientCall> _open = [];
@@ -30,6 +31,7 @@ internal sealed class StreamClientActor : UntypedActor, IWithTimers
         _command = command;
         _options = options;
         _codec = codec;
+        _format = new ClientFormat(codec, command);
         _members = new MemberContacts(codec.System, options);
     }
 
@@ -69,7 +71,7 @@ internal sealed class StreamClientActor : UntypedActor, IWithTimers
             case ClientCall:
                 break;
             case StreamQuery query:
-                if (HasRoom() && TryEncode(query.Query) is { } question)
+                if (HasRoom() && TryEncode(query) is { } question)
                 {
                     QueryCall call = new(Sender, Now + _options.Timeout, question, query.Consistency);
                     _open.Add(call);
@@ -89,6 +91,11 @@ internal sealed class StreamClientActor : UntypedActor, IWithTimers
                     CommandCall command = new(Sender, Now + _options.Timeout, data) { Span = RaftTrace.BeginCommand(_options.Stream) };
                     _open.Add(command);
                     _commands.Add(command);
+                    if (_commands.Session is { } old && _format.IsStale(Now) && _commands.Retire())
+                    {
+                        _members.Selection.Tell(new CloseSession(old.SessionId), ActorRefs.NoSender);
+                    }
+
                     Pump();
                 }
 
@@ -115,7 +122,7 @@ internal sealed class StreamClientActor : UntypedActor, IWithTimers
     {
         try
         {
-            return _codec.Encode(message);
+            return _format.Encode(message);
         }
         catch (Exception e)
         {
@@ -154,9 +161,9 @@ internal sealed class StreamClientActor : UntypedActor, IWithTimers
     {
         TimeSpan now = Now;
         TimeSpan left = call.Deadline - now;
-        if (left <= TimeSpan.Zero)
+        if ((left <= TimeSpan.Zero ? call.TimeUp() : _format.Adapt(call)) is { } failure)
         {
-            End(call, new Status.Failure(call.TimeUp()));
+            End(call, new Status.Failure(failure));
             return;
         }
 
@@ -189,6 +196,7 @@ internal sealed class StreamClientActor : UntypedActor, IWithTimers
                 break;
             case (OpeningCall, ProposalCommitted opened) when SessionGrant.Of(opened) is { } session:
                 _opening = null;
+                _format.Learn(opened, Now);
                 _commands.Begin(session);
                 Pump();
                 break;
@@ -198,6 +206,11 @@ internal sealed class StreamClientActor : UntypedActor, IWithTimers
                 break;
             case (CommandCall command, ProposalRefused refused) when !MayHelpElsewhere(refused):
                 Refuse(command, refused);
+                break;
+            case (QueryCall { NeedsOldFormat: false } query, ReadFailed failed)
+                when failed.Reason.EndsWith(ObjectCodec.NotTyped, StringComparison.Ordinal):
+                query.NeedsOldFormat = true;
+                Send(query);
                 break;
             case (QueryCall query, ReadFailed { CanRetry: false } failed):
                 End(query, new Status.Failure(new QueryFailedException(failed)));
@@ -299,7 +312,7 @@ internal sealed class StreamClientActor : UntypedActor, IWithTimers
     {
         try
         {
-            return _codec.Decode(result) ?? Done.Instance;
+            return _codec.DecodeReply<object?>(result) ?? Done.Instance;
         }
         catch (Exception e)
         {

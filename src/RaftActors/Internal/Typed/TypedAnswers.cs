@@ -4,6 +4,10 @@ namespace RaftActors.Internal.Typed;
 internal static class TypedAnswers
 {
     public static TResult ResultOf<TResult>(ObjectCodec codec, ProposalAnswer answer) => answer is ProposalCommitted committed
-        ? (TResult)codec.Decode(committed.Result)!
+        ? codec.DecodeReply<TResult>(committed.Result)
         : throw new ProposalFailedException(answer);
+
+    public static TAnswer AnswerOf<TAnswer>(ObjectCodec codec, ReadAnswer answer) => answer is ReadCompleted completed
+        ? codec.DecodeReply<TAnswer>(completed.Result)
+        : throw new QueryFailedException((ReadFailed)answer);
 }

@@ -1,3 +1,4 @@
+using System.Reflection;
 using Akka.Actor;
 using RaftActors.Internal.StateMachine;
 using RaftActors.Internal.Versions;
@@ -9,6 +10,7 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
     : IStateMachine, ITypedMachine
     where TCommand : notnull
 {
+    private readonly MachineCodec _codec = new(codec, machine.GetType(), typeof(TCommand), typeof(TResult));
     private readonly IObjectSnapshots? _snapshots = machine as IObjectSnapshots;
     private readonly IStreamedSnapshots? _streamed = machine as IStreamedSnapshots;
     private readonly bool _hasHash = StateDigest.ImplementsStateHash(machine.GetType(), typeof(IStateMachine<TCommand, TResult>));
@@ -17,7 +19,7 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
 
     public int StateMachineVersion => machine.StateMachineVersion;
 
-    public bool CanDigest => _hasHash;
+    public bool CanDigest => _hasHash || (_streamed is null && _snapshots is not null && _codec.CanDigest);
 
     public bool WritesCurrentFormat { get; set; }
 
@@ -47,18 +49,21 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
 
     public void OnVersionRaised(int previous, int current) => machine.OnVersionRaised(previous, current);
 
-    public ulong Digest() => machine.StateHash();
+    public ulong Digest() => _hasHash
+        ? machine.StateHash()
+        : _codec.Digest(_snapshots!.SaveObject) ?? throw new NotSupportedException("The state cannot be digested. Implement StateHash().");
 
-    public ReadOnlyMemory<byte> ToLegacy(ReadOnlyMemory<byte> command) => CommandVersion.Unwrap(command);
+    public ReadOnlyMemory<byte> ToLegacy(ReadOnlyMemory<byte> command) =>
+        _codec.ToLegacy(CommandVersion.Unwrap(command)) ?? CommandVersion.Unwrap(command);
 
-    public string Render(ReadOnlyMemory<byte> command) => System.Text.Encoding.UTF8.GetString(CommandVersion.Unwrap(command).Span);
+    public string Render(ReadOnlyMemory<byte> command) => ObjectCodec.Describe(CommandVersion.Unwrap(command).Span);
 
     // An answer that is serialized shares nothing with the state, which goes on changing.
     public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query)
     {
         try
         {
-            return codec.Encode(machine.Query(codec.Decode(query)!));
+            return _codec.EncodeAnswer(machine.Query(_codec.DecodeQuery(query)), query.Span);
         }
         catch (CommandRejectedException e)
         {
@@ -77,7 +82,16 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
         }
 
         // Before the first await, in turn with the commands.
-        byte[] state = codec.Encode(_snapshots!.SaveObject());
+        byte[] state;
+        try
+        {
+            state = _codec.EncodeState(_snapshots!.SaveObject(), WritesCurrentFormat);
+        }
+        catch (RaftSerializationException e)
+        {
+            throw new SnapshotMismatchException(e.Message, e);
+        }
+
         await destination.WriteAsync(state, cancellationToken).ConfigureAwait(false);
     }
 
@@ -91,7 +105,7 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
 
         using MemoryStream state = new();
         await source.CopyToAsync(state, cancellationToken).ConfigureAwait(false);
-        _snapshots!.LoadObject(codec.Decode(state.GetBuffer().AsMemory(0, (int)state.Length))!);
+        _snapshots!.LoadObject(_codec.DecodeState(state.GetBuffer().AsMemory(0, (int)state.Length)));
     }
 
     public void OnLeaderStart(Term term) => machine.OnLeaderStart(term);
@@ -103,15 +117,13 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
     private void Apply(in CommittedEntry entry, int version)
     {
         ReadOnlyMemory<byte> data = CommandVersion.Unwrap(entry.Data);
-        TCommand command = codec.Decode(data) is TCommand known
-            ? known
-            : throw new InvalidDataException($"Entry {entry.Index} is no {typeof(TCommand)}.");
+        TCommand command = (TCommand)_codec.DecodeCommand(data);
         try
         {
             TResult result = machine.Apply(command, new EntryId(entry.Term, entry.Index), version);
             if (entry.HasWaiter)
             {
-                entry.Reply(codec.Encode(result));
+                entry.Reply(_codec.EncodeResult(result, data.Span));
             }
         }
         catch (CommandRejectedException e)
@@ -127,7 +139,8 @@ internal static class TypedStateMachine
     public static bool IsOne(Type type) => InterfaceOf(type) is not null;
 
     public static IStateMachine Wrap(object machine, ExtendedActorSystem system) =>
-        (IStateMachine)Activator.CreateInstance(typeof(TypedStateMachine<,>).MakeGenericType(InterfaceOf(machine.GetType())!.GetGenericArguments()), machine, new ObjectCodec(system))!;
+        (IStateMachine)typeof(TypedStateMachine<,>).MakeGenericType(InterfaceOf(machine.GetType())!.GetGenericArguments())
+            .GetConstructors()[0].Invoke(BindingFlags.DoNotWrapExceptions, null, [machine, new ObjectCodec(system)], null);
 
     private static Type? InterfaceOf(Type type) => type.GetInterfaces().FirstOrDefault(i => i.IsGenericType && i.GetGenericTypeDefinition() == typeof(IStateMachine<,>));
 }

@@ -1,0 +1,73 @@
+using System.Collections.Concurrent;
+using RaftActors.Internal.Values;
+
+namespace RaftActors.Internal.Typed;
+
+/// <summary>Routes commands and queries to a state machine's <see cref="IApply{T, R}"/> and <see cref="IAnswer{T, R}"/> methods.</summary>
+internal static class Handlers
+{
+    private static readonly ConcurrentDictionary<(Type Machine, Type Request, bool IsQuery), Handler> Routes = new();
+
+    public static object? Apply(object machine, object command, EntryId id, int version) =>
+        Routes.GetOrAdd((machine.GetType(), command.GetType(), false), Route).Call(machine, command, id, version);
+
+    public static object? Answer(object machine, object query) =>
+        Routes.GetOrAdd((machine.GetType(), query.GetType(), true), Route).Call(machine, query, default, 0);
+
+    /// <summary>The commands, results, queries and answers that the handlers declare.</summary>
+    public static IEnumerable<Type> ContractsOf(Type machine) =>
+        Implemented(machine, false).Concat(Implemented(machine, true)).SelectMany(i => i.GenericTypeArguments);
+
+    /// <summary>A command without a handler would be committed and then stop every member.</summary>
+    public static void CheckComplete(Type machine)
+    {
+        if (ShapeAnalysis.ArgumentOf(machine, typeof(IStateMachine<>)) is not { } commands)
+        {
+            return;
+        }
+
+        foreach (Type command in ApplicationTypes.SubtypesOf(commands).Append(commands).Where(t => !t.IsAbstract && t != typeof(object)))
+        {
+            Routes.GetOrAdd((machine, command, false), Route);
+        }
+    }
+
+    private static IEnumerable<Type> Implemented(Type machine, bool isQuery) =>
+        machine.GetInterfaces().Where(i => ShapeAnalysis.Definition(i) == (isQuery ? typeof(IAnswer<,>) : typeof(IApply<,>)));
+
+    private static Handler Route((Type Machine, Type Request, bool IsQuery) key)
+    {
+        Type[][] fitting =
+            [.. Implemented(key.Machine, key.IsQuery).Select(i => i.GenericTypeArguments).Where(a => key.Request.IsAssignableTo(a[0]))];
+        if (Array.FindAll(fitting, one => fitting.All(other => one[0].IsAssignableTo(other[0]))) is [Type[] mostSpecific])
+        {
+            Type handler = key.IsQuery ? typeof(OfQuery<,>) : typeof(OfCommand<,>);
+            return (Handler)Activator.CreateInstance(handler.MakeGenericType(mostSpecific))!;
+        }
+
+        string request = TypeNames.Display(key.Request);
+        Type? reply = ShapeAnalysis.ArgumentOf(key.Request, key.IsQuery ? typeof(IQuery<>) : typeof(ICommand<>));
+        throw new NotSupportedException(
+            $"{TypeNames.Display(key.Machine)} has {(fitting.Length == 0 ? "no handler" : "several handlers")} for {request}. "
+            + $"Implement {(key.IsQuery ? "IAnswer" : "IApply")}<{request}, {(reply is null ? "..." : TypeNames.Display(reply))}>.");
+    }
+
+    private abstract class Handler
+    {
+        public abstract object? Call(object machine, object request, EntryId id, int version);
+    }
+
+    private sealed class OfCommand<TCommand, TResult> : Handler
+        where TCommand : ICommand<TResult>
+    {
+        public override object? Call(object machine, object request, EntryId id, int version) =>
+            ((IApply<TCommand, TResult>)machine).Apply((TCommand)request, id, version);
+    }
+
+    private sealed class OfQuery<TQuery, TAnswer> : Handler
+        where TQuery : IQuery<TAnswer>
+    {
+        public override object? Call(object machine, object request, EntryId id, int version) =>
+            ((IAnswer<TQuery, TAnswer>)machine).Answer((TQuery)request);
+    }
+}

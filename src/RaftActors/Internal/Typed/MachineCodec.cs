@@ -1,0 +1,99 @@
+using System.Text;
+using RaftActors.Internal.Values;
+
+namespace RaftActors.Internal.Typed;
+
+/// <summary>The commands, replies and snapshots of one type of state machine. Thread-safe.</summary>
+internal sealed class MachineCodec
+{
+    private readonly ObjectCodec _codec;
+    private readonly Shape _result;
+    private readonly Shape _state;
+
+    /// <exception cref="RaftSerializationException">One of the state machine's types cannot be stored.</exception>
+    public MachineCodec(ObjectCodec codec, Type machine, Type command, Type result)
+    {
+        Type state = (machine.IsAssignableTo(typeof(IStreamedSnapshots)) ? null : ShapeAnalysis.ArgumentOf(machine, typeof(ISnapshotOf<>)))
+            ?? typeof(object);
+        ApplicationTypes.AddRoot(machine);
+        foreach (Type contract in (Type[])[command, result, state, .. Handlers.ContractsOf(machine)])
+        {
+            codec.Check(contract);
+        }
+
+        Handlers.CheckComplete(machine);
+        _codec = codec;
+        Command = Shape.Of(command);
+        _result = Shape.Of(result);
+        _state = Shape.Of(state);
+    }
+
+    public Shape Command { get; }
+
+    /// <summary>Changes when a type or member of the commands or the state is added, removed or renamed, but not when it moves.</summary>
+    public ulong Contracts => Fingerprint(Command.Type) + Fingerprint(_state.Type);
+
+    /// <summary>False if a bound serializer decides what belongs to the state.</summary>
+    public bool CanDigest => !_codec.IsBound(_state.Type);
+
+    public object DecodeCommand(ReadOnlyMemory<byte> command) => Decode(command, Command, ValueUse.Request);
+
+    public object DecodeQuery(ReadOnlyMemory<byte> query) => _codec.Decode(query, Shape.Any, ValueUse.Request)!;
+
+    public object DecodeState(ReadOnlyMemory<byte> state) => Decode(state, _state, ValueUse.State);
+
+    public byte[] EncodeResult(object? result, ReadOnlySpan<byte> command) =>
+        _codec.EncodeReply(result, _result, command, "The command was applied, but its result cannot be returned.");
+
+    public byte[] EncodeAnswer(object? answer, ReadOnlySpan<byte> query) =>
+        _codec.EncodeReply(answer, Shape.Any, query, "The answer to the query cannot be returned.");
+
+    /// <inheritdoc cref="ObjectCodec.EncodeState"/>
+    public byte[] EncodeState(object state, bool exact) =>
+        _codec.EncodeState(state ?? throw new RaftSerializationException("Save() returned null."), _state, exact);
+
+    /// <inheritdoc cref="ObjectCodec.ToLegacy"/>
+    public byte[]? ToLegacy(ReadOnlyMemory<byte> command) => _codec.ToLegacy(command, Command);
+
+    /// <summary>A digest of the state; null if it cannot be encoded, or if a bound serializer decides what belongs to it.</summary>
+    /// <param name="save">
+    /// Called twice. A list that both calls return is part of the state, and its order counts. A list that each call makes may be a copy
+    /// of a hash table, whose order differs between healthy members.
+    /// </param>
+    public ulong? Digest(Func<object> save)
+    {
+        if (save() is not { } state || _codec.IsBound(state.GetType()))
+        {
+            return null;
+        }
+
+        try
+        {
+            using ValueWriter first = ValueWriter.Rent(_codec.System, ValueUse.Comparison);
+            first.WriteRoot(state, _state);
+            using ValueWriter second = ValueWriter.Rent(_codec.System, ValueUse.Comparison);
+            second.Ordered = first.Seen;
+            return ValueDigest.Of(second.WriteRoot(save(), _state), Likeness.Content);
+        }
+        catch (RaftSerializationException)
+        {
+            return null;
+        }
+    }
+
+    private static ulong Fingerprint(Type root)
+    {
+        IEnumerable<string> declarations = ShapeAnalysis.Reachable(root, withSubtypes: true).SelectMany(
+            r => r.Shape.Parts.Select(p => $"{p.Name}:{TypeNames.Display(p.Type)}").Append(string.Empty),
+            (r, part) => $"{TypeNames.Display(r.Shape.Type)}.{part}");
+        return ValueDigest.OfBytes(Encoding.UTF8.GetBytes(string.Join('\n', declarations.Order(StringComparer.Ordinal))));
+    }
+
+    private object Decode(ReadOnlyMemory<byte> bytes, Shape declared, ValueUse use)
+    {
+        object? value = _codec.Decode(bytes, declared, use);
+        return declared.Type.IsInstanceOfType(value)
+            ? value
+            : throw new InvalidDataException($"Expected {declared.Type}, found {value?.GetType().ToString() ?? "null"}.");
+    }
+}

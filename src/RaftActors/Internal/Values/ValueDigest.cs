@@ -1,0 +1,160 @@
+using System.Text.Json;
+
+namespace RaftActors.Internal.Values;
+
+/// <summary>
+/// A 64-bit digest of an encoded value that is the same in every process. It does not depend on the order of members or of hash tables,
+/// nor on which of several references to an instance was written first. Members exchange it, so the function must not change.
+/// </summary>
+internal sealed class ValueDigest(Likeness likeness)
+{
+    private readonly Dictionary<int, ulong> _acyclic = [];
+    private Dictionary<int, ulong> _cyclic = [];
+    private Dictionary<int, ulong> _previousRound = [];
+    private long _cycleReferences;
+    private ulong _references;
+
+    public static ulong Of(ReadOnlySpan<byte> encoded, Likeness likeness) => new ValueDigest(likeness).Compute(encoded);
+
+    /// <summary>FNV-1a.</summary>
+    public static ulong OfBytes(ReadOnlySpan<byte> bytes)
+    {
+        ulong hash = 14695981039346656037;
+        foreach (byte b in bytes)
+        {
+            hash = (hash ^ b) * 1099511628211;
+        }
+
+        return Mix(hash);
+    }
+
+    // SplitMix64's step, so that sums of digests do not cancel out.
+    private static ulong Mix(ulong value)
+    {
+        value += 0x9E3779B97F4A7C15;
+        value = (value ^ (value >> 30)) * 0xBF58476D1CE4E5B9;
+        value = (value ^ (value >> 27)) * 0x94D049BB133111EB;
+        return value ^ (value >> 31);
+    }
+
+    private ulong Compute(ReadOnlySpan<byte> encoded)
+    {
+        int end = encoded.IndexOf(ValueFormat.Separator);
+        Utf8JsonReader json = ValueFormat.Open(encoded[(end + 1)..]);
+        ulong digest = OfValue(ref json);
+        if (_cyclic.Count > 0)
+        {
+            // Instances that lead to a cycle are summed separately. In the first round all references to them look alike; the second
+            // tells them apart by their digests from the first.
+            (_previousRound, _cyclic) = (_cyclic, []);
+            json = ValueFormat.Open(encoded[(end + 1)..]);
+            digest = OfValue(ref json) + _cyclic.Values.Aggregate(0UL, (sum, one) => sum + Mix(one));
+        }
+
+        return digest + OfType(encoded[1..end]) + (likeness == Likeness.Content ? 0 : _references);
+    }
+
+    private ulong OfType(ReadOnlySpan<byte> name)
+    {
+        if (likeness != Likeness.Content)
+        {
+            return OfBytes(name);
+        }
+
+        bool isArray = name.EndsWith("[]"u8);
+        name = name.IndexOfAny("[@"u8) is >= 0 and int end ? name[..end] : name;
+        return name.Contains((byte)'/') && !isArray ? OfBytes(name[(name.LastIndexOfAny("./"u8) + 1)..]) : 0;
+    }
+
+    private ulong OfValue(ref Utf8JsonReader json, bool isOrdered = true)
+    {
+        if (json.TokenType == JsonTokenType.StartObject)
+        {
+            return OfObject(ref json);
+        }
+
+        if (json.TokenType != JsonTokenType.StartArray)
+        {
+            return OfBytes(json.ValueIsEscaped ? Unescape(ref json) : json.ValueSpan) + (ulong)json.TokenType;
+        }
+
+        ulong digest = 1;
+        while (json.Read() && json.TokenType != JsonTokenType.EndArray)
+        {
+            digest = (isOrdered ? Mix(digest) : digest) + Mix(OfValue(ref json));
+        }
+
+        return digest;
+    }
+
+    // Which characters are escaped depends on the runtime's version of Unicode.
+    private static ReadOnlySpan<byte> Unescape(scoped ref Utf8JsonReader json)
+    {
+        byte[] text = new byte[json.ValueSpan.Length];
+        return text.AsSpan(0, json.CopyString(text));
+    }
+
+    private ulong OfObject(ref Utf8JsonReader json)
+    {
+        long cycleReferences = _cycleReferences;
+        (ulong digest, int id) = (0, 0);
+        while (json.Read() && json.TokenType != JsonTokenType.EndObject)
+        {
+            ReadOnlySpan<byte> name = json.ValueSpan;
+            json.Read();
+            if (name.SequenceEqual(Tags.Ref))
+            {
+                _references++;
+                digest = OfShared(json.GetInt32());
+            }
+            else if (name.SequenceEqual(Tags.Id))
+            {
+                id = json.GetInt32();
+            }
+            else if (name.SequenceEqual(Tags.Type))
+            {
+                digest += OfType(json.ValueSpan);
+            }
+            else if (name.SequenceEqual(Tags.Value) || name.SequenceEqual(Tags.Set))
+            {
+                digest += OfValue(ref json, isOrdered: name.SequenceEqual(Tags.Value));
+            }
+            else
+            {
+                ulong value = OfValue(ref json);
+                digest += Counts(name, value) ? Mix(OfBytes(name) + value) : 0;
+            }
+        }
+
+        if (id == 0)
+        {
+            return digest;
+        }
+
+        (_cycleReferences == cycleReferences ? _acyclic : _cyclic)[id] = digest;
+        return OfShared(id);
+    }
+
+    private ulong OfShared(int id)
+    {
+        if (_acyclic.TryGetValue(id, out ulong digest))
+        {
+            return digest;
+        }
+
+        _cycleReferences++;
+        return _previousRound.GetValueOrDefault(id);
+    }
+
+    private bool Counts(ReadOnlySpan<byte> name, ulong value)
+    {
+        if (name.SequenceEqual(Tags.Equality) || name.SequenceEqual(Tags.Order))
+        {
+            bool isOrdinal = value == OfBytes("StringComparer"u8) + OfBytes("Ordinal"u8) + (ulong)JsonTokenType.String;
+            return likeness != Likeness.Content && (!isOrdinal || (likeness == Likeness.Exact && name.SequenceEqual(Tags.Order)));
+        }
+
+        // What the path of an actor resolves to depends on the node, and on whether the actor is still alive.
+        return !name.SequenceEqual(Tags.Static) && !name.SequenceEqual(Tags.Actor);
+    }
+}

@@ -1,0 +1,97 @@
+using System.Text;
+using System.Text.Json;
+using Akka.Actor;
+
+namespace RaftActors.Internal.Values;
+
+/// <summary>
+/// The current format of typed values: the byte 3, the type's name (<see cref="TypeNames"/>), a space, and UTF-8 JSON without whitespace
+/// (<see cref="Tags"/>). For example: <c>Shop/Change {"Item":"nails","By":5}</c>.
+/// </summary>
+internal static class ValueFormat
+{
+    public const byte Kind = 3;
+    public const byte Separator = (byte)' ';
+
+    /// <exception cref="RaftSerializationException">The value would not arrive unchanged.</exception>
+    public static byte[] Encode(object value, Shape declared, ValueUse use, ExtendedActorSystem system)
+    {
+        byte[] bytes = Write(value, declared, use, system, out ValueTraits traits);
+        if (use == ValueUse.State || (use == ValueUse.Request && traits.HasFlag(ValueTraits.NeedsReadBack)))
+        {
+            ReadBack(bytes, value.GetType(), declared, system);
+        }
+
+        return bytes;
+    }
+
+    public static byte[] Write(object value, Shape declared, ValueUse use, ExtendedActorSystem system, out ValueTraits traits)
+    {
+        using ValueWriter writer = ValueWriter.Rent(system, use);
+        byte[] bytes = writer.WriteRoot(value, declared).ToArray();
+        traits = writer.Traits;
+        return bytes;
+    }
+
+    public static object Decode(ReadOnlyMemory<byte> bytes, Shape declared, ValueUse use, ExtendedActorSystem system)
+    {
+        int end = bytes.Span.IndexOf(Separator);
+        return end > 1
+            ? new ValueReader(bytes[(end + 1)..], system, use == ValueUse.Reply).ReadRoot(declared.Names.Resolve(bytes.Span[1..end]))
+            : throw new InvalidDataException("A typed value does not start with the name of its type.");
+    }
+
+    /// <summary>A reader at the first token.</summary>
+    public static Utf8JsonReader Open(ReadOnlySpan<byte> bytes)
+    {
+        Utf8JsonReader json = new(bytes, new JsonReaderOptions { MaxDepth = FieldContracts.MaxJsonDepth });
+        json.Read();
+        return json;
+    }
+
+    public static bool AreEqual(object? first, object? second, ExtendedActorSystem system) => ReferenceEquals(first, second)
+        || (first is not null
+            && Difference(Write(first, Shape.Any, ValueUse.Comparison, system, out _), second, Shape.Any, Likeness.Exact, system) is null);
+
+    /// <summary>Null if the value is like the encoded one; otherwise the place where they first differ.</summary>
+    public static string? Difference(ReadOnlySpan<byte> expected, object? value, Shape declared, Likeness by, ExtendedActorSystem system)
+    {
+        if (value is null)
+        {
+            return "it becomes null";
+        }
+
+        using ValueWriter writer = ValueWriter.Rent(system, ValueUse.Comparison);
+        ReadOnlySpan<byte> actual = writer.WriteRoot(value, declared);
+        return expected.SequenceEqual(actual) || ValueDigest.Of(expected, by) == ValueDigest.Of(actual, by)
+            ? null
+            : Contrast(expected, actual);
+    }
+
+    public static string Contrast(ReadOnlySpan<byte> expected, ReadOnlySpan<byte> actual)
+    {
+        int from = Math.Max(1, expected.CommonPrefixLength(actual) - 60);
+        return $"`{Excerpt(expected[from..], 120)}` becomes `{Excerpt(actual[from..], 120)}`";
+    }
+
+    public static string Excerpt(ReadOnlySpan<byte> text, int maxBytes) =>
+        text.Length <= maxBytes ? Encoding.UTF8.GetString(text) : Encoding.UTF8.GetString(text[..maxBytes]) + "...";
+
+    private static void ReadBack(byte[] bytes, Type type, Shape declared, ExtendedActorSystem system)
+    {
+        string? difference;
+        try
+        {
+            difference = Difference(bytes, Decode(bytes, declared, ValueUse.State, system), declared, Likeness.Exact, system);
+        }
+        catch (InvalidDataException e)
+        {
+            difference = e.InnerException?.Message ?? e.Message;
+        }
+
+        if (difference is not null)
+        {
+            throw new RaftSerializationException($"{TypeNames.Display(type)} does not read back as it was written: {difference}");
+        }
+    }
+}

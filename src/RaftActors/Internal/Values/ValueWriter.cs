@@ -1,0 +1,286 @@
+using System.Buffers;
+using System.Collections;
+using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using Akka.Actor;
+
+namespace RaftActors.Internal.Values;
+
+/// <summary>The state of one encoding: limits, shared references and the first failure. Each thread reuses its instance.</summary>
+internal sealed class ValueWriter : IDisposable
+{
+    public const int MaxDepth = 256;
+    public const int MaxMessageBytes = 128 << 20;
+    public const int MaxStateBytes = 1 << 30;
+    public const int MaxLazyItems = 10_000_000;
+    private const int MaxRetainedBytes = 64 << 10;
+
+    [ThreadStatic]
+    private static ValueWriter? _current;
+
+    [ThreadStatic]
+    private static ValueWriter? _idle;
+
+    private readonly ArrayBufferWriter<byte> _buffer = new(1024);
+    private readonly HashSet<object> _seen = new(ReferenceEqualityComparer.Instance);
+    private readonly Dictionary<object, int> _shared = new(ReferenceEqualityComparer.Instance);
+    private readonly Dictionary<object, List<object?>> _evaluated = new(ReferenceEqualityComparer.Instance);
+    private readonly Stack<string> _failedPath = new();
+    private ValueWriter? _outer;
+    private Exception? _failure;
+    private ValueUse _use;
+    private int _depth;
+
+    private ValueWriter() =>
+        Json = new(_buffer, new JsonWriterOptions { Encoder = Encoder, SkipValidation = true, MaxDepth = FieldContracts.MaxJsonDepth });
+
+    /// <summary>The output is not embedded in HTML, so text needs only JSON's own escapes.</summary>
+    public static JavaScriptEncoder Encoder => JavaScriptEncoder.UnsafeRelaxedJsonEscaping;
+
+    /// <summary>For converters, to which System.Text.Json passes no state.</summary>
+    public static ValueWriter Current => _current!;
+
+    public Utf8JsonWriter Json { get; }
+
+    public ExtendedActorSystem System { get; private set; } = null!;
+
+    public ValueTraits Traits { get; set; }
+
+    /// <summary>The instances with identity that were written.</summary>
+    public IReadOnlySet<object> Seen => _seen;
+
+    /// <summary>For digests: sequences that are not in this set are marked as unordered.</summary>
+    public IReadOnlySet<object>? Ordered { get; set; }
+
+    private int MaxBytes => _use is ValueUse.Request or ValueUse.Reply ? MaxMessageBytes : MaxStateBytes;
+
+    public static ValueWriter Rent(ExtendedActorSystem system, ValueUse use)
+    {
+        ValueWriter writer = _idle ?? new ValueWriter();
+        (writer.System, writer._use, writer._outer) = (system, use, _current);
+        _idle = null;
+        return _current = writer;
+    }
+
+    public void Dispose()
+    {
+        _current = _outer;
+        if (_failure is null && _buffer.Capacity <= MaxRetainedBytes)
+        {
+            _seen.Clear();
+            _shared.Clear();
+            _evaluated.Clear();
+            (System, Ordered, Traits, _outer) = (null!, null, ValueTraits.None, null);
+            _idle = this;
+        }
+    }
+
+    /// <summary>Encodes a value as described at <see cref="ValueFormat"/>. The result is valid until this writer is disposed.</summary>
+    public ReadOnlySpan<byte> WriteRoot(object value, Shape declared)
+    {
+        try
+        {
+            Shape shape = ShapeOf(value, declared);
+            WritePass(value, shape, declared);
+            if (_shared.Count > 0 && _failure is null)
+            {
+                // Only now is it known which instances need an id.
+                Traits |= ValueTraits.NeedsReadBack;
+                _seen.Clear();
+                WritePass(value, shape, declared);
+            }
+        }
+        catch (NotSupportedException e)
+        {
+            _failure ??= e;
+        }
+
+        if (_failure is null)
+        {
+            return _buffer.WrittenSpan;
+        }
+
+        string path = string.Join('.', _failedPath.Take(12).Prepend(TypeNames.Display(value.GetType())));
+        throw RaftSerializationException.CannotStore(path, _failure.Message, _failure);
+    }
+
+    // A failure is recorded and not thrown: System.Text.Json rethrows at every level, which overflows the stack for deep values.
+    public void Write(object? value, Shape declared, string? member = null)
+    {
+        if (value is null || _failure is not null)
+        {
+            Json.WriteNullValue();
+            return;
+        }
+
+        int level = Json.CurrentDepth;
+        try
+        {
+            if (++_depth > MaxDepth || (_depth > 16 && !RuntimeHelpers.TryEnsureSufficientExecutionStack()))
+            {
+                throw new NotSupportedException($"it is nested deeper than {_depth - 1} levels; keep long chains in a collection.");
+            }
+
+            WriteValue(value, declared);
+            if (Json.BytesCommitted + Json.BytesPending > MaxBytes)
+            {
+                throw new NotSupportedException($"it exceeds the limit of {MaxBytes >> 20} MiB; a large state needs IStreamedSnapshots.");
+            }
+        }
+        catch (Exception e)
+        {
+            _failure ??= e;
+            while (Json.CurrentDepth > level)
+            {
+                Json.WriteEndArray();
+            }
+        }
+
+        _depth--;
+        if (_failure is not null && member is not null)
+        {
+            _failedPath.Push(member);
+        }
+    }
+
+    public void WriteSequence(object owner, IEnumerable items, Shape item)
+    {
+        if (ReferenceEquals(owner, items) && items is not ICollection)
+        {
+            items = Evaluate(items);
+        }
+
+        if (Ordered is null || (Ordered.Contains(owner) && HasOwnOrder(owner.GetType())))
+        {
+            WriteItems(items, item, null);
+            return;
+        }
+
+        Json.WriteStartObject();
+        Json.WritePropertyName(Tags.Set);
+        WriteItems(items, item, null);
+        Json.WriteEndObject();
+    }
+
+    /// <summary>Writes an array of items, or of pairs if there is a second shape.</summary>
+    public void WriteItems(IEnumerable items, Shape first, Shape? second)
+    {
+        Json.WriteStartArray();
+        IEnumerator each = items.GetEnumerator();
+        using IDisposable? cleanup = each as IDisposable;
+        while (_failure is null && each.MoveNext())
+        {
+            if (second is null)
+            {
+                Write(each.Current, first);
+                continue;
+            }
+
+            Json.WriteStartArray();
+            Write(each.Current, first);
+            each.MoveNext();
+            Write(each.Current, second);
+            Json.WriteEndArray();
+        }
+
+        Json.WriteEndArray();
+    }
+
+    // Keys and Values are the same instance on each call, but have the order of their dictionary.
+    private static bool HasOwnOrder(Type sequence) =>
+        sequence.DeclaringType != typeof(Dictionary<,>) && ShapeAnalysis.Definition(sequence) != typeof(ConcurrentBag<>);
+
+    private static Shape ShapeOf(object value, Shape declared)
+    {
+        if (value.GetType() == declared.Type || declared is JsonNetShape)
+        {
+            return declared;
+        }
+
+        return Shape.Of(value.GetType()) switch
+        {
+            RefusedShape refused => throw new NotSupportedException(refused.Reason),
+            Shape shape when shape.Type.IsAssignableTo(declared.Type) => shape,
+            Shape shape => throw new NotSupportedException(
+                $"it would arrive as {TypeNames.Display(shape.Type)}, which is not a {TypeNames.Display(declared.Type)}."),
+        };
+    }
+
+    private byte[] NameOf(Shape shape, Shape declared) => declared.Names.NameOf(shape.Type, _use is ValueUse.Request or ValueUse.State);
+
+    private void WritePass(object value, Shape shape, Shape declared)
+    {
+        _buffer.ResetWrittenCount();
+        byte[] name = NameOf(shape, declared);
+        Span<byte> header = _buffer.GetSpan(name.Length + 2);
+        header[0] = ValueFormat.Kind;
+        name.CopyTo(header[1..]);
+        header[name.Length + 1] = ValueFormat.Separator;
+        _buffer.Advance(name.Length + 2);
+        Json.Reset();
+        Write(value, shape);
+        Json.Flush();
+    }
+
+    private void WriteValue(object value, Shape declared)
+    {
+        Shape shape = ShapeOf(value, declared);
+        int id = 0;
+        string? constant = null;
+        if (shape.HasIdentity && value is not Array { Length: 0 })
+        {
+            constant = (shape as ObjectShape)?.ConstantName(value);
+            if (constant is null && !_seen.Add(value))
+            {
+                _shared.TryAdd(value, _shared.Count + 1);
+                Json.WriteStartObject();
+                Json.WriteNumber(Tags.Ref, _shared[value]);
+                Json.WriteEndObject();
+                return;
+            }
+
+            _shared.TryGetValue(value, out id);
+        }
+
+        // A digest must not depend on the declaration through which a shared instance is reached first.
+        bool isNamed = shape.Type != declared.Type || (Ordered is not null && shape.HasIdentity);
+        if (!isNamed && id == 0 && constant is null)
+        {
+            shape.Write(this, value);
+            return;
+        }
+
+        Json.WriteStartObject();
+        if (isNamed)
+        {
+            Json.WriteString(Tags.Type, NameOf(shape, declared));
+        }
+
+        if (id != 0)
+        {
+            Json.WriteNumber(Tags.Id, id);
+        }
+
+        if (constant is not null)
+        {
+            Json.WriteString(Tags.Static, constant);
+        }
+
+        Json.WritePropertyName(Tags.Value);
+        shape.Write(this, value);
+        Json.WriteEndObject();
+    }
+
+    // A lazy sequence runs once, even if the value is written twice.
+    private List<object?> Evaluate(IEnumerable lazy)
+    {
+        if (!_evaluated.TryGetValue(lazy, out List<object?>? items))
+        {
+            _evaluated[lazy] = items = [.. lazy.Cast<object?>().Take(MaxLazyItems + 1)];
+        }
+
+        return items.Count <= MaxLazyItems ? items : throw new NotSupportedException("the lazy sequence has more than 10 million items.");
+    }
+}

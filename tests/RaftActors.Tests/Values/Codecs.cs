@@ -1,0 +1,49 @@
+using System.Text;
+using Akka.Actor;
+using RaftActors.Internal.Typed;
+
+namespace RaftActors.Tests.Values;
+
+/// <summary>An actor system, and the codec of a stream whose commands, results and state are all of one type.</summary>
+public sealed class Codecs : IAsyncLifetime
+{
+    public ExtendedActorSystem Actors { get; } = (ExtendedActorSystem)ActorSystem.Create("values", "akka.loglevel = OFF");
+
+    internal ObjectCodec Objects => new(Actors);
+
+    public static byte[] Stored(string text) => [3, .. Encoding.UTF8.GetBytes(text)];
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() => Actors.Terminate();
+
+    public byte[] Encode<T>(T command) => Objects.EncodeCommand(command!, Declared<T>.Shape);
+
+    public T Decode<T>(byte[] command)
+        where T : notnull => (T)For<T>().DecodeCommand(command);
+
+    /// <summary>What release 0.2.0 wrote for this value.</summary>
+    public byte[] Released(object value) => new AkkaFormat(Actors).Encode(value, AkkaFormat.LegacyKind);
+
+    /// <summary>The value as it arrives as a command, query, result, answer and snapshot.</summary>
+    public T[] Copies<T>(T value)
+        where T : notnull
+    {
+        MachineCodec codec = For<T>();
+        byte[] command = Encode(value);
+        return
+        [
+            (T)codec.DecodeCommand(command),
+            (T)codec.DecodeQuery(Objects.EncodeQuery(value)),
+            Objects.DecodeReply<T>(codec.EncodeResult(value, command)),
+            Objects.DecodeReply<T>(codec.EncodeAnswer(value, command)),
+            (T)codec.DecodeState(codec.EncodeState(value, exact: true)),
+        ];
+    }
+
+    internal MachineCodec For<T>()
+        where T : notnull => new(Objects, typeof(IHolder<T>), typeof(T), typeof(T));
+
+    private interface IHolder<T> : ISnapshotOf<T>
+        where T : notnull;
+}
