@@ -1,0 +1,202 @@
+using RaftActors.Internal.Typed;
+using RaftActors.Internal.Values;
+using RaftActors.Internal.Versions;
+
+namespace RaftActors.TestKit.Replay;
+
+/// <summary>One run of <see cref="StateMachineCheck"/>.</summary>
+internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, TResult>> create, ObjectCodec objects, object[] queries)
+    where TCommand : notnull
+{
+    private const string NotDeterministic =
+        "Two members that applied the same commands differ. Apply must not depend on a clock, randomness or static fields.";
+
+    private const string NotRestored =
+        "A member that restarted from a snapshot differs. Save and Load must cover the whole state, and nothing may depend on the order "
+        + "of a Dictionary or HashSet.";
+
+    private const string NotReplaced = "A member that installed a snapshot differs. Load must replace the state, not add to it.";
+
+    private const string NotReplayed =
+        "Replaying the old commands no longer gives what the earlier version stored. Keep the old logic for old entries with "
+        + "StateMachineVersion, and do not depend on GetHashCode. If that version was never deployed, delete the sample.";
+
+    private readonly List<IStateMachine<TCommand, TResult>> _running = [];
+    private MachineCodec? _codec;
+    private string _where = "At the start";
+
+    private MachineCodec Codec => _codec!;
+
+    public async Task RunAsync(TCommand[] commands, string? folder)
+    {
+        try
+        {
+            StoredSample sample = await CheckCommandsAsync(commands).ConfigureAwait(false);
+            if (folder is not null)
+            {
+                await CheckSamplesAsync(folder, sample).ConfigureAwait(false);
+            }
+        }
+        catch (Exception e) when (e is not StateMachineCheckException)
+        {
+            throw new StateMachineCheckException($"{_where}: {e.Message}", e);
+        }
+        finally
+        {
+            _running.ForEach(machine => machine.OnShutdown());
+        }
+    }
+
+    private Replica<TCommand, TResult> Start(int version = 0)
+    {
+        IStateMachine<TCommand, TResult> machine = create();
+        if (_running.Exists(other => ReferenceEquals(other, machine)))
+        {
+            throw Mistake("The factory must create a new state machine for each call.");
+        }
+
+        _running.Add(machine);
+        _codec ??= new MachineCodec(objects, machine.GetType(), typeof(TCommand), typeof(TResult));
+        Replica<TCommand, TResult> replica = new(machine, _codec);
+        replica.Raise(0, version);
+        return replica;
+    }
+
+    private async Task<StoredSample> CheckCommandsAsync(TCommand[] commands)
+    {
+        Replica<TCommand, TResult> first = Start();
+        int version = first.Machine.StateMachineVersion;
+        first.Raise(0, version);
+        Replica<TCommand, TResult> second = Start(version), restarted = Start(version), lagging = Start(version);
+        List<StoredSample.Step> steps = [];
+        foreach ((int step, TCommand command) in commands.Index())
+        {
+            _where = $"Command {step + 1}";
+            byte[] proposed = objects.EncodeCommand(command, Codec.Command);
+            byte[] entry = CommandVersion.Unwrap(proposed).ToArray();
+            _where += $", {ObjectCodec.Describe(entry)}";
+            if (CommandVersion.Of(proposed) > version)
+            {
+                throw Mistake($"It requires version {CommandVersion.Of(proposed)}, but StateMachineVersion is {version}.");
+            }
+
+            (ulong?, ulong) before = (first.Digest, first.Machine.StateHash());
+            byte[] result = first.Apply(entry, step, version);
+            steps.Add(new(ObjectCodec.Describe(entry), entry, result));
+            Compare("The result", result, second.Apply(entry, step, version), NotDeterministic);
+            await CompareAsync(first, second, NotDeterministic).ConfigureAwait(false);
+            if (ObjectCodec.IsRejection(result) && before != (first.Digest, first.Machine.StateHash()))
+            {
+                throw Mistake("The command was rejected, but it changed the state. Validate before you change anything.");
+            }
+
+            Compare("The result", result, restarted.Apply(entry, step, version), NotRestored);
+            if (await restarted.SaveAsync().ConfigureAwait(false) is { } snapshot)
+            {
+                _running.RemoveAll(machine => ReferenceEquals(machine, restarted.Machine));
+                restarted.Machine.OnShutdown();
+                restarted = Start();
+                await restarted.LoadAsync(snapshot).ConfigureAwait(false);
+                await CompareAsync(first, restarted, NotRestored).ConfigureAwait(false);
+                await lagging.LoadAsync(snapshot).ConfigureAwait(false);
+                await CompareAsync(first, lagging, NotReplaced).ConfigureAwait(false);
+            }
+        }
+
+        return new StoredSample(version, steps, await first.SaveAsync().ConfigureAwait(false));
+    }
+
+    private async Task CheckSamplesAsync(string folder, StoredSample current)
+    {
+        _where = $"Folder {folder}";
+        Directory.CreateDirectory(folder);
+        foreach (string file in Directory.GetFiles(folder, "*.json").Order(StringComparer.Ordinal))
+        {
+            _where = $"Sample {file}";
+            await CheckSampleAsync(await StoredSample.ReadAsync(file).ConfigureAwait(false), current.Version).ConfigureAwait(false);
+        }
+
+        string path = Path.Combine(folder, FormattableString.Invariant($"version-{current.Version}-{(uint)Codec.Contracts:x8}.json"));
+        if (!File.Exists(path))
+        {
+            _where = $"Sample {path}";
+            await current.WriteAsync(path).ConfigureAwait(false);
+        }
+    }
+
+    private async Task CheckSampleAsync(StoredSample sample, int version)
+    {
+        if (sample.Version > version)
+        {
+            throw Mistake($"It was written by StateMachineVersion {sample.Version}, and the version is now {version}. It must never fall.");
+        }
+
+        string file = _where;
+        Replica<TCommand, TResult> replayed = Start(sample.Version);
+        foreach ((int index, StoredSample.Step step) in sample.Steps.Index())
+        {
+            _where = $"{file}, command {index + 1}, {step.Text}";
+            byte[] result = replayed.Apply(step.Command, index, sample.Version);
+
+            // Results and reasons may be reworded. Without a snapshot, though, results are the only evidence of the state.
+            bool wasRejected = ObjectCodec.IsRejection(step.Result);
+            if (wasRejected != ObjectCodec.IsRejection(result) || (sample.Snapshot is null && !wasRejected))
+            {
+                Compare("The result", wasRejected ? step.Result : InCurrentTypes(step.Result), result, NotReplayed);
+            }
+        }
+
+        _where = $"{file}, snapshot";
+        if (sample.Snapshot is not null)
+        {
+            Replica<TCommand, TResult> loaded = Start();
+            await loaded.LoadAsync(sample.Snapshot).ConfigureAwait(false);
+            await CompareAsync(loaded, replayed, NotReplayed).ConfigureAwait(false);
+            loaded.Raise(sample.Version, version);
+            replayed.Raise(sample.Version, version);
+            await CompareAsync(loaded, replayed, NotReplayed).ConfigureAwait(false);
+        }
+    }
+
+    private byte[] InCurrentTypes(byte[] result) => Codec.EncodeResult(objects.DecodeReply<TResult>(result), [ValueFormat.Kind]);
+
+    private async Task CompareAsync(Replica<TCommand, TResult> expected, Replica<TCommand, TResult> actual, string cause)
+    {
+        ulong? digest = expected.Digest;
+        if (digest != actual.Digest)
+        {
+            byte[]? one = await expected.SaveAsync().ConfigureAwait(false), other = await actual.SaveAsync().ConfigureAwait(false);
+            throw Mistake($"{cause} The state {ValueFormat.Contrast(one, other)}.");
+        }
+
+        ulong hash = expected.Machine.StateHash();
+        if (hash != actual.Machine.StateHash())
+        {
+            throw Mistake($"{cause} StateHash() differs.");
+        }
+
+        foreach (byte[] query in queries.Select(objects.EncodeQuery))
+        {
+            byte[] answer = expected.Answer(query);
+            if (digest != expected.Digest || hash != expected.Machine.StateHash())
+            {
+                throw Mistake($"The query {ObjectCodec.Describe(query)} changed the state. Mark a cache with [NonSerialized].");
+            }
+
+            Compare($"The answer to {ObjectCodec.Describe(query)}", answer, actual.Answer(query), cause);
+        }
+    }
+
+    private void Compare(string what, byte[] expected, byte[] actual, string cause)
+    {
+        bool areEqual = expected[0] == ValueFormat.Kind && actual[0] == ValueFormat.Kind
+            ? ValueDigest.Of(expected, Likeness.Content) == ValueDigest.Of(actual, Likeness.Content)
+            : expected.AsSpan().SequenceEqual(actual);
+        if (!areEqual)
+        {
+            throw Mistake($"{cause} {what} is {ObjectCodec.Describe(actual)}, not {ObjectCodec.Describe(expected)}.");
+        }
+    }
+
+    private StateMachineCheckException Mistake(string what) => new($"{_where}: {what}");
+}

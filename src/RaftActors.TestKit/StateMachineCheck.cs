@@ -1,0 +1,58 @@
+using System.Runtime.CompilerServices;
+using Akka.Actor;
+using Akka.Configuration;
+using RaftActors.Internal.Typed;
+using RaftActors.TestKit.Replay;
+
+namespace RaftActors.TestKit;
+
+/// <summary>Finds the mistakes that make the replicas of a typed state machine differ, or its stored data unreadable.</summary>
+public static class StateMachineCheck
+{
+    /// <summary>
+    /// Applies commands to several instances of a state machine, through the serialization that a stream uses. After each command, one
+    /// instance restarts from a snapshot and one installs that snapshot over an older state. Results, answers and states must all agree.
+    /// </summary>
+    /// <typeparam name="TCommand">The base type of all commands.</typeparam>
+    /// <typeparam name="TResult">What a command returns.</typeparam>
+    /// <param name="stateMachine">Creates an empty state machine.</param>
+    /// <param name="commands">The commands, in order. Some may be rejected.</param>
+    /// <param name="queries">Asked after each command.</param>
+    /// <param name="samples">
+    /// A folder for this state machine's samples, relative to the calling source file; null for none. Every sample in it must still load
+    /// and replay. A new one is written when the types or the state machine version have changed: add it to source control.
+    /// </param>
+    /// <param name="settings">Akka configuration, if the application binds serializers of its own.</param>
+    /// <param name="callerFile">Supplied by the compiler.</param>
+    /// <exception cref="StateMachineCheckException">A check has failed.</exception>
+    public static async Task RunAsync<TCommand, TResult>(
+        Func<IStateMachine<TCommand, TResult>> stateMachine,
+        IEnumerable<TCommand> commands,
+        IEnumerable<object>? queries = null,
+        string? samples = null,
+        Config? settings = null,
+        [CallerFilePath] string callerFile = "")
+        where TCommand : notnull
+    {
+        ArgumentNullException.ThrowIfNull(stateMachine);
+        ArgumentNullException.ThrowIfNull(commands);
+        TCommand[] steps = [.. commands];
+        if (steps.Length == 0)
+        {
+            throw new ArgumentException("The check needs at least one command.", nameof(commands));
+        }
+
+        string? folder = samples is null ? null : StoredSample.Locate(samples, callerFile);
+        Config quiet = "akka { loglevel = OFF, stdout-loglevel = OFF, actor.provider = local }";
+        ActorSystem system = ActorSystem.Create("check", quiet.WithFallback(settings ?? Config.Empty));
+        try
+        {
+            CheckRun<TCommand, TResult> run = new(stateMachine, new ObjectCodec((ExtendedActorSystem)system), [.. queries ?? []]);
+            await run.RunAsync(steps, folder).ConfigureAwait(false);
+        }
+        finally
+        {
+            await system.Terminate().ConfigureAwait(false);
+        }
+    }
+}
