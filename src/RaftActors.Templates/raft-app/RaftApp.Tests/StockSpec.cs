@@ -14,22 +14,30 @@ public sealed class StockSpec
         Stock stock = new();
         Assert.Equal(5, stock.Apply(new Change("nails", 5)));
         Assert.Throws<CommandRejectedException>(() => stock.Apply(new Change("nails", -6)));
-        Assert.Equal(5, stock.Query("nails"));
+        Assert.Equal(5, stock.Answer(new CountOf("nails")));
     }
+
+    // Add each new command and query here. Commit the files that appear in Samples: later versions must still read them.
+    [Fact]
+    public Task Stock_must_be_deterministic_and_survive_restarts_and_upgrades() => StateMachineCheck.RunAsync(
+        () => new Stock(),
+        commands: [new Change("nails", 100), new Change("screws", 5), new Change("screws", -6), new Discontinue("screws")],
+        queries: [new CountOf("nails"), new CountOf("screws")],
+        samples: "Samples");
 
     [Fact]
     public void Stock_must_survive_the_crash_of_the_leader()
     {
         using LocalCluster cluster = new(members: 3, () => new Stock());
         NodeId leader = cluster.WaitForLeader();
-        Assert.Equal(100, cluster.Propose<int>(leader, new Change("nails", 100)));
+        Assert.Equal(100, cluster.Propose(leader, new Change("nails", 100)));
 
         cluster.Crash(leader);
 
-        Assert.Equal(70, cluster.Propose<int>(cluster.WaitForLeader(), new Change("nails", -30)));
+        Assert.Equal(70, cluster.Propose(cluster.WaitForLeader(), new Change("nails", -30)));
         cluster.Restart(leader);
         cluster.AssertAllAppliedEqual();
-        Assert.Equal(70, cluster.Query<int>(leader, "nails"));
+        Assert.Equal(70, cluster.Query(leader, new CountOf("nails")));
     }
 
     [Fact]
@@ -37,11 +45,11 @@ public sealed class StockSpec
     {
         using LocalCluster cluster = new(members: 3, () => new Stock());
         NodeId old = cluster.WaitForLeader();
-        cluster.Propose<int>(old, new Change("nails", 1));
+        cluster.Propose(old, new Change("nails", 1));
 
         cluster.Isolate(old);
         ClusterCall<ProposalAnswer> doomed = cluster.BeginPropose(old, new Change("nails", -1));
-        Assert.Equal(0, cluster.Propose<int>(cluster.WaitForLeader(), new Change("nails", -1)));
+        Assert.Equal(0, cluster.Propose(cluster.WaitForLeader(), new Change("nails", -1)));
         Assert.IsNotType<ProposalCommitted>(cluster.Wait(doomed));
 
         cluster.Heal();

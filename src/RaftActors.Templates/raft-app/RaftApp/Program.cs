@@ -7,10 +7,10 @@ WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 builder.Services.AddAkka("raft-app", akka => akka
     .WithRaft(builder.Configuration.GetSection("Raft"))
     .WithRaftStream<Stock>("stock"));
-builder.Services.AddRaftStream<Change, int>("stock").AddHealthChecks();
+builder.Services.AddRaftStream<IStockCommand>("stock").AddHealthChecks();
 
 WebApplication app = builder.Build();
-app.MapPost("/stock/{item}/{by}", async (string item, int by, RaftStream<Change, int> stock) =>
+app.MapPost("/stock/{item}/{by}", async (string item, int by, RaftStream<IStockCommand> stock) =>
 {
     try
     {
@@ -21,7 +21,8 @@ app.MapPost("/stock/{item}/{by}", async (string item, int by, RaftStream<Change,
         return Results.Conflict(e.Message);
     }
 });
-app.MapGet("/stock/{item}", (string item, RaftStream<Change, int> stock) => stock.QueryAsync<int>(item));
+app.MapGet("/stock/{item}", (string item, RaftStream<IStockCommand> stock) => stock.QueryAsync(new CountOf(item)));
+app.MapDelete("/stock/{item}", (string item, RaftStream<IStockCommand> stock) => stock.ProposeAsync(new Discontinue(item)));
 app.MapRaftHealthChecks("/health");
 app.MapRaftDashboard("/raft");
 app.Run();

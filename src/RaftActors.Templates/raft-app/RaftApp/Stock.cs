@@ -4,13 +4,23 @@ using RaftActors;
 
 namespace RaftApp;
 
-/// <summary>Puts some of an item into the stock, or takes it out.</summary>
-public sealed record Change(string Item, int By);
+/// <summary>Every command of the stream.</summary>
+public interface IStockCommand;
+
+/// <summary>Adds to the stock of an item, or takes from it. Returns how many are left.</summary>
+public sealed record Change(string Item, int By) : IStockCommand, ICommand<int>;
+
+/// <summary>Removes an item. Returns whether it was listed.</summary>
+public sealed record Discontinue(string Item) : IStockCommand, ICommand<bool>;
+
+/// <summary>Asks how many of an item are in stock.</summary>
+public sealed record CountOf(string Item) : IQuery<int>;
 
 /// <summary>
-/// The replicated state. Every member applies the same commands in the same order: no clock and no chance may decide anything here.
+/// The replicated state. Every member applies the same commands in the same order, so nothing here may depend on a clock or randomness.
 /// </summary>
-public sealed class Stock : IStateMachine<Change, int>, ISnapshotOf<SortedDictionary<string, int>>
+public sealed class Stock : IStateMachine<IStockCommand>, ISnapshotOf<SortedDictionary<string, int>>,
+    IApply<Change, int>, IApply<Discontinue, bool>, IAnswer<CountOf, int>
 {
     private SortedDictionary<string, int> _items = new(StringComparer.Ordinal);
 
@@ -20,9 +30,11 @@ public sealed class Stock : IStateMachine<Change, int>, ISnapshotOf<SortedDictio
         return left >= 0 ? _items[command.Item] = left : throw new CommandRejectedException($"There are not enough {command.Item}.");
     }
 
-    public object Query(object query) => _items.GetValueOrDefault((string)query);
+    public bool Apply(Discontinue command) => _items.Remove(command.Item);
 
-    // Lets the log be short: it begins behind the last snapshot.
+    public int Answer(CountOf query) => _items.GetValueOrDefault(query.Item);
+
+    // Snapshots keep the log short.
     public SortedDictionary<string, int> Save() => _items;
 
     public void Load(SortedDictionary<string, int> state) => _items = new(state, StringComparer.Ordinal);
