@@ -59,6 +59,12 @@ public sealed class TcpTransport : Akka.Remote.Transport.Transport
     /// <exception cref="RemoteTransportException">The address cannot be listened on; says which and why.</exception>
     public override async Task<(Address, TaskCompletionSource<IAssociationEventListener>)> Listen()
     {
+        if (Config.HasPath("ssl.rights") && !Config.GetStringList("applied-adapters", []).Contains("raft-actors", StringComparer.Ordinal))
+        {
+            throw new ConfigurationException(
+                $"Setting '{SectionOf(System.Settings.Config)}.applied-adapters': must list raft-actors, which enforces ssl.rights.");
+        }
+
         _listener = await BindAsync().ConfigureAwait(false);
         IPEndPoint bound = (IPEndPoint)_listener.LocalEndPoint!;
         Address address = AddressOf(_settings.PublicHostname, _settings.PublicPort > 0 ? _settings.PublicPort : bound.Port);
@@ -89,7 +95,7 @@ public sealed class TcpTransport : Akka.Remote.Transport.Transport
             socket?.Dispose();
             string reason = _stopping.IsCancellationRequested ? "this system is shutting down"
                 : timeout.IsCancellationRequested ? $"it took longer than connection-timeout ({_settings.ConnectionTimeout.TotalSeconds} s)"
-                : e.Message.TrimEnd('.');
+                : Explain(e);
 
             // Without the cause: Akka.Remote shows the innermost exception only, and this one says more.
             throw new InvalidAssociationException($"Cannot connect to [{remoteAddress}]: {reason}.");
@@ -104,6 +110,13 @@ public sealed class TcpTransport : Akka.Remote.Transport.Transport
         await Task.WhenAll(_connections.Keys.Select(c => c.LeaveAsync())).ConfigureAwait(false);
         return true;
     }
+
+    private static string Explain(Exception e) => (e as SocketException)?.SocketErrorCode switch
+    {
+        SocketError.ConnectionRefused => "Connection refused, so the node is not running or has another port",
+        SocketError.HostNotFound or SocketError.TryAgain or SocketError.NoData => "the host name cannot be resolved",
+        _ => e.Message.TrimEnd('.'),
+    };
 
     // For messages: the one section in use that names this class.
     private static string SectionOf(Config config)

@@ -139,6 +139,8 @@ public sealed class FrameSpec
             await (Gate?.Task ?? Task.CompletedTask);
         }
 
+        public override int Receive(Span<byte> into) => throw new NotSupportedException();
+
         public override ValueTask<int> ReceiveAsync(Memory<byte> into) => throw new NotSupportedException();
     }
 }

@@ -8,6 +8,11 @@ internal sealed record TlsSettings
     /// <summary>Empty when the certificate comes from the store, or from the program.</summary>
     public string CertificatePath { get; init; } = "";
 
+    /// <summary>Empty when the key is in the certificate's file.</summary>
+    public string KeyPath { get; init; } = "";
+
+    public bool Required { get; init; }
+
     public string Password { get; init; } = "";
 
     /// <summary>Empty when the certificate does not come from the store.</summary>
@@ -38,6 +43,8 @@ internal sealed record TlsSettings
         return new TlsSettings
         {
             CertificatePath = fromStore ? "" : section.Text("ssl.certificate.path"),
+            KeyPath = section.Text("ssl.certificate.key-path"),
+            Required = section.Switch("ssl.required"),
             Password = section.Text("ssl.certificate.password"),
             Thumbprint = thumbprint,
             StoreName = store.Length > 0 ? store : "My",

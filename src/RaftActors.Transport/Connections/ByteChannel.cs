@@ -13,6 +13,9 @@ internal abstract class ByteChannel(Socket socket) : IDisposable
     /// <summary>At least one byte, or 0 at the end.</summary>
     public abstract ValueTask<int> ReceiveAsync(Memory<byte> into);
 
+    /// <summary>As <see cref="ReceiveAsync"/>, but waits on the calling thread.</summary>
+    public abstract int Receive(Span<byte> into);
+
     /// <summary>No more from here; what the peer still sends can be read.</summary>
     public virtual ValueTask FinishSendingAsync()
     {

@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
 using Akka.Remote.Transport;
 using Google.Protobuf;
@@ -7,7 +8,7 @@ using RaftActors.Transport.Configuration;
 namespace RaftActors.Transport.Connections;
 
 /// <summary>One connection with a peer, as Akka.Remote sees it.</summary>
-internal sealed class Connection : AssociationHandle
+internal sealed class Connection : AssociationHandle, IServiceProvider
 {
     // For the last messages to arrive, and for the peer to close too.
     private static readonly TimeSpan Farewell = TimeSpan.FromSeconds(2);
@@ -45,6 +46,10 @@ internal sealed class Connection : AssociationHandle
 
     /// <summary>Bytes that wait for the peer.</summary>
     public long WaitingBytes => _writer.WaitingBytes;
+
+    /// <summary>Gives the peer's validated <see cref="X509Certificate2"/> to adapters, which need not reference this assembly.</summary>
+    public object? GetService(Type serviceType) =>
+        serviceType == typeof(X509Certificate2) ? (_channel as TlsChannel)?.PeerCertificate : null;
 
     public override bool Write(ByteString payload) => _writer.Write(payload);
 
@@ -91,17 +96,17 @@ internal sealed class Connection : AssociationHandle
         }
 
         string name = $"raft-transport {RemoteAddress}";
-        if (_channel is not PlainChannel plain || !_threads.TryStart(name, () => Read(plain)))
+        if (!_threads.TryStart(name, Read))
         {
             _ = ReadAsync();
         }
     }
 
-    private void Read(PlainChannel channel)
+    private void Read()
     {
         try
         {
-            while (channel.Receive(_reader.Free.Span) is var received and > 0)
+            while (_channel.Receive(_reader.Free.Span) is var received and > 0)
             {
                 _reader.Add(received);
             }

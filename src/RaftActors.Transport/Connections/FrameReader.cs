@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Google.Protobuf;
+using RaftActors.Transport.Tls;
 
 namespace RaftActors.Transport.Connections;
 
@@ -20,6 +21,7 @@ internal sealed class FrameReader(int maximumFrameSize, bool bigEndian, Action<B
     private readonly byte[] _buffer = new byte[BufferSize];
     private int _start;
     private int _end;
+    private bool _hasBegun;
 
     private byte[]? _large;
     private int _largeFilled;
@@ -81,6 +83,13 @@ internal sealed class FrameReader(int maximumFrameSize, bool bigEndian, Action<B
 
     private int ReadLength(ReadOnlySpan<byte> prefix)
     {
+        // A ClientHello can look like a valid length. Akka.Remote's first frame is never that long.
+        if (!_hasBegun && prefix is [TlsHandshake.HandshakeRecord, 3, 1 or 3, ..])
+        {
+            throw new InvalidDataException("it uses TLS, and enable-ssl is off on this node");
+        }
+
+        _hasBegun = true;
         int length = bigEndian ? BinaryPrimitives.ReadInt32BigEndian(prefix) : BinaryPrimitives.ReadInt32LittleEndian(prefix);
         return length >= 0 && length <= maximumFrameSize ? length : throw new FrameSizeException(length, maximumFrameSize);
     }

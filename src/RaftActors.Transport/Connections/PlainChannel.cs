@@ -33,8 +33,7 @@ internal sealed class PlainChannel : ByteChannel
 
     public override ValueTask<int> ReceiveAsync(Memory<byte> into) => Socket.ReceiveAsync(into, SocketFlags.None);
 
-    /// <summary>Waits on the calling thread.</summary>
-    public int Receive(Span<byte> into)
+    public override int Receive(Span<byte> into)
     {
         while (true)
         {

@@ -48,7 +48,8 @@ internal static class CertificateFile
 
     private static string? Pem(byte[] content)
     {
-        string text = Encoding.UTF8.GetString(content);
+        using StreamReader reader = new(new MemoryStream(content), Encoding.UTF8, detectEncodingFromByteOrderMarks: true);
+        string text = reader.ReadToEnd();
         return text.Contains(PemMark, StringComparison.Ordinal) ? text : null;
     }
 

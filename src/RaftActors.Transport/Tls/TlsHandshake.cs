@@ -14,6 +14,9 @@ namespace RaftActors.Transport.Tls;
 /// <summary>Makes TLS connections out of sockets. A peer whose handshake fails is refused; nothing else happens.</summary>
 internal sealed class TlsHandshake
 {
+    /// <summary>The first byte of every TLS connection.</summary>
+    public const byte HandshakeRecord = 0x16;
+
     private const SslProtocols Protocols = SslProtocols.Tls12 | SslProtocols.Tls13;
 
     private readonly TlsSettings _settings;
@@ -26,14 +29,15 @@ internal sealed class TlsHandshake
     public TlsHandshake(TlsSettings settings, string section, ActorSystem system, ILoggingAdapter log, LogLines lines)
     {
         _log = log;
-        (_certificate, DotNettySslSetup? setup) = CertificateOf(settings, section, system, lines);
+        DotNettySslSetup? setup = system.Settings.Setup.Get<DotNettySslSetup>() is { HasValue: true } given ? given.Value : null;
+        _certificate = CertificateOf(settings, section, setup, lines);
         _settings = setup is null
             ? settings
             : settings with
             {
-                Mutual = setup.RequireMutualAuthentication,
-                CheckHostname = setup.ValidateCertificateHostname,
-                SuppressValidation = setup.SuppressValidation,
+                Mutual = setup.RequireMutualAuthentication || settings.Required,
+                CheckHostname = setup.ValidateCertificateHostname || settings.CheckHostname,
+                SuppressValidation = setup.SuppressValidation && !settings.Required,
             };
         _validator = setup?.CustomValidator;
         if (settings.TrustedAuthorities.Length > 0)
@@ -46,8 +50,15 @@ internal sealed class TlsHandshake
     }
 
     /// <exception cref="AuthenticationException">The peer is refused; says why.</exception>
-    public Task<ByteChannel> AcceptAsync(Socket socket, CancellationToken cancellationToken)
+    public async Task<ByteChannel> AcceptAsync(Socket socket, CancellationToken cancellationToken)
     {
+        // SslStream may take plaintext for the start of a long record, and wait for the rest.
+        byte[] first = new byte[1];
+        if (await socket.ReceiveAsync(first, SocketFlags.Peek, cancellationToken).ConfigureAwait(false) > 0 && first[0] != HandshakeRecord)
+        {
+            throw new AuthenticationException("it does not use TLS, which this node requires");
+        }
+
         PeerCheck check = new(this, socket.RemoteEndPoint?.ToString() ?? "", checkHostname: false);
         SslServerAuthenticationOptions options = new()
         {
@@ -58,11 +69,11 @@ internal sealed class TlsHandshake
             CertificateChainPolicy = ChainPolicy(),
             RemoteCertificateValidationCallback = _settings.Mutual ? check.Accepts : null,
         };
-        return DoAsync(socket, check, stream => stream.AuthenticateAsServerAsync(options, cancellationToken));
+        return await DoAsync(socket, check, stream => stream.AuthenticateAsServerAsync(options, cancellationToken)).ConfigureAwait(false);
     }
 
     /// <exception cref="AuthenticationException">The peer is refused; says why.</exception>
-    public Task<ByteChannel> ConnectAsync(Socket socket, string host, CancellationToken cancellationToken)
+    public async Task<ByteChannel> ConnectAsync(Socket socket, string host, CancellationToken cancellationToken)
     {
         PeerCheck check = new(this, host, _settings.CheckHostname);
         SslClientAuthenticationOptions options = new()
@@ -74,7 +85,14 @@ internal sealed class TlsHandshake
             CertificateChainPolicy = ChainPolicy(),
             RemoteCertificateValidationCallback = check.Accepts,
         };
-        return DoAsync(socket, check, stream => stream.AuthenticateAsClientAsync(options, cancellationToken));
+        try
+        {
+            return await DoAsync(socket, check, s => s.AuthenticateAsClientAsync(options, cancellationToken)).ConfigureAwait(false);
+        }
+        catch (IOException e)
+        {
+            throw new AuthenticationException("it closed the connection during the TLS handshake, so it probably does not use TLS", e);
+        }
     }
 
     private static async Task<ByteChannel> DoAsync(Socket socket, PeerCheck check, Func<SslStream, Task> authenticate)
@@ -97,31 +115,30 @@ internal sealed class TlsHandshake
         }
     }
 
-    private static (Func<SslStreamCertificateContext> Certificate, DotNettySslSetup? Setup) CertificateOf(
-        TlsSettings settings, string section, ActorSystem system, LogLines lines)
+    // What the program has set wins over the configuration.
+    private static Func<SslStreamCertificateContext> CertificateOf(
+        TlsSettings settings, string section, DotNettySslSetup? setup, LogLines lines)
     {
-        if (settings.Thumbprint.Length > 0)
+        if ((setup?.Certificate ?? (settings.Thumbprint.Length > 0 ? FromStore(settings, section) : null)) is { } certificate)
         {
-            SslStreamCertificateContext found = CertificateFile.Context(FromStore(settings, section));
-            return (() => found, null);
+            SslStreamCertificateContext context = CertificateFile.Context(certificate);
+            return () => context;
         }
 
-        if (settings.CertificatePath.Length > 0)
+        if (settings.CertificatePath.Length == 0)
         {
-            WatchedFile<SslStreamCertificateContext> file = new(
-                $"{section}.ssl.certificate.path",
-                settings.CertificatePath,
-                content => CertificateFile.ReadOwn(content, settings.Password),
-                lines);
-            return (file.Current, null);
-        }
-
-        Akka.Util.Option<DotNettySslSetup> given = system.Settings.Setup.Get<DotNettySslSetup>();
-        return given.HasValue
-            ? (() => CertificateFile.Context(given.Value.Certificate), given.Value)
-            : throw new ConfigurationException(
+            throw new ConfigurationException(
                 $"{section}.enable-ssl is on, and there is no certificate; "
                 + $"name its file in {section}.ssl.certificate.path, or add a DotNettySslSetup.");
+        }
+
+        WatchedFile<SslStreamCertificateContext> file = new(
+            $"{section}.ssl.certificate.path",
+            settings.CertificatePath,
+            content => CertificateFile.ReadOwn(content, settings.Password),
+            lines,
+            settings.KeyPath);
+        return file.Current;
     }
 
     private static X509Certificate2 FromStore(TlsSettings settings, string section)
@@ -166,9 +183,15 @@ internal sealed class TlsHandshake
 
             if (owner._validator is { } validator)
             {
-                return validator(certificate, chain!, peer, errors, owner._log)
-                    ? null
-                    : $"the program's validator refuses its certificate [{certificate.Subject}]";
+                if (!validator(certificate, chain!, peer, errors, owner._log))
+                {
+                    return $"the program's validator refuses its certificate [{certificate.Subject}]";
+                }
+
+                if (!owner._settings.Required)
+                {
+                    return null;
+                }
             }
 
             if (errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors) && !owner._settings.SuppressValidation)

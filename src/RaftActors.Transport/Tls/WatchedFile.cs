@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using System.Text;
 using Akka.Configuration;
 
 namespace RaftActors.Transport.Tls;
@@ -8,7 +9,8 @@ namespace RaftActors.Transport.Tls;
 /// <param name="path">The file.</param>
 /// <param name="parse">Makes the value; a <see cref="CryptographicException"/> when the content is of no use.</param>
 /// <param name="log">Learns of new content, and of such that cannot be used.</param>
-internal sealed class WatchedFile<T>(string key, string path, Func<byte[], T> parse, LogLines log)
+/// <param name="appendedPath">A second PEM file, read as if it followed the first; empty for none.</param>
+internal sealed class WatchedFile<T>(string key, string path, Func<byte[], T> parse, LogLines log, string appendedPath = "")
     where T : class
 {
     private readonly Lock _gate = new();
@@ -26,7 +28,9 @@ internal sealed class WatchedFile<T>(string key, string path, Func<byte[], T> pa
         {
             try
             {
-                byte[] content = File.ReadAllBytes(path);
+                byte[] content = appendedPath.Length == 0
+                    ? File.ReadAllBytes(path)
+                    : Encoding.UTF8.GetBytes($"{File.ReadAllText(path)}\n{File.ReadAllText(appendedPath)}");
                 if (_value is null || !content.AsSpan().SequenceEqual(_content))
                 {
                     bool renewed = _value is not null;
