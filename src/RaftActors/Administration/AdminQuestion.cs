@@ -15,7 +15,7 @@ internal sealed class AdminQuestion : UntypedActor, IWithTimers
     /// <summary>How long a node that is silent, although its connection stands, is believed to be there.</summary>
     public static readonly TimeSpan LongestSilence = TimeSpan.FromSeconds(5);
 
-    private const string Unknown = "whether it does what was asked is unknown";
+    private const string Unknown = "the outcome is unknown: the command may have been executed";
 
     private static readonly TimeSpan SignOfLifeEvery = TimeSpan.FromSeconds(1);
 

@@ -9,6 +9,9 @@ public sealed partial class RaftAdmin
 {
     private const int MostHops = 3;
 
+    // The node waits as long as it was told; its answer needs a moment more.
+    private static readonly TimeSpan AnswerMargin = TimeSpan.FromSeconds(5);
+
     private readonly ActorSystem _system;
 
     /// <summary>Makes an administrator.</summary>
@@ -58,6 +61,7 @@ public sealed partial class RaftAdmin
         TimeSpan timeout,
         CancellationToken cancellationToken = default)
     {
+        await ReachAsync(nodeAddress, systemName, timeout, "", cancellationToken).ConfigureAwait(false);
         List<string> all = [];
         StreamId? next = null;
         do
@@ -70,30 +74,67 @@ public sealed partial class RaftAdmin
         return all;
     }
 
-    /// <summary>Asks one node, and the leader when that node names it.</summary>
+    /// <summary>Asks one node. If it names a leader, it is asked to relay: the leader's address may mean nothing on this network.</summary>
     internal async Task<OperatorAnswerReader> AskAsync(
         string nodeAddress, string systemName, string verb, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        string address = nodeAddress;
+        string answer = await AskOnceAsync(nodeAddress, systemName, verb, timeout + AnswerMargin, cancellationToken).ConfigureAwait(false);
+        if (LeaderNamedIn(answer) is { } leader && leader != nodeAddress)
+        {
+            string relay = LeaderRelay.Request(verb, timeout);
+            AdminReply reply =
+                await SendAsync(nodeAddress, systemName, relay, timeout + (2 * AnswerMargin), cancellationToken).ConfigureAwait(false);
+            answer = LeaderRelay.AnswerOf(reply)
+                ?? await FollowLeaderAsync(leader, systemName, verb, timeout, cancellationToken).ConfigureAwait(false);
+        }
+
+        return new OperatorAnswerReader(answer);
+    }
+
+    /// <summary>Asks one node, and the leader directly when that node names it.</summary>
+    internal async Task<string> FollowLeaderAsync(
+        string address, string systemName, string verb, TimeSpan timeout, CancellationToken cancellationToken)
+    {
         for (int hop = 0; ; hop++)
         {
-            // The node waits as long as it was told; its answer needs a moment more.
-            TimeSpan patience = timeout + TimeSpan.FromSeconds(5);
-            OperatorAnswerReader answer = new(
-                await AskOnceAsync(address, systemName, verb, patience, cancellationToken).ConfigureAwait(false));
-            if (answer.WhoCan() is not { } leader || leader == address || hop == MostHops)
+            string answer = await AskOnceAsync(address, systemName, verb, timeout + AnswerMargin, cancellationToken).ConfigureAwait(false);
+            if (LeaderNamedIn(answer) is not { } leader || leader == address || hop == MostHops)
             {
                 return answer;
             }
 
-            answer.Dispose();
             address = leader;
         }
     }
 
-    /// <summary>Asks one node for something that may take long: given up when the connection or the node is gone, not only when the time is over.</summary>
+    private static string? LeaderNamedIn(string answer)
+    {
+        using OperatorAnswerReader reader = new(answer);
+        return reader.WhoCan();
+    }
+
     private async Task<string> AskOnceAsync(
         string nodeAddress, string systemName, string verb, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        AdminReply reply = await SendAsync(nodeAddress, systemName, verb, timeout, cancellationToken).ConfigureAwait(false);
+        return LinesOf(AddressOf(nodeAddress, systemName), reply)[0];
+    }
+
+    /// <summary>Sends a request that may take long. Gives up as soon as the connection or the node is gone.</summary>
+    private async Task<AdminReply> SendAsync(
+        string nodeAddress, string systemName, string verb, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        TimeSpan toConnect = timeout < 2 * AnswerMargin ? timeout : 2 * AnswerMargin;
+        Address peer =
+            await ReachAsync(nodeAddress, systemName, toConnect, " The command was not sent.", cancellationToken).ConfigureAwait(false);
+        TaskCompletionSource<AdminReply> answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        _system.ActorOf(AdminQuestion.Props(SupervisorAt(peer.ToString()), peer, verb, timeout, answer));
+        return await answer.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Waits until the node answers, or throws with the cause followed by <paramref name="consequence"/>.</summary>
+    private async Task<Address> ReachAsync(
+        string nodeAddress, string systemName, TimeSpan timeout, string consequence, CancellationToken cancellationToken)
     {
         string address = AddressOf(nodeAddress, systemName);
         if (!PeerAddress.IsValid(address))
@@ -101,10 +142,15 @@ public sealed partial class RaftAdmin
             throw new NodeUnreachableException($"'{nodeAddress}' is not the address of a node: it is host:port, or akka.tcp://system@host:port.");
         }
 
-        Address peer = PeerAddress.Resolve(address, ((ExtendedActorSystem)_system).Provider.DefaultAddress);
-        TaskCompletionSource<AdminReply> answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        _system.ActorOf(AdminQuestion.Props(SupervisorAt(address), peer, verb, timeout, answer));
-        return LinesOf(address, await answer.Task.WaitAsync(cancellationToken).ConfigureAwait(false))[0];
+        Address own = ((ExtendedActorSystem)_system).Provider.DefaultAddress;
+        Address peer = PeerAddress.Resolve(address, own);
+        string? problem = (own.Protocol, peer.Protocol) switch
+        {
+            ("akka.tcp", "akka.ssl.tcp") => $"{peer} requires TLS, which this side is not configured for.",
+            ("akka.ssl.tcp", "akka.tcp") => $"{peer} is an address without TLS, and this side uses TLS.",
+            _ => await NodeProbe.RunAsync(_system, peer, timeout).WaitAsync(cancellationToken).ConfigureAwait(false),
+        };
+        return problem is null ? peer : throw new NodeUnreachableException(problem + consequence);
     }
 
     private async Task<IReadOnlyList<string>> AskStatusAsync(

@@ -36,7 +36,22 @@ public static class HoconFile
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
         SectionNode document = await new HoconLoader(cancellationToken).LoadAsync(path).ConfigureAwait(false);
-        KnownKeys known = KnownKeys.Of(defaults);
+        return Build(document, KnownKeys.Of(defaults));
+    }
+
+    /// <summary>Reads HOCON text as strictly as a file. Use it instead of <c>ConfigurationFactory.ParseString</c>.</summary>
+    /// <param name="text">The text, at most 4 MiB. It cannot include files.</param>
+    /// <param name="source">What messages call the text, in place of a file name.</param>
+    /// <exception cref="HoconFileException">It is not HOCON; the message says where and why.</exception>
+    public static Config Parse(string text, string source)
+    {
+        ArgumentNullException.ThrowIfNull(text);
+        ArgumentException.ThrowIfNullOrEmpty(source);
+        return Build(HoconLoader.Parse(text, source), KnownKeys.Of(null));
+    }
+
+    private static Config Build(SectionNode document, KnownKeys known)
+    {
         ObjectNode root = new TreeBuilder(known).Build(document);
         return AkkaTree.Write(new Resolver(root).Resolve(), known);
     }

@@ -13,12 +13,13 @@ public static class RemotingCheck
     private const string Section = "akka.remote.dot-netty.tcp";
     private const int LeastFrame = 32_000;
 
-    /// <summary>Checks ports, the host's name and the frame size.</summary>
+    /// <summary>Checks ports, the host's name, the frame size and the spelling of TLS keys.</summary>
     /// <param name="config">The configuration of an actor system.</param>
     /// <exception cref="RaftConfigurationException">One of them is impossible.</exception>
     public static void Check(Config config)
     {
         ArgumentNullException.ThrowIfNull(config);
+        TlsCheck.CheckKeys(config);
         _ = Port(config, "port");
         _ = Port(config, "public-port");
         foreach (string key in (string[])["hostname", "public-hostname"])

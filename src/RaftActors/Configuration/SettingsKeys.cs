@@ -109,7 +109,7 @@ internal static class SettingsKeys
     }
 
     // Levenshtein: how many letters to change, add or drop.
-    private static int Distance(string a, string b)
+    public static int Distance(string a, string b)
     {
         int[] row = Enumerable.Range(0, b.Length + 1).ToArray();
         for (int i = 1; i <= a.Length; i++)

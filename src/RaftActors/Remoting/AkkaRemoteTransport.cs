@@ -4,6 +4,7 @@ using Akka.Configuration;
 using Akka.Remote;
 using RaftActors.Configuration;
 using RaftActors.Internal.Dispatch;
+using RaftActors.Internal.Network;
 using RaftActors.Internal.Wire;
 
 namespace RaftActors.Remoting;
@@ -41,8 +42,9 @@ public sealed class AkkaRemoteTransport : IPeerTransport
         bool isSet = ScalarText.TryReadSize(config.GetString("raft-actors.remoting.max-frame-bytes", "0"), out long wanted) && wanted > 0;
         _maxBundleBytes = isSet ? (int)Math.Min(wanted, MaxFrameBytes) : MaxFrameBytes;
         _logFilter = PeerLogFilter.Of(system);
-        if (system.Provider is IRemoteActorRefProvider)
+        if (system.Provider is IRemoteActorRefProvider remote)
         {
+            TlsCheck.CheckNode(system, remote.RemoteSettings);
             SharedPort.Refuse(config);
         }
     }
@@ -54,6 +56,11 @@ public sealed class AkkaRemoteTransport : IPeerTransport
     public void Start(IActorRef receiver)
     {
         _receiver = receiver;
+        if (TransportAdapter.Of(_system) is { } adapter)
+        {
+            adapter.Receiver = new FrameReceiver(receiver, _system.Provider.DefaultAddress);
+        }
+
         _reachability = _system.SystemActorOf(Props.Create<MemberWatch>(), "raft-member-watch");
         _bundling = _system.SystemActorOf(Props.Create<BundlingActor>(), BundlingActor.Name);
     }
@@ -75,7 +82,10 @@ public sealed class AkkaRemoteTransport : IPeerTransport
 
         // A reference without the incarnation of the actor behind it: it goes on working when the peer comes back as a new process.
         IActorRef supervisor = _system.Provider.ResolveActorRef(new RootActorPath(peer) / "user" / "raft");
-        FrameBundler bundler = new(_maxBundleBytes, frame => supervisor.Tell(frame, _receiver), ConsensusThreads.TryDefer);
+        Action<PeerFrame> send = peer != _system.Provider.DefaultAddress && TransportAdapter.Of(_system) is { Receiver: { } self } adapter
+            ? adapter.Associations.AddRoute(Endpoint.Of(peer), new MemberRoute(supervisor, self)).Send
+            : frame => supervisor.Tell(frame, _receiver);
+        FrameBundler bundler = new(_maxBundleBytes, send, ConsensusThreads.TryDefer);
         return new Connection(this, peer, bundler);
     }
 

@@ -26,11 +26,32 @@ internal sealed class HoconLoader(CancellationToken cancellationToken)
         }
     }
 
+    /// <exception cref="HoconFileException">The text is not HOCON, or includes a file.</exception>
+    public static SectionNode Parse(string text, string source)
+    {
+        SectionNode document = text.Length <= MaxBytes
+            ? HoconParser.Parse(new HoconSource(source, text.TrimStart('\uFEFF').ReplaceLineEndings("\n")))
+            : throw new HoconFileException(source, 1, 1, $"it has more than {MaxBytes} characters");
+        return Includes(document).FirstOrDefault() is { } include
+            ? throw include.Source.Error(include.At, "only a file can include other files; read it with HoconFile.LoadAsync")
+            : document;
+    }
+
     private async Task<SectionNode> ReadAsync(string path, string[] from)
     {
         string text = await TextFile.ReadAsync(path, _bytesLeft, cancellationToken).ConfigureAwait(false);
         _bytesLeft -= text.Length;
         SectionNode document = HoconParser.Parse(new HoconSource(path, text));
+        foreach (Statement include in Includes(document))
+        {
+            include.Included = await IncludeAsync(include, [.. from, path]).ConfigureAwait(false);
+        }
+
+        return document;
+    }
+
+    private static IEnumerable<Statement> Includes(SectionNode document)
+    {
         Queue<SectionNode> sections = new([document]);
         while (sections.TryDequeue(out SectionNode? section))
         {
@@ -38,7 +59,7 @@ internal sealed class HoconLoader(CancellationToken cancellationToken)
             {
                 if (statement.Include is not null)
                 {
-                    statement.Included = await IncludeAsync(statement, [.. from, path]).ConfigureAwait(false);
+                    yield return statement;
                 }
                 else
                 {
@@ -46,8 +67,6 @@ internal sealed class HoconLoader(CancellationToken cancellationToken)
                 }
             }
         }
-
-        return document;
     }
 
     private async Task<SectionNode> IncludeAsync(Statement include, string[] from)

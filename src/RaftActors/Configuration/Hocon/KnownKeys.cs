@@ -26,7 +26,21 @@ internal sealed class KnownKeys
         members = { any = { kind = voter, priority = 0, group = 0 } }
         """;
 
+    // What RaftActors adds to the section of Akka's transport.
+    private const string Transport = """
+        akka.remote.dot-netty.tcp {
+          reader-threads = 32
+          ssl {
+            required = off
+            trusted-authorities = ""
+            certificate.key-path = ""
+            rights { members = "", operators = "", clients = "", applications = "" }
+          }
+        }
+        """;
+
     private static readonly Lazy<Config> Akkas = new(() => ConfigurationFactory.Default()
+        .WithFallback(ConfigurationFactory.ParseString(Transport))
         .WithFallback(Resource("Akka.Remote.Configuration.Remote.conf", typeof(RemoteActorRefProvider).Assembly))
         .WithFallback(Akka.Persistence.Persistence.DefaultConfig()));
 

@@ -223,7 +223,7 @@ internal sealed class RaftSupervisor : UntypedActor
         {
             string verb = request.Verb;
             Task<AdminReply> done = _environment.Settings.AdministrationEnabled
-                ? AdminCommands.RunAsync(_streams, verb)
+                ? LeaderRelay.TryRun((ExtendedActorSystem)Context.System, verb) ?? AdminCommands.RunAsync(_streams, verb)
                 : Task.FromResult(new AdminReply(false, ["administration is disabled on this node (raft-actors.administration.enabled)"]));
             _ = done.PipeTo(asker, Self, failure: e => new AdminReply(false, [e.GetBaseException().Message]));
         }

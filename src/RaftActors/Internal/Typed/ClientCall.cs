@@ -84,5 +84,6 @@ internal sealed class CommandCall(IActorRef sender, TimeSpan deadline, ReadOnlyM
     public override object Message(TimeSpan patience) => new Propose(Data, Forward: false, Timeout: patience) { Session = Serial };
 
     public override Exception TimeUp() =>
-        new ProposalFailedException(IsUncertain ? new OutcomeUnknown("no member answered in time") : LastAnswer);
+        new ProposalFailedException(
+            IsUncertain ? new OutcomeUnknown("no member answered in time; the command may have been executed") : LastAnswer);
 }

@@ -6,10 +6,14 @@ namespace RaftActors.Internal.Typed;
 /// <summary>Which member a client asks: the leader as far as it is known, otherwise one after the other.</summary>
 internal sealed class MemberContacts
 {
+    private static readonly TimeSpan ForwardFor = TimeSpan.FromMinutes(1);
+
+    private readonly Dictionary<Address, bool> _hasEverAnswered = [];
     private readonly ExtendedActorSystem _system;
     private readonly Address[] _members;
     private readonly string _path;
     private int _last;
+    private TimeSpan _forwardUntil;
 
     public MemberContacts(ExtendedActorSystem system, StreamClientOptions options)
     {
@@ -26,11 +30,25 @@ internal sealed class MemberContacts
 
     public ActorSelection Selection => _system.ActorSelection($"{Current}{_path}");
 
+    /// <summary>The leader cannot be reached from here, as behind a forwarded port, so members are asked to forward commands.</summary>
+    public bool NeedsForwarding => _system.Scheduler.MonotonicClock < _forwardUntil;
+
+    /// <summary>An attempt has ended, with an answer or without.</summary>
+    public void Record(Address member, bool hasAnswered) =>
+        _hasEverAnswered[member] = hasAnswered || _hasEverAnswered.GetValueOrDefault(member);
+
     /// <summary>A member says that the leader is there. True when that is news.</summary>
     public bool Follow(string leader, Address member)
     {
         // Members know each other by host and port; their actor system may have another name than this one.
         Address address = PeerAddress.Resolve(leader, member);
+        if (!_hasEverAnswered.GetValueOrDefault(address, true))
+        {
+            _forwardUntil = _system.Scheduler.MonotonicClock + ForwardFor;
+            Current = member;
+            return true;
+        }
+
         bool isNews = !address.Equals(Current);
         Current = address;
         return isNews;

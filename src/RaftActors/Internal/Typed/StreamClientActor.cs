@@ -176,8 +176,14 @@ internal sealed class StreamClientActor : UntypedActor, IWithTimers
             _members.Selection.Tell(new ClientTrace(serial, span.Context), ActorRefs.NoSender);
         }
 
+        object message = call.Message(patience);
+        if (message is Propose propose && _members.NeedsForwarding)
+        {
+            message = propose with { Forward = true };
+        }
+
         // The member has an answer of its own when the time is up, which says more than silence.
-        _ = _members.Selection.Ask<object>(call.Message(patience), patience * 1.25).PipeTo(
+        _ = _members.Selection.Ask<object>(message, patience * 1.25).PipeTo(
             Self,
             success: answer => new Answered(call, attempt, now, member, answer),
             failure: _ => new Answered(call, attempt, now, member, null));
@@ -185,6 +191,7 @@ internal sealed class StreamClientActor : UntypedActor, IWithTimers
 
     private void Take(Answered answered)
     {
+        _members.Record(answered.Member, answered.Answer is not null);
         answered.Call.AttemptTook(Now - answered.SentAt, _options.Timeout);
         switch (answered.Call, answered.Answer)
         {
@@ -199,6 +206,15 @@ internal sealed class StreamClientActor : UntypedActor, IWithTimers
                 _format.Learn(opened, Now);
                 _commands.Begin(session);
                 Pump();
+                break;
+            case (OpeningCall, ProposalRefused { Code: RefusalCode.Invalid } denied):
+                // This client lacks the right, and repeating will not change that.
+                foreach (CommandCall waiting in _commands.Waiting.ToArray())
+                {
+                    End(waiting, new Status.Failure(new ProposalFailedException(denied)));
+                }
+
+                _opening = null;
                 break;
             case (_, NotLeader { LeaderAddress: { } leader })
                 when _members.Follow(leader, answered.Member) && answered.Call.Redirects++ < MostRedirects:

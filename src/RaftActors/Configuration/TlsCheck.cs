@@ -1,0 +1,137 @@
+using System.Net;
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Event;
+using Akka.Remote;
+using Akka.Remote.Transport.DotNetty;
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Network;
+
+namespace RaftActors.Configuration;
+
+/// <summary>Refuses settings under which TLS is meant but would not be in force, and warns of those that work but are unsafe.</summary>
+internal static class TlsCheck
+{
+    private const string Transports = "akka.remote.enabled-transports";
+    private const string DefaultSection = "akka.remote.dot-netty.tcp";
+    private const string OwnTransport = "RaftActors.Transport.TcpTransport";
+
+    /// <summary>The section of the transport that gives the system its default address.</summary>
+    public static string SectionOf(Config config) => config.GetStringList(Transports, []).FirstOrDefault(DefaultSection);
+
+    public static bool IsOn(Config config, string key) => ScalarText.TryReadSwitch(Text(config, key), out bool isOn) && isOn;
+
+    /// <summary>Also works on a part of a configuration.</summary>
+    /// <exception cref="RaftConfigurationException">A TLS key is misspelt or misplaced.</exception>
+    public static void CheckKeys(Config config)
+    {
+        if (NearMisses.Find(config, SectionOf(config)).FirstOrDefault(m => m.IsTls) is ({ } key, var meant, _))
+        {
+            throw new RaftConfigurationException(
+                key, null, $"there is no such setting, so TLS would not be set up as intended; the nearest is '{meant}'");
+        }
+    }
+
+    /// <summary>Checks the complete configuration of an actor system.</summary>
+    /// <exception cref="RaftConfigurationException">A TLS key is wrong, or another setting defeats <c>ssl.required</c>.</exception>
+    public static void Check(Config config)
+    {
+        CheckKeys(config);
+        string inUse = SectionOf(config);
+        string section = AsksForTls(config, inUse) ? inUse : DefaultSection;
+        if (!AsksForTls(config, section))
+        {
+            return;
+        }
+
+        Require(section == inUse && config.GetStringList(Transports, []).Count == 1, Transports, $"list only {section}");
+        Require(UsesOwnTransport(config, section), $"{section}.transport-class", $"be \"{OwnTransport}, RaftActors.Transport\"");
+        foreach (string key in (string[])["enable-ssl", "ssl.required", "ssl.require-mutual-authentication"])
+        {
+            Require(IsOn(config, $"{section}.{key}"), $"{section}.{key}", "be on");
+        }
+
+        Require(!IsOn(config, $"{section}.ssl.suppress-validation"), $"{section}.ssl.suppress-validation", "be off");
+        Require(Text(config, $"{section}.ssl.trusted-authorities").Length > 0, $"{section}.ssl.trusted-authorities", "name a file");
+    }
+
+    /// <summary>Checks a running system that is about to host members, and logs its warnings.</summary>
+    /// <exception cref="RaftConfigurationException">As <see cref="Check"/>, or rights are configured and cannot be enforced.</exception>
+    public static void CheckNode(ExtendedActorSystem system, RemoteSettings remoting)
+    {
+        Config config = system.Settings.Config;
+        string section = SectionOf(config);
+        NetworkLogLines log = new(Logging.GetLogger(system, typeof(TlsCheck)));
+        if (TransportAdapter.Of(system) is null)
+        {
+            Check(config);
+            Require(!config.HasPath($"{section}.ssl.rights"), $"{section}.applied-adapters", $"list {AdapterProvider.Name}");
+            if (remoting.UsePassiveConnections && remoting.Adapters.ContainsKey(AdapterProvider.Name))
+            {
+                log.AdapterMissing(section);
+            }
+        }
+
+        foreach ((string key, string meant, _) in NearMisses.Find(config, section))
+        {
+            log.NearMiss(key, meant);
+        }
+
+        DotNettySslSetup? setup = system.Settings.Setup.Get<DotNettySslSetup>() is { HasValue: true } given ? given.Value : null;
+        if (WhyUnsafe(config, setup) is { } problem)
+        {
+            log.Unsafe(problem);
+        }
+    }
+
+    /// <summary>The most serious weakness of the settings; null if there is none.</summary>
+    public static string? WhyUnsafe(Config config, DotNettySslSetup? setup)
+    {
+        string section = SectionOf(config);
+        string ssl = $"{section}.ssl";
+        if (!IsOn(config, $"{section}.enable-ssl"))
+        {
+            string host = Text(config, $"{section}.hostname") is { Length: > 0 } named ? named : "0.0.0.0";
+            bool hasCertificate = setup is not null || Text(config, $"{ssl}.certificate.path").Length > 0
+                || Text(config, $"{ssl}.certificate.thumbprint").Length > 0;
+            return hasCertificate ? $"a certificate is set, but {section}.enable-ssl is off, so connections are plaintext, without TLS"
+                : IsLoopback(host) ? null
+                : $"this node listens on {host} in plaintext, without TLS, so anyone who reaches the port controls the process";
+        }
+
+        if (IsOn(config, $"{ssl}.required"))
+        {
+            return null;
+        }
+
+        return !(setup?.RequireMutualAuthentication ?? IsOn(config, $"{ssl}.require-mutual-authentication"))
+                ? $"{ssl}.require-mutual-authentication is off, so peers without a certificate have all rights"
+            : setup?.CustomValidator is not null ? null
+            : setup?.SuppressValidation ?? IsOn(config, $"{ssl}.suppress-validation")
+                ? $"{ssl}.suppress-validation is on, so any certificate has all rights"
+            : Text(config, $"{ssl}.trusted-authorities").Length == 0
+                ? $"{ssl}.trusted-authorities is empty, so a certificate from any public authority has all rights"
+            : UsesOwnTransport(config, section) ? null
+            : $"only {OwnTransport} reads {ssl}.trusted-authorities, so a certificate from any public authority has all rights";
+    }
+
+    private static bool AsksForTls(Config config, string section) =>
+        IsOn(config, $"{section}.ssl.required") || config.HasPath($"{section}.ssl.rights");
+
+    private static bool UsesOwnTransport(Config config, string section) =>
+        Text(config, $"{section}.transport-class").StartsWith(OwnTransport, StringComparison.Ordinal);
+
+    private static bool IsLoopback(string host) =>
+        host.Equals("localhost", StringComparison.OrdinalIgnoreCase)
+        || (IPAddress.TryParse(host, out IPAddress? ip) && IPAddress.IsLoopback(ip));
+
+    private static string Text(Config config, string key) => config.GetString(key, "") ?? "";
+
+    private static void Require(bool holds, string key, string what)
+    {
+        if (!holds)
+        {
+            throw new RaftConfigurationException(key, null, $"must {what}, because Raft:Tls, ssl.required or ssl.rights is set");
+        }
+    }
+}

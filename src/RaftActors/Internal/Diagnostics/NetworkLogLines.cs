@@ -1,0 +1,42 @@
+using Akka.Actor;
+using Akka.Event;
+
+namespace RaftActors.Internal.Diagnostics;
+
+/// <summary>The log lines about connections and their security. Those that a peer can cause are rate-limited. Thread-safe.</summary>
+internal sealed class NetworkLogLines(ILoggingAdapter log)
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
+
+    private readonly RateLimitedLog _denied = new(Interval);
+    private readonly RateLimitedLog _closed = new(Interval);
+
+    private static TimeSpan Now => TimeSpan.FromMilliseconds(Environment.TickCount64);
+
+    public void Denied(Address remote, string reason)
+    {
+        if (_denied.MayWrite(Now, out long suppressed))
+        {
+            log.Event(115).Warning("Refused [{Remote}]: {Reason} ({Suppressed} more since the last such line)", remote, reason, suppressed);
+        }
+    }
+
+    public void Closed(Address remote, string reason)
+    {
+        if (_closed.MayWrite(Now, out long suppressed))
+        {
+            log.Event(116).Info(
+                "Closed the connection with [{Remote}]: {Reason} ({Suppressed} more since the last such line)", remote, reason, suppressed);
+        }
+    }
+
+    public void Unsafe(string problem) => log.Event(117).Warning("Unsafe remoting: {Problem}. See docs/SECURITY.md.", problem);
+
+    public void NearMiss(string key, string meant) =>
+        log.Event(118).Warning("The setting {Key} is unknown and has no effect. Did you mean {Meant}?", key, meant);
+
+    public void AdapterMissing(string section) => log.Event(119).Warning(
+        "{Section}.applied-adapters does not list raft-actors: consensus shares Akka.Remote's queues with the application, and a node "
+        + "that restarts may not hear its peers. Add it, or set akka.remote.use-passive-connections = off.",
+        section);
+}

@@ -1,0 +1,25 @@
+using Akka.Configuration;
+using Akka.Dispatch;
+
+namespace RaftActors.Internal.Dispatch;
+
+/// <summary>
+/// Runs Akka.Remote, and with it the application's serializers, on threads of its own (serializers.conf). On the .NET thread pool slow
+/// serializers would delay Akka's scheduler, which drives the heartbeats of consensus.
+/// </summary>
+internal sealed class RemotingExecutor(Config config, IDispatcherPrerequisites prerequisites)
+    : ExecutorServiceConfigurator(config, prerequisites)
+{
+    private const int MaxThreads = 32;
+
+    public override ExecutorService Produce(string id) => new RemotingThreads(id);
+
+    private sealed class RemotingThreads(string id) : WorkerThreads(id)
+    {
+        protected override int Most => MaxThreads;
+
+        public override void Execute(IRunnable run) => Queue(run);
+
+        protected override void Run(IRunnable work) => work.Run();
+    }
+}

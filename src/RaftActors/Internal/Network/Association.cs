@@ -1,0 +1,323 @@
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using Akka.Actor;
+using Akka.Event;
+using Akka.Remote.Transport;
+using Akka.Serialization;
+using Google.Protobuf;
+using RaftActors.Remoting;
+
+namespace RaftActors.Internal.Network;
+
+/// <summary>
+/// One connection, between Akka.Remote and the transport. It enforces the peer's rights, delivers peer frames directly, and closes
+/// connections that Akka.Remote would keep although they no longer work.
+/// </summary>
+internal sealed class Association : AssociationHandle, IHandleEventListener
+{
+    // For Akka.Remote to forget a client's old connection. If that takes longer, it dials back, and TransportAdapter takes over.
+    private static readonly TimeSpan ForgetTime = TimeSpan.FromMilliseconds(200);
+
+    private readonly TransportAdapter _adapter;
+    private readonly AssociationHandle _connection;
+    private readonly PeerRights? _rights;
+    private volatile IHandleEventListener? _akka;
+    private volatile Endpoint? _peer;
+    private volatile bool _isClient;
+    private byte[] _senderPath = [];
+    private IActorRef? _sender;
+    private int _silentTicks;
+    private bool _isClosed;
+
+    /// <param name="adapter">The owner.</param>
+    /// <param name="connection">The transport's connection.</param>
+    /// <param name="dialled">The address that this node connected to; null for an inbound connection.</param>
+    public Association(TransportAdapter adapter, AssociationHandle connection, Endpoint? dialled = null)
+        : base(connection.LocalAddress, connection.RemoteAddress)
+    {
+        _adapter = adapter;
+        _connection = connection;
+        _rights = adapter.Policy?.RightsOf((connection as IServiceProvider)?.GetService(typeof(X509Certificate2)) as X509Certificate2);
+        IsInbound = dialled is null;
+        Outbox = new Outbox(connection);
+        _ = StartAsync();
+    }
+
+    public bool IsInbound { get; }
+
+    public Outbox Outbox { get; }
+
+    public bool IsClosed => Volatile.Read(ref _isClosed);
+
+    /// <summary>What the peer calls itself; null before its handshake.</summary>
+    public Endpoint? Origin { get; private set; }
+
+    /// <summary>The peer's process; null before its handshake.</summary>
+    public long? Uid { get; private set; }
+
+    /// <summary>
+    /// A connection in the opposite direction was open at the same time. Akka.Remote then stops reading from the one that it dialled,
+    /// for good. If the other side has given up its own connection and writes to this one, the dialler is deaf while heartbeats flow.
+    /// </summary>
+    public bool IsCrossed { get; set; }
+
+    private AssociationTable Table => _adapter.Associations;
+
+    // Akka.Remote answers on an inbound connection only if it does not remember an earlier one, and forgets peers that have shut down.
+    private bool EndsAsShutdown => IsInbound && _isClient && _peer is { } peer && Table.MayForget(peer);
+
+    /// <summary>Registers the connection under the peer's address, or closes it and returns why.</summary>
+    public string? Admit(Endpoint peer)
+    {
+        IEnumerable<PeerRights> connected = Table.With(peer).Select(a => a._rights!);
+        if (_adapter.Policy?.WhyNotAt(peer, _rights!, IsInbound, Table.RouteTo(peer) is not null, connected) is { } refusal)
+        {
+            _adapter.Log.Denied(RemoteAddress, refusal);
+            End(null);
+            return refusal;
+        }
+
+        _peer = peer;
+        Table.Add(peer, this);
+        return null;
+    }
+
+    public override bool Write(ByteString payload)
+    {
+        if (_peer is not { } peer || !WireEnvelope.TryRead(payload.Span, out WireEnvelope envelope))
+        {
+            return Outbox.Write(payload);
+        }
+
+        if (_rights?.MayReceive(envelope.Message) == false)
+        {
+            return true;
+        }
+
+        if (envelope.IsSystemMessage)
+        {
+            Table.RecordSystemMessage(peer);
+        }
+
+        if (!Outbox.Write(Origin is { } origin && origin != peer ? envelope.Readdress(origin) ?? payload : payload))
+        {
+            return false;
+        }
+
+        if (IsInbound && IsCrossed)
+        {
+            CloseCrossed(peer);
+        }
+        else if (_adapter.MayBypassAkka && _rights?.IsMember != false)
+        {
+            Table.RouteTo(peer)?.Written(this, envelope.Message);
+        }
+
+        return true;
+    }
+
+    [Obsolete("Use the method that states reasons to make sure disassociation reasons are logged.")]
+    public override void Disassociate() => End(null);
+
+    public void Close(string reason)
+    {
+        if (!IsClosed)
+        {
+            _adapter.Log.Closed(RemoteAddress, reason);
+            End(null);
+        }
+    }
+
+    /// <summary>Called every second for connections with members. Counts ticks, so that a pause of this process blames no peer.</summary>
+    public void Tick(int maxSilentTicks)
+    {
+        int silent = Interlocked.Increment(ref _silentTicks);
+        if (silent > maxSilentTicks)
+        {
+            Close($"the member has been silent for {maxSilentTicks} s");
+        }
+        else if (Volatile.Read(ref _sender) is not null)
+        {
+            // Akka.Remote does not see the frames that bypass it, and its own heartbeats may wait for the application's serializers.
+            _ = Outbox.Write(ControlPdu.Heartbeat);
+            if (silent == 1)
+            {
+                _akka?.Notify(new InboundPayload(ControlPdu.Heartbeat));
+            }
+        }
+    }
+
+    public void Notify(IHandleEvent ev)
+    {
+        if (IsClosed)
+        {
+            return;
+        }
+
+        try
+        {
+            switch (ev)
+            {
+                case InboundPayload pdu:
+                    Volatile.Write(ref _silentTicks, 0);
+                    Receive(pdu);
+                    break;
+                case Disassociated lost:
+                    End(lost);
+                    break;
+                default:
+                    _akka!.Notify(ev);
+                    break;
+            }
+        }
+        catch (InvalidDataException e)
+        {
+            Close(e.Message);
+        }
+    }
+
+    private async Task StartAsync()
+    {
+        _akka = await ReadHandlerSource.Task.ConfigureAwait(false);
+        _connection.ReadHandlerSource.TrySetResult(this);
+        if (IsClosed)
+        {
+            _akka.Notify(new Disassociated(DisassociateInfo.Unknown));
+        }
+    }
+
+    private void Receive(InboundPayload pdu)
+    {
+        int command = ControlPdu.CommandOf(pdu.Payload.Span);
+        if (WireEnvelope.TryRead(pdu.Payload.Span, out WireEnvelope envelope))
+        {
+            Receive(pdu, envelope, Origin is null || command != 0 ? throw new InvalidDataException("it skipped the handshake") : _peer!);
+        }
+        else if (command == ControlPdu.Associate)
+        {
+            ReceiveHandshake(pdu);
+        }
+        else if (command == ControlPdu.Disassociate && EndsAsShutdown)
+        {
+            End(null);
+        }
+        else
+        {
+            _akka!.Notify(pdu);
+        }
+    }
+
+    private void ReceiveHandshake(InboundPayload pdu)
+    {
+        (Endpoint origin, long uid) = Origin is null
+            ? ControlPdu.ReadHandshake(pdu.Payload.Span)
+            : throw new InvalidDataException("it repeated the handshake");
+        (Origin, Uid) = (origin, uid);
+        if (IsInbound && Admit(origin) is not null)
+        {
+            return;
+        }
+
+        // Akka.Remote now stops reading the peer's earlier connection but goes on writing to it, though it may be half-open.
+        Association[] replaced = [.. Table.With(origin).Where(a => IsInbound && a.IsInbound && a.Uid == uid && !ReferenceEquals(a, this))];
+        Array.ForEach(replaced, a => a.Close("the peer has opened a new connection"));
+        if (Array.Exists(replaced, a => a.EndsAsShutdown))
+        {
+            _adapter.ActorSystem.Scheduler.Advanced.ScheduleOnce(ForgetTime, () => _akka!.Notify(pdu));
+        }
+        else
+        {
+            _akka!.Notify(pdu);
+        }
+    }
+
+    private void Receive(InboundPayload pdu, WireEnvelope envelope, Endpoint peer)
+    {
+        if (_rights?.WhyNot(envelope, peer) is { } refusal)
+        {
+            Refuse(envelope, refusal);
+            return;
+        }
+
+        if (envelope.IsSystemMessage)
+        {
+            Table.RecordSystemMessage(peer);
+        }
+
+        if (!TryDeliver(envelope))
+        {
+            WireMessage content = envelope.Message.Content;
+            _isClient |= content.IsOfClients || content.IsOfOperators;
+            _akka!.Notify(envelope.Readdress(_adapter.Own) is { } readdressed ? new InboundPayload(readdressed) : pdu);
+        }
+
+        if (!IsInbound && IsCrossed)
+        {
+            CloseCrossed(peer);
+        }
+    }
+
+    private bool TryDeliver(WireEnvelope envelope)
+    {
+        if (envelope is not { Message.IsPeerFrame: true, IsSystemMessage: false, HasAck: false, Sender.IsEmpty: false }
+            || _adapter is not { MayBypassAkka: true, Receiver: { } receiver }
+            || !envelope.Recipient.SequenceEqual(receiver.AsRecipient)
+            || !envelope.Message.Manifest.SequenceEqual("F1"u8))
+        {
+            return false;
+        }
+
+        if (!envelope.Sender.SequenceEqual(_senderPath))
+        {
+            _senderPath = envelope.Sender.ToArray();
+            _sender = _adapter.ActorSystem.Provider.ResolveActorRef(Encoding.UTF8.GetString(_senderPath));
+        }
+
+        receiver.Actor.Tell(new PeerFrame(envelope.Message.Bytes.ToArray()), _sender);
+        return true;
+    }
+
+    private void Refuse(WireEnvelope request, string reason)
+    {
+        _adapter.Log.Denied(RemoteAddress, reason);
+        if (!request.Sender.IsEmpty
+            && PeerRights.RefusalOf(request.Message.Content, reason) is { } answer
+            && _adapter.ActorSystem.Serialization.FindSerializerFor(answer) is SerializerWithStringManifest serializer)
+        {
+            WireMessage message =
+                new(serializer.Identifier, Encoding.UTF8.GetBytes(serializer.Manifest(answer)), serializer.ToBinary(answer));
+            _ = Outbox.Write(new WireEnvelope { Recipient = request.Sender, Message = message }.ToPdu());
+        }
+    }
+
+    private void CloseCrossed(Endpoint peer) =>
+        Array.ForEach(Table.With(peer), a => a.Close("both sides connected at once and disagree about which connection to use"));
+
+    /// <param name="lost">The transport's event, if the peer or the network ended the connection.</param>
+    private void End(Disassociated? lost)
+    {
+        if (Interlocked.Exchange(ref _isClosed, true))
+        {
+            return;
+        }
+
+        Outbox.Close();
+        if (_peer is { } peer)
+        {
+            Table.Remove(peer, this);
+            if (Origin is null && lost is null)
+            {
+                Table.RecordAbandonedDial(peer);
+            }
+            else if (Origin is null)
+            {
+                Table.RecordFailure(peer, _adapter.SchemeIdentifier.Contains("ssl", StringComparison.Ordinal)
+                    ? "it closed the connection after the TLS handshake, so it probably refuses this side's certificate; its log says why"
+                    : "it closed the connection without a handshake, so it probably requires TLS, which this side is not configured for");
+            }
+        }
+
+        _akka?.Notify(EndsAsShutdown ? new Disassociated(DisassociateInfo.Shutdown) : lost ?? new Disassociated(DisassociateInfo.Unknown));
+        _connection.Disassociate("the association has ended", NoLogger.Instance);
+    }
+}

@@ -1,0 +1,117 @@
+using System.Runtime.CompilerServices;
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Event;
+using Akka.Remote.Transport;
+using RaftActors.Configuration;
+using RaftActors.Internal.Diagnostics;
+
+namespace RaftActors.Internal.Network;
+
+/// <summary>
+/// Sits between Akka.Remote and its TCP transport, and wraps each connection in an <see cref="Association"/>. It changes neither
+/// addresses nor bytes on the wire, so the peer needs no counterpart. docs/TRANSPORT.md explains what it is for.
+/// </summary>
+internal sealed class TransportAdapter(Transport inner, ExtendedActorSystem system) : Transport
+{
+    private const string FailureDetector = "akka.remote.transport-failure-detector";
+    private const int MemberPauseSeconds = 4;
+
+    private static readonly TimeSpan Tick = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan AkkaDefaultPause = TimeSpan.FromSeconds(120);
+    private static readonly ConditionalWeakTable<ActorSystem, TransportAdapter> BySystem = new();
+
+    private ICancelable? _ticks;
+
+    public override string SchemeIdentifier => inner.SchemeIdentifier;
+
+    public override long MaximumPayloadBytes => inner.MaximumPayloadBytes;
+
+    public ExtendedActorSystem ActorSystem => system;
+
+    public AssociationTable Associations { get; } = new();
+
+    public NetworkLogLines Log { get; } = new(Logging.GetLogger(system, typeof(TransportAdapter)));
+
+    /// <summary>Null if every peer has all rights.</summary>
+    public AccessPolicy? Policy { get; private set; }
+
+    public Endpoint Own { get; private set; } = new("", "", 0);
+
+    /// <summary>False beside other adapters, such as Akka's throttler, which must see every message.</summary>
+    public bool MayBypassAkka { get; private set; }
+
+    /// <summary>Null until the extension has started.</summary>
+    public FrameReceiver? Receiver { get; set; }
+
+    /// <summary>Null if the system was created without the adapter.</summary>
+    public static TransportAdapter? Of(ActorSystem system) => BySystem.TryGetValue(system, out TransportAdapter? adapter) ? adapter : null;
+
+    public override bool IsResponsibleFor(Address remote) => inner.IsResponsibleFor(remote);
+
+    public override Task<bool> ManagementCommand(object message) => inner.ManagementCommand(message);
+
+    public override async Task<(Address, TaskCompletionSource<IAssociationEventListener>)> Listen()
+    {
+        // Here, because the port is still closed, and Akka.Remote reports a failure of this task but not one of the constructor.
+        Config config = system.Settings.Config;
+        TlsCheck.Check(config);
+        Policy = AccessPolicy.Read(config, system.Name);
+        MayBypassAkka = config.GetStringList($"{TlsCheck.SectionOf(config)}.applied-adapters", []) is [AdapterProvider.Name];
+
+        (Address address, TaskCompletionSource<IAssociationEventListener> below) = await inner.Listen().ConfigureAwait(false);
+        Own = Endpoint.Of(address);
+        BySystem.TryAdd(system, this);
+
+        // A pause that the application has set applies to members too, and Akka.Remote enforces it.
+        int maxSilentTicks = config.GetTimeSpan($"{FailureDetector}.acceptable-heartbeat-pause") == AkkaDefaultPause
+            ? (int)Math.Ceiling(config.GetTimeSpan($"{FailureDetector}.heartbeat-interval") / Tick) + MemberPauseSeconds
+            : int.MaxValue;
+        _ticks = system.Scheduler.Advanced.ScheduleRepeatedlyCancelable(Tick, Tick, () => Associations.Tick(maxSilentTicks));
+
+        TaskCompletionSource<IAssociationEventListener> above = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        _ = AcceptAsync(above.Task, below);
+        return (address, above);
+    }
+
+    public override async Task<AssociationHandle> Associate(Address remoteAddress)
+    {
+        Endpoint peer = Endpoint.Of(remoteAddress);
+        Association[] existing = Associations.With(peer);
+        try
+        {
+            Association association = new(this, await inner.Associate(remoteAddress).ConfigureAwait(false), peer);
+            return association.Admit(peer) is { } refusal
+                ? throw new InvalidAssociationException($"Cannot connect to [{remoteAddress}]: {refusal}.")
+                : association;
+        }
+        catch (Exception e)
+        {
+            Associations.RecordFailure(peer, e.GetBaseException().Message);
+
+            // Akka.Remote only reads from the connection of a peer that has reconnected, and dials back for ever. After this failure it
+            // answers on the peer's next connection, so have the peer open one.
+            foreach (Association unanswered in existing.Where(a => a.IsInbound && Associations.RouteTo(peer) is null))
+            {
+                unanswered.Close("the peer cannot be dialled back");
+            }
+
+            throw;
+        }
+    }
+
+    public override Task<bool> Shutdown()
+    {
+        _ticks?.Cancel();
+        return inner.Shutdown();
+    }
+
+    private async Task AcceptAsync(Task<IAssociationEventListener> above, TaskCompletionSource<IAssociationEventListener> below) =>
+        below.TrySetResult(new Acceptor(this, await above.ConfigureAwait(false)));
+
+    private sealed class Acceptor(TransportAdapter adapter, IAssociationEventListener above) : IAssociationEventListener
+    {
+        public void Notify(IAssociationEvent ev) =>
+            above.Notify(ev is InboundAssociation inbound ? new InboundAssociation(new Association(adapter, inbound.Association)) : ev);
+    }
+}
