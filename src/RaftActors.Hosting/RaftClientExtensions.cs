@@ -27,8 +27,15 @@ public static class RaftClientExtensions
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
         RaftClientOptions options = new();
         configure?.Invoke(options);
+        builder.AddHocon(RaftTransport.Config, HoconAddMode.Append);
+        if (options.Tls is { } tls)
+        {
+            // The transport adapter among these settings enforces the options.
+            builder.AddHocon(tls.ToConfig([]).WithFallback(RaftSettings.Serializers()), HoconAddMode.Append);
+        }
+
         return builder
-            .AddHocon(RaftTransport.Config.WithFallback(RaftSettings.Serializers()), HoconAddMode.Append)
+            .WithActors((system, _) => RemotingCheck.Check(system.Settings.Config))
             .WithActors((system, registry) => registry.Register<TCommand>(system.ActorOf(
                 StreamClient.Props<TCommand>(system, new StreamClientOptions
                 {

@@ -11,6 +11,9 @@ public sealed class RaftClientOptions
     /// </summary>
     public IReadOnlyList<string> Members { get; set; } = [];
 
+    /// <summary>Mutual TLS for all remoting of this actor system; null to leave it as it is, as on a node of <c>WithRaft</c>.</summary>
+    public RaftTlsOptions? Tls { get; set; }
+
     /// <inheritdoc cref="StreamClientOptions.Timeout"/>
     public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(10);
 

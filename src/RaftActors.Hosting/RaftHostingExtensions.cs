@@ -4,7 +4,7 @@ using Akka.Event;
 using Akka.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
-using RaftActors.Configuration;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using RaftActors.Hosting.Health;
 using RaftActors.Remoting;
 
@@ -15,7 +15,8 @@ public static class RaftHostingExtensions
 {
     /// <summary>
     /// Makes this actor system a node that can run streams: remoting at its address, a write-ahead log and snapshot files below its data path, health checks "raft-live" and "raft-ready".
-    /// What the application configures itself wins. When the host stops, the node finishes what is open and hands over leadership.
+    /// What the application configures itself wins; docs/HOSTING.md lists every change.
+    /// When the host stops, the node finishes what is open and hands over leadership.
     /// </summary>
     /// <param name="builder">The actor system's builder.</param>
     /// <param name="configure">Sets the node's id, the nodes and the data path.</param>
@@ -26,6 +27,7 @@ public static class RaftHostingExtensions
         RaftNodeOptions options = new();
         configure(options);
         builder.AddHocon(options.ToConfig(), HoconAddMode.Append).WithRaftHealthChecks();
+        builder.WithActors((system, _) => NodeConfiguration.CheckAddress((ExtendedActorSystem)system));
 
         // The application's own filter stays: only one can be there.
         return builder.Setups.Any(s => s is LogFilterSetup) ? builder : builder.AddSetup(new LogFilterSetup([new PeerLogFilter()]));
@@ -38,18 +40,7 @@ public static class RaftHostingExtensions
     public static AkkaConfigurationBuilder WithRaft(this AkkaConfigurationBuilder builder, IConfiguration section)
     {
         ArgumentNullException.ThrowIfNull(section);
-        string path = (section as IConfigurationSection)?.Path ?? string.Empty;
-        return builder.WithRaft(options =>
-        {
-            try
-            {
-                section.Bind(options, binder => binder.ErrorOnUnknownConfiguration = true);
-            }
-            catch (InvalidOperationException e)
-            {
-                throw new RaftConfigurationException(path, null, e.Message, e);
-            }
-        });
+        return builder.WithRaft(options => NodeConfiguration.Bind(section, options));
     }
 
     /// <summary>Starts a stream when the actor system is up; the host is started when its journal is read. Its state machine is made by the application's container.</summary>
@@ -106,11 +97,27 @@ public static class RaftHostingExtensions
     public static RaftStream<TCommand, TResult> GetRaftStream<TCommand, TResult>(this ActorSystem system, string name)
         where TCommand : notnull => system.GetRaftStream(name).Typed<TCommand, TResult>(system);
 
-    /// <summary>Lets constructors and endpoints ask for the typed stream itself.</summary>
+    /// <summary>
+    /// Lets constructors and endpoints ask for the typed stream, also as <c>[FromKeyedServices(name)]</c>. The key is required when
+    /// several streams have the same types.
+    /// </summary>
     /// <typeparam name="TCommand">The base type of all commands.</typeparam>
     /// <typeparam name="TResult">What a command answers.</typeparam>
     /// <param name="services">The application's services.</param>
     /// <param name="name">The name that <see cref="WithRaftStream{TStateMachine}"/> got.</param>
     public static IServiceCollection AddRaftStream<TCommand, TResult>(this IServiceCollection services, string name)
-        where TCommand : notnull => services.AddSingleton(provider => provider.GetRequiredService<ActorSystem>().GetRaftStream<TCommand, TResult>(name));
+        where TCommand : notnull
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        ArgumentException.ThrowIfNullOrWhiteSpace(name);
+        services.TryAddKeyedSingleton(
+            name, (provider, _) => provider.GetRequiredService<ActorSystem>().GetRaftStream<TCommand, TResult>(name));
+        object[] names =
+            [.. services.Where(s => s.ServiceType == typeof(RaftStream<TCommand, TResult>)).Select(s => s.ServiceKey).OfType<string>()];
+        return services.AddSingleton(provider => names.Length == 1
+            ? provider.GetRequiredKeyedService<RaftStream<TCommand, TResult>>(name)
+            : throw new InvalidOperationException(
+                $"RaftStream<{typeof(TCommand).Name}, {typeof(TResult).Name}> is registered for the streams {string.Join(", ", names)}. "
+                + $"Say which one is meant, for instance with [FromKeyedServices(\"{name}\")]."));
+    }
 }

@@ -24,7 +24,10 @@ public sealed class RaftNodeOptions
     /// <summary>The address to listen on, when it is not the host of this node in <see cref="Nodes"/>, for instance <c>0.0.0.0</c> in a container.</summary>
     public string? ListenOn { get; set; }
 
-    /// <summary>More settings as HOCON; they win over everything here.</summary>
+    /// <summary>Mutual TLS and rights; null for plaintext, unless the application configures TLS in another way.</summary>
+    public RaftTlsOptions? Tls { get; set; }
+
+    /// <summary>More settings as HOCON, read strictly. They win over everything here, but cannot weaken <see cref="Tls"/>.</summary>
     public string? Hocon { get; set; }
 
     internal Config ToConfig()
@@ -37,7 +40,7 @@ public sealed class RaftNodeOptions
             akka.actor.provider = remote
             akka.remote {
               retry-gate-closed-for = 200 ms
-              transport-failure-detector { heartbeat-interval = 1 s, acceptable-heartbeat-pause = 4 s }
+              transport-failure-detector.heartbeat-interval = 1 s
               dot-netty.tcp {
                 hostname = {{Quoted(ListenOn ?? host)}}
                 public-hostname = {{Quoted(host)}}
@@ -56,7 +59,7 @@ public sealed class RaftNodeOptions
               snapshot-store.file.directory = {{Quoted(Path.Combine(data, "snapshots"))}}
             }
             """);
-        Config more = string.IsNullOrWhiteSpace(Hocon) ? Config.Empty : ConfigurationFactory.ParseString(Hocon);
+        Config more = NodeConfiguration.Overrides(this);
         return more.WithFallback(RaftTransport.Config).WithFallback(own).WithFallback(RaftSettings.Serializers()).WithFallback(RaftJournal.DefaultConfig());
     }
 

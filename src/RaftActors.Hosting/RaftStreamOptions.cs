@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Text;
-using Akka.Configuration;
 using RaftActors.Configuration;
 
 namespace RaftActors.Hosting;
@@ -44,7 +43,7 @@ public sealed class RaftStreamOptions
         NodeId = node.NodeId,
         Members = Members is null ? [.. node.Nodes.Select(n => new Member(n.Key, MemberKind.Voter, n.Value))] : [.. Members],
         Join = Join,
-        Settings = string.IsNullOrWhiteSpace(Settings) ? null : ConfigurationFactory.ParseString(Settings),
+        Settings = NodeConfiguration.Parse(Settings, $"{nameof(Settings)} of stream {name}"),
         Observer = Observer,
         StateMachine = stateMachine,
     };

@@ -14,7 +14,7 @@ internal sealed class AskedNodesOptions
         AllowMultipleArgumentsPerToken = true,
     };
 
-    private readonly Option<string?> _config = new("--config") { Description = "Take the nodes (raft-actors.nodes) from this HOCON file." };
+    private readonly Option<string?> _config = new("--config") { Description = "Take nodes and TLS from this HOCON or JSON file." };
 
     private readonly Option<string> _system = new("--system")
     {
@@ -51,8 +51,9 @@ internal sealed class AskedNodesOptions
 
         if (addresses.Count == 0)
         {
-            return await RefuseAsync("no node to ask. Give --nodes host:port,... or --config with raft-actors.nodes.", ExitCode.Usage)
-                .ConfigureAwait(false);
+            return await RefuseAsync(
+                "no node to ask. Give --nodes host:port,... or --config with raft-actors.nodes or Raft:Nodes.",
+                ExitCode.Usage).ConfigureAwait(false);
         }
 
         if (addresses.Find(a => !IsAddress(a)) is { } wrong)

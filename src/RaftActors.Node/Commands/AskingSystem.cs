@@ -14,7 +14,9 @@ internal static class AskingSystem
     {
         try
         {
-            Config config = path is null ? ConfigurationFactory.Empty : await NodeSettings.LoadAsync(path, cancellationToken).ConfigureAwait(false);
+            Config config = path is null ? ConfigurationFactory.Empty
+                : AppSettingsFile.TryRead(path) is { } options ? AppSettingsFile.ForAsking(options)
+                : await NodeSettings.LoadAsync(path, cancellationToken).ConfigureAwait(false);
             RemotingCheck.Check(config);
             return config;
         }
@@ -28,7 +30,18 @@ internal static class AskingSystem
     /// <summary>Asks, and gives the exit code: that of the question, or 7 when a node did not answer.</summary>
     public static async Task<int> AskAsync(string name, Config file, Func<RaftAdmin, Task<int>> ask, CancellationToken cancellationToken)
     {
-        using ActorSystem system = await CreateAsync(name, file, cancellationToken).ConfigureAwait(false);
+        ActorSystem created;
+        try
+        {
+            created = await CreateAsync(name, file, cancellationToken).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is not OperationCanceledException)
+        {
+            // A certificate that cannot be read, for instance.
+            return await NodeCommand.FailAsync(e).ConfigureAwait(false);
+        }
+
+        using ActorSystem system = created;
         int code;
         try
         {
@@ -65,10 +78,15 @@ internal static class AskingSystem
             akka.actor.provider = remote
             akka.remote.dot-netty.tcp.hostname = "127.0.0.1"
             akka.remote.dot-netty.tcp.port = 0
+            akka.remote.dot-netty.tcp.public-hostname = ""
+            akka.remote.dot-netty.tcp.public-port = 0
+            akka.remote.retry-gate-closed-for = 500 ms
             akka.extensions = []
             akka.loglevel = OFF
             akka.stdout-loglevel = OFF
-            """).WithFallback(file).WithFallback(RaftTransport.Config);
-        return Task.Run(() => ActorSystem.Create(name, own), cancellationToken);
+            """).WithFallback(file).WithFallback(RaftTransport.Config).WithFallback(RaftSettings.Serializers());
+
+        // Nodes tell peers apart by the address that they announce, and tools on different hosts may get the same port.
+        return Task.Run(() => ActorSystem.Create($"{name}-{Guid.NewGuid():N}", own), cancellationToken);
     }
 }

@@ -1,0 +1,92 @@
+using System.Globalization;
+using Akka.Actor;
+using Akka.Configuration;
+using Microsoft.Extensions.Configuration;
+using RaftActors.Configuration;
+
+namespace RaftActors.Hosting;
+
+/// <summary>Reads and checks <see cref="RaftNodeOptions"/>, for applications and for the <c>raftactors</c> tool alike.</summary>
+internal static class NodeConfiguration
+{
+    private static readonly string[] Roles =
+    [
+        nameof(RaftTlsOptions.Members), nameof(RaftTlsOptions.Operators), nameof(RaftTlsOptions.Clients),
+        nameof(RaftTlsOptions.Applications),
+    ];
+
+    /// <exception cref="RaftConfigurationException">A key is unknown, or a value has the wrong form.</exception>
+    public static void Bind(IConfiguration section, RaftNodeOptions options)
+    {
+        // The binder passes over these, which would leave TLS or rights off.
+        if (section.GetChildren().FirstOrDefault(c => c.Key.Equals(nameof(options.Tls), StringComparison.OrdinalIgnoreCase)) is { } tls)
+        {
+            if (!tls.GetChildren().Any())
+            {
+                throw new RaftConfigurationException(tls.Path, tls.Value, "must be a section with Certificate and Authority, or be absent");
+            }
+
+            if (Roles.Select(tls.GetSection).FirstOrDefault(role => !string.IsNullOrEmpty(role.Value)) is { } single)
+            {
+                throw new RaftConfigurationException(single.Path, single.Value, "must be a list, or for Members a section, not one value");
+            }
+        }
+
+        try
+        {
+            section.Bind(options, binder => binder.ErrorOnUnknownConfiguration = true);
+        }
+        catch (InvalidOperationException e)
+        {
+            throw new RaftConfigurationException((section as IConfigurationSection)?.Path ?? string.Empty, null, e.Message, e);
+        }
+    }
+
+    /// <summary>What <see cref="RaftNodeOptions.Hocon"/> and <see cref="RaftNodeOptions.Tls"/> say.</summary>
+    public static Config Overrides(RaftNodeOptions options)
+    {
+        Config hocon = Parse(options.Hocon, nameof(options.Hocon)) ?? Config.Empty;
+        RemotingCheck.Check(hocon);
+        return options.Tls is { } tls ? hocon.WithFallback(tls.ToConfig(options.Nodes.Keys)) : hocon;
+    }
+
+    /// <summary>Null for an option that is not set.</summary>
+    /// <exception cref="RaftConfigurationException">It is not HOCON; the message gives line and column.</exception>
+    public static Config? Parse(string? hocon, string option)
+    {
+        try
+        {
+            return string.IsNullOrWhiteSpace(hocon) ? null : HoconFile.Parse(hocon, "invalid HOCON");
+        }
+        catch (HoconFileException e)
+        {
+            // Without the value, which may hold a password.
+            throw new RaftConfigurationException(option, null, e.Message, e);
+        }
+    }
+
+    /// <summary>Runs once the actor system exists, because the application may configure remoting after <c>WithRaft</c>.</summary>
+    /// <exception cref="RaftConfigurationException">The system has another address than the one that peers send to.</exception>
+    public static void CheckAddress(ExtendedActorSystem system)
+    {
+        Config config = system.Settings.Config;
+        Address own = system.Provider.DefaultAddress;
+        string node = config.GetString("raft-actors.node-id");
+        if (own.Port is null || config.GetString($"raft-actors.nodes.{node}", null) is not { } listed)
+        {
+            return;
+        }
+
+        string announced = string.Create(CultureInfo.InvariantCulture, $"{own.Host}:{own.Port}");
+        if (!listed[(listed.LastIndexOf('@') + 1)..].Equals(announced, StringComparison.OrdinalIgnoreCase))
+        {
+            Config tcp = config.GetConfig(config.GetStringList("akka.remote.enabled-transports")[0]);
+            throw new RaftConfigurationException(
+                $"{nameof(RaftNodeOptions.Nodes)}:{node}",
+                listed,
+                $"the application's remoting (WithRemoting or HOCON) listens on {tcp.GetString("hostname")}:{tcp.GetString("port")} and "
+                + $"would announce {announced}, so no peer could reach this node. An actor system has one address: give both the same "
+                + "host and port, or set the public host name and port to this node's entry");
+        }
+    }
+}
