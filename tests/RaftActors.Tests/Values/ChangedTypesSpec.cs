@@ -62,6 +62,13 @@ public sealed class ChangedTypesSpec(Codecs codecs) : IClassFixture<Codecs>
     }
 
     [Fact]
+    public void Member_must_be_able_to_widen()
+    {
+        Widened read = codecs.Decode<Widened>(Codecs.Stored("""Old/Widened {"C":[3],"B":2,"A":1}"""));
+        Assert.Equal((1L, (int?)2, 3), (read.A, read.B, read.C[0]));
+    }
+
+    [Fact]
     public void Changed_member_type_must_be_named() =>
         Assert.Contains("member Price", Assert.Throws<InvalidDataException>(() => Read("""Shop/Sell {"Price":1.5}""")).Message);
 
@@ -72,6 +79,8 @@ public sealed class ChangedTypesSpec(Codecs codecs) : IClassFixture<Codecs>
     private IShopCommand Read(string stored) => codecs.Decode<IShopCommand>(Codecs.Stored(stored));
 
     private sealed record Sell(int Price) : IShopCommand;
+
+    private sealed record Widened(long A, int? B, List<int> C);
 
     [FormerName("Send")]
     [RemovedMember("Fax")]

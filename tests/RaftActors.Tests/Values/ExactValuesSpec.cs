@@ -19,6 +19,7 @@ namespace RaftActors.Tests.Values;
 public sealed class ExactValuesSpec(Codecs codecs) : IClassFixture<Codecs>
 {
     [Fact]
+    [Trait("Tier", "Full")]
     public void Random_values_of_random_types_must_arrive_unchanged()
     {
         int seeds = int.Parse(Environment.GetEnvironmentVariable("RAFT_VALUE_SEEDS") ?? "200");
@@ -44,6 +45,7 @@ public sealed class ExactValuesSpec(Codecs codecs) : IClassFixture<Codecs>
         Keeps(new Identified(), v => v.Id);
         Keeps(new Hidden<int>(4), v => v.Reveal());
         Keeps(new Hall { Seats = { ["a1"] = 2 } }, v => v.Seats["A1"]);
+        Keeps((new object(), new Lock()), v => (v.Item1.GetType(), v.Item2.IsHeldByCurrentThread));
         Keeps(Tint.Green, v => v);
         Keeps<int?[]>([1, null], v => v);
         Keeps<Animal>(new Dog("rex", 3) { Legs = 5 }, v => (v, v.Legs, ((Dog)v).Legs));
@@ -62,6 +64,9 @@ public sealed class ExactValuesSpec(Codecs codecs) : IClassFixture<Codecs>
         Keeps(new Box<ImmutableArray<int>>(default), v => v.Value.IsDefault);
         Keeps(new ArraySegment<int>([1, 2, 3], 1, 1), v => v.ToArray());
         Keeps(new ReadOnlyMemory<char>(['a']), v => v.ToArray());
+        Keeps(new System.Collections.Concurrent.ConcurrentBag<int>([1, 2, 3]), v => v.ToArray());
+        Keeps(new ObservableCollection<int>([1, 2]), v => v);
+        Keeps(new ReadOnlySet<int>(new SortedSet<int>([2, 1])), v => v.ToArray());
         Keeps(new Cart("anna") { ["nails"] = 2 }, v => (v.Owner, v["NAILS"]));
         Keeps(new ByName { new Person("ben") }, v => ReferenceEquals(v["ben"], v[0]));
 

@@ -16,6 +16,8 @@ public sealed class RefusedValuesSpec(Codecs codecs) : IClassFixture<Codecs>
     [InlineData(typeof(Box<Random>), "put random values into the command")]
     [InlineData(typeof(Box<CancellationToken?>), "CancellationToken")]
     [InlineData(typeof(Box<nint>), "IntPtr")]
+    [InlineData(typeof(Box<Dictionary<int, int>.KeyCollection>), "would arrive as List<Int32>")]
+    [InlineData(typeof(ILookup<int, int>), "use a list or a dictionary")]
     [InlineData(typeof(IJob), "Run.Work")]
     [InlineData(typeof(CachedHash), "_hashCode")]
     public void Type_must_be_refused_with_the_member_and_the_way_out(Type type, string expected) =>
@@ -29,6 +31,7 @@ public sealed class RefusedValuesSpec(Codecs codecs) : IClassFixture<Codecs>
         Refused(() => codecs.Encode<object>("ab".GroupBy(c => c).First()), "not a supported collection");
         Refused(() => codecs.Encode<object>(new { A = 1 }), "declare a record");
         Refused(() => codecs.Encode<object>(new Xunit.Sdk.ExecutionTimer()), "not one of the application's own types");
+        Refused(() => codecs.Encode<object>(new WithKeys(new Dictionary<int, int>().Keys)), "WithKeys.Keys");
         List<object> inner = [];
         ImmutableList<object> cycle = [inner];
         inner.Add(cycle);
@@ -121,6 +124,8 @@ public sealed class RefusedValuesSpec(Codecs codecs) : IClassFixture<Codecs>
         Assert.True(refusal.Message.Contains(expected), refusal.Message);
         return refusal;
     }
+
+    private sealed record WithKeys(Dictionary<int, int>.KeyCollection Keys);
 
     private sealed record Run(Action Work) : IJob;
 

@@ -68,7 +68,7 @@ internal sealed class LegacyReader(string text, Shape declared, bool recovers)
         }
 
         _isAtKeys = recovers && type.IsAssignableTo(typeof(IDictionary));
-        return recovers && Shape.Of(type) is CollectionShape collection ? collection.Type : type;
+        return recovers && Shape.OfInstance(type) is CollectionShape collection ? collection.Type : type;
     }
 
     public void BindToName(Type serializedType, out string? assemblyName, out string? typeName) =>

@@ -21,8 +21,13 @@ internal abstract class Shape(Type type)
     /// <summary>The declared types inside this one, with the name of the member that declares each.</summary>
     public virtual IEnumerable<(string? Name, Type Type)> Parts => [];
 
-    /// <summary>The shape of a type. That of a nullable or a hidden framework type is the shape of the type it stands for.</summary>
-    public static Shape Of(Type type) => Known.GetOrAdd(type, ShapeAnalysis.Analyse);
+    /// <summary>The shape of a declared type, which must be able to hold what is read.</summary>
+    public static Shape Of(Type type) => OfInstance(type) is var shape && shape.Type.IsAssignableTo(type)
+        ? shape
+        : new RefusedShape(type, $"would arrive as {TypeNames.Display(shape.Type)}; declare that type or one of its interfaces");
+
+    /// <summary>The shape of a value's actual type. A lazy sequence or a hidden subclass has that of the type it arrives as.</summary>
+    public static Shape OfInstance(Type type) => Known.GetOrAdd(type, ShapeAnalysis.Analyse);
 
     public abstract void Write(ValueWriter writer, object value);
 

@@ -57,7 +57,7 @@ internal static class ShapeAnalysis
 
         if (type.IsInterface)
         {
-            return new AbstractShape(type);
+            return type.Namespace is "System.Linq" ? new RefusedShape(type, Advice(type)) : new AbstractShape(type);
         }
 
         if (IsView(type) && ArgumentOf(type, typeof(IEnumerable<>)) is { } item)

@@ -199,7 +199,7 @@ internal sealed class ValueWriter : IDisposable
             return declared;
         }
 
-        return Shape.Of(value.GetType()) switch
+        return Shape.OfInstance(value.GetType()) switch
         {
             RefusedShape refused => throw new NotSupportedException(refused.Reason),
             Shape shape when shape.Type.IsAssignableTo(declared.Type) => shape,
