@@ -46,6 +46,7 @@ public sealed class ExactValuesSpec(Codecs codecs) : IClassFixture<Codecs>
         Keeps(new Hidden<int>(4), v => v.Reveal());
         Keeps(new Hall { Seats = { ["a1"] = 2 } }, v => v.Seats["A1"]);
         Keeps((new object(), new Lock()), v => (v.Item1.GetType(), v.Item2.IsHeldByCurrentThread));
+        Keeps<object>(new sbyte[] { -1 }, RandomValues.Show);
         Keeps(Tint.Green, v => v);
         Keeps<int?[]>([1, null], v => v);
         Keeps<Animal>(new Dog("rex", 3) { Legs = 5 }, v => (v, v.Legs, ((Dog)v).Legs));

@@ -1,10 +1,12 @@
 using System.Diagnostics;
 using RaftActors.Internal.Typed;
+using RaftActors.Tests.Shared;
 using Xunit.Abstractions;
 
 namespace RaftActors.Tests.Values;
 
 /// <summary>Bounds what the codec allocates, and prints the times that docs/SERIALIZATION.md quotes.</summary>
+[Collection(Alone.Name)]
 [Trait("Tier", "Full")]
 public sealed class ValueCostSpec(Codecs codecs, ITestOutputHelper output) : IClassFixture<Codecs>
 {

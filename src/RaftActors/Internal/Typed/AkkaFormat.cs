@@ -125,7 +125,9 @@ internal sealed class AkkaFormat(ExtendedActorSystem system)
 
         if (serializer.GetType() != typeof(NewtonSoftJsonSerializer))
         {
-            return !(type.IsPrimitive || type == typeof(string)) || !ApplicationTypes.IsFramework(serializer.GetType().Assembly);
+            // Akka's binding for byte[] also matches sbyte[] and arrays of small enums, and would turn them into byte[].
+            bool isPrimitive = type.IsPrimitive || type == typeof(string) || (type.IsArray && type != typeof(byte[]));
+            return !isPrimitive || !ApplicationTypes.IsFramework(serializer.GetType().Assembly);
         }
 
         return system.Settings.Config.GetConfig("akka.actor.serialization-bindings").AsEnumerable()
