@@ -62,8 +62,11 @@ public sealed class RespServerSpec : RespServerFixture
         Log.HoldBarrier = barrier.Task;
         Task<RespReply> read = client.SendAsync("GET", "a");
         Task<RespReply> write = client.SendAsync("SET", "a", "new");
-        await Task.Delay(50); // Long enough for the write to overtake, were it able to.
-        Assert.Single(Log.Entries);
+        await UntilAsync(() => Server.Statistics.Commands == 3);
+
+        // A later write on another connection reaches the log while this one is still held back.
+        await (await ConnectAsync()).SendAsync("SET", "b", "later");
+        Assert.Equal(2, Log.Entries.Count);
         barrier.SetResult();
         Assert.Equal("old", (await read).Text);
         Assert.Equal("OK", (await write).Text);

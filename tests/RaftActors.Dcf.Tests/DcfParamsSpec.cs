@@ -74,9 +74,8 @@ public sealed class DcfParamsSpec : IDisposable
         Assert.Contains("7", noSuchGroup.Message, StringComparison.Ordinal);
         Assert.Equal("", await node.GetParamAsync("MAJORITY_GROUPS"));
 
-        // Manual elections are in force: who steps down stays without one until it is asked.
+        // That a member with this tuning never campaigns is shown in virtual time, in SingleNodeSpec.
         await node.DemoteFollowerAsync(One);
-        await Task.Delay(TimeSpan.FromSeconds(4));
         Assert.Equal(Role.Follower, (await node.GetCurrentTermAndRoleAsync(One)).Role);
         await node.SetParamAsync("RUN_MODE", "0");
         await UntilLeaderAsync(node);

@@ -90,18 +90,6 @@ public sealed class DcfProcessSpec : IAsyncLifetime
         return await _nodes[at]!.StandardOutput.ReadLineAsync().WaitAsync(TimeSpan.FromSeconds(60));
     }
 
-    private async Task UntilAsync(int at, string line, string answer)
-    {
-        string? last = null;
-        for (long begin = Environment.TickCount64; Environment.TickCount64 - begin < 60_000; await Task.Delay(100))
-        {
-            last = await AskAsync(at, line);
-            if (last == answer)
-            {
-                return;
-            }
-        }
-
-        Assert.Fail($"Node {at + 1} answers \"{line}\" with \"{last}\" and not with \"{answer}\".");
-    }
+    private Task UntilAsync(int at, string line, string answer) =>
+        Poll.UntilAsync(() => AskAsync(at, line), last => last == answer, TimeSpan.FromSeconds(60), $"node {at + 1}: {line} -> {answer}");
 }

@@ -82,15 +82,7 @@ internal sealed class TestNode : IAsyncDisposable
         string.Join(",", Enumerable.Range(1, 3).Select(i => $"1${i}$127.0.0.1${FreePort.Next()}${(i == 1 ? "LEADER" : "FOLLOWER")}"));
 
     /// <summary>Waits for something observable; real time, because real nodes talk here.</summary>
-    public static async Task UntilAsync(Func<Task<bool>> condition, string what)
-    {
-        using CancellationTokenSource timeout = new(TimeSpan.FromSeconds(60));
-        while (!await condition())
-        {
-            Assert.False(timeout.IsCancellationRequested, $"Timed out waiting until {what}.");
-            await Task.Delay(20);
-        }
-    }
+    public static Task UntilAsync(Func<Task<bool>> condition, string what) => Poll.UntilAsync(condition, TimeSpan.FromSeconds(60), what);
 
     public ValueTask DisposeAsync() => Dcf.DisposeAsync();
 

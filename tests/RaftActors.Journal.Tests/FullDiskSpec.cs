@@ -156,15 +156,7 @@ public sealed class FullDiskSpec
         }
     }
 
-    private static async Task UntilAsync(string what, Func<Task<bool>> holds)
-    {
-        DateTime end = DateTime.UtcNow + TimeSpan.FromSeconds(60);
-        while (!await holds())
-        {
-            Assert.True(DateTime.UtcNow < end, $"not in time: {what}");
-            await Task.Delay(20);
-        }
-    }
+    private static Task UntilAsync(string what, Func<Task<bool>> holds) => Poll.UntilAsync(holds, TimeSpan.FromSeconds(60), what);
 
     private sealed class SeenTexts : IStateMachine
     {

@@ -2,6 +2,7 @@ using System.Text;
 using Akka.Actor;
 using Akka.Configuration;
 using RaftActors.Protocol;
+using RaftActors.Tests.Shared;
 
 namespace RaftActors.Journal.Tests;
 
@@ -58,21 +59,8 @@ internal sealed class OneNode : IAsyncDisposable
 
     public Task<ProposalAnswer> WriteAsync(int bytes = 100) => Stream.ProposeAsync(Encoding.UTF8.GetBytes(new string('x', bytes)));
 
-    public async Task<StreamStatus> UntilAsync(string what, Func<StreamStatus, bool> holds)
-    {
-        DateTime end = DateTime.UtcNow + Patience;
-        while (true)
-        {
-            StreamStatus status = await Stream.GetStatusAsync();
-            if (holds(status))
-            {
-                return status;
-            }
-
-            Assert.True(DateTime.UtcNow < end, $"not in time: {what}; {status}");
-            await Task.Delay(20);
-        }
-    }
+    public Task<StreamStatus> UntilAsync(string what, Func<StreamStatus, bool> holds) =>
+        Poll.UntilAsync(() => Stream.GetStatusAsync(), holds, Patience, what);
 
     public async ValueTask DisposeAsync() => await System.Terminate();
 }

@@ -60,17 +60,8 @@ public sealed class ReleasedWalSpec
 
     private static async Task<StreamIdentity> IdentityAsync(ActorSystem system)
     {
-        using CancellationTokenSource patience = new(Patience);
-        while (true)
-        {
-            StreamStatus status = await RaftStreams.Get(system).GetStream(new StreamId(1)).GetStatusAsync();
-            if (status.Identity.IsGiven)
-            {
-                return status.Identity;
-            }
-
-            await Task.Delay(20, patience.Token);
-        }
+        RaftStream stream = RaftStreams.Get(system).GetStream(new StreamId(1));
+        return (await Poll.UntilAsync(() => stream.GetStatusAsync(), s => s.Identity.IsGiven, Patience)).Identity;
     }
 
     private sealed class Counting : IStateMachine

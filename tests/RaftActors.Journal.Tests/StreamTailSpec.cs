@@ -86,12 +86,8 @@ public sealed class StreamTailSpec : IDisposable
                 max-unapplied-bytes = 500
                 """),
         });
-        DateTime end = DateTime.UtcNow + TimeSpan.FromSeconds(60);
-        for (StreamStatus status = await stream.GetStatusAsync(); !status.IsReady || status.AppliedIndex != status.LastEntry.Index; status = await stream.GetStatusAsync())
-        {
-            Assert.True(DateTime.UtcNow < end, $"not ready in time: {status}");
-            await Task.Delay(10);
-        }
+        await Poll.UntilAsync(
+            () => stream.GetStatusAsync(), s => s.IsReady && s.AppliedIndex == s.LastEntry.Index, TimeSpan.FromSeconds(60));
 
         return stream;
     }

@@ -165,16 +165,8 @@ public sealed class BootstrapSpec : IDisposable
         }
     }
 
-    private static async Task Until(Node node, Func<StreamStatus, bool> condition)
-    {
-        DateTime end = DateTime.UtcNow + TimeSpan.FromSeconds(60);
-        StreamStatus status;
-        while (!condition(status = await node.Stream.GetStatusAsync()))
-        {
-            Assert.True(DateTime.UtcNow < end, $"not in time: {status}");
-            await Task.Delay(20);
-        }
-    }
+    private static Task Until(Node node, Func<StreamStatus, bool> condition) =>
+        Poll.UntilAsync(() => node.Stream.GetStatusAsync(), condition, TimeSpan.FromSeconds(60));
 
     private Task Prepare(string kind, uint node, long last, params string[] items) => Prepare(kind, node, last, _members, items);
 

@@ -83,11 +83,7 @@ public sealed class ConfigFilesSpec
             raft-actors.stream-defaults.snapshot-every-entries = 1
             """);
         using Run node = Run.In(folder.Path, "node", "--config", config);
-        for (int i = 0; !node.Output.Contains("is up", StringComparison.Ordinal); i++)
-        {
-            Assert.True(i < 2400 && !node.HasEnded, node.Output + node.Errors);
-            await Task.Delay(50);
-        }
+        await node.UntilOutputAsync("is up");
 
         node.Terminate();
         Assert.True(await node.WaitAsync() == ExitCode.Ok, node.Output + node.Errors);

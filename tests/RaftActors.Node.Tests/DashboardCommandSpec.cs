@@ -22,11 +22,7 @@ public sealed class DashboardCommandSpec : IDisposable
         using Run node = new("node", "--config", LoneNodeFile.Write(_folder, port));
         using Run dashboard = new("dashboard", "--nodes", $"127.0.0.1:{port},127.0.0.1:{silent}", "--listen", $"localhost:{page}");
         using CancellationTokenSource late = new(TimeSpan.FromSeconds(120));
-        while (!dashboard.Output.Contains($"http://127.0.0.1:{page}/", StringComparison.Ordinal))
-        {
-            Assert.False(dashboard.HasEnded, dashboard.Errors);
-            await Task.Delay(50, late.Token);
-        }
+        await dashboard.UntilOutputAsync($"http://127.0.0.1:{page}/");
 
         using HttpClient client = new() { BaseAddress = new Uri($"http://127.0.0.1:{page}") };
         Assert.Contains("<title>Raft streams</title>", await client.GetStringAsync("/", late.Token), StringComparison.Ordinal);

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
@@ -55,14 +54,17 @@ public sealed class NodeOnceSpec : IDisposable
         try
         {
             JsonElement status = default;
-            await UntilAsync(async () => (status = await Run.StatusAsync(ports[0]) ?? default).ValueKind == JsonValueKind.Object && status.GetProperty("leader").GetInt32() > 0, nodes[0]);
+            await nodes[0].UntilAsync(
+                async () => (status = await Run.StatusAsync(ports[0]) ?? default).ValueKind == JsonValueKind.Object
+                    && status.GetProperty("leader").GetInt32() > 0);
             int leader = status.GetProperty("leader").GetInt32() - 1;
 
             nodes[leader].Terminate();
             nodes[leader].Terminate();
 
             Assert.Equal(ExitCode.Ok, await nodes[leader].WaitAsync());
-            await UntilAsync(() => Task.FromResult(nodes.Any(n => n.Output.Contains("hands over", StringComparison.Ordinal))), nodes[(leader + 1) % 3]);
+            await nodes[(leader + 1) % 3].UntilAsync(
+                () => Task.FromResult(nodes.Any(n => n.Output.Contains("hands over", StringComparison.Ordinal))));
         }
         finally
         {
@@ -71,17 +73,7 @@ public sealed class NodeOnceSpec : IDisposable
     }
 
     private static Task UntilLeaderAsync(Run node, int port) =>
-        UntilAsync(async () => await Run.StatusAsync(port) is { } status && status.GetProperty("role").GetString() == "leader", node);
-
-    private static async Task UntilAsync(Func<Task<bool>> condition, Run node)
-    {
-        Stopwatch watch = Stopwatch.StartNew();
-        while (!await condition())
-        {
-            Assert.False(node.HasEnded || watch.Elapsed > TimeSpan.FromSeconds(120), $"{node.Output}\n{node.Errors}");
-            await Task.Delay(50);
-        }
-    }
+        node.UntilAsync(async () => await Run.StatusAsync(port) is { } status && status.GetProperty("role").GetString() == "leader");
 
     private string Write(int node, params int[] ports)
     {

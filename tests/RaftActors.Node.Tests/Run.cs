@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text;
 using System.Text.Json;
+using RaftActors.Tests.Shared;
 using Xunit;
 
 namespace RaftActors.Node.Tests;
@@ -72,6 +73,19 @@ internal sealed class Run : IDisposable
         await _process.WaitForExitAsync(timeout.Token);
         return _process.ExitCode;
     }
+
+    /// <summary>Waits for a condition. Fails with the program's output if the program ends first or two minutes pass.</summary>
+    public Task UntilAsync(Func<Task<bool>> condition) => Poll.UntilAsync(
+        async () => (HasEnded, Holds: await condition(), Output, Errors),
+        seen =>
+        {
+            Assert.True(seen.Holds || !seen.HasEnded, seen.Output + seen.Errors);
+            return seen.Holds;
+        },
+        TimeSpan.FromMinutes(2),
+        "the expected state of the program");
+
+    public Task UntilOutputAsync(string text) => UntilAsync(() => Task.FromResult(Output.Contains(text, StringComparison.Ordinal)));
 
     public void Terminate() => Process.Start("kill", ["-TERM", _process.Id.ToString(System.Globalization.CultureInfo.InvariantCulture)]).WaitForExit();
 

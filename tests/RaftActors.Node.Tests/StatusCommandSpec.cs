@@ -22,12 +22,7 @@ public sealed class StatusCommandSpec : IDisposable
         const string Machine = "state-machine = \"RaftActors.ChainedHashStateMachine, RaftActors\"";
         string streams = string.Join('\n', Enumerable.Range(1, Streams).Select(id => $"{{ id = {id}, {Machine} }}"));
         using Run node = new("node", "--config", LoneNodeFile.Write(_folder, port, streams));
-        using CancellationTokenSource patience = new(TimeSpan.FromSeconds(120));
-        while (!node.Output.Contains("is up", StringComparison.Ordinal))
-        {
-            Assert.False(node.HasEnded, node.Errors);
-            await Task.Delay(50, patience.Token);
-        }
+        await node.UntilOutputAsync("is up");
 
         int silent = FreePort.Next();
         (int code, string output, string errors) = await Run.ToEndAsync("status", "--nodes", $"127.0.0.1:{port}", "--timeout", "60");

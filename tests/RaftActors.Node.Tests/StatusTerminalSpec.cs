@@ -23,11 +23,7 @@ public sealed class StatusTerminalSpec : IDisposable
     {
         using Run node = new("node", "--config", LoneNodeFile.Write(_folder, _port));
         using CancellationTokenSource late = new(Patience);
-        while (await Run.StatusAsync(_port) is not { } status || !status.GetProperty("ready").GetBoolean())
-        {
-            Assert.False(node.HasEnded, node.Errors);
-            await Task.Delay(50, late.Token);
-        }
+        await node.UntilAsync(async () => await Run.StatusAsync(_port) is { } status && status.GetProperty("ready").GetBoolean());
 
         (int code, string shown) = await OnTerminalAsync($"status --nodes 127.0.0.1:{_port},127.0.0.1:{_silent}");
         Assert.Equal(ExitCode.Unreachable, code);

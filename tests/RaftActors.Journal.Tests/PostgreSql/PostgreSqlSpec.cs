@@ -4,6 +4,7 @@ using Akka.Configuration;
 using Akka.Persistence;
 using Npgsql;
 using RaftActors.Protocol;
+using RaftActors.Tests.Shared;
 using Xunit.Abstractions;
 
 namespace RaftActors.Journal.Tests.PostgreSql;
@@ -81,10 +82,7 @@ public sealed class PostgreSqlSpec(PostgreSqlServer server, ITestOutputHelper ou
             using CancellationTokenSource stop = new();
             Task[] loads = [.. Enumerable.Range(0, writers).Select(w => LoadAsync(actors[w], n => acknowledged[w] = n, stop.Token))];
             long before = acknowledged.Sum();
-            while (acknowledged.Sum() < before + 200)
-            {
-                await Task.Delay(10);
-            }
+            await Poll.UntilAsync(() => acknowledged.Sum() >= before + 200, TimeSpan.FromSeconds(60));
 
             await mortal.KillAsync();
             await stop.CancelAsync();

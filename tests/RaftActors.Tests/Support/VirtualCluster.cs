@@ -116,11 +116,16 @@ internal sealed class VirtualCluster : IDisposable
         all => all.All(s => s.AppliedIndex == s.LastEntry.Index) && all.DistinctBy(s => (s.AppliedIndex, s.StateHash)).Count() == 1);
 
     /// <summary>Delivers only the frames that pass, until the network is healed.</summary>
-    public void Filter(Func<NodeId, NodeId, PeerFrame, bool> passes) => Local.Network.Filter = passes;
+    public void Filter(Func<NodeId, NodeId, PeerFrame, bool> passes) =>
+        Local.Network.Rewrite = (from, to, frame) => passes(from, to, frame) ? frame : null;
 
     public void Isolate(NodeId id) => Local.Isolate(id);
 
-    public void Heal() => Local.HealNetwork();
+    public void Heal()
+    {
+        Filter((_, _, _) => true);
+        Local.HealNetwork();
+    }
 
     public void Advance(TimeSpan time) => Local.Advance(time);
 

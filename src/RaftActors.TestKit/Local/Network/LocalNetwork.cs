@@ -16,9 +16,6 @@ internal sealed class LocalNetwork(LocalCluster cluster, ClusterRandom random, L
     /// <summary>Changes a frame from one member to another, or drops it with null: how tests imitate an older release.</summary>
     public Func<NodeId, NodeId, PeerFrame, PeerFrame?> Rewrite { get; set; } = static (_, _, frame) => frame;
 
-    /// <summary>Sees sender, receiver and frame of all traffic, protocol message or not; false drops the frame.</summary>
-    public Func<NodeId, NodeId, PeerFrame, bool>? Filter { get; set; }
-
     public void Cut(NodeId from, NodeId to) => _cut.Add((from, to));
 
     public void Mend(NodeId from, NodeId to) => _cut.Remove((from, to));
@@ -31,7 +28,6 @@ internal sealed class LocalNetwork(LocalCluster cluster, ClusterRandom random, L
     {
         _cut.Clear();
         _drops.Clear();
-        Filter = null;
     }
 
     public bool IsOpen(NodeId from, NodeId to) => !_cut.Contains((from, to));
@@ -57,7 +53,7 @@ internal sealed class LocalNetwork(LocalCluster cluster, ClusterRandom random, L
             drop.Count++;
             Lose(source, to, text, "dropped", what, sent);
         }
-        else if (Filter?.Invoke(source, to, frame) == false || random.Chance(Options.Loss))
+        else if (random.Chance(Options.Loss))
         {
             Lose(source, to, text, "lost", what, sent);
         }
