@@ -5,6 +5,7 @@ using RaftActors.Protocol;
 namespace RaftActors.TestKit.Tests.Local;
 
 /// <summary>The order of a state machine's calls, as <see cref="IStateMachine"/> documents it, under random faults.</summary>
+[Trait("Tier", "Full")]
 public sealed class CallbackOrderSpec
 {
     private static readonly int Seeds = int.TryParse(Environment.GetEnvironmentVariable("RAFT_SEEDS"), out int count) ? count : 30;

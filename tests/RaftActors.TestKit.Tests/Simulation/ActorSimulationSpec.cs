@@ -7,6 +7,7 @@ using Xunit.Abstractions;
 namespace RaftActors.TestKit.Tests.Simulation;
 
 /// <summary>The real actors under seeded faults; every seed that fails is printed with its story.</summary>
+[Trait("Tier", "Full")]
 public sealed class ActorSimulationSpec(ITestOutputHelper output)
 {
     private static readonly int Seeds = int.TryParse(Environment.GetEnvironmentVariable("RAFT_ACTOR_SEEDS"), NumberStyles.None, CultureInfo.InvariantCulture, out int seeds) ? seeds : 40;
