@@ -175,6 +175,22 @@ public sealed class DivergenceSpec
         Assert.Equal(last, cluster.Status(One).LastEntry);
     }
 
+    [Fact]
+    public void Expensive_hash_must_take_at_most_half_a_percent_of_the_time()
+    {
+        using LocalCluster cluster = Filled(14, "state-check-interval = 1s");
+        cluster.Network.Rewrite = (_, _, frame) => Frames.WithHashCost(frame, TimeSpan.FromMilliseconds(100));
+        int before = cluster.Ledger(One).Hashes;
+
+        for (int second = 0; second < 60; second++)
+        {
+            cluster.BeginPropose(One, new Deposit(1));
+            cluster.Pass(1);
+        }
+
+        Assert.Equal(3, cluster.Ledger(One).Hashes - before);
+    }
+
     private static LocalCluster Filled(ulong seed, string settings = "")
     {
         LocalCluster cluster = Start(seed, _ => new SavedLedger(), settings);

@@ -119,6 +119,15 @@ public sealed class MachineVersionSpec
         Assert.Equal((version, index), (answer.Result.Span[0], answer.Index.Value));
     }
 
+    [Fact]
+    public void Account_of_the_manual_must_charge_its_fee_only_from_version_1_on()
+    {
+        using LocalCluster cluster = Start(12, _ => new Account(), members: 1);
+
+        Assert.Equal(99, cluster.Send(new Deposit(100)));
+        Assert.Equal(100, new Account().Apply(new Deposit(100), default, version: 0));
+    }
+
     private LocalCluster New(ulong seed) => Start(seed, id => new SavedLedger(_deployed.GetValueOrDefault(id, 1)));
 
     private void Deploy(LocalCluster cluster, int version, params NodeId[] members)
@@ -128,6 +137,18 @@ public sealed class MachineVersionSpec
             _deployed[member] = version;
             cluster.Redeploy(member);
         }
+    }
+
+    public sealed class Account : IStateMachine<Deposit, long>
+    {
+        private long _balance;
+
+        public int StateMachineVersion => 1;   // the default is 0
+
+        public long Apply(Deposit command, EntryId id, int version) =>
+            version == 0 ? _balance += command.Amount : Apply(command);
+
+        public long Apply(Deposit command) => _balance += command.Amount - 1;
     }
 
     private sealed class VersionEcho(int version) : IStateMachine

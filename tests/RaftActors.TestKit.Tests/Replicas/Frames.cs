@@ -1,0 +1,33 @@
+using System.Buffers.Binary;
+using RaftActors.Protocol;
+using RaftActors.Remoting;
+
+namespace RaftActors.TestKit.Tests.Replicas;
+
+/// <summary>Edits of frames on their way.</summary>
+internal static class Frames
+{
+    private const int AtChecksum = 35;
+
+    /// <summary>What is left of a frame when either end runs 0.2.0: no replica frames, and no announcement in acknowledgements.</summary>
+    public static PeerFrame? AsOldRelease(PeerFrame frame) => (PeerFrameType)frame.Bytes.Span[1] switch
+    {
+        PeerFrameType.Replica => null,
+        PeerFrameType.AppendEntriesReply => WithEnd(frame, new byte[4]),
+        _ => frame,
+    };
+
+    /// <summary>Hashing takes no virtual time, so its cost is written into the report.</summary>
+    public static PeerFrame WithHashCost(PeerFrame frame, TimeSpan cost) =>
+        (PeerFrameType)frame.Bytes.Span[1] == PeerFrameType.Replica && frame.Bytes.Span[PeerFrameHeader.Size] == 6
+            ? WithEnd(frame, BitConverter.GetBytes(cost.Ticks))
+            : frame;
+
+    private static PeerFrame WithEnd(PeerFrame frame, byte[] end)
+    {
+        byte[] bytes = [.. frame.Bytes.Span[..^end.Length], .. end];
+        Array.Clear(bytes, AtChecksum, sizeof(uint));
+        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(AtChecksum), Crc32C.Compute(bytes));
+        return new PeerFrame(bytes);
+    }
+}
