@@ -58,6 +58,7 @@ public sealed partial class Dcf
             LogLines.NodesMoved(log, node, moved, metadata.Path);
         }
 
+        ReportEditedMembers(log, node, cluster, config);
         if (tls is not null)
         {
             long days = DcfParams.Number(OwnParam(DcfTls.NotifyTime));
@@ -76,6 +77,25 @@ public sealed partial class Dcf
 
         PassivePacing pacing = new(() => _streams.Values, Thresholds, log);
         _pacing = Task.Run(() => pacing.RunAsync(_ending.Token), CancellationToken.None);
+    }
+
+    private static void ReportEditedMembers(ILoggingAdapter log, NodeId node, string? cluster, DcfClusterConfig stored)
+    {
+        try
+        {
+            string given = Describe(DcfClusterConfig.Parse(cluster ?? string.Empty));
+            if (!string.Equals(given, Describe(stored), StringComparison.Ordinal))
+            {
+                LogLines.MembersIgnored(log, node, given, Describe(stored));
+            }
+        }
+        catch (DcfConfigurationException)
+        {
+            // Only the first start needs a configuration.
+        }
+
+        static string Describe(DcfClusterConfig config) => string.Join("; ", config.Nodes.Select(n => n.Stream).Distinct().Order()
+            .Select(id => $"stream {id}: {new StreamMembership([.. config.MembersOf(id).OrderBy(m => m.Id)])}"));
     }
 
     /// <summary>What is logged from here on reaches the application's callback and the files.</summary>

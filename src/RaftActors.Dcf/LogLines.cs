@@ -15,6 +15,12 @@ internal static class LogLines
             "Node {Node}: the cluster configuration comes from {Path}; the one given to this start is ignored.",
             node, path);
 
+    public static void MembersIgnored(ILoggingAdapter log, NodeId node, string given, string stored) =>
+        log.Event(309).Warning(
+            "Node {Node}: this start is given the members ({Given}), but the first start stored ({Stored}). Only addresses are taken "
+            + "from the configuration; members change through AddMemberAsync and RemoveMemberAsync.",
+            node, given, stored);
+
     public static void NodesMoved(ILoggingAdapter log, NodeId node, IEnumerable<string> moved, string path) =>
         log.Event(303).Warning(
             "Node {Node}: the configuration given to this start moves {Moved}; that is written to {Path}, and nothing else of it counts.",

@@ -12,8 +12,22 @@ public sealed class RaftNodeOptions
     /// <summary>This node, 1 to 4294967295: one of <see cref="Nodes"/>. It belongs to the data below <see cref="DataPath"/>; never start another node on that data.</summary>
     public uint NodeId { get; set; }
 
-    /// <summary>All nodes, the same on each: id and <c>host:port</c>, where a name is better than an address that may change.</summary>
+    /// <summary>
+    /// All nodes, the same on each: id and <c>host:port</c>, where a name is better than an address that may change. They found each new
+    /// stream; for a stream that exists they supply addresses only.
+    /// </summary>
     public Dictionary<string, string> Nodes { get; set; } = [];
+
+    /// <summary>
+    /// True on a node that is added to a running cluster: it founds no stream, and waits for <c>raftactors members add</c>.
+    /// </summary>
+    public bool Join { get; set; }
+
+    /// <summary>
+    /// True to found a stream only when all <see cref="Nodes"/> have answered. Recommended for production: new nodes then never found a
+    /// second, empty history while the node with the data is down.
+    /// </summary>
+    public bool WaitForAllFounders { get; set; }
 
     /// <summary>
     /// Where log and snapshots live: on a disk that survives a restart, one folder for each node. When null, <c>data/1</c> below the working
@@ -51,6 +65,8 @@ public sealed class RaftNodeOptions
             }
             raft-actors {
               node-id = {{NodeId}}
+              join = {{(Join ? "on" : "off")}}
+              stream-defaults.wait-for-all-founders = {{(WaitForAllFounders ? "on" : "off")}}
               nodes {
                 {{nodes}}
               }

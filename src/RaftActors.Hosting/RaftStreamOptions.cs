@@ -42,7 +42,7 @@ public sealed class RaftStreamOptions
         Name = name,
         NodeId = node.NodeId,
         Members = Members is null ? [.. node.Nodes.Select(n => new Member(n.Key, MemberKind.Voter, n.Value))] : [.. Members],
-        Join = Join,
+        Join = Join || node.Join,
         Settings = NodeConfiguration.Parse(Settings, $"{nameof(Settings)} of stream {name}"),
         Observer = Observer,
         StateMachine = stateMachine,

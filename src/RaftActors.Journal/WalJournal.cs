@@ -18,6 +18,9 @@ namespace RaftActors.Journal;
 /// </remarks>
 public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
 {
+    /// <summary>Answered with the persistence ids that have events. The runtime asks so to find out whose log this is.</summary>
+    private const string ListPersistenceIds = "list-persistence-ids";
+
     private readonly ExtendedActorSystem _system = (ExtendedActorSystem)Context.System;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly WalSettings _settings;
@@ -110,6 +113,9 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
                 return true;
             case DeleteMessagesTo delete:
                 _ = DeleteAsync(delete, Self);
+                return true;
+            case ListPersistenceIds:
+                _ = _opening.PipeTo(Sender, Self, static log => log.PersistenceIds());
                 return true;
             case LookForOverdue:
                 _answers.GiveUp(_patience, _settings.Directory);

@@ -19,6 +19,8 @@ public sealed partial class RaftCore
     private readonly ForwardedReads _forwardedReads;
     private readonly Introductions _introductions;
     private readonly StreamGuard _guard;
+    private readonly FoundingGate _founding;
+    private readonly Action<RaftInput.Received> _receive;
     private readonly CommittedEntries _committed;
     private readonly Action<RaftInput.Received> _handle;
     private bool _started;
@@ -28,7 +30,7 @@ public sealed partial class RaftCore
     /// <param name="options">Identity, membership, timings and bounds.</param>
     /// <param name="journal">Every event of the journal, oldest first; empty at the very first start.</param>
     /// <param name="stateAt">How far the state machine is restored from a snapshot; null for as far as the newest snapshot in the journal.</param>
-    /// <exception cref="ArgumentException">The options contradict each other.</exception>
+    /// <exception cref="ArgumentException">The options contradict each other or the journal.</exception>
     /// <exception cref="InvalidOperationException">The events contradict each other: the journal is damaged.</exception>
     public RaftCore(RaftOptions options, IEnumerable<RaftEvent> journal, LogIndex? stateAt = null)
     {
@@ -51,7 +53,10 @@ public sealed partial class RaftCore
         _guard = new StreamGuard(_state, _leader);
         _committed = new CommittedEntries(_state, _roles);
         _handle = Handle;
+        _receive = Receive;
+        _founding = new FoundingGate(_state, _introductions, _roles, _election);
         LogRecovery.Replay(_state, journal, stateAt);
+        _founding.OnRecovered();
     }
 
     /// <summary>What the core was made with.</summary>
@@ -199,6 +204,7 @@ public sealed partial class RaftCore
 
         NoteActivity(input);
         Dispatch(input);
+        _founding.Continue(_receive);
         _introductions.ReadOwnTenure();
 
         // Each of these may end the leadership.
@@ -339,6 +345,7 @@ public sealed partial class RaftCore
                 break;
 
             case RaftInput.Campaign:
+                _founding.OnElectionDue(isUrged: true);
                 _election.OnAsked();
                 break;
 
@@ -358,7 +365,7 @@ public sealed partial class RaftCore
                 Invariant.That(!_started && !_starting, "A core starts once.");
                 _starting = true;
                 _state.BeginToApply();
-                _introductions.Begin();
+                _founding.Begin();
                 BeginWhenReady();
                 break;
 
@@ -375,6 +382,7 @@ public sealed partial class RaftCore
             _starting = false;
             _started = true;
             _election.Start();
+            _founding.Greet();
             _introductions.AskStrangers();
         }
     }
@@ -384,11 +392,13 @@ public sealed partial class RaftCore
         switch (timer)
         {
             case RaftTimer.Election:
+                _founding.OnElectionDue();
                 _election.OnElectionTimeout();
                 _introductions.AskStrangers();
                 break;
 
             case RaftTimer.Vote:
+                _founding.OnElectionDue();
                 _election.OnVoteTimeout();
                 break;
 
@@ -419,12 +429,7 @@ public sealed partial class RaftCore
     private void Receive(RaftInput.Received received)
     {
         (NodeId from, PeerMessage message) = received;
-        if (_starting)
-        {
-            return;
-        }
-
-        if (_started && !_guard.Admits(received))
+        if (_starting || HasEnded)
         {
             return;
         }
@@ -438,7 +443,8 @@ public sealed partial class RaftCore
             return;
         }
 
-        if (_recovery.Admits(from, received.Generation, message) && _introductions.Admits(received))
+        if (_founding.Admits(received) && _guard.Admits(received)
+            && _recovery.Admits(from, received.Generation, message) && _introductions.Admits(received))
         {
             Handle(received);
         }

@@ -209,6 +209,15 @@ public sealed record RaftOptions
     public bool Identifies { get; init; }
 
     /// <summary>
+    /// <see cref="Membership"/> only seeds an empty journal: the member asks the listed nodes, stores a <see cref="Founding"/>, and uses
+    /// that from then on. Needs <see cref="Identifies"/> and an <see cref="Incarnation"/>. False: it behaves like releases up to 0.2.0.
+    /// </summary>
+    public bool StoresFounding { get; init; }
+
+    /// <summary>An empty member helps to found the stream only when every listed node has answered. False: a quorum is enough.</summary>
+    public bool WaitsForAllFounders { get; init; }
+
+    /// <summary>
     /// The seed of the core's only randomness: the election timeouts, identities of streams, and the number at which the contexts of forwarded reads
     /// begin. Must differ from one run of the node to the next, or an answer to a former run could be taken for a new one.
     /// </summary>
@@ -224,6 +233,7 @@ public sealed record RaftOptions
         Require(rule is null, nameof(Membership), Membership.Quorum, $"a rule that its members can decide by: {rule}");
         Require(PrioritySwitchAfter >= TimeSpan.Zero, nameof(PrioritySwitchAfter), PrioritySwitchAfter, "0 or above");
         Require(MaxClockDrift is >= 0 and < 1, nameof(MaxClockDrift), MaxClockDrift, "0 or above, and below 1");
+        Require(!StoresFounding || (Identifies && Incarnation != 0), nameof(StoresFounding), true, "only with an identity and incarnation");
         Require(CatchUpMargin >= 0, nameof(CatchUpMargin), CatchUpMargin, "0 or above");
         Require(CatchUpRounds > 0, nameof(CatchUpRounds), CatchUpRounds, "above 0");
         Require(CatchUpTimeout > TimeSpan.Zero, nameof(CatchUpTimeout), CatchUpTimeout, "above 0");

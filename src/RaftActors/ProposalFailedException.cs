@@ -20,6 +20,7 @@ public sealed class ProposalFailedException : RaftActorsException
     private static string Describe(ProposalAnswer answer) => answer switch
     {
         NotLeader { Leader.IsNone: false } other => $"Not applied: node {other.Leader} leads.",
+        NotLeader { Reason: { } reason } => $"Not applied: {reason}",
         NotLeader => "Not applied: no leader is known.",
         Overloaded overloaded => $"Not applied, try again later: {overloaded.Reason}",
         ProposalRefused refused => $"Refused: {refused.Reason}",

@@ -225,6 +225,7 @@ public sealed partial class RaftStreams : IExtension
         try
         {
             await _databases.PrepareAsync(cancellationToken).ConfigureAwait(false);
+            await _databases.StoredData.RunAsync(definition.Id, definition.NodeId, cancellationToken).ConfigureAwait(false);
         }
         catch (DatabaseUnusableException e)
         {

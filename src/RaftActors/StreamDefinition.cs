@@ -21,7 +21,7 @@ public sealed record StreamDefinition
 
     /// <summary>
     /// Every member at the first start of the stream, this one included, the same on all of them. An address is <c>host:port</c> of an actor system with the same name as this one, or a full
-    /// <c>akka.tcp://system@host:port</c>.
+    /// <c>akka.tcp://system@host:port</c>. The membership is stored when the stream is founded; later starts take only addresses from here.
     /// </summary>
     public required ImmutableArray<Member> Members { get; init; }
 

@@ -174,6 +174,9 @@ public enum StreamHealth
     /// </summary>
     Failed = 3,
 
+    /// <summary>Serves, but has met a node that holds a separately founded history of this stream. An operator has to choose one.</summary>
+    Conflict = 11,
+
     /// <summary>Stopped.</summary>
     Stopped = 4,
 

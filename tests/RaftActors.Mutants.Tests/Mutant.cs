@@ -75,6 +75,15 @@ public enum Mutant
     /// <summary>A leader keeps its lease although it asked another member to take over leadership.</summary>
     LeaseSurvivesTransfer,
 
+    /// <summary>The configured member list is in force at every start, until the log or a snapshot holds a membership.</summary>
+    MemberListCountsAtEveryStart,
+
+    /// <summary>Empty nodes found a stream with their list, although a listed node holds it.</summary>
+    EmptyNodesFoundWithoutAsking,
+
+    /// <summary>A member starts on the journal of another node.</summary>
+    JournalOfAnotherNodeIsUsed,
+
     /// <summary>With full consensus, a leader commits what every healthy member has, a quorum or not.</summary>
     FullConsensusWithoutQuorum,
 

@@ -38,6 +38,7 @@ public sealed class MutantSpec(ITestOutputHelper output) : IDisposable
     {
         Mutant.GenerationsAreMixed => "disasters",
         Mutant.LostJournalsCount => "losses",
+        Mutant.MemberListCountsAtEveryStart or Mutant.EmptyNodesFoundWithoutAsking or Mutant.JournalOfAnotherNodeIsUsed => "edits",
         Mutant.StreamsAreMixed => "strangers",
         Mutant.LeaseIgnoresDrift or Mutant.LeaseSurvivesTransfer => "leases",
         Mutant.FullConsensusWithoutQuorum or Mutant.FullConsensusOfQuorum => "consensus",

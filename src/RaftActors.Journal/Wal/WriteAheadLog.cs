@@ -63,6 +63,15 @@ internal sealed class WriteAheadLog : IAsyncDisposable
         return request.Done;
     }
 
+    /// <summary>The persistence ids that have events.</summary>
+    public string[] PersistenceIds()
+    {
+        lock (_state.Sync)
+        {
+            return [.. _state.Streams.Values.Where(s => s.Events.Count > 0).Select(s => s.PersistenceId)];
+        }
+    }
+
     /// <summary>The highest number, after what was handed in before.</summary>
     public async Task<long> HighestAsync(string persistenceId)
     {

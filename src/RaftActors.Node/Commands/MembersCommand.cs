@@ -18,7 +18,7 @@ internal static class MembersCommand
         Option<string> kind = Kind();
         Option<int> priority = new("--priority") { Description = "How much it is wanted as leader; higher is more." };
         Option<int> group = new("--group") { Description = "Its group (zone); 0 for none." };
-        return new OperatorOptions(Patience).On(
+        return new OperatorOptions(Patience).OrAllStreams().On(
             new Command("add", "Add a member; a voter first catches up as a learner. Start its node with join = on.") { id, address, kind, priority, group },
             parsed =>
                 Change(
@@ -33,7 +33,7 @@ internal static class MembersCommand
     private static Command Remove()
     {
         Option<uint> id = new("--id") { Description = "The member's node id.", Required = true };
-        return new OperatorOptions(Patience).On(
+        return new OperatorOptions(Patience).OrAllStreams().On(
             new Command("remove", "Remove a member, also a dead one, also the leader; or withdraw one that is being added.") { id },
             parsed => Change(new MembershipChange.Remove(new NodeId(parsed.GetValue(id)))));
     }
@@ -44,7 +44,7 @@ internal static class MembersCommand
         Option<string> kind = Kind();
         Option<int?> priority = new("--priority") { Description = "How much it is wanted as leader from then on; unchanged when not given." };
         Option<int?> group = new("--group") { Description = "Its group (zone) from then on; unchanged when not given." };
-        return new OperatorOptions(Patience).On(
+        return new OperatorOptions(Patience).OrAllStreams().On(
             new Command("change", "Give a member another kind: promote a learner, demote a voter.") { id, kind, priority, group },
             parsed => Change(new MembershipChange.ChangeKind(
                 new NodeId(parsed.GetValue(id)), KindOf(parsed.GetValue(kind)), parsed.GetValue(priority), parsed.GetValue(group))));
@@ -55,7 +55,7 @@ internal static class MembersCommand
         Option<int> commit = new("--commit") { Description = "How many members must have what is committed; 0 for a majority." };
         Option<int> election = new("--election") { Description = "How many votes elect a leader; 0 for a majority." };
         Option<int[]> groups = new("--required-group") { Description = "A group without which nothing is committed; once for each.", AllowMultipleArgumentsPerToken = true };
-        return new OperatorOptions(Patience).On(
+        return new OperatorOptions(Patience).OrAllStreams().On(
             new Command("quorum", "Change how many members decide. Commit and election quorum together must be more than the voters.") { commit, election, groups },
             parsed => Change(new MembershipChange.ChangeQuorum(new QuorumRule
             {

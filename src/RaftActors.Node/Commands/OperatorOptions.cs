@@ -11,6 +11,7 @@ internal sealed class OperatorOptions
     private readonly Option<string?> _config = new("--config") { Description = "Take TLS and frame sizes from this HOCON file." };
     private readonly Option<string> _system = new("--system") { Description = "Name of the nodes' ActorSystem.", DefaultValueFactory = _ => "raftactors" };
     private readonly Option<double> _timeout;
+    private Option<bool>? _all;
 
     public OperatorOptions(double defaultTimeout, string node = "Any node of the stream, host:port. One that does not lead names the leader, which is asked then.")
     {
@@ -22,12 +23,32 @@ internal sealed class OperatorOptions
     /// <summary>Asks the stream on the node that was named, and writes the answer as JSON.</summary>
     public delegate Task<string> Request(IStreamOperator stream, TimeSpan timeout, CancellationToken cancellationToken);
 
+    /// <summary>Offers <c>--all-streams</c> in place of <c>--stream</c>.</summary>
+    public OperatorOptions OrAllStreams()
+    {
+        _all = new Option<bool>("--all-streams") { Description = "Every stream that --node runs; prints one line for each." };
+        _stream.Required = false;
+        return this;
+    }
+
     /// <summary>Gives the command these options too, and lets it ask. Prints the JSON answer; the exit code is 0 when it was done, 1 when it was refused or the outcome is unknown, 7 when the node did not answer.</summary>
     public Command On(Command command, Func<ParseResult, Request> request)
     {
         foreach (Option option in (Option[])[_node, _stream, _config, _system, _timeout])
         {
             command.Options.Add(option);
+        }
+
+        if (_all is { } all)
+        {
+            command.Options.Add(all);
+            command.Validators.Add(result =>
+            {
+                if (result.GetValue(all) == (result.GetResult(_stream) is not null))
+                {
+                    result.AddError("Give either --stream or --all-streams.");
+                }
+            });
         }
 
         command.SetAction((parsed, token) => RunAsync(parsed, request(parsed), token));
@@ -48,6 +69,11 @@ internal sealed class OperatorOptions
         async Task<int> AskAsync(RaftAdmin admin)
         {
             string node = parsed.GetValue(_node)!;
+            if (_all is not null && parsed.GetValue(_all))
+            {
+                return await AllStreams.RunAsync(admin, node, name, timeout, request, cancellationToken).ConfigureAwait(false);
+            }
+
             StreamId id = await StreamOption.ResolveAsync(parsed.GetValue(_stream)!, admin, node, name, timeout, cancellationToken)
                 .ConfigureAwait(false);
             IStreamOperator stream = admin.OperatorAt(node, name, id, timeout);

@@ -13,7 +13,15 @@ public abstract partial record Effect
     /// <param name="From">The id under which it speaks.</param>
     /// <param name="Own">The identity of this member's stream; none while it has not been told.</param>
     /// <param name="Met">The identity of the other one.</param>
-    public sealed record StrangerRefused(NodeId From, StreamIdentity Own, StreamIdentity Met) : Effect;
+    public sealed record StrangerRefused(NodeId From, StreamIdentity Own, StreamIdentity Met) : Effect
+    {
+        /// <summary>What shows that the two histories were founded apart; null when the sender is merely unknown.</summary>
+        public string? Evidence { get; init; }
+    }
+
+    /// <summary>The member stores its founding record. The membership in force may differ from the configured one from now on.</summary>
+    /// <param name="Founding">The record.</param>
+    public sealed record FoundingStored(Founding Founding) : Effect;
 
     /// <summary>
     /// Somebody would take back what is committed. This member has changed nothing, and remembers on its disk what is committed: stop for

@@ -2,7 +2,11 @@ namespace RaftActors.Protocol;
 
 /// <summary>A member whose journal named no incarnation has taken this one. Written before it says anything to anybody.</summary>
 /// <param name="Incarnation">Above 0; see <see cref="RaftOptions.Incarnation"/>.</param>
-public sealed record IncarnationTaken(ulong Incarnation) : RaftEvent;
+public sealed record IncarnationTaken(ulong Incarnation) : RaftEvent
+{
+    /// <summary>How the history of this incarnation began; null while that is open. The event is repeated once it is known.</summary>
+    public Founding? Founding { get; init; }
+}
 
 /// <summary>
 /// This member knows from now on which incarnation of another one belongs to the stream: the one that it met first in that one's present

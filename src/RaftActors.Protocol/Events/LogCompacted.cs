@@ -21,4 +21,7 @@ public sealed record LogCompacted(SnapshotInfo Snapshot, EntryId Base, EntryId L
 
     /// <summary>The incarnations of others that it knows.</summary>
     public ImmutableArray<MemberMet> Met { get; init; } = [];
+
+    /// <summary>Its founding record; null when it has none.</summary>
+    public Founding? Founding { get; init; }
 }

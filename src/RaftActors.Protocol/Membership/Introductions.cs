@@ -41,17 +41,22 @@ internal sealed class Introductions
     private KnownIncarnations Known => _state.Incarnations;
 
     /// <summary>The member starts: without an incarnation it takes one.</summary>
-    public void Begin()
+    /// <param name="founding">A founding record to store with it; null for none.</param>
+    public void Begin(Founding? founding)
     {
         if (Known.Own == 0 && _state.Options.Incarnation != 0)
         {
             bool isOfOldJournal = _state.Log.Last != EntryId.Zero;
-            _state.Persist(new IncarnationTaken(_state.Options.Incarnation));
+            _state.Persist(new IncarnationTaken(_state.Options.Incarnation) { Founding = founding });
             if (isOfOldJournal)
             {
                 // A journal from before incarnations lost nothing.
                 _state.Persist(new MemberMet(_state.Self, _state.Membership.JoinedAt(_state.Self), _state.Options.Incarnation));
             }
+        }
+        else if (founding is not null)
+        {
+            _state.Persist(new IncarnationTaken(Known.Own) { Founding = founding });
         }
     }
 
@@ -130,9 +135,25 @@ internal sealed class Introductions
             }
         }
 
-        if (message.Asks)
+        Answer(received);
+    }
+
+    /// <summary>Answers an introduction that asks for it, without believing anything that it says.</summary>
+    public void Answer(RaftInput.Received received)
+    {
+        if (received.Message is Introduction { Asks: true } question)
         {
-            Say(from, message.Context, asks: false);
+            Say(received.From, question.Context, asks: false);
+        }
+    }
+
+    /// <summary>This member has news, so it does not wait for the answers to its earlier questions.</summary>
+    public void AskAllAgain()
+    {
+        _asked.Clear();
+        foreach (NodeId peer in _state.Membership.Peers(_state.Self).Union(_state.Configured.Peers(_state.Self)))
+        {
+            Ask(peer);
         }
     }
 
@@ -268,8 +289,15 @@ internal sealed class Introductions
         }
     }
 
-    private void Ask(NodeId peer)
+    /// <summary>Asks a node to introduce itself, at most once in a heartbeat interval.</summary>
+    public void Ask(NodeId peer)
     {
+        if (_asked.Count >= MostHeld + _state.Membership.Members.Length)
+        {
+            // Nodes that are no members are asked too, and nothing else removes them.
+            _asked.Clear();
+        }
+
         EntryId joined = _state.Membership.JoinedAt(peer);
         bool isOpen = _asked.TryGetValue(peer, out (EntryId Joined, ulong Context, TimeSpan At) asked) && asked.Joined == joined;
         if (isOpen && _state.Now - asked.At < _state.Options.HeartbeatInterval)
@@ -295,6 +323,12 @@ internal sealed class Introductions
             }
         }
 
-        _state.Send(to, new Introduction(_state.Term, context, asks, known.ToImmutable()));
+        Introduction introduction = new(_state.Term, context, asks, known.ToImmutable());
+        if (_state.Options.StoresFounding)
+        {
+            introduction = introduction with { Membership = membership, Founding = _state.Founding, LogIdentity = _state.LogIdentity };
+        }
+
+        _state.Send(to, introduction);
     }
 }

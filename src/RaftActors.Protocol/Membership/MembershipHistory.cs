@@ -32,6 +32,15 @@ internal sealed class MembershipHistory
         return _entries[i];
     }
 
+    /// <summary>Sets what is in force before the first membership entry, unless a snapshot has superseded it.</summary>
+    public void ReplaceInitial(StreamMembership initial)
+    {
+        if (_entries[0].Id == EntryId.Zero)
+        {
+            _entries[0] = (EntryId.Zero, initial);
+        }
+    }
+
     /// <summary>Whether any membership that may be in force again names this tenure of a member.</summary>
     public bool Names(NodeId member, EntryId joined) => _entries.Exists(e => e.Membership.Find(member) is not null && e.Membership.JoinedAt(member) == joined);
 

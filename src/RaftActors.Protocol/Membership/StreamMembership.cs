@@ -166,6 +166,20 @@ public sealed class StreamMembership
     /// <summary>The same stream with other members, deciding by the same rule.</summary>
     internal StreamMembership With(ImmutableArray<Member> members) => new(members, default, Quorum) { Recovery = Recovery?.Without(members), Identity = Identity };
 
+    /// <summary>True when both have the same quorums. Order, addresses and priorities do not matter for that.</summary>
+    internal bool DecidesLike(StreamMembership other) =>
+        Members.Length == other.Members.Length && Quorum.Equals(other.Quorum) && IsJoint == other.IsJoint
+        && Members.All(m => other.Find(m.Id) is { } same && same.Kind == m.Kind && same.Group == m.Group);
+
+    /// <summary>The same members at the addresses that <paramref name="configured"/> gives them.</summary>
+    internal StreamMembership WithAddressesOf(StreamMembership configured) =>
+        new([.. Members.Select(m => m with { Address = configured.Find(m.Id)?.Address ?? m.Address })], Outgoing, Quorum, OutgoingQuorum)
+        {
+            Recovery = Recovery,
+            Tenures = Tenures,
+            Identity = Identity,
+        };
+
     /// <summary>The same, saying which stream it is of.</summary>
     internal StreamMembership Of(StreamIdentity identity) =>
         identity == Identity || !identity.IsGiven

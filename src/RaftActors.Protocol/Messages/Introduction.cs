@@ -9,4 +9,14 @@ namespace RaftActors.Protocol;
 /// <param name="Context">A question's number, or the number of the question that is answered; 0 for what nobody asked.</param>
 /// <param name="Asks">True when the receiver is to answer.</param>
 /// <param name="Known">What the sender knows of the members in force, itself included.</param>
-public sealed record Introduction(Term Term, ulong Context, bool Asks, ImmutableArray<MemberMet> Known) : PeerMessage(Term), IMayLeaveAtOnce;
+public sealed record Introduction(Term Term, ulong Context, bool Asks, ImmutableArray<MemberMet> Known) : PeerMessage(Term), IMayLeaveAtOnce
+{
+    /// <summary>The sender's membership in force, or its list while it has no founding record; null from older releases.</summary>
+    public StreamMembership? Membership { get; init; }
+
+    /// <summary>The sender's durable founding record; null when it has none.</summary>
+    public Founding? Founding { get; init; }
+
+    /// <summary>The stream's identity as the sender has it, committed or not.</summary>
+    public StreamIdentity LogIdentity { get; init; }
+}

@@ -37,7 +37,7 @@ internal sealed class SnapshotTransfer
         LogIndex byBytes = _state.Log.FirstWithin(snapshot.Last.Index, Math.Max(bytes, _state.Options.ReservedBytes));
         LogIndex target = NeededByPeers(LogIndex.Max(byCount, byBytes));
         EntryId newBase = _state.Log.IdAt(LogIndex.Max(_state.Log.BoundaryUpTo(target), _state.Log.Base.Index));
-        _state.Persist(new LogCompacted(snapshot, newBase, _state.Log.Last, _state.TermState) { Incarnation = _state.Incarnations.Own, Met = _state.Incarnations.All });
+        _state.Persist(_state.Compaction(snapshot, newBase, _state.Log.Last));
     }
 
     /// <summary>
@@ -88,7 +88,7 @@ internal sealed class SnapshotTransfer
         LogIndex boundary = LogIndex.Min(_state.Log.BoundaryUpTo(firstKept.Previous), firstKept.Previous);
         if (boundary > _state.Log.Base.Index)
         {
-            _state.Persist(new LogCompacted(_state.Snapshot!, _state.Log.IdAt(boundary), _state.Log.Last, _state.TermState) { Incarnation = _state.Incarnations.Own, Met = _state.Incarnations.All });
+            _state.Persist(_state.Compaction(_state.Snapshot!, _state.Log.IdAt(boundary), _state.Log.Last));
         }
     }
 
@@ -184,7 +184,7 @@ internal sealed class SnapshotTransfer
         }
 
         SnapshotInfo snapshot = received.Block.Snapshot;
-        _state.Persist(new LogCompacted(snapshot, snapshot.Last, snapshot.Last, _state.TermState) { Incarnation = _state.Incarnations.Own, Met = _state.Incarnations.All });
+        _state.Persist(_state.Compaction(snapshot, snapshot.Last, snapshot.Last));
         _state.MatchedUpTo(snapshot.Last.Index);
         Promise(received.From, received.Block);
     }

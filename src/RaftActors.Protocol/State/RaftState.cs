@@ -14,6 +14,7 @@ internal sealed partial class RaftState
     public RaftState(RaftOptions options)
     {
         Options = options;
+        Configured = options.Membership;
         Memberships = new MembershipHistory(options.Membership);
         Log = new RaftLog(options.MaxLogBytesInMemory, options.MaxLogEntriesInMemory, options.SpareLogBytesInMemory);
         Reads = new EntryReads(this);
@@ -135,7 +136,8 @@ internal sealed partial class RaftState
     /// with it the memory of its votes: it gives none before a leader has taken it in.
     /// </summary>
     /// <remarks>The same for a member that follows a forced recovery, until it has what that began with.</remarks>
-    public bool IsJoining => Membership.Members.IsEmpty || Log.Last.Term < Since || HasLostJournal || IsBeforeItsTenure;
+    public bool IsJoining => Membership.Members.IsEmpty || Log.Last.Term < Since || HasLostJournal || IsBeforeItsTenure
+        || WouldVoteUnfounded;
 
     /// <summary>
     /// The log has not come to the entry that took this member in, or it is not known yet which one that is. On the way there the log may
@@ -261,6 +263,7 @@ internal sealed partial class RaftState
     /// <summary>The member starts: what is known to be committed is handed over.</summary>
     public void BeginToApply()
     {
+        NoteFirstCommit();
         AdoptIdentity();
         HandOverCommitted();
     }
@@ -269,6 +272,7 @@ internal sealed partial class RaftState
     public void BelongTo(StreamIdentity identity)
     {
         Persist(TermState with { Identity = identity });
+        NoteFirstCommit();
         Effects.Add(new Effect.StreamIdentified(identity));
     }
 
@@ -381,6 +385,7 @@ internal sealed partial class RaftState
 
             case IncarnationTaken taken:
                 Incarnations.Apply(taken, mark);
+                Adopt(taken.Founding);
                 break;
 
             case MemberMet met:
@@ -433,6 +438,7 @@ internal sealed partial class RaftState
             Since = compacted.State.Since;
             Identity = compacted.State.Identity;
             Incarnations.Restore(compacted);
+            Adopt(compacted.Founding);
         }
 
         bool isReplaced = compacted.Base.Index > Log.Last.Index || !Log.Matches(compacted.Base);

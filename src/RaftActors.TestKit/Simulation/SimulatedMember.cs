@@ -107,10 +107,12 @@ public sealed partial class SimulatedMember
         _cluster.Recorder?.Add(TraceKind.Started, Id, NodeId.None, $"(run {Run}, journal of {Journal.Durable.Count} writes)");
         Applied.Clear();
         ForgetSessions();
-        RaftOptions options = _cluster.Profile.OptionsOf(Id, _membership, Random.Next()) with
+        RaftOptions options = _cluster.Profile.OptionsOf(Id, EditedList ?? _membership, Random.Next()) with
         {
             Incarnation = Random.Fork(40 + (ulong)Run).Next() | 1,
             Identifies = Run > _cluster.Profile.OldStarts,
+            StoresFounding = Run > _cluster.Profile.OldStarts + _cluster.Profile.StartsWithoutFounding,
+            WaitsForAllFounders = EditedList is not null,
         };
         try
         {

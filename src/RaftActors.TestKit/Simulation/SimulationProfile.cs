@@ -13,9 +13,9 @@ public sealed record SimulationProfile
     /// still. crashes: power failures; what was not on disk is lost, in part or whole. operators: members added, removed and replaced,
     /// transfers, elections on demand. disasters: lost majorities and forced recoveries. losses: lost journals. restores: old copies of
     /// disks. strangers: members of another cluster with the same ids. consensus, ahead, leases, sessions and quorums: everything, with
-    /// full consensus, applying before the own disk, lease reads, sessions or other quorums.
+    /// full consensus, applying before the own disk, lease reads, sessions or other quorums. edits: edited member lists, swapped disks.
     /// </remarks>
-    public static IReadOnlyList<string> Names { get; } = ["all", "calm", "network", "storage", "time", "crashes", "operators", "sessions", "quorums", "disasters", "losses", "leases", "consensus", "ahead", "strangers", "restores"];
+    public static IReadOnlyList<string> Names { get; } = ["all", "calm", "network", "storage", "time", "crashes", "operators", "sessions", "quorums", "disasters", "losses", "leases", "consensus", "ahead", "strangers", "edits", "restores"];
 
     /// <summary>Members that vote and apply.</summary>
     public int Voters { get; init; } = 3;
@@ -58,6 +58,12 @@ public sealed record SimulationProfile
 
     /// <summary>How often a member starts in an older version, which knows nothing of identities, before it is upgraded.</summary>
     public int OldStarts { get; init; }
+
+    /// <summary>How often it then starts in a version that has identities, but stores no founding record.</summary>
+    internal int StartsWithoutFounding { get; init; }
+
+    /// <summary>Operators edit member lists and swap disks.</summary>
+    internal bool Edits { get; init; }
 
     /// <summary>How many decide at first.</summary>
     public QuorumRule Quorum { get; init; } = QuorumRule.Majority;
@@ -220,6 +226,7 @@ public sealed record SimulationProfile
             ReadFailures = 0,
             FlowFaultEvery = TimeSpan.Zero,
             BitRot = false,
+            Edits = false,
             Strangers = false,
         };
         return name switch
@@ -248,6 +255,7 @@ public sealed record SimulationProfile
             "losses" => all with { Voters = Math.Max(3, all.Voters), Quorums = false, Quorum = QuorumRule.Majority, BitRot = false, Losses = true },
             "restores" => all with { Voters = Math.Max(3, all.Voters), Quorums = false, Quorum = QuorumRule.Majority, BitRot = false, Losses = true, OldDisks = true },
             "strangers" => all with { Strangers = true, OldStarts = 0 },
+            "edits" => all with { Edits = true, OldStarts = 0, StartsWithoutFounding = 0 },
             "consensus" => all with { Voters = Math.Max(3, all.Voters), FullConsensus = true },
             "ahead" => WithLeadersAhead(all, random.Fork(101)),
             "quorums" => WithQuorums(all, random),
@@ -321,6 +329,8 @@ public sealed record SimulationProfile
             BitRot = random.Fork(62).Chance(0.5),
             Strangers = random.Fork(105).Chance(0.3),
             OldStarts = random.Fork(106).Pick([0, 0, 0, 1, 2]),
+            StartsWithoutFounding = random.Fork(172).Pick([0, 0, 0, 0, 1, 2]),
+            Edits = random.Fork(173).Chance(0.2),
             CommitNoticesAfterApply = random.Fork(97).Chance(0.3),
             CoalesceAppendsBelow = random.Fork(98).Pick([0, 0, 100, 400, 100_000]),
             SpareAppendsBelow = random.Fork(103) is var spare && spare.Chance(0.4) ? spare.Pick([300, 2000, 100_000]) : 0,

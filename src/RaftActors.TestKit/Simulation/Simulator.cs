@@ -33,6 +33,7 @@ public static class Simulator
             sessions.Begin();
             faults.Begin();
             disasters.Begin();
+            new RandomEdits(cluster, schedule).Begin();
             losses.Begin();
             flow.Begin();
             rot.Begin();

@@ -40,6 +40,7 @@ public sealed class RaftSettings
         SettingsReader root = new(merged, Root);
         NodeId = ParseNodeId(merged.GetString("node-id"), $"{Root}.node-id", allowNone: true);
         AdministrationEnabled = new SettingsReader(merged.GetConfig("administration"), $"{Root}.administration").Switch("enabled");
+        Join = root.Switch("join");
         PublishCommits = root.Switch("publish-commits");
         BalanceLeaders = root.Switch("balance-leaders");
         CalendarClock = root.Text("clock").ToLowerInvariant() switch
@@ -82,6 +83,9 @@ public sealed class RaftSettings
 
     /// <summary><c>nodes</c>.</summary>
     public ImmutableSortedDictionary<NodeId, string> Nodes { get; }
+
+    /// <summary><c>join</c>.</summary>
+    public bool Join { get; }
 
     /// <summary><c>streams</c>.</summary>
     public ImmutableArray<ConfiguredStream> Streams { get; }

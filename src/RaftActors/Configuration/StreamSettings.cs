@@ -38,6 +38,10 @@ public sealed record StreamSettings
     [Setting]
     public required bool CheckQuorum { get; init; }
 
+    /// <summary><c>wait-for-all-founders</c>.</summary>
+    [Setting]
+    public bool WaitForAllFounders { get; init; }
+
     /// <summary><c>full-consensus</c>.</summary>
     [Setting]
     public required bool FullConsensus { get; init; }
@@ -327,6 +331,7 @@ public sealed record StreamSettings
         HeartbeatInterval = HeartbeatInterval,
         QuiesceAfter = QuiesceAfter,
         PreVote = PreVote,
+        WaitsForAllFounders = WaitForAllFounders,
         CheckQuorum = CheckQuorum,
         FullConsensus = FullConsensus,
         CommitNoticesAfterApply = true,

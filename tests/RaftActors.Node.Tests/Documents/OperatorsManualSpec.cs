@@ -43,7 +43,7 @@ public sealed partial class OperatorsManualSpec : IDisposable
             bool change = command.StartsWith("raftactors members", StringComparison.Ordinal);
             string expected = plan ? "Nothing was changed" : change ? "\"outcome\":\"done\"" : string.Empty;
             await UntilAsync(Arguments(command), plan ? ExitCode.Usage : ExitCode.Ok, expected);
-            if (command.StartsWith("raftactors members remove", StringComparison.Ordinal))
+            if (command.StartsWith("raftactors members remove", StringComparison.Ordinal) && !command.Contains("--all-streams"))
             {
                 // "Then stop it." Its journal is the one that is looked into later.
                 _nodes[3].Terminate();

@@ -18,6 +18,9 @@ internal sealed class StreamDatabases(ActorSystem system, RaftSettings settings)
     private readonly SemaphoreSlim _one = new(1, 1);
     private bool _ready;
 
+    /// <summary>Checks that the journal is the right one for a member; to be used after <see cref="PrepareAsync"/> only.</summary>
+    public StoredDataCheck StoredData { get; } = new(system, settings);
+
     /// <summary>The id of the journal plugin of streams; to be asked for after <see cref="PrepareAsync"/> only.</summary>
     public string JournalPlugin => SqlPlugin.IdForStreams(system.Settings.Config, settings.JournalPlugin, SqlPlugin.JournalKey);
 

@@ -9,6 +9,7 @@ namespace RaftActors.Internal.Log;
 /// The byte forms of incarnations in a journal. Public, versioned, extend-only, little-endian; each event begins with version 1, reserved 3 and ends with a CRC32C 4 over the bytes before it. I1, the
 /// incarnation that the member took: incarnation 8. I2, another member's: member 4, the entry that took it in (term 8, index 8; 0 for a member of the beginning), incarnation 8. Behind the generation
 /// of a compaction (S1, see <c>SnapshotRecords</c>): the member's own incarnation 8, number of others 4, and for each the same 28 bytes as in I2.
+/// I1 and S1 end with the founding record (<see cref="FoundingBytes"/>) when there is one.
 /// </summary>
 internal static class IncarnationRecords
 {
@@ -19,10 +20,12 @@ internal static class IncarnationRecords
 
     public static byte[] Write(RaftEvent fact)
     {
-        byte[] bytes = new byte[Prefix + (fact is IncarnationTaken ? 8 : MemberMetBytes.Size) + Crc];
+        byte[] founding = FoundingBytes.Encode((fact as IncarnationTaken)?.Founding);
+        byte[] bytes = new byte[Prefix + (fact is IncarnationTaken ? 8 + founding.Length : MemberMetBytes.Size) + Crc];
         if (fact is IncarnationTaken taken)
         {
             BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(Prefix), taken.Incarnation);
+            founding.CopyTo(bytes, Prefix + 8);
         }
         else
         {
@@ -45,12 +48,13 @@ internal static class IncarnationRecords
             return new UnreadableEvent($"an incarnation of {bytes.Length} bytes, with a wrong checksum or of another version");
         }
 
-        RaftEvent? fact = manifest == Taken ? new IncarnationTaken(BinaryPrimitives.ReadUInt64LittleEndian(bytes.AsSpan(Prefix))) : ReadMet(bytes.AsSpan(Prefix));
+        RaftEvent? fact = manifest == Taken ? ReadTaken(bytes.AsSpan()[Prefix..^Crc]) : ReadMet(bytes.AsSpan(Prefix));
         return fact is null or IncarnationTaken { Incarnation: 0 } ? new UnreadableEvent("an incarnation with impossible contents") : new JournaledIncarnation(fact);
     }
 
     /// <summary>How many bytes a compaction needs; 0 when it says nothing.</summary>
-    public static int SizeOf(LogCompacted compaction) => IsIn(compaction) ? 12 + (MemberMetBytes.Size * compaction.Met.Length) : 0;
+    public static int SizeOf(LogCompacted compaction) =>
+        IsIn(compaction) ? 12 + (MemberMetBytes.Size * compaction.Met.Length) + FoundingBytes.Encode(compaction.Founding).Length : 0;
 
     public static bool IsIn(LogCompacted compaction) => compaction.Incarnation != 0 || !compaction.Met.IsEmpty;
 
@@ -64,6 +68,8 @@ internal static class IncarnationRecords
             MemberMetBytes.Write(to, met);
             to = to[MemberMetBytes.Size..];
         }
+
+        FoundingBytes.Encode(compaction.Founding).CopyTo(to);
     }
 
     /// <summary>Null when the bytes are impossible.</summary>
@@ -92,8 +98,14 @@ internal static class IncarnationRecords
             met.Add(one);
         }
 
-        return compaction with { Incarnation = own, Met = count == 0 ? [] : met.MoveToImmutable() };
+        return FoundingBytes.TryRead(bytes[(12 + (MemberMetBytes.Size * count))..], out Founding? founding)
+            ? compaction with { Incarnation = own, Met = count == 0 ? [] : met.MoveToImmutable(), Founding = founding }
+            : null;
     }
+
+    private static IncarnationTaken? ReadTaken(ReadOnlySpan<byte> bytes) => FoundingBytes.TryRead(bytes[8..], out Founding? founding)
+        ? new IncarnationTaken(BinaryPrimitives.ReadUInt64LittleEndian(bytes)) { Founding = founding }
+        : null;
 
     private static MemberMet? ReadMet(ReadOnlySpan<byte> bytes)
     {

@@ -59,6 +59,9 @@ internal sealed partial class LogActor : UntypedPersistentActor
             ? new NodeId(id)
             : NodeId.None;
 
+    /// <summary>The stream in a persistence id for which <see cref="NodeOf"/> finds a node.</summary>
+    public static StreamId StreamOf(string persistenceId) => new(uint.Parse(persistenceId.Split('-')[2], CultureInfo.InvariantCulture));
+
     public static Props Props(StreamId stream, NodeId node, NodeEnvironment environment, StreamSettings settings) =>
         ActorProps.Of(() => new LogActor(stream, node, environment.JournalPlugin, environment.SnapshotPlugin, settings, environment.ReplayTurns))
             .WithDispatcher(NodeEnvironment.Consensus);

@@ -37,7 +37,10 @@ internal sealed class MemberChannels(INode node, IChannelHost host, IPeerTranspo
         id.IsNone ? null : Find(id)?.Address ?? node.Core.Membership.Find(id)?.Address;
 
     /// <summary>For clients that came to a member that cannot serve them.</summary>
-    public NotLeader WhoLeads() => new(node.Core.Leader, AddressOf(node.Core.Leader)) { Reason = MemberHealth.WhyItTakesNoPart(node.Core) };
+    public NotLeader WhoLeads() => new(node.Core.Leader, AddressOf(node.Core.Leader))
+    {
+        Reason = MemberHealth.WhyItTakesNoPart(node.Core) ?? node.Core.WhyNotFounded ?? MembershipText.WhyNotAdded(node.Core, node.Link),
+    };
 
     /// <summary>Opens the channels to the members that the stream's definition names.</summary>
     public void OpenDefined()

@@ -22,6 +22,7 @@ internal sealed class MemberIdentity(INode node, MemberChannels channels)
             Stream = core.Identity,
             Generation = core.Generation,
         };
+        CompareWithConfiguration();
     }
 
     /// <summary>Carries out an effect if it is about identities.</summary>
@@ -35,7 +36,18 @@ internal sealed class MemberIdentity(INode node, MemberChannels channels)
                 return true;
             case Effect.StrangerRefused refused:
                 string where = channels.Find(refused.From) is { } channel ? $" at {channel.Address}" : string.Empty;
-                LogLines.StrangerRefused(node.Log, Id, Me, $"node {refused.From}{where}", refused);
+                if (refused.Evidence is { } evidence)
+                {
+                    FoundingLogLines.Conflict(node.Log, Id, Me, $"node {refused.From}{where}", evidence);
+                }
+                else
+                {
+                    LogLines.StrangerRefused(node.Log, Id, Me, $"node {refused.From}{where}", refused);
+                }
+
+                return true;
+            case Effect.FoundingStored stored:
+                OnFounded(stored.Founding);
                 return true;
             case Effect.CommittedEntryDisputed disputed:
                 node.Fail(disputed.Reason, new CommittedEntryDisputedException(disputed.Reason));
@@ -65,6 +77,40 @@ internal sealed class MemberIdentity(INode node, MemberChannels channels)
                 return true;
             default:
                 return false;
+        }
+    }
+
+    private void OnFounded(Founding founding)
+    {
+        channels.Adopt(node.Core.Membership);
+        if (founding is { IsExact: true, Joins: false })
+        {
+            FoundingLogLines.Founded(node.Log, Id, Me, MembershipText.Describe(founding.Membership));
+        }
+
+        // A migrated journal was compared at the start.
+        if (node.Core.Term == Term.Zero)
+        {
+            CompareWithConfiguration();
+        }
+    }
+
+    private void CompareWithConfiguration()
+    {
+        if (node.Link.Definition.Join)
+        {
+            return;
+        }
+
+        string configured = MembershipText.Describe(node.Link.Definition.InitialMembership);
+        string stored = MembershipText.Describe(node.Core.Membership);
+        if (MembershipText.WhyNotAdded(node.Core, node.Link) is { } advice)
+        {
+            FoundingLogLines.WaitsToBeAdded(node.Log, Id, Me, configured, advice);
+        }
+        else if (!string.Equals(configured, stored, StringComparison.Ordinal))
+        {
+            FoundingLogLines.ListDiffers(node.Log, Id, Me, configured, stored);
         }
     }
 

@@ -44,14 +44,14 @@ internal sealed class MissingMembers(INode node, MemberChannels channels, NodeEn
     }
 
     /// <summary>
-    /// Somebody speaks as a member from another address than that member's, and names the identity of this stream. Its incarnation proves who it
-    /// is: nobody else has that number. One that was never met is taken at its word.
+    /// Somebody speaks as a member from another address than that member's. Its incarnation proves who it is: nobody else has that number.
+    /// One that was never met is believed if it names the identity of this stream.
     /// </summary>
     public void OnSpeaksFromElsewhere(SpeaksFromElsewhere elsewhere)
     {
         NodeId id = elsewhere.Peer;
         ulong known = node.Core.KnownIncarnation(id);
-        bool isProved = known == 0 || known == elsewhere.Incarnation;
+        bool isProved = known == 0 ? elsewhere.NamesStream : known == elsewhere.Incarnation;
         if (!isProved || channels.Find(id) is not { } channel || environment.Transport.WhyNot(elsewhere.Address) is not null)
         {
             return;
@@ -107,4 +107,4 @@ internal sealed record LookForMembers
 }
 
 /// <summary>A frame of this stream names a member as its source and came from somewhere else.</summary>
-internal sealed record SpeaksFromElsewhere(NodeId Peer, string Address, ulong Incarnation);
+internal sealed record SpeaksFromElsewhere(NodeId Peer, string Address, ulong Incarnation, bool NamesStream);

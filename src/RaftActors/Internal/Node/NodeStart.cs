@@ -104,7 +104,7 @@ internal sealed class NodeStart(
             LogLines.Recovered(node.Log, node.Link.Id, node.Link.Self, _journaled, _readTime, core);
             return core;
         }
-        catch (MemberFencedException e)
+        catch (Exception e) when (e is MemberFencedException or ArgumentException)
         {
             node.Fail(e.Message, e);
         }
@@ -125,6 +125,7 @@ internal sealed class NodeStart(
         {
             Incarnation = environment.Randomness.Next() | 1,
             Identifies = true,
+            StoresFounding = true,
             BatchRoom = PeerBody.RoomOfAppend,
             FirstLeader = definition.FirstLeader,
             ElectionOrder = node.Link.Id.Value + 1UL,

@@ -282,9 +282,11 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
 
         if (!whole && !_connection.IsPeer(Sender))
         {
-            if (header.Identity is { Incarnation: not 0, Stream.IsGiven: true } identity && identity.Stream == _link.Identity.Stream && _environment.Transport.AddressOf(Sender) is { } address)
+            if (header.Identity is { Incarnation: not 0, Stream: var stream } identity && !stream.IsAnotherThan(_link.Identity.Stream)
+                && _environment.Transport.AddressOf(Sender) is { } address)
             {
-                Context.Parent.Tell(new SpeaksFromElsewhere(_peer, address, identity.Incarnation));
+                bool namesStream = stream.IsGiven && stream == _link.Identity.Stream;
+                Context.Parent.Tell(new SpeaksFromElsewhere(_peer, address, identity.Incarnation, namesStream));
             }
 
             Refuse($"it came from {Sender.Path.Address}, which is not where node {_peer} is");

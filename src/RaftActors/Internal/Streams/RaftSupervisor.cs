@@ -209,9 +209,10 @@ internal sealed class RaftSupervisor : UntypedActor
         }
     }
 
-    // What a leader or candidate says that has joined the stream while this member was away.
+    // What a leader or candidate says that has joined the stream while this member was away, and what an empty node asks.
     private static bool MayComeFromStrangers(PeerFrameType type) =>
-        type is PeerFrameType.RequestVote or PeerFrameType.AppendEntries or PeerFrameType.SnapshotBlock or PeerFrameType.Fragment or PeerFrameType.RecoveryNotice;
+        type is PeerFrameType.RequestVote or PeerFrameType.AppendEntries or PeerFrameType.SnapshotBlock or PeerFrameType.Fragment or PeerFrameType.RecoveryNotice
+            or PeerFrameType.Introduction;
 
     private void Answer(AdminRequest request, IActorRef asker)
     {

@@ -1,0 +1,80 @@
+using System.Diagnostics;
+using System.Text.Json.Nodes;
+using RaftActors.Node.Watching;
+using RaftActors.Protocol;
+
+namespace RaftActors.Node.Commands;
+
+/// <summary>
+/// <c>--all-streams</c>: one membership change for every stream that a node runs. A change names its result, so repeating it is harmless.
+/// </summary>
+internal static class AllStreams
+{
+    /// <summary>Each stream may send its whole state to a new member, so only a few change at a time.</summary>
+    private const int MaxParallel = 8;
+
+    private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(15);
+
+    /// <summary>Prints one JSON line for each stream as it finishes. Exit code 0 when all were done.</summary>
+    public static async Task<int> RunAsync(
+        RaftAdmin admin, string node, string system, TimeSpan timeout, OperatorOptions.Request request, CancellationToken cancellationToken)
+    {
+        IReadOnlyList<string> status = await admin.GetStatusAsync(
+            node, system, timeout < StatusTimeout ? timeout : StatusTimeout, cancellationToken).ConfigureAwait(false);
+        MemberReport[] streams = [.. status.Select(MemberReport.TryRead).OfType<MemberReport>().DistinctBy(r => r.StreamId)];
+        int done = 0;
+        ParallelOptions options = new() { MaxDegreeOfParallelism = MaxParallel, CancellationToken = cancellationToken };
+        await Parallel.ForEachAsync(streams, options, async (stream, token) =>
+        {
+            IStreamOperator target = admin.OperatorAt(node, system, new StreamId(stream.StreamId), timeout);
+            JsonObject answer = await ChangeAsync(target, timeout, request, token).ConfigureAwait(false);
+            answer.Insert(0, "stream_id", stream.StreamId);
+            answer.Insert(1, "stream", stream.Stream);
+            if (await AskingSystem.PrintAsync(answer.ToJsonString()).ConfigureAwait(false) == ExitCode.Ok)
+            {
+                Interlocked.Increment(ref done);
+            }
+        }).ConfigureAwait(false);
+
+        if (done > 0 && done == streams.Length)
+        {
+            return ExitCode.Ok;
+        }
+
+        string problem = streams.Length == 0
+            ? $"{node} runs no stream."
+            : $"{done} of {streams.Length} streams were changed. Fix the cause and run the command again.";
+        await Console.Error.WriteLineAsync($"raftactors: {problem}").ConfigureAwait(false);
+        return ExitCode.Failure;
+    }
+
+    // Among many streams some are always electing or transferring leadership.
+    private static async Task<JsonObject> ChangeAsync(
+        IStreamOperator stream, TimeSpan timeout, OperatorOptions.Request request, CancellationToken cancellationToken)
+    {
+        long began = Stopwatch.GetTimestamp();
+        while (true)
+        {
+            JsonObject answer;
+            try
+            {
+                answer = JsonNode.Parse(await request(stream, timeout, cancellationToken).ConfigureAwait(false))!.AsObject();
+            }
+            catch (NodeUnreachableException e) when (!e.HasAnswered)
+            {
+                answer = new JsonObject { ["outcome"] = "unknown", ["reason"] = e.Message };
+            }
+
+            bool isFinal = (string?)answer["outcome"] is "done"
+                || (Enum.TryParse((string?)answer["refusal"], ignoreCase: true, out ChangeRefusal refusal)
+                    && refusal is ChangeRefusal.Invalid or ChangeRefusal.DidNotCatchUp or ChangeRefusal.Withdrawn);
+            if (isFinal || Stopwatch.GetElapsedTime(began) >= timeout)
+            {
+                return answer;
+            }
+
+            await Task.Delay(RetryAfter, cancellationToken).ConfigureAwait(false);
+        }
+    }
+}

@@ -1,0 +1,115 @@
+namespace RaftActors.Protocol;
+
+/// <summary>What an empty member learns from the listed nodes, until it knows whether it founds the stream or waits to be added.</summary>
+internal sealed class FoundingSurvey(RaftState state)
+{
+    // The member lists of the nodes that are empty too.
+    private readonly Dictionary<NodeId, StreamMembership> _lists = [];
+    private TimeSpan? _quorumSince;
+    private NodeId _olderHolder;
+
+    /// <summary>An operator has asked for an election: a quorum does not wait for the other nodes.</summary>
+    public bool IsUrged { get; set; }
+
+    /// <summary>What the member waits for, in words.</summary>
+    public string WhyWaiting
+    {
+        get
+        {
+            if (!_olderHolder.IsNone)
+            {
+                return $"node {_olderHolder} already holds this stream. This node waits to be added with 'raftactors members add'";
+            }
+
+            IEnumerable<string> open = Listed.Peers(state.Self).Where(id => !Agrees(id)).Select(id =>
+                !_lists.TryGetValue(id, out StreamMembership? list) ? $"node {id} has not answered"
+                : list.Members.IsEmpty ? $"node {id} waits to join"
+                : $"node {id} lists {list}");
+            string needed = state.Options.WaitsForAllFounders ? "all (wait-for-all-founders)" : "a quorum";
+            return $"no leader is known: founding the stream needs {needed} of {Listed}; {string.Join(", ", open)}";
+        }
+    }
+
+    private StreamMembership Listed => state.Configured;
+
+    /// <summary>The record of a founder, once enough listed nodes are empty and have the same list; null before.</summary>
+    public Founding? Conclude()
+    {
+        if (Listed.Members.IsEmpty || !_olderHolder.IsNone)
+        {
+            return null;
+        }
+
+        Founding founder = new(state.Self, Listed, IsExact: true, Joins: false);
+#if RAFT_MUTANTS
+        if (Mutants.Active == Mutant.EmptyNodesFoundWithoutAsking)
+        {
+            return founder;
+        }
+
+#endif
+        if (Listed.Members.All(m => Agrees(m.Id)))
+        {
+            return founder;
+        }
+
+        // A node that has not answered may hold the stream, so a mere quorum gives it time.
+        bool isQuorum = Listed.Voters.Count(Agrees) >= Listed.Quorum.ElectionSize(Listed.Voters.Length);
+        _quorumSince = isQuorum ? _quorumSince ?? state.Now : null;
+        bool hasWaited = IsUrged || state.Now - _quorumSince >= state.Options.ElectionTimeoutMax;
+        return isQuorum && hasWaited && !state.Options.WaitsForAllFounders ? founder : null;
+    }
+
+    /// <summary>A node has said what it holds.</summary>
+    /// <param name="from">The node.</param>
+    /// <param name="theirs">Its founding record; null when it is empty.</param>
+    /// <param name="current">Its membership in force, or its list when it is empty.</param>
+    /// <returns>The record to store; null when nothing is decided yet.</returns>
+    public Founding? Hear(NodeId from, Founding? theirs, StreamMembership current)
+    {
+        if (theirs is null || (!theirs.IsExact && current.Members.IsEmpty))
+        {
+            _lists[from] = current;
+            return Conclude();
+        }
+
+        // A founder that starts late takes the stored membership, whatever its own list says by now.
+        StreamMembership founders = theirs.IsExact ? theirs.Membership : current;
+        return founders.Find(state.Self) is not null && founders.JoinedAt(state.Self) == EntryId.Zero
+            ? new Founding(state.Self, founders, theirs.IsExact, Joins: false)
+            : Joining(theirs);
+    }
+
+    /// <summary>The same for a member that was told to join: it belongs to the first stream whose membership names it.</summary>
+    /// <param name="peer">What the node has said.</param>
+    /// <param name="leads">True when it has also sent entries.</param>
+    public Founding? HearAsJoiner(Introduction peer, bool leads)
+    {
+        if (peer.Founding is not { } theirs || peer.Membership!.Find(state.Self) is null)
+        {
+            return null;
+        }
+
+        // A stream that is created later lists this node as a founder although "join" is still set, and no entry will ever add it.
+        bool isNewFounder = theirs.IsExact && theirs.Membership.Find(state.Self) is not null
+            && peer.Membership.JoinedAt(state.Self) == EntryId.Zero && !peer.Known.Any(m => m.Member == state.Self);
+        return !isNewFounder ? Joining(theirs) : leads ? theirs with { Node = state.Self, Joins = false } : null;
+    }
+
+    /// <summary>An older release cannot say how its stream was founded. It can only treat this node as a member, or not.</summary>
+    public Founding? HearOlder(NodeId from, Term term, bool treatsAsMember)
+    {
+        if (treatsAsMember)
+        {
+            return new Founding(state.Self, Listed, IsExact: false, Joins: Listed.Members.IsEmpty);
+        }
+
+        _olderHolder = term > Term.Zero ? from : _olderHolder;
+        return null;
+    }
+
+    private Founding Joining(Founding theirs) =>
+        new(state.Self, theirs.IsExact ? theirs.Membership : StreamMembership.Empty, theirs.IsExact, Joins: true);
+
+    private bool Agrees(NodeId id) => id == state.Self || (_lists.TryGetValue(id, out StreamMembership? list) && list.DecidesLike(Listed));
+}

@@ -1,0 +1,44 @@
+using System.Collections.Concurrent;
+using RaftActors.Protocol;
+using RaftActors.Tests.Shared;
+using Xunit;
+
+namespace RaftActors.Dcf.Tests;
+
+/// <summary>An edited cluster configuration neither founds a stream again nor changes its members.</summary>
+[Trait("Tier", "Full")]
+public sealed class DcfFoundingSpec
+{
+    private static readonly StreamId One = new(1);
+
+    [Fact]
+    public async Task Longer_list_must_be_reported_and_its_new_node_must_wait_to_be_added()
+    {
+        using TemporaryFolder folder = new();
+        string alone = $"1$1$127.0.0.1${FreePort.Next()}$LEADER";
+        string both = $"{alone},1$2$127.0.0.1${FreePort.Next()}$FOLLOWER";
+        await using (TestNode founder = new(folder.Path, 1, alone: false, inFiles: true))
+        {
+            await founder.Dcf.StartAsync(1, alone);
+            await WriteAsync(founder);
+        }
+
+        ConcurrentQueue<string> lines = new();
+        await using TestNode first = new(folder.Path, 1, alone: false, inFiles: true);
+        await using TestNode second = new(folder.Path, 2, alone: false, inFiles: true);
+        first.Dcf.RegisterLogOutput((_, _, message, _) => lines.Enqueue(message));
+        second.Dcf.RegisterLogOutput((_, _, message, _) => lines.Enqueue(message));
+        await first.Dcf.StartAsync(1, both);
+        await second.Dcf.StartAsync(2, both);
+        foreach (string text in (string[])["(stream 1: voters 1,2), but the first start stored (stream 1: voters 1)", "waits to be added"])
+        {
+            await TestNode.UntilAsync(() => Task.FromResult(lines.Any(line => line.Contains(text, StringComparison.Ordinal))), text);
+        }
+
+        await WriteAsync(first);
+        Assert.Equal("voters 1", (await first.Dcf.GetStream(One).GetStatusAsync()).Membership.ToString());
+    }
+
+    private static Task WriteAsync(TestNode node) =>
+        TestNode.UntilAsync(async () => (await node.Dcf.UniversalWriteAsync(One, new byte[1])).IsCommitted, "a write is committed");
+}

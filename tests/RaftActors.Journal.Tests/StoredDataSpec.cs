@@ -1,0 +1,102 @@
+using System.Threading.Channels;
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Event;
+using RaftActors.Journal.Tests.Sqlite;
+using RaftActors.Protocol;
+
+namespace RaftActors.Journal.Tests;
+
+/// <summary>Edits after which a stream would not find its data: node id, stream id, path, plugin.</summary>
+[Trait("Tier", "Full")]
+public sealed class StoredDataSpec : IDisposable
+{
+    private readonly TestFolder _folder = new();
+    private readonly Channel<string> _warnings = Channel.CreateUnbounded<string>();
+
+    private Config OnSqlite => SqliteSpec.PluginsOf(Path.Combine(_folder.Path, "journal.db"), Path.Combine(_folder.Path, "snapshots"));
+
+    public void Dispose() => _folder.Dispose();
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Journal_of_another_node_must_be_refused_until_its_data_is_deleted(bool sqlite)
+    {
+        Config plugins = sqlite ? OnSqlite : OnWal(_folder.Path);
+        await RunAsync(plugins, streams => WriteAsync(streams, stream: 1, node: 1));
+        await RunAsync(ConfigurationFactory.ParseString("raft-actors.node-id = 7").WithFallback(plugins), async streams =>
+        {
+            foreach (uint stream in (uint[])[1, 2])
+            {
+                Exception refused = await Assert.ThrowsAsync<StreamStartException>(() => WriteAsync(streams, stream, node: 7));
+                Assert.Contains("belongs to node 1, and this is node 7", refused.Message, StringComparison.Ordinal);
+            }
+
+            await streams.DeleteDataAsync(new StreamId(1), new NodeId(1));
+            await WriteAsync(streams, stream: 1, node: 7);
+        });
+    }
+
+    [Fact]
+    public async Task Relative_path_renamed_stream_and_other_plugin_must_be_reported()
+    {
+        Config wal = OnWal(Path.GetRelativePath(Environment.CurrentDirectory, _folder.Path));
+        await MustWarnAsync(wal, 1, $"starts without data in {Path.Combine(_folder.Path, "log")}, a path relative");
+        await MustWarnAsync(wal, 2, "streams that have not been started: 1.");
+        await MustWarnAsync(OnSqlite.WithFallback(wal), 1, "but there is a write-ahead log in");
+    }
+
+    private static Config OnWal(string folder) => ConfigurationFactory.ParseString($"""
+        akka.persistence.journal.plugin = {RaftJournal.JournalPluginId}
+        akka.persistence.snapshot-store.plugin = {RaftJournal.SnapshotStorePluginId}
+        raft-actors.journal.wal.directory = "{folder}/log"
+        raft-actors.snapshot-store.file.directory = "{folder}/snapshots"
+        """).WithFallback(RaftJournal.DefaultConfig());
+
+    private static async Task WriteAsync(RaftStreams streams, uint stream, uint node)
+    {
+        RaftStream started = await streams.StartStreamAsync(new StreamDefinition
+        {
+            Id = new StreamId(stream),
+            NodeId = new NodeId(node),
+            Members = [new Member(new NodeId(node), MemberKind.Voter, "127.0.0.1:1")],
+            StateMachine = () => new ChainedHashStateMachine(),
+        });
+        using CancellationTokenSource late = new(TimeSpan.FromMinutes(1));
+        while (await started.ProposeAsync(new byte[1]) is not ProposalCommitted)
+        {
+            await Task.Delay(20, late.Token);
+        }
+    }
+
+    private Task MustWarnAsync(Config plugins, uint stream, string text) => RunAsync(plugins, async streams =>
+    {
+        await WriteAsync(streams, stream, node: 1);
+        using CancellationTokenSource late = new(TimeSpan.FromMinutes(1));
+        Assert.True(await _warnings.Reader.ReadAllAsync(late.Token).AnyAsync(line => line.Contains(text, StringComparison.Ordinal)));
+    });
+
+    private async Task RunAsync(Config plugins, Func<RaftStreams, Task> use)
+    {
+        ActorSystem system = ActorSystem.Create("one", ConfigurationFactory.ParseString("""
+            akka.loglevel = WARNING
+            akka.actor.provider = remote
+            akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0 }
+            """).WithFallback(plugins));
+        try
+        {
+            system.EventStream.Subscribe(system.ActorOf(Props.Create(() => new Listener(_warnings.Writer))), typeof(Warning));
+            await use(RaftStreams.Get(system));
+        }
+        finally
+        {
+            await system.Terminate();
+        }
+    }
+
+    private sealed class Listener(ChannelWriter<string> lines) : UntypedActor
+    {
+        protected override void OnReceive(object message) => lines.TryWrite($"{message}");
+    }
+}
