@@ -55,12 +55,13 @@ public static class RaftHostingExtensions
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
         RaftStreamOptions options = new();
         configure?.Invoke(options);
+        TaskCompletionSource<RaftStream> started = DeclaredStreams.Declare(builder, name);
         return builder.AddStartup(async (system, _) =>
         {
             IServiceProvider services = ((ServiceProviderDependencyResolver)DependencyResolver.For(system).Resolver).ServiceProvider;
             RaftStreams streams = RaftStreams.Get(system);
             Func<IStateMachine> machine = TypedStreams.StateMachineOf(system, () => ActivatorUtilities.CreateInstance<TStateMachine>(services));
-            await streams.StartStreamAsync(options.Define(name, streams.Settings, machine)).ConfigureAwait(false);
+            started.TrySetResult(await streams.StartStreamAsync(options.Define(name, streams.Settings, machine)).ConfigureAwait(false));
         });
     }
 
@@ -99,7 +100,7 @@ public static class RaftHostingExtensions
 
     /// <summary>
     /// Lets constructors and endpoints ask for the typed stream, also as <c>[FromKeyedServices(name)]</c>. The key is required when
-    /// several streams have the same types.
+    /// several streams have the same types. Calls that a hosted service makes before the stream has started wait for it.
     /// </summary>
     /// <typeparam name="TCommand">The base type of all commands.</typeparam>
     /// <typeparam name="TResult">What a command answers.</typeparam>
@@ -111,7 +112,7 @@ public static class RaftHostingExtensions
         ArgumentNullException.ThrowIfNull(services);
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
         services.TryAddKeyedSingleton(
-            name, (provider, _) => provider.GetRequiredService<ActorSystem>().GetRaftStream<TCommand, TResult>(name));
+            name, (provider, _) => DeclaredStreams.Resolve<TCommand, TResult>(provider.GetRequiredService<ActorSystem>(), name));
         object[] names =
             [.. services.Where(s => s.ServiceType == typeof(RaftStream<TCommand, TResult>)).Select(s => s.ServiceKey).OfType<string>()];
         return services.AddSingleton(provider => names.Length == 1

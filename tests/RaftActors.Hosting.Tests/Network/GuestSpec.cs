@@ -130,6 +130,19 @@ public sealed class GuestSpec
     }
 
     [Fact]
+    public async Task Background_service_must_get_a_stream_before_it_has_started()
+    {
+        await using Site site = new();
+
+        IServiceProvider services = await site.StartAsync(
+            akka => site.WithRaft(akka, 1).WithRaftStream<Counter>("a"),
+            more => more.AddHostedService<Worker>().AddRaftStream<Add, long>("a").AddRaftStream<Add, long>("a"));
+
+        await services.GetServices<IHostedService>().OfType<Worker>().Single().ExecuteTask!.WaitAsync(Site.Long);
+        Assert.Equal(new Total(7), await services.GetRequiredService<RaftStream<Add, long>>().QueryAsync<Total>("total"));
+    }
+
+    [Fact]
     public async Task Streams_of_the_same_types_must_be_injected_by_key_only()
     {
         await using Site site = new();
@@ -174,5 +187,10 @@ public sealed class GuestSpec
 
             return new Slow(bytes is [1]);
         }
+    }
+
+    private sealed class Worker(RaftStream<Add, long> counter) : BackgroundService
+    {
+        protected override Task ExecuteAsync(CancellationToken stoppingToken) => counter.ProposeAsync(new Add(7), Site.Long, stoppingToken);
     }
 }

@@ -1,0 +1,42 @@
+using System.Collections.Concurrent;
+using Akka.Actor;
+using Akka.Actor.Setup;
+using Akka.Hosting;
+
+namespace RaftActors.Hosting;
+
+/// <summary>
+/// The streams of <c>WithRaftStream</c>, by name. The host constructs all hosted services before it starts any, so the container must
+/// be able to hand out a stream that has not started yet.
+/// </summary>
+internal sealed class DeclaredStreams : Setup
+{
+    private readonly ConcurrentDictionary<string, TaskCompletionSource<RaftStream>> _starts = new(StringComparer.Ordinal);
+
+    /// <summary>The caller completes the result when the stream has started.</summary>
+    public static TaskCompletionSource<RaftStream> Declare(AkkaConfigurationBuilder builder, string name)
+    {
+        if (builder.Setups.OfType<DeclaredStreams>().FirstOrDefault() is not { } declared)
+        {
+            declared = new DeclaredStreams();
+            builder.AddSetup(declared);
+        }
+
+        return declared._starts.GetOrAdd(name, static _ => new(TaskCreationOptions.RunContinuationsAsynchronously));
+    }
+
+    /// <exception cref="StreamNotFoundException">No such stream is declared or running.</exception>
+    public static RaftStream<TCommand, TResult> Resolve<TCommand, TResult>(ActorSystem system, string name)
+        where TCommand : notnull =>
+        system.Settings.Setup.Get<DeclaredStreams>() is { HasValue: true } declared
+        && declared.Value._starts.GetValueOrDefault(name) is { Task.IsCompleted: false } start
+            ? UntilTerminated(start, system, name).Typed<TCommand, TResult>(system)
+            : system.GetRaftStream<TCommand, TResult>(name);
+
+    private static Task<RaftStream> UntilTerminated(TaskCompletionSource<RaftStream> start, ActorSystem system, string name)
+    {
+        system.RegisterOnTermination(
+            () => start.TrySetException(new RaftActorsException($"The host stopped before stream {name} started.")));
+        return start.Task;
+    }
+}
