@@ -21,6 +21,26 @@ spec:
   ports:
     - { name: http, port: 80, targetPort: http }
 ---
+# Only members reach the Raft port. Pods of this namespace reach HTTP; add your ingress controller.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: counter
+spec:
+  podSelector:
+    matchLabels: { app: counter }
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels: { app: counter }
+      ports:
+        - { port: 4001 }
+    - from:
+        - podSelector: {}
+      ports:
+        - { port: 8080 }
+---
 # A drained machine takes one member at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -59,7 +79,11 @@ spec:
             matchLabels: { app: counter }
       containers:
         - name: counter
-          image: counter
+          image: counter:1.0.0
+          # No CPU limit: a throttled leader sends its heartbeats late.
+          resources:
+            requests: { cpu: 500m, memory: 512Mi }
+            limits: { memory: 512Mi }
           # It writes to its volume only.
           securityContext: { readOnlyRootFilesystem: true, allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
           env:
@@ -71,6 +95,9 @@ spec:
             - { name: Raft__Nodes__3, value: "counter-3.counter-nodes:4001" }
             - { name: Raft__ListenOn, value: "0.0.0.0" }
             - { name: Raft__DataPath, value: "/data" }
+            - { name: Raft__Tls__Certificate, value: "/tls/tls.crt" }
+            - { name: Raft__Tls__Key, value: "/tls/tls.key" }
+            - { name: Raft__Tls__Authority, value: "/tls/ca.crt" }
           ports:
             - { name: http, containerPort: 8080 }
             - { name: raft, containerPort: 4001 }
@@ -89,6 +116,10 @@ spec:
             periodSeconds: 2
           volumeMounts:
             - { name: data, mountPath: /data }
+            - { name: tls, mountPath: /tls, readOnly: true }
+      volumes:
+        - name: tls
+          secret: { secretName: counter-tls, defaultMode: 0440 }
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -26,6 +26,13 @@ public sealed partial class KubernetesSpec : IDisposable
     [Fact]
     public async Task Member_that_lost_its_volume_must_come_back_as_the_README_says()
     {
+        await using Network.Site issuer = new();
+        RaftTlsOptions secret = issuer.Tls("counter");
+        Dictionary<string, string> mounted =
+            new() { ["/tls/tls.crt"] = secret.Certificate!, ["/tls/tls.key"] = secret.Key!, ["/tls/ca.crt"] = secret.Authority! };
+        Assert.All(mounted.Keys, file => Assert.Contains(file, _manifest.Settings.Values));
+        Dictionary<string, string> settings = _manifest.Settings.Where(s => !s.Key.StartsWith("Raft:Nodes:", StringComparison.Ordinal))
+            .ToDictionary(s => s.Key, s => mounted.GetValueOrDefault(s.Value, s.Value));
         await using WebServers servers = new(Path.Combine(AppContext.BaseDirectory, "WebCounter.dll"), _data.Path);
         int[] pods = [Start(1), Start(2), Start(3)];
         await Task.WhenAll(pods.Select(p => servers.UntilAsync(p, _manifest.PathOf("readinessProbe"))));
@@ -44,7 +51,7 @@ public sealed partial class KubernetesSpec : IDisposable
         foreach (Match command in commands)
         {
             string arguments = PodAddress().Replace(command.Groups[1].Value, pod => servers.AddressOf(pod.Groups[1].Value[0] - '0'));
-            await RunAsync(arguments.Split(' '));
+            await RunAsync(arguments.Split(' '), settings);
         }
 
         await servers.UntilAsync(again, _manifest.PathOf("readinessProbe"));
@@ -52,20 +59,25 @@ public sealed partial class KubernetesSpec : IDisposable
 
         int Start(int node) => servers.Start(
         [
-            .. _manifest.Settings.Where(s => !s.Key.StartsWith("Raft:Nodes:", StringComparison.Ordinal))
-                .SelectMany(s => new[] { $"--{s.Key}", s.Value }),
+            .. settings.SelectMany(s => new[] { $"--{s.Key}", s.Value }),
             "--Raft:Hocon", "raft-actors.stream-defaults { election-timeout-min = 3s, election-timeout-max = 4s }",
             "--Raft:DataPath", VolumeOf(node),
             "--Raft:NodeId", node.ToString(CultureInfo.InvariantCulture),
         ]);
     }
 
-    private static async Task RunAsync(string[] arguments)
+    private static async Task RunAsync(string[] arguments, Dictionary<string, string> settings)
     {
         ProcessStartInfo info = new("dotnet", [Path.Combine(AppContext.BaseDirectory, "RaftActors.Node.dll"), .. arguments])
         {
             RedirectStandardOutput = true,
+            WorkingDirectory = Example,
         };
+        foreach ((string key, string value) in settings)
+        {
+            info.Environment[key.Replace(":", "__", StringComparison.Ordinal)] = value;
+        }
+
         using Process process = Process.Start(info)!;
         string output = await process.StandardOutput.ReadToEndAsync();
         await process.WaitForExitAsync();
