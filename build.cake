@@ -152,7 +152,7 @@ Task("Rules").Does(() =>
         var isLibrary = text.Contains("<IsPackable>true") && !file.Contains("Templates");
         if (isLibrary && !files.Contains(file[..file.LastIndexOf('/')] + "/PublicAPI.Shipped.txt")) wrong.Add($"{file} has no PublicAPI.Shipped.txt");
     }
-    var unfinished = new Regex("NotImplemented" + "Exception|\\b(TO" + "DO|FIX" + "ME|HACK)\\b|Skip\\s*=\\s*\"");
+    var unfinished = new Regex("NotImplemented" + "Exception|\\b(TO" + "DO|FIX" + "ME|HACK)\\b|[(,]\\s*Skip\\s*=\\s*\"");
     var longLines = new List<string>();
 
     // Lines of the log have numbers, which alerts go by, and stand together, so that no number is given twice.

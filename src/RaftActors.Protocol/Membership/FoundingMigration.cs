@@ -24,7 +24,7 @@ internal static class FoundingMigration
         bool isInForce = !listed.Members.IsEmpty && state.Memberships.CurrentIndex == LogIndex.Zero && !WasAdded(state);
         if (isInForce && WhyEdited(state, listed) is { } evidence)
         {
-            throw new ArgumentException(
+            throw Contradiction(
                 $"the configuration lists {listed}, but {evidence}. The release that wrote this journal did not store the membership. "
                 + "Start once with the member list that the stream ran with, then change it with 'raftactors members'");
         }
@@ -43,9 +43,13 @@ internal static class FoundingMigration
 #endif
         if (stored.Node != self)
         {
-            throw new ArgumentException($"this journal belongs to node {stored.Node}, not to node {self}");
+            throw Contradiction($"this journal belongs to node {stored.Node}, not to node {self}");
         }
     }
+
+#pragma warning disable MA0015 // Operators read this message, and a parameter name would be appended to it.
+    private static ArgumentException Contradiction(string message) => new(message);
+#pragma warning restore MA0015
 
     // A founder that was upgraded with "join" set by mistake gets its member list back when the setting is removed.
     private static bool MayBeFounder(Founding stored, RaftState state) =>

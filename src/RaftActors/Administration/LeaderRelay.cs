@@ -15,13 +15,13 @@ internal static class LeaderRelay
 
     public static string Request(string verb, TimeSpan timeout) => $"{Verb} {MembershipWords.Milliseconds(timeout)} {verb}";
 
-    /// <summary>Null if the request is not one to relay.</summary>
-    public static Task<AdminReply>? TryRun(ExtendedActorSystem system, string request) =>
+    /// <summary>Relays the request if it asks for that, and otherwise runs it on this node.</summary>
+    public static Task<AdminReply> RelayOrRunAsync(ExtendedActorSystem system, RaftStreams streams, string request) =>
         request.Split(' ', 3) is [Verb, var time, var verb]
         && int.TryParse(time, NumberStyles.None, CultureInfo.InvariantCulture, out int milliseconds)
         && !verb.StartsWith(Verb, StringComparison.Ordinal)
             ? RunAsync(system, verb, TimeSpan.FromMilliseconds(milliseconds))
-            : null;
+            : AdminCommands.RunAsync(streams, request);
 
     /// <summary>The leader's answer; null if the node is of a release that does not relay.</summary>
     /// <exception cref="NodeUnreachableException">The leader refused, or did not answer the node.</exception>

@@ -32,7 +32,9 @@ internal sealed class NodeProbe(Address node, TimeSpan timeout, TaskCompletionSo
     public static Task<string?> RunAsync(ActorSystem system, Address node, TimeSpan timeout)
     {
         TaskCompletionSource<string?> result = new(TaskCreationOptions.RunContinuationsAsynchronously);
+#pragma warning disable AK1008 // Called from outside any actor.
         system.ActorOf(Props.Create(() => new NodeProbe(node, timeout, result)));
+#pragma warning restore AK1008
         return result.Task;
     }
 

@@ -224,7 +224,7 @@ internal sealed class RaftSupervisor : UntypedActor
         {
             string verb = request.Verb;
             Task<AdminReply> done = _environment.Settings.AdministrationEnabled
-                ? LeaderRelay.TryRun((ExtendedActorSystem)Context.System, verb) ?? AdminCommands.RunAsync(_streams, verb)
+                ? LeaderRelay.RelayOrRunAsync((ExtendedActorSystem)Context.System, _streams, verb)
                 : Task.FromResult(new AdminReply(false, ["administration is disabled on this node (raft-actors.administration.enabled)"]));
             _ = done.PipeTo(asker, Self, failure: e => new AdminReply(false, [e.GetBaseException().Message]));
         }
