@@ -1,0 +1,112 @@
+using System.Diagnostics;
+using System.Text.RegularExpressions;
+using RaftActors.Tests.Shared;
+using Xunit;
+
+namespace RaftActors.Node.Tests.Documents;
+
+/// <summary>The tutorial prints the files of examples/Tutorial, and its shell commands give the output that it promises.</summary>
+[Trait("Tier", "Full")]
+public sealed partial class TutorialSpec
+{
+    private const string Page = "docs/TUTORIAL.md";
+    private static readonly string Example = Path.Combine(Repository.Root, "examples", "Tutorial");
+
+    // Such as bin/Release/net10.0: the examples are built like this project.
+    private static readonly string Output =
+        Path.GetRelativePath(Path.Combine(Repository.Root, "tests", "RaftActors.Node.Tests"), AppContext.BaseDirectory);
+
+    [Fact]
+    public void Page_must_print_every_file_of_the_example_and_nothing_else()
+    {
+        string[] blocks = [.. Blocks("csharp"), .. Blocks("json")];
+        string endpoint = Assert.Single(blocks, block => !block.StartsWith("// ", StringComparison.Ordinal));
+        string[] files =
+        [
+            "appsettings.json",
+            .. from version in Directory.GetDirectories(Example)
+               from project in Directory.GetDirectories(version)
+               from file in Directory.GetFiles(project, "*.cs")
+               select Path.GetRelativePath(Example, file).Replace('\\', '/'),
+        ];
+
+        // The second program is the first with one more endpoint, which the page prints by itself.
+        IEnumerable<string> expected = files.Select(file => $"// {VersionFolder().Replace(file, "")}\n{Text(file).Replace(endpoint, "")}");
+
+        Assert.Equal(expected.Distinct().Order(), blocks.Except([endpoint]).Order());
+        Assert.EndsWith(endpoint + "app.Run();\n", Text("Version2/Tickets/Program.cs"), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("Tutorial/Version1/Tickets.Tests", "Tickets1.Tests.dll")]
+    [InlineData("Tutorial/Version2/Tickets.Tests", "Tickets2.Tests.dll")]
+    [InlineData("StateMachineTests", "StateMachineTests.dll")]
+    public async Task Tests_of_the_examples_must_pass(string project, string assembly)
+    {
+        string output = await RunAsync(Path.Combine(Repository.Root, "examples", project, Output), "dotnet", "test", assembly);
+
+        Assert.Contains("Passed!", output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Commands_must_give_the_output_that_the_page_shows()
+    {
+        using TemporaryFolder folder = new();
+        Dictionary<string, int> raftPorts = Enumerable.Range(1, 3).ToDictionary(n => $"localhost:400{n}", _ => FreePort.Next());
+        string WithFreePorts(string text) => RaftPort().Replace(text, address => $"localhost:{raftPorts[address.Value]}");
+        await File.WriteAllTextAsync(folder.File("appsettings.json"), WithFreePorts(Text("appsettings.json")));
+        foreach (int version in (int[])[1, 2])
+        {
+            Directory.CreateSymbolicLink(folder.File($"v{version}"), Path.Combine(Example, $"Version{version}", "Tickets", Output));
+        }
+
+        // The first block installs the packages, and the lines that begin with "dotnet" build what is built already.
+        IEnumerable<string> lines = Blocks("sh").Skip(1).SelectMany(block => block.Split('\n'))
+            .Where(line => !line.StartsWith("dotnet ", StringComparison.Ordinal))
+            .Select(line => Promise().Replace(line, "{ ${command}; } > output || true; expect '${output}'"))
+            .Select(line => WebPort().Replace(WithFreePorts(line), "localhost:$${web[$1]}").Replace("Tickets.dll", "Tickets?.dll"));
+        string script = $$"""
+            set -ex
+            trap 'kill -9 $(jobs -p) 2> /dev/null || true; tail -n 20 node?.log' EXIT
+            web=(0 {{FreePort.Next()}} {{FreePort.Next()}} {{FreePort.Next()}})
+            raftactors() { dotnet "{{typeof(ExitCode).Assembly.Location}}" "$@"; }
+            expect() { cat output; [[ $(< output) == *"$1"* ]]; }
+            {{string.Join('\n', lines)}}
+            """;
+
+        Assert.Contains("expect 'Seat A1 is taken.'", await RunAsync(folder.Path, "bash", "-c", script), StringComparison.Ordinal);
+    }
+
+    private static IEnumerable<string> Blocks(string language) => Manual.Blocks(language).Where(b => b.File == Page).Select(b => b.Block);
+
+    private static string Text(string file) => Manual.Text(Path.Combine(Example, file));
+
+    private static async Task<string> RunAsync(string folder, string program, params string[] arguments)
+    {
+        using Process process = Process.Start(new ProcessStartInfo(program, arguments)
+        {
+            WorkingDirectory = folder,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        })!;
+        using CancellationTokenSource timeout = new(TimeSpan.FromMinutes(5));
+        await using CancellationTokenRegistration kill = timeout.Token.Register(() => process.Kill(entireProcessTree: true));
+        string output = string.Concat(await Task.WhenAll(process.StandardError.ReadToEndAsync(), process.StandardOutput.ReadToEndAsync()));
+        await process.WaitForExitAsync();
+
+        Assert.True(process.ExitCode == 0, output);
+        return output;
+    }
+
+    [GeneratedRegex(@"^Version\d/")]
+    private static partial Regex VersionFolder();
+
+    [GeneratedRegex(@"^(?<command>.+?) +# (?<output>.+)$")]
+    private static partial Regex Promise();
+
+    [GeneratedRegex(@"localhost:400\d")]
+    private static partial Regex RaftPort();
+
+    [GeneratedRegex(@"localhost:500(\$?\d)")]
+    private static partial Regex WebPort();
+}
