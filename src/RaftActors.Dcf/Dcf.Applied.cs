@@ -96,7 +96,7 @@ public sealed partial class Dcf
         if (applied < status.SnapshotIndex)
         {
             throw new ArgumentOutOfRangeException(
-                nameof(applied), applied, $"The log of this node goes on behind entry {status.SnapshotIndex}; a state that is at least "
+                nameof(applied), applied, $"The log of this node starts after entry {status.SnapshotIndex}; a state that is at least "
                     + "as new is needed.");
         }
 
@@ -116,8 +116,8 @@ public sealed partial class Dcf
         if (settings.ApplyBeforeOwnDisk && !_applied.IsEmpty)
         {
             throw new DcfConfigurationException(
-                "The application says what it has applied, and raft-actors.stream-defaults.apply-before-own-disk is on: after a crash "
-                    + "the log may end in front of what was applied, and the node could not start. "
+                "The application sets its applied index, and raft-actors.stream-defaults.apply-before-own-disk is on: after a crash "
+                    + "the log may end before that index, and the node could not start. "
                 + "Switch it off, or keep the application's state in a state machine with snapshots (DcfOptions.StateMachine).");
         }
     }
@@ -135,16 +135,16 @@ public sealed partial class Dcf
         {
             throw new DcfConfigurationException(
                 $"The applied index of stream {stream.Id} is set to {applied}, but the log of this node ends at "
-                    + $"{status.LastEntry.Index}: what comes next would be taken for applied. "
-                + "A node without its log is removed and added again; a stream that shall begin behind a state is prepared with "
+                + $"{status.LastEntry.Index}: new entries would be treated as already applied. "
+                + "Remove a node that lost its log and add it again. To start a stream from an existing state, use "
                 + "RaftBootstrap (raftactors bootstrap).");
         }
 
         if (!run.KeepsState && applied < status.SnapshotIndex)
         {
             throw new DcfConfigurationException(
-                $"The applied index of stream {stream.Id} is set to {applied}, but this node begins with a snapshot that stands for the "
-                    + $"entries up to {status.SnapshotIndex}: those behind {applied} would be missing. "
+                $"The applied index of stream {stream.Id} is set to {applied}, but this node starts from a snapshot that covers the "
+                    + $"entries up to {status.SnapshotIndex}: those after {applied} would be missing. "
                 + "Keep the application's state in a state machine with snapshots (DcfOptions.StateMachine), or take snapshots only of "
                 + "what the application has applied.");
         }

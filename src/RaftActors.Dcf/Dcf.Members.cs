@@ -79,7 +79,7 @@ public sealed partial class Dcf
             }
         }
 
-        return new DcfRemoval(false, "no leader answers that could say whether this node was removed");
+        return new DcfRemoval(false, "no leader is reachable to confirm that this node was removed");
     }
 
     private readonly record struct DcfRemoval(bool IsRemoved, string Reason);

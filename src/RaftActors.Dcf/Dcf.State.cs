@@ -90,7 +90,7 @@ public sealed partial class Dcf
             {
                 byte[] answer = await there.Ask<byte[]>(request, AskWait, cancellationToken).ConfigureAwait(false);
                 return answer is [StateFrames.Failed, ..]
-                    ? throw new RaftActorsException($"Node {source} cannot give its state: {StateFrames.ReasonOf(answer)}.")
+                    ? throw new RaftActorsException($"Node {source} cannot provide its state: {StateFrames.ReasonOf(answer)}.")
                     : answer;
             }
             catch (AskTimeoutException e) when (attempt >= ReadAttempts)

@@ -102,7 +102,7 @@ public sealed partial class Dcf : IAsyncDisposable
     {
         if (Interlocked.CompareExchange(ref _state, (int)State.Started, (int)State.New) != (int)State.New)
         {
-            throw new InvalidOperationException("This node was started before; make a new Dcf for another start.");
+            throw new InvalidOperationException("This node was started before; create a new Dcf to start it again.");
         }
 
         try
@@ -176,7 +176,7 @@ public sealed partial class Dcf : IAsyncDisposable
     {
         if (_state != (int)State.New)
         {
-            throw new InvalidOperationException("Callbacks are registered before the start, so that none of them misses anything.");
+            throw new InvalidOperationException("Callbacks must be registered before the start, so that they miss no events.");
         }
 
         set();

@@ -21,7 +21,7 @@ internal sealed class LogLines(ILoggingAdapter log)
         if (MayWrite(201, "", out long suppressed))
         {
             log.Event(201).Warning(
-                "A connection could not be accepted: {Reason} ({Suppressed} more since the last such line)",
+                "A connection could not be accepted: {Reason} ({Suppressed} similar messages suppressed)",
                 reason, suppressed);
         }
     }
@@ -31,7 +31,7 @@ internal sealed class LogLines(ILoggingAdapter log)
         if (MayWrite(202, (remote as IPEndPoint)?.Address.ToString() ?? "", out long suppressed))
         {
             log.Event(202).Warning(
-                "A connection from [{Remote}] was refused: {Reason} ({Suppressed} more since the last such line)",
+                "A connection from [{Remote}] was refused: {Reason} ({Suppressed} similar messages suppressed)",
                 remote, reason, suppressed);
         }
     }
@@ -41,17 +41,20 @@ internal sealed class LogLines(ILoggingAdapter log)
         if (MayWrite(203, remote.Host ?? "", out long suppressed))
         {
             log.Event(203).Log(
-                isReset ? LogLevel.InfoLevel : LogLevel.WarningLevel,
-                null,
-                "The connection with [{Remote}] has ended: {Reason} ({Suppressed} more since the last such line)",
+                isReset ? LogLevel.InfoLevel : LogLevel.WarningLevel, null,
+                "The connection with [{Remote}] has ended: {Reason} ({Suppressed} similar messages suppressed)",
                 remote, reason, suppressed);
         }
     }
 
-    public void FileRenewed(string path) => log.Event(204).Info("New content of [{Path}] is used for connections from now on.", path);
+    public void FileRenewed(string path) => log.Event(204).Info(
+        "[{Path}] was reloaded and is used for new connections.",
+        path);
 
     public void FileUnusable(string path, string reason) =>
-        log.Event(205).Warning("[{Path}] has changed and cannot be used, so the content of before stays in force: {Reason}", path, reason);
+        log.Event(205).Warning(
+            "[{Path}] has changed but cannot be used, so its previous content stays in use: {Reason}",
+            path, reason);
 
     private bool MayWrite(int id, string host, out long suppressed)
     {

@@ -110,7 +110,7 @@ public sealed class CommittedEntries : IEnumerable<CommittedEntry>
         ArgumentNullException.ThrowIfNull(error);
         if (IsOver)
         {
-            throw new InvalidOperationException("The call of Apply that these entries belong to is over.");
+            throw new InvalidOperationException("These entries are valid only during the Apply call that received them.");
         }
 
         bool isOne = false;

@@ -5,7 +5,7 @@ public sealed class ProposalCanceledException : OperationCanceledException
 {
     internal ProposalCanceledException(bool isCertainlyNotProposed, CancellationToken cancellationToken)
         : base(
-            isCertainlyNotProposed ? "The proposal was cancelled before it was proposed; no log has it." : "The proposal was cancelled, but it may be in a log already: its outcome is unknown.",
+            isCertainlyNotProposed ? "The proposal was cancelled before it was proposed; it is in no log." : "The proposal was cancelled, but it may be in a log already: its outcome is unknown.",
             cancellationToken) => IsCertainlyNotProposed = isCertainlyNotProposed;
 
     /// <summary>

@@ -19,13 +19,13 @@ public sealed class ProposalFailedException : RaftActorsException
 
     private static string Describe(ProposalAnswer answer) => answer switch
     {
-        NotLeader { Leader.IsNone: false } other => $"Not applied: node {other.Leader} leads.",
+        NotLeader { Leader.IsNone: false } other => $"Not applied: node {other.Leader} is the leader.",
         NotLeader { Reason: { } reason } => $"Not applied: {reason}",
         NotLeader => "Not applied: no leader is known.",
         Overloaded overloaded => $"Not applied, try again later: {overloaded.Reason}",
         ProposalRefused refused => $"Refused: {refused.Reason}",
         CommittedNotApplied failed => $"Committed, but this member has not applied it: {failed.Reason}",
-        OutcomeUnknown unknown => $"It is not known whether the command is applied: {unknown.Reason}",
+        OutcomeUnknown unknown => $"Outcome unknown, the command may still be applied: {unknown.Reason}",
         _ => answer.ToString(),
     };
 }

@@ -47,7 +47,7 @@ public readonly record struct ProposalOutcome
     /// <exception cref="InvalidOperationException">This is the default value, which is the outcome of nothing.</exception>
     public ProposalAnswer Answer => IsCommitted
         ? new ProposalCommitted(Index, Term, Result)
-        : _other ?? throw new InvalidOperationException("The default value is the outcome of no proposal.");
+        : _other ?? throw new InvalidOperationException("A default ProposalOutcome does not belong to a proposal.");
 
     /// <inheritdoc/>
     public override string ToString() => IsCommitted || _other is not null ? Answer.ToString() : "no outcome";

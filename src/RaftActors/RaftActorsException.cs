@@ -76,7 +76,7 @@ public sealed class JournalCorruptException : RaftActorsException
     /// <param name="what">What is wrong there.</param>
     /// <param name="innerException">What caused it.</param>
     public JournalCorruptException(string persistenceId, long sequenceNr, string what, Exception? innerException = null)
-        : base($"The journal of '{persistenceId}' is damaged at sequence number {sequenceNr}: {what}. Nothing was repaired; restore the journal, or bring this member back as a new one.", innerException)
+        : base($"The journal of '{persistenceId}' is damaged at sequence number {sequenceNr}: {what}. Nothing was repaired. Replace this member, or restore the whole cluster from a backup.", innerException)
     {
         PersistenceId = persistenceId;
         SequenceNr = sequenceNr;

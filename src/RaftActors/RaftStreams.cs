@@ -286,7 +286,7 @@ public sealed partial class RaftStreams : IExtension
         if (ended != answer && !answer.IsCompleted)
         {
             throw new RaftActorsException(ended == _supervisorEnded.Task
-                ? "The actor of all streams, /user/raft, has ended: the node is shutting down, or somebody stopped it."
+                ? "The supervisor of all streams, /user/raft, has terminated: the node is shutting down, or the actor was stopped."
                 : "The actor system has terminated.");
         }
 

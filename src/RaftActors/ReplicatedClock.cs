@@ -104,21 +104,21 @@ public sealed class ReplicatedClock
             _aheadSince = null;
             return (continued, Once(
                 -1,
-                $"the replicated clock is {Text(ahead)} ahead of this node's clock, and goes on from there. An operator can set it back"));
+                $"the replicated clock is {Text(ahead)} ahead of this node's clock, and continues from there. An operator can set it back"));
         }
 
         if (!leads)
         {
             _aheadSince = null;
             return (continued, Once(
-                1, $"this node's clock is {Text(ahead)} ahead of the replicated clock and not followed. Check its time synchronization"));
+                1, $"this node's clock is {Text(ahead)} ahead of the replicated clock and is ignored. Check its time synchronization"));
         }
 
         _aheadSince ??= _time.GetTimestamp();
         return _time.GetElapsedTime(_aheadSince.Value) < StepAfter
-            ? (continued, Once(2, $"the clock of this node, which leads, is {Text(ahead)} ahead of the replicated clock."
-                + $" If it stays so for {StepAfter.TotalSeconds:0} s, the replicated clock follows"))
-            : (date, Once(3, $"the replicated clock is moved ahead by {Text(ahead)}, to the clock of this node, which leads."
+            ? (continued, Once(2, $"this leader's clock is {Text(ahead)} ahead of the replicated clock."
+                + $" If that lasts for {StepAfter.TotalSeconds:0} s, the replicated clock follows"))
+            : (date, Once(3, $"the replicated clock is moved ahead by {Text(ahead)}, to this leader's clock."
                 + " If that is wrong, set the replicated clock back"));
     }
 

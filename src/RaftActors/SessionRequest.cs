@@ -10,7 +10,7 @@ public abstract record SessionRequest(TimeSpan? Wait)
 {
     internal abstract SessionControl ToControl(StreamSettings settings);
 
-    internal virtual ProposalRefused? Refusal() => Wait <= TimeSpan.Zero ? new ProposalRefused(RefusalCode.Invalid, $"the time to wait must be above 0 (got {Wait})") : null;
+    internal virtual ProposalRefused? Refusal() => Wait <= TimeSpan.Zero ? new ProposalRefused(RefusalCode.Invalid, $"the timeout must be above 0 (got {Wait})") : null;
 
     private protected static ProposalRefused? Refusal(ulong session) => session == 0 ? new ProposalRefused(RefusalCode.Invalid, "there is no session 0") : null;
 }

@@ -99,7 +99,7 @@ public sealed class DcfCallbacksSpec : IDisposable
         await Task.WhenAll(nodes.Select(n => n.Dcf.StartAsync(n.Id, cluster)));
         await TestNode.UntilAsync(
             async () => (await nodes[0].Dcf.UniversalWriteAsync(One, "x"u8.ToArray())).IsCommitted
-                && lines.Any(l => l.Contains("passive node 3 gets nothing", StringComparison.Ordinal)),
+                && lines.Any(l => l.Contains("passive node 3 is paused", StringComparison.Ordinal)),
             "the passive node is held back");
         DcfWriteResult held = await nodes[0].Dcf.UniversalWriteAsync(One, "held back"u8.ToArray());
         await TestNode.UntilAsync(() => Task.FromResult(nodes[1].Committed.Any(c => c.Index == held.Index)), "the follower has the write");
@@ -122,7 +122,7 @@ public sealed class DcfCallbacksSpec : IDisposable
         await Task.WhenAll(leader.Dcf.StartAsync(1, cluster), passive.Dcf.StartAsync(2, cluster));
 
         Task held = TestNode.UntilAsync(
-            () => Task.FromResult(lines.Any(l => l.Contains("passive node 2 gets nothing for now", StringComparison.Ordinal))),
+            () => Task.FromResult(lines.Any(l => l.Contains("passive node 2 is paused", StringComparison.Ordinal))),
             "the passive node is held back");
 
         // Without a gap: the leader looks once a second, and could miss every burst.
@@ -137,7 +137,7 @@ public sealed class DcfCallbacksSpec : IDisposable
             return result;
         }));
         await held;
-        Assert.Contains(lines, l => l.Contains("writes are under way", StringComparison.Ordinal));
+        Assert.Contains(lines, l => l.Contains("writes are in flight", StringComparison.Ordinal));
         LogIndex last = written.Max(w => w.Index);
         await TestNode.UntilAsync(() => Task.FromResult(passive.Committed.Any(c => c.Index == last)), "it gets the rest afterwards");
     }

@@ -79,7 +79,7 @@ public sealed class DcfClusterConfigSpec
     [InlineData("1$1$h$1$LEADER,2$1$h$2$LEADER", "A node has one address for all its streams")]
     [InlineData("1$1$h$1$LEADER,1$2$H$1$FOLLOWER", "needs an address of its own")]
     [InlineData("1$1$h$1$LEADER,1$2$h$2$LEADER", "second LEADER")]
-    [InlineData("1$1$h$1$LOGGER,1$2$h$2$PASSIVE", "nobody who may lead")]
+    [InlineData("1$1$h$1$LOGGER,1$2$h$2$PASSIVE", "no node that can lead")]
     public void Bad_configuration_is_refused_with_what_is_wrong_and_what_is_allowed(string text, string says)
     {
         DcfConfigurationException e = Assert.Throws<DcfConfigurationException>(() => DcfClusterConfig.Parse(text));

@@ -57,7 +57,7 @@ public sealed class DcfLogFilesSpec : IDisposable
 
         // More than at the start comes only from what begins later.
         await node.SetParamAsync("LOG_LEVEL", "DEBUG_INF");
-        await UntilItHasAsync(file, "LOG_LEVEL: what runs already logs no more than at the start of this node, INFO");
+        await UntilItHasAsync(file, "LOG_LEVEL: running components keep the log level that this node started with, INFO");
         node.System.EventStream.Publish(new Debug("test", typeof(DcfLogFilesSpec), "a detail"));
         await UntilItHasAsync(Path.Combine(logs, "debug", "dcf.dlog"), "|INFO>a detail");
     }

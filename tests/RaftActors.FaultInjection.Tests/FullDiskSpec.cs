@@ -19,7 +19,7 @@ public sealed class FullDiskSpec
         int leader = await cluster.Nodes.WaitForLeaderAsync(TestCluster.Patience);
 
         disks.OfNodes[leader].Fill();
-        await cluster.LoggedAsync("takes no part until its disk has room", [leader]);
+        await cluster.LoggedAsync("is offline until disk space is available", [leader]);
         await load.ProgressAsync(200, TestCluster.Patience);
         disks.OfNodes[leader].Free();
         await load.ProgressAsync(200, TestCluster.Patience);

@@ -121,7 +121,7 @@ public sealed class TlsSpec : IDisposable
 
         File.WriteAllText(_folder.File("own.pem"), "half a file");
         Assert.Equal("CN=second", await SubjectAsync(node));
-        await node.LoggedAsync("has changed and cannot be used");
+        await node.LoggedAsync("has changed but cannot be used");
     }
 
     [Theory]

@@ -38,7 +38,7 @@ public sealed class DcfClusterConfig
 
         if (trimmed.Contains('\0', StringComparison.Ordinal))
         {
-            throw new DcfConfigurationException("The cluster configuration has zero bytes in it, as UTF-16 has that is read as UTF-8. Save it as UTF-8, or read the file with DcfClusterConfig.LoadAsync.");
+            throw new DcfConfigurationException("The cluster configuration contains zero bytes, so it is probably UTF-16. Save it as UTF-8, or read the file with DcfClusterConfig.LoadAsync.");
         }
 
         // A comment may stand in front of the JSON.
@@ -146,7 +146,7 @@ public sealed class DcfClusterConfig
             if (node.Ip is "0.0.0.0" or "::" && nodes.Any(n => n.Node != node.Node))
             {
                 throw new DcfConfigurationException(
-                    $"{place(i)}: node_id {node.Node} has the ip {node.Ip}, under which the other nodes cannot reach it. Allowed: the address or name that they connect to.");
+                    $"{place(i)}: node_id {node.Node} has the ip {node.Ip}, at which the other nodes cannot reach it. Allowed: the address or name that they connect to.");
             }
 
             if (node.Role == DcfRole.Leader && !leaders.TryAdd(node.Stream, i))
@@ -160,7 +160,7 @@ public sealed class DcfClusterConfig
         {
             if (!nodes.Any(n => n.Stream == stream && n.Kind == MemberKind.Voter))
             {
-                throw new DcfConfigurationException($"Stream {stream} has nobody who may lead: at least one LEADER or FOLLOWER is needed.");
+                throw new DcfConfigurationException($"Stream {stream} has no node that can lead: at least one LEADER or FOLLOWER is needed.");
             }
         }
     }

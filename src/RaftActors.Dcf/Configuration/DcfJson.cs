@@ -11,7 +11,7 @@ namespace RaftActors.Dcf;
 /// </summary>
 internal static class DcfJson
 {
-    private const string Shape = "an object with stream_id, node_id, ip, port and role, and group and priority where they matter";
+    private const string Shape = "an object with stream_id, node_id, ip, port and role, and optionally group and priority";
     private static readonly string[] Keys = ["stream_id", "node_id", "ip", "port", "role", "group", "priority", "weight"];
 
     private static readonly JsonReaderOptions Tolerant = new() { MaxDepth = 8, AllowTrailingCommas = true, CommentHandling = JsonCommentHandling.Skip };

@@ -63,7 +63,7 @@ internal sealed class PassivePacing(Func<IEnumerable<RaftStream>> streams, Func<
     {
         double disk = queues.JournalWriteTime.TotalMicroseconds;
         return bounds.CpuPercent > 0 && cpuPercent > bounds.CpuPercent ? $"this process uses {cpuPercent} % of the processors"
-            : bounds.Queue > 0 && queues.Waiters > bounds.Queue ? $"{queues.Waiters} writes are under way"
+            : bounds.Queue > 0 && queues.Waiters > bounds.Queue ? $"{queues.Waiters} writes are in flight"
             : bounds.DiskMicroseconds > 0 && disk > bounds.DiskMicroseconds ? $"the disk needs {disk:0} us for a write"
             : null;
     }

@@ -40,14 +40,14 @@ internal sealed class DcfLogFiles : IDisposable
     /// <summary>The parameters that say how they are written.</summary>
     public static DcfParam[] Params { get; } =
     [
-        DcfParam.Text(Folder, "a folder for files with log lines; without it there are none"),
+        DcfParam.Text(Folder, "a folder for log files; without it, none are written"),
         DcfParam.Text(NodeName, "a name for this node in the files below LOG_PATH"),
         DcfParam.Own(MostMegabytes, 1, 1000, "M bytes", 10) with { IsReadLater = true },
         DcfParam.Own(MostBackups, 1, 100, "older files that are kept", 10) with { IsReadLater = true },
         DcfParam.Own(NameFormat, 0, 1, "(older files are named 0: dcf_20260131235959999.rlog, 1: dcf_2026-01-31_235959999.rlog)", 0),
         Mode(FilePermission, "600", "640"),
         Mode(FolderPermission, "700", "750"),
-        DcfParam.Refused("LOG_SUPPRESS_ENABLE", "what repeats itself is logged once in raft-actors.remoting.log-interval already"),
+        DcfParam.Refused("LOG_SUPPRESS_ENABLE", "repeated messages are already limited to one per raft-actors.remoting.log-interval"),
     ];
 
     /// <summary>Null when nobody wants files.</summary>

@@ -77,7 +77,7 @@ internal sealed class DcfMetadata
             if (Checksum(owner, cluster) != stored)
             {
                 throw new DcfConfigurationException(
-                    $"The metadata file {path} is damaged: its checksum does not fit. Restore it from a copy; deleting it makes the node take the configuration it is given as new.");
+                    $"The metadata file {path} is damaged: its checksum does not match. Restore it from a copy; deleting it makes the node take the configuration it is given as new.");
             }
 
             DcfClusterConfig config = DcfClusterConfig.Parse(cluster);

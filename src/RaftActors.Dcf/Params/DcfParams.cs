@@ -25,7 +25,7 @@ internal static class DcfParams
     private const string Tcp = "akka.remote.dot-netty.tcp.";
     private const string Mega = "M bytes";
     private const string Threads = "actors share the threads of their dispatchers; see raft-actors.dispatchers and akka.remote";
-    private const string Memory = "memory comes from the runtime and not from pools; what may wait is bounded by max-in-flight-bytes, "
+    private const string Memory = "memory comes from the runtime and not from pools; buffers are bounded by max-in-flight-bytes, "
         + "max-uncommitted-bytes, max-unapplied-bytes and in-memory-tail-bytes of raft-actors.stream-defaults";
 
     // By DCF's numbers.
@@ -39,7 +39,7 @@ internal static class DcfParams
             (ms, _) => $"{Stream}heartbeat-interval = {ms}ms",
             c => Ms(c, Stream + "heartbeat-interval")),
         DcfParam.Number(
-            RunMode, 0, 2, "(0: elections by themselves, 1: only at a start and when told, 2: only when told)",
+            RunMode, 0, 2, "(0: automatic elections, 1: only at a start and on request, 2: only on request)",
             (mode, _) => $"{Stream}manual-election = {(mode > 0 ? "on" : "off")}",
             c => c.GetBoolean(Stream + "manual-election") ? 1 : 0,
             mode => new RaftTuning { ManualElection = mode > 0 },
@@ -74,7 +74,7 @@ internal static class DcfParams
         DcfParam.Words(
             MajorityGroups, "numbers of groups above 0 joined by commas, or nothing", Groups, _ => string.Empty, _ => string.Empty),
         DcfParam.Number(
-            "MEC_BATCH_SIZE", 0, 1024, "(0: every entry by itself)",
+            "MEC_BATCH_SIZE", 0, 1024, "(0: no batching)",
             (entries, _) => $"{Stream}max-batch-entries = {Math.Max(1, entries)}",
             c => c.GetInt(Stream + "max-batch-entries")),
         DcfParam.Number(
@@ -98,34 +98,34 @@ internal static class DcfParams
             (algorithm, _) => $"{Stream}compression = {Algorithms[algorithm]}",
             c => Math.Max(0, Array.IndexOf(Algorithms, c.GetString(Stream + "compression")))),
         DcfParam.Number(
-            "COMPRESS_LEVEL", 1, 22, "(lz4 knows 12; more makes it smaller and takes longer)",
+            "COMPRESS_LEVEL", 1, 22, "(at most 12 for lz4; higher is smaller and slower)",
             (level, _) => $"{Stream}compression-level = {level}",
             c => c.GetInt(Stream + "compression-level", 1)),
         DcfParam.Number(
-            "SOCKET_TIMEOUT", 1000, 600_000, "ms for which a connection may be silent before it is made anew",
+            "SOCKET_TIMEOUT", 1000, 600_000, "ms for which a connection may be silent before it is reopened",
             (ms, _) => $"{Silence}acceptable-heartbeat-pause = {ms}ms\n{Silence}heartbeat-interval = {Math.Min(4000, ms / 4)}ms",
             c => (long)c.GetTimeSpan(Silence + "acceptable-heartbeat-pause", TimeSpan.FromMinutes(2)).TotalMilliseconds),
         DcfParam.Refused("MEC_AGENT_THREAD_NUM", Threads),
         DcfParam.Refused("MEC_REACTOR_THREAD_NUM", Threads),
         DcfParam.Refused(
-            "MEC_CHANNEL_NUM", "two nodes share one connection in each direction; what is urgent overtakes before it is sent"),
+            "MEC_CHANNEL_NUM", "two nodes share one connection in each direction; urgent messages are sent first"),
         DcfParam.Refused("REP_APPEND_THREAD_NUM", Threads),
         DcfParam.Refused("MEM_POOL_INIT_SIZE", Memory),
         DcfParam.Refused("MEM_POOL_MAX_SIZE", Memory),
         DcfParam.Refused("MEC_POOL_MAX_SIZE", Memory),
         DcfParam.Refused("STG_POOL_INIT_SIZE", Memory),
         Threshold(CpuThreshold, 100, "% of all processors, used by this process"),
-        Threshold(QueueThreshold, int.MaxValue, "writes under way"),
+        Threshold(QueueThreshold, int.MaxValue, "writes in flight"),
         Threshold(DiskThreshold, int.MaxValue, "us that the disk needs for a write"),
         DcfParam.Text(DcfTls.CertificateFile, "a PEM file with the certificate of this node"),
         DcfParam.Text(DcfTls.KeyFile, "a PEM file with its private key"),
-        DcfParam.Text(DcfTls.Authorities, "a PEM file with the authorities that vouch for the nodes"),
+        DcfParam.Text(DcfTls.Authorities, "a PEM file with the trusted certificate authorities"),
         DcfParam.Text(DcfTls.Revocations, "a PEM file with revoked certificates"),
         DcfParam.Text(DcfTls.Password, "the password of the private key") with { IsSecret = true },
         DcfParam.Text(
             DcfTls.EncryptedPassword, "the encrypted password of the private key, for the callback of Dcf.RegisterDecryptPwd")
             with { IsSecret = true },
-        DcfParam.Own(DcfTls.NotifyTime, 7, 180, "days before the certificate ends", DcfTls.DefaultNotifyDays),
+        DcfParam.Own(DcfTls.NotifyTime, 7, 180, "days before the certificate expires", DcfTls.DefaultNotifyDays),
         DcfParam.Refused(
             "SSL_CIPHER",
             "connections use TLS 1.2 and 1.3 with the ciphers that the operating system allows (openssl.cnf; on Windows, group policy)"),

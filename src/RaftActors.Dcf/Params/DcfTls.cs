@@ -71,7 +71,7 @@ internal sealed class DcfTls
         if (!values.TryGetValue(Authorities, out string? authorities))
         {
             throw new DcfConfigurationException(
-                $"{CertificateFile} is set, and {Authorities} is not: the file with the authorities that vouch for the other nodes.");
+                $"{CertificateFile} is set, and {Authorities} is not: set it to the file with the trusted certificate authorities.");
         }
 
         string keyFile = values.GetValueOrDefault(KeyFile, certificateFile);
@@ -109,7 +109,7 @@ internal sealed class DcfTls
 
         return decrypt is null
             ? throw new DcfConfigurationException(
-                $"{EncryptedPassword} is set, and nobody decrypts it: register a callback with Dcf.RegisterDecryptPwd, or set {Password}.")
+                $"{EncryptedPassword} is set, but nothing decrypts it: register a callback with Dcf.RegisterDecryptPwd, or set {Password}.")
             : decrypt(cipherText);
     }
 
@@ -163,7 +163,7 @@ internal sealed class DcfTls
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {
             throw new DcfConfigurationException(
-                $"{Revocations} is \"{file}\", which is no list of revoked certificates in PEM form: {e.Message}", e);
+                $"{Revocations} is \"{file}\", which is not a certificate revocation list in PEM format: {e.Message}", e);
         }
     }
 
@@ -173,7 +173,7 @@ internal sealed class DcfTls
     /// </summary>
     private bool Accepts(X509Certificate2? certificate, X509Chain? chain, string peer, SslPolicyErrors errors, ILoggingAdapter log)
     {
-        string? why = certificate is null ? "it shows none"
+        string? why = certificate is null ? "no certificate was presented"
             : errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors) ? WhyNotTrusted(chain)
             : IsRevoked(certificate) ? "it is revoked"
             : null;

@@ -59,11 +59,11 @@ internal static class StateFrames
     {
         ReadOnlySpan<byte> header = frame.Length >= BlockHeader
             ? frame.AsSpan(1, BlockHeader - 1)
-            : throw new RaftActorsException("A part of the state was cut off on the way.");
+            : throw new RaftActorsException("A part of the state was truncated in transit.");
         ReadOnlyMemory<byte> data = frame.AsMemory(BlockHeader);
         if (Crc32C.Compute(data.Span) != BinaryPrimitives.ReadUInt32LittleEndian(header[(2 * sizeof(long))..]))
         {
-            throw new RaftActorsException("A part of the state was damaged on the way.");
+            throw new RaftActorsException("A part of the state was damaged in transit.");
         }
 
         LogIndex index = new(BinaryPrimitives.ReadInt64LittleEndian(header));

@@ -62,9 +62,9 @@ internal sealed class StateSourceActor(DcfCallbackTable callbacks, string folder
         switch (kind)
         {
             case StateFrames.Open when callbacks.StateSource is null:
-                return StateFrames.Failure("the application of that node gives no state (Dcf.RegisterStateSource)");
+                return StateFrames.Failure("the application of that node provides no state (Dcf.RegisterStateSource)");
             case StateFrames.Open when _transfers.Count >= MostTransfers:
-                return StateFrames.Failure($"{MostTransfers} nodes are getting the state already");
+                return StateFrames.Failure($"{MostTransfers} nodes are already fetching the state");
             case StateFrames.Open:
                 ulong id = (ulong)Random.Shared.NextInt64(1, long.MaxValue);
                 string path = Path.Combine(folder, id.ToString("x16", System.Globalization.CultureInfo.InvariantCulture));
@@ -77,7 +77,7 @@ internal sealed class StateSourceActor(DcfCallbackTable callbacks, string folder
                 done.Dispose();
                 return StateFrames.Numbers(StateFrames.Close, first);
             default:
-                return StateFrames.Failure("the transfer is over: that node was restarted, or nobody asked for long");
+                return StateFrames.Failure("the transfer has expired: that node was restarted, or the transfer was idle for too long");
         }
     }
 

@@ -10,9 +10,9 @@ namespace RaftActors.Dcf;
 public sealed class DcfMissingLogException : RaftActorsException
 {
     internal DcfMissingLogException(StreamId stream, LogIndex first, LogIndex last)
-        : base($"the entries {first} to {last} of stream {stream} are missing: they left the log before the application of this node "
-            + "was given them. It gets no others, because its state would be wrong. "
-            + "Fetch the state of a node that has it (Dcf.FetchStateAsync, or a copy of the application's own) and go on with "
+        : base($"the entries {first} to {last} of stream {stream} are missing: they were compacted before the application of this node "
+            + "received them. No later entries are delivered, because its state would be wrong. "
+            + "Fetch the state of a node that has it (Dcf.FetchStateAsync, or a copy of the application's own) and continue with "
             + "Dcf.ResumeAsync")
     {
         Stream = stream;

@@ -70,7 +70,7 @@ internal sealed class DcfPosition(LogIndex? applied)
             LogIndex given = _given ?? LogIndex.Zero;
             if (index > given)
             {
-                throw new ArgumentOutOfRangeException(nameof(index), index, $"The application has been given the entries up to {given}.");
+                throw new ArgumentOutOfRangeException(nameof(index), index, $"The application has only received the entries up to {given}.");
             }
 
             _released = LogIndex.Max(_released, index);

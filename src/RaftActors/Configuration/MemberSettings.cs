@@ -42,7 +42,7 @@ internal static class MemberSettings
         bool joins = stream.HasPath("join") && new SettingsReader(stream, path).Switch("join");
         return joins || members.Any(m => m.Kind == MemberKind.Voter)
             ? members
-            : throw new RaftConfigurationException(path, string.Join(", ", members.Select(m => m.Id)), "must leave at least one node of kind voter, or nobody can lead");
+            : throw new RaftConfigurationException(path, string.Join(", ", members.Select(m => m.Id)), "must leave at least one node of kind voter, or no leader can be elected");
     }
 
     private static Member Change(Member member, Config section, string path, Config stream)
@@ -55,7 +55,7 @@ internal static class MemberSettings
                 "kind" => member with { Kind = KindOf(text, $"{path}.kind") },
                 "priority" => member with { Priority = Number(text, $"{path}.priority") },
                 "group" when stream.HasPath($"quorum.groups.{member.Id}") =>
-                    throw new RaftConfigurationException($"{path}.group", text, "must stand in one place only: quorum.groups of the same stream names this node too"),
+                    throw new RaftConfigurationException($"{path}.group", text, "must be set in one place only: quorum.groups of the same stream also lists this node"),
                 "group" => member with { Group = Number(text, $"{path}.group") },
                 _ => throw new RaftConfigurationException($"{path}.{key}", text, $"there is no such setting; allowed are {string.Join(", ", KnownKeys)}"),
             };

@@ -18,7 +18,7 @@ internal static class OwnAddress
     public static string Explain(Address own) =>
         $"this node listens as {own.Host}:{own.Port} (akka.remote.dot-netty.tcp), and Akka.Remote drops what is sent to any other address, "
         + "even to another name of the same machine: no leader would be elected. "
-        + "Give both the same host and port; behind 0.0.0.0 or another port, public-hostname and public-port say how the others reach it";
+        + "Use the same host and port in both; to listen on 0.0.0.0 or another port, set public-hostname and public-port";
 
     /// <summary>
     /// Warns when peers cannot reach this member. A stream may have been moved since its members were written down, so it starts all the

@@ -28,7 +28,7 @@ public sealed class RaftSettings
 
         if (SettingsKeys.Keys(config).Keys.FirstOrDefault(k => k != Root && k.Equals(Root, StringComparison.OrdinalIgnoreCase)) is { } other)
         {
-            throw new RaftConfigurationException(other, null, $"must be written {Root}; nobody would read it otherwise");
+            throw new RaftConfigurationException(other, null, $"must be written {Root}; otherwise it would be ignored");
         }
 
         Config own = config.HasPath(Root) ? config.GetConfig(Root) : reference;

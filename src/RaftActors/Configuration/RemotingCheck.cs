@@ -35,7 +35,7 @@ public static class RemotingCheck
         if (frame.Length > 0 && (!ScalarText.TryReadSize(frame, out long bytes) || bytes is < LeastFrame or > int.MaxValue))
         {
             throw new RaftConfigurationException(
-                $"{Section}.maximum-frame-size", frame, $"must be a size from {LeastFrame} to {int.MaxValue} bytes, such as 1MiB; Akka.Remote takes no less");
+                $"{Section}.maximum-frame-size", frame, $"must be a size from {LeastFrame} to {int.MaxValue} bytes, such as 1MiB; Akka.Remote refuses smaller frames");
         }
     }
 

@@ -61,7 +61,7 @@ internal sealed class SettingsReader(Config config, string section)
 
     public bool Switch(string key) => ScalarText.TryReadSwitch(Text(key), out bool on) ? on : throw Bad(key, "must be on or off");
 
-    public string Text(string key) => Read(key, "must be a text", () => config.GetString(key)) ?? string.Empty;
+    public string Text(string key) => Read(key, "must be a string", () => config.GetString(key)) ?? string.Empty;
 
     /// <summary>The names of an enumeration, in lower case.</summary>
     private object Choice(Type type, string key)

@@ -29,7 +29,7 @@ internal static class TextFile
                 bytes.Advance(read);
                 if (bytes.WrittenCount > mostBytes)
                 {
-                    throw new IOException($"It has more than {mostBytes} bytes, which no configuration needs.");
+                    throw new IOException($"It has more than {mostBytes} bytes, the limit for a configuration file.");
                 }
             }
 

@@ -62,7 +62,7 @@ public sealed class SqliteFileLock : IDisposable
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw StorageTrouble.IsHeldByAnother(e)
-                ? new DatabaseInUseException($"The SQLite file {database} is in use by another process. A node runs once, and a journal belongs to one node: stop the other process, or give this node a journal of its own.", e)
+                ? new DatabaseInUseException($"The SQLite file {database} is in use by another process. A journal belongs to one running node: stop the other process, or give this node a journal of its own.", e)
                 : new DatabaseUnusableException($"The SQLite file {database} cannot be used: {StorageTrouble.Say(e)}", e);
         }
     }

@@ -95,7 +95,7 @@ public sealed class JournalSerializer : SerializerWithStringManifest, IMemorySer
     {
         if (bytes.Length != TermSize)
         {
-            return new UnreadableEvent($"a term of {bytes.Length} bytes where {TermSize} belong");
+            return new UnreadableEvent($"a term of {bytes.Length} bytes instead of {TermSize}");
         }
 
         if (!SealedRecord.HasItsChecksum(bytes))

@@ -192,7 +192,7 @@ public sealed class LocalClusterOperatorsSpec
         StreamStatus status = cluster.Status(rotten);
         Assert.Equal(StreamHealth.Failed, status.Health);
         Assert.Contains("damaged at sequence number", status.FailureReason, StringComparison.Ordinal);
-        Assert.Contains("bring this member back as a new one", status.FailureReason, StringComparison.Ordinal);
+        Assert.Contains("Replace this member", status.FailureReason, StringComparison.Ordinal);
 
         leader = cluster.WaitForLeader();
         Assert.IsType<MembershipCommitted>(cluster.RemoveMember(rotten));

@@ -24,9 +24,9 @@ public sealed class MovedNodesSpec
         StopAndMove(cluster, moved);
         cluster.Restart(moved);
         WriteReachesEverybody(cluster, "after the move");
-        string told = Logged(cluster, leader, "speaks from");
+        string told = Logged(cluster, leader, "has moved from");
         string now = cluster.AsMember(moved).Address;
-        Assert.Contains($"node {moved} is no longer at {before}; it speaks from {now}", told, StringComparison.Ordinal);
+        Assert.Contains($"node {moved} has moved from {before} to {now}", told, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -59,8 +59,8 @@ public sealed class MovedNodesSpec
         StopAndMove(cluster, Three);
         cluster.Restart(Three);
         string told = Logged(cluster, Three, "node 1 does not answer at");
-        Assert.Contains($"{cluster.AsMember(One).Address}, and no other address of it is known", told, StringComparison.Ordinal);
-        Assert.Contains("name its new address in the members", told, StringComparison.Ordinal);
+        Assert.Contains($"{cluster.AsMember(One).Address}, and no other address is known", told, StringComparison.Ordinal);
+        Assert.Contains("configure its new address", told, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -33,7 +33,7 @@ public sealed class DisputedEntriesSpec
         Say(second, 2, Append(term: 1, commit: 3, "one", "two", "three"));
         await node.Until(s => s.AppliedIndex == new LogIndex(3));
 
-        Task<string> told = Logged.FirstWith(node.System, "has failed and takes no further part");
+        Task<string> told = Logged.FirstWith(node.System, "has failed and stays offline");
         Say(third, 3, Append(term: 7, commit: 0, "other"));
         StreamStatus failed = await node.Until(s => s.Health == StreamHealth.Failed);
         Assert.Contains("member 3, which leads term 7, has another entry", failed.FailureReason, StringComparison.Ordinal);

@@ -31,8 +31,8 @@ internal static class FoundingLogLines
 
     public static void NewBesideIdle(ILoggingAdapter log, StreamId stream, string place, string idle) =>
         log.Event(64).Warning(
-            "Stream {Stream} started empty, while {Place} holds data of streams that have not been started: {Idle}. A stream with another "
-            + "name or id is another stream; if it was renamed, give it its former id",
+            "Stream {Stream} started empty, while {Place} holds data of streams that have not been started: {Idle}. A different name or "
+            + "id means a different stream; if the stream was renamed, give it its former id",
             stream, place, idle);
 
     public static void EmptyJournal(ILoggingAdapter log, NodeId node, string place, bool isRelative)
@@ -40,8 +40,8 @@ internal static class FoundingLogLines
         if (isRelative)
         {
             log.Event(65).Warning(
-                "Node {Node} starts without data in {Place}, a path relative to the working directory. That is right at a first start. "
-                + "If this node has run before, stop it and configure the absolute path of its data",
+                "Node {Node} starts without data in {Place}, a path relative to the working directory. This is expected at the first "
+                + "start. If this node has run before, stop it and configure the absolute path of its data",
                 node, place);
         }
         else

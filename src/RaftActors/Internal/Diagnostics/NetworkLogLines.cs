@@ -17,7 +17,9 @@ internal sealed class NetworkLogLines(ILoggingAdapter log)
     {
         if (_denied.MayWrite(Now, out long suppressed))
         {
-            log.Event(115).Warning("Refused [{Remote}]: {Reason} ({Suppressed} more since the last such line)", remote, reason, suppressed);
+            log.Event(115).Warning(
+                "Refused [{Remote}]: {Reason} ({Suppressed} similar messages suppressed)",
+                remote, reason, suppressed);
         }
     }
 
@@ -26,7 +28,8 @@ internal sealed class NetworkLogLines(ILoggingAdapter log)
         if (_closed.MayWrite(Now, out long suppressed))
         {
             log.Event(116).Info(
-                "Closed the connection with [{Remote}]: {Reason} ({Suppressed} more since the last such line)", remote, reason, suppressed);
+                "Closed the connection with [{Remote}]: {Reason} ({Suppressed} similar messages suppressed)",
+                remote, reason, suppressed);
         }
     }
 
@@ -36,7 +39,7 @@ internal sealed class NetworkLogLines(ILoggingAdapter log)
         log.Event(118).Warning("The setting {Key} is unknown and has no effect. Did you mean {Meant}?", key, meant);
 
     public void AdapterMissing(string section) => log.Event(119).Warning(
-        "{Section}.applied-adapters does not list raft-actors: consensus shares Akka.Remote's queues with the application, and a node "
-        + "that restarts may not hear its peers. Add it, or set akka.remote.use-passive-connections = off.",
+        "{Section}.applied-adapters does not list raft-actors: consensus shares Akka.Remote's queues with the application, and a "
+        + "restarted node may not receive its peers' messages. Add it, or set akka.remote.use-passive-connections = off.",
         section);
 }

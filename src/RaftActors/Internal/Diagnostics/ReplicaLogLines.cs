@@ -14,7 +14,9 @@ internal static class ReplicaLogLines
         log.Event(96).Warning("Stream {Stream} node {Node} has paused applying: {Reason}", stream, node, reason);
 
     public static void Skipped(ILoggingAdapter log, StreamId stream, NodeId node, LogIndex index) =>
-        log.Event(97).Warning("Stream {Stream} node {Node}: entry {Index} is skipped, as an operator has decided", stream, node, index);
+        log.Event(97).Warning(
+            "Stream {Stream} node {Node}: entry {Index} is skipped at an operator's request",
+            stream, node, index);
 
     public static void Diverged(ILoggingAdapter log, StreamId stream, NodeId node, string reason) =>
         log.Event(98).Error("Stream {Stream} node {Node} has diverged and stops serving: {Reason}", stream, node, reason);
