@@ -18,7 +18,7 @@ public sealed partial class DocumentsSpec
     {
         string[] sources =
         [
-            .. new[] { "tests", "examples" }
+            .. new[] { "tests", "examples", "src/RaftActors.Templates" }
                 .SelectMany(folder => Directory.GetFiles(Path.Combine(Repository.Root, folder), "*.cs", SearchOption.AllDirectories))
                 .Select(file => Code(File.ReadAllText(file))),
         ];
@@ -104,6 +104,15 @@ public sealed partial class DocumentsSpec
                 Assert.True(found, $"{file} links {link.Groups[1].Value}: there is no such heading");
             }
         }
+    }
+
+    [Fact]
+    public void Readme_must_list_every_page()
+    {
+        string readme = Manual.Text("README.md");
+        Assert.All(
+            Manual.Files.Where(file => file.StartsWith("docs/", StringComparison.Ordinal)),
+            page => Assert.Contains($"]({page}) |", readme, StringComparison.Ordinal));
     }
 
     [Fact]
