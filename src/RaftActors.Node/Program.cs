@@ -32,6 +32,8 @@ internal static class Program
             PauseCommand.Create(),
             ReadOnlyCommand.Create(),
             SnapshotCommand.Create(),
+            BackupCommand.Create(),
+            RestoreCommand.Create(),
         };
         ParseResult parsed = root.Parse(args);
         if (parsed.Errors.Count > 0)

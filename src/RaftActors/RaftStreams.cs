@@ -3,6 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 using Akka;
 using Akka.Actor;
 using Akka.Event;
+using RaftActors.Administration;
 using RaftActors.Configuration;
 using RaftActors.Databases;
 using RaftActors.Internal.Databases;
@@ -67,6 +68,8 @@ public sealed partial class RaftStreams : IExtension
                 frame == 0 ? _transport.MaxFrameBytes : frame,
                 _databases.JournalPlugin,
                 _databases.SnapshotPlugin);
+            Backups = new BackupRequests(system, this);
+            Environment.AskSnapshotStore = Backups.Pins.Guard(Environment.AskSnapshotStore);
             Supervisor = system.ActorOf(RaftSupervisor.Props(this, Environment), "raft");
             _transport.Start(Supervisor);
             CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, "raft-streams-stop", StopForShutdown);
@@ -190,6 +193,8 @@ public sealed partial class RaftStreams : IExtension
     internal IEnumerable<RaftStream> All => _streams.Values;
 
     internal NodeEnvironment Environment { get; }
+
+    internal BackupRequests Backups { get; }
 
     internal void SupervisorEnded() => _supervisorEnded.TrySetResult();
 

@@ -40,6 +40,11 @@ internal static class AdminCommands
     public static async Task<AdminReply> RunAsync(RaftStreams streams, string verb)
     {
         string[] words = verb.Split(' ');
+        if (words[0] == BackupRequests.Verb)
+        {
+            return await streams.Backups.RunAsync(words).ConfigureAwait(false);
+        }
+
         if (words.Length < 2 || !uint.TryParse(words[1], NumberStyles.None, CultureInfo.InvariantCulture, out uint id))
         {
             return new AdminReply(false, [$"the request '{verb}' is not known; {Usage}"]);

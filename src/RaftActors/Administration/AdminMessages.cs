@@ -11,4 +11,8 @@ internal sealed record AdminRequest(string Verb)
 /// <summary>The answer to an <see cref="AdminRequest"/>.</summary>
 /// <param name="Accepted">False when the request is not known, or not allowed.</param>
 /// <param name="Lines">JSON objects, or the reason for a refusal.</param>
-internal sealed record AdminReply(bool Accepted, IReadOnlyList<string> Lines);
+internal sealed record AdminReply(bool Accepted, IReadOnlyList<string> Lines)
+{
+    /// <summary>A part of a backup; empty in every other reply.</summary>
+    public ReadOnlyMemory<byte> Data { get; init; }
+}

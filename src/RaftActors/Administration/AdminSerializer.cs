@@ -8,7 +8,7 @@ namespace RaftActors.Administration;
 
 /// <summary>
 /// Puts administrative messages on the wire: manifest Q1 is a request (UTF-8 verb), A1 a reply (accepted 1, count 4, then per
-/// line its length 4 and its UTF-8 bytes). Little-endian; the formats are extend-only.
+/// line its length 4 and its UTF-8 bytes; then, if there is data, its length 4 and the data). Little-endian; the formats are extend-only.
 /// </summary>
 internal sealed class AdminSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
@@ -35,7 +35,7 @@ internal sealed class AdminSerializer(ExtendedActorSystem system) : SerializerWi
             case AdminRequest request:
                 return Encoding.UTF8.GetBytes(request.Verb);
             case AdminReply reply:
-                using (MemoryStream bytes = new())
+                using (MemoryStream bytes = new(SizeOf(reply)))
                 {
                     Span<byte> number = stackalloc byte[4];
                     bytes.WriteByte(reply.Accepted ? (byte)1 : (byte)0);
@@ -49,7 +49,14 @@ internal sealed class AdminSerializer(ExtendedActorSystem system) : SerializerWi
                         bytes.Write(text);
                     }
 
-                    return bytes.ToArray();
+                    if (!reply.Data.IsEmpty)
+                    {
+                        BinaryPrimitives.WriteInt32LittleEndian(number, reply.Data.Length);
+                        bytes.Write(number);
+                        bytes.Write(reply.Data.Span);
+                    }
+
+                    return bytes.GetBuffer();
                 }
 
             default:
@@ -71,8 +78,13 @@ internal sealed class AdminSerializer(ExtendedActorSystem system) : SerializerWi
         }
     }
 
-    private static AdminReply ReadReply(ReadOnlySpan<byte> bytes)
+    // Exact, so that the buffer needs no copy.
+    private static int SizeOf(AdminReply reply) =>
+        5 + reply.Lines.Sum(line => 4 + Encoding.UTF8.GetByteCount(line)) + (reply.Data.IsEmpty ? 0 : 4 + reply.Data.Length);
+
+    private static AdminReply ReadReply(byte[] reply)
     {
+        ReadOnlySpan<byte> bytes = reply;
         if (bytes.Length < 5)
         {
             throw new SerializationException("An administrative reply is too short.");
@@ -99,6 +111,14 @@ internal sealed class AdminSerializer(ExtendedActorSystem system) : SerializerWi
             bytes = bytes[(4 + length)..];
         }
 
-        return new AdminReply(accepted, lines);
+        if (bytes.Length < 4)
+        {
+            return new AdminReply(accepted, lines);
+        }
+
+        int data = BinaryPrimitives.ReadInt32LittleEndian(bytes);
+        return data >= 0 && data <= bytes.Length - 4
+            ? new AdminReply(accepted, lines) { Data = reply.AsMemory(reply.Length - bytes.Length + 4, data) }
+            : throw new SerializationException("The data of an administrative reply runs over its end.");
     }
 }

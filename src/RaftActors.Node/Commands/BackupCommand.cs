@@ -1,0 +1,105 @@
+using System.CommandLine;
+using System.Runtime.InteropServices;
+using RaftActors.Protocol;
+
+namespace RaftActors.Node.Commands;
+
+/// <summary><c>raftactors backup</c>: writes streams of a running cluster to a file, or verifies such a file.</summary>
+internal sealed class BackupCommand
+{
+    private readonly Option<string?> _node = new("--node") { Description = "Any node that holds the state, host:port. It need not lead." };
+    private readonly Option<string> _stream = StreamOption.Create(required: false);
+    private readonly Option<bool> _all = new("--all-streams") { Description = "Every stream that --node runs." };
+    private readonly Option<string?> _out = new("--out") { Description = "The file to write. It is replaced only by a complete backup." };
+    private readonly Option<string?> _verify = new("--verify") { Description = "Check this backup and list its streams. Needs no node." };
+    private readonly Option<string?> _config = new("--config") { Description = "Take TLS from this appsettings.json or HOCON file." };
+    private readonly Option<double> _timeout = OptionRules.Timeout("Seconds that the node may be silent.", 30);
+    private readonly Option<string> _system = new("--system")
+    {
+        Description = "Name of the nodes' ActorSystem.",
+        DefaultValueFactory = _ => "raftactors",
+    };
+
+    public static Command Create() => new BackupCommand().Build();
+
+    private static async Task<int> VerifyAsync(string path, CancellationToken cancellationToken)
+    {
+        try
+        {
+            using BackupOutput output = new("verifying", "verifying");
+            return await BackupOutput.PrintAsync(await RaftBackup.VerifyAsync(path, output, cancellationToken).ConfigureAwait(false))
+                .ConfigureAwait(false);
+        }
+        catch (BackupException e)
+        {
+            return await BackupOutput.FailAsync(e.Message, ExitCode.Failure).ConfigureAwait(false);
+        }
+    }
+
+    private Command Build()
+    {
+        OptionRules.MustBeAddresses(_node);
+        Command command = new("backup", "Write one stream or all of a running cluster to a file, or verify such a file.")
+        {
+            _node, _stream, _all, _out, _verify, _config, _system, _timeout,
+        };
+        command.Validators.Add(result =>
+        {
+            bool Has(Option option) => result.GetResult(option) is { Implicit: false };
+            bool Names(Option option) => result.GetResult(option) is { Tokens: [{ Value.Length: > 0 }] };
+            bool isValid = Has(_verify)
+                ? Names(_verify) && !Has(_node) && !Has(_stream) && !Has(_all) && !Has(_out)
+                : Names(_node) && Names(_out) && Has(_stream) != result.GetValue(_all);
+            if (!isValid)
+            {
+                result.AddError("Give --node, --out and either --stream or --all-streams to write a backup, or only --verify FILE.");
+            }
+        });
+        command.SetAction((parsed, token) => parsed.GetValue(_verify) is { } path ? VerifyAsync(path, token) : RunAsync(parsed, token));
+        return command;
+    }
+
+    private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
+    {
+        if (await AskingSystem.LoadAsync(parsed.GetValue(_config), cancellationToken).ConfigureAwait(false) is not { } config)
+        {
+            return ExitCode.Configuration;
+        }
+
+        // A signal removes the partial file and releases the node's snapshot.
+        using CancellationTokenSource interrupted = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        using PosixSignalRegistration term = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Interrupt);
+        using PosixSignalRegistration interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Interrupt);
+        config = Akka.Configuration.ConfigurationFactory.ParseString("akka.coordinated-shutdown.run-by-clr-shutdown-hook = off")
+            .WithFallback(config);
+        string system = parsed.GetValue(_system)!;
+        return await AskingSystem.AskAsync($"{system}-admin", config, WriteAsync, cancellationToken).ConfigureAwait(false);
+
+        async Task<int> WriteAsync(RaftAdmin admin)
+        {
+            (string node, string path) = (parsed.GetValue(_node)!, parsed.GetValue(_out)!);
+            TimeSpan timeout = TimeSpan.FromSeconds(parsed.GetValue(_timeout));
+            try
+            {
+                StreamId[]? streams = parsed.GetValue(_stream) is { } name
+                    ? [await StreamOption.ResolveAsync(name, admin, node, system, timeout, interrupted.Token).ConfigureAwait(false)]
+                    : null;
+                using BackupOutput output = new("backing up", "waiting for the node to prepare a stream, or for the disk");
+                IReadOnlyList<StreamBackup> written =
+                    await admin.BackupAsync(node, system, path, streams, timeout, output, interrupted.Token).ConfigureAwait(false);
+                return await BackupOutput.PrintAsync(written).ConfigureAwait(false);
+            }
+            catch (Exception e) when (e is BackupException or OperationCanceledException)
+            {
+                string message = e is BackupException ? e.Message : $"Interrupted; {path} was not written.";
+                return await BackupOutput.FailAsync(message, ExitCode.Failure).ConfigureAwait(false);
+            }
+        }
+
+        void Interrupt(PosixSignalContext context)
+        {
+            context.Cancel = true;
+            interrupted.Cancel();
+        }
+    }
+}

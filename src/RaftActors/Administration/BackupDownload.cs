@@ -1,0 +1,98 @@
+using System.Globalization;
+using System.IO.Pipelines;
+using Akka.Actor;
+
+namespace RaftActors.Administration;
+
+/// <summary>The operator's side of <see cref="BackupRequests"/>.</summary>
+internal sealed class BackupDownload(ActorSystem system, Address node, TimeSpan timeout)
+{
+    /// <summary>Requests in flight, so that the round-trip time does not limit the throughput.</summary>
+    private const int Window = 8;
+
+    private const int MaxChunkBytes = 256 * 1024;
+
+    /// <summary>Room in a frame for Akka.Remote's envelope and the reply's own fields.</summary>
+    private const int EnvelopeBytes = 4096;
+
+    private readonly ActorSelection _supervisor = system.ActorSelection($"{node}/user/raft");
+
+    public async Task RunAsync(StreamId[]? streams, PipeWriter to, CancellationToken cancellationToken)
+    {
+        AdminReply begun = await AskAsync(BackupRequests.Begin(streams), cancellationToken).ConfigureAwait(false);
+        if (begun is not { Accepted: true, Lines: [var id, ..] })
+        {
+            string reason = string.Join(' ', begun.Lines);
+            reason = reason.Contains("is not known", StringComparison.Ordinal) ? "its release of RaftActors has no backups" : reason;
+            throw new NodeUnreachableException($"{node} refused: {reason.TrimEnd('.')}.") { HasAnswered = true };
+        }
+
+        using CancellationTokenSource reading = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        try
+        {
+            await CopyAsync(BackupRequests.Read(id, ChunkBytes()), to, reading.Token).ConfigureAwait(false);
+        }
+        finally
+        {
+            await reading.CancelAsync().ConfigureAwait(false);
+
+            // Awaited, so that it leaves before a tool exits. If it is lost, the node drops the backup after its idle timeout.
+            Task ended = _supervisor.Ask<AdminReply>(
+                new AdminRequest(BackupRequests.End(id)), BackupRequests.MaxWait, CancellationToken.None);
+            await ended.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task CopyAsync(string read, PipeWriter to, CancellationToken cancellationToken)
+    {
+        Queue<Task<AdminReply>> inFlight = new();
+        long received = 0;
+        while (true)
+        {
+            while (inFlight.Count < Window)
+            {
+                inFlight.Enqueue(AskAsync(read, cancellationToken));
+            }
+
+            AdminReply reply = await inFlight.Dequeue().ConfigureAwait(false);
+            if (!reply.Accepted)
+            {
+                throw new BackupException($"The backup failed on {node}. {string.Join(' ', reply.Lines)}");
+            }
+
+            if (reply.Lines is not [var offset, var state, ..] || offset != received.ToString(CultureInfo.InvariantCulture))
+            {
+                throw new BackupException($"A part of the backup was lost on its way from {node}. Run the backup again.");
+            }
+
+            received += reply.Data.Length;
+            await to.WriteAsync(reply.Data, cancellationToken).ConfigureAwait(false);
+            if (state == BackupRequests.Last)
+            {
+                return;
+            }
+        }
+    }
+
+    private async Task<AdminReply> AskAsync(string verb, CancellationToken cancellationToken)
+    {
+        try
+        {
+            TimeSpan wait = timeout + BackupRequests.MaxWait;
+            return await _supervisor.Ask<AdminReply>(new AdminRequest(verb), wait, cancellationToken).ConfigureAwait(false);
+        }
+        catch (AskTimeoutException e)
+        {
+            throw new NodeUnreachableException(
+                string.Create(CultureInfo.InvariantCulture, $"{node} has not answered for {timeout.TotalSeconds:0.#} s during the backup."),
+                e);
+        }
+    }
+
+    private int ChunkBytes()
+    {
+        string transport = system.Settings.Config.GetStringList("akka.remote.enabled-transports", []).FirstOrDefault("");
+        long frame = system.Settings.Config.GetByteSize($"{transport}.maximum-frame-size", null) ?? 32_000;
+        return (int)Math.Min(frame - EnvelopeBytes, MaxChunkBytes);
+    }
+}

@@ -1,0 +1,122 @@
+using System.Collections.Concurrent;
+using System.Globalization;
+using Akka.Actor;
+using RaftActors.Internal.Backup;
+
+namespace RaftActors.Administration;
+
+/// <summary>The backups that operators are downloading from this node. Thread-safe.</summary>
+/// <remarks>
+/// <c>backup begin all|STREAM,..</c> is answered with an id. <c>backup read ID BYTES</c> is answered with the next bytes of the file as
+/// the reply's data, and two lines: their offset, and <c>more</c> or <c>last</c>. The data is empty while the node prepares a stream.
+/// <c>backup end ID</c> releases the backup, complete or not.
+/// </remarks>
+internal sealed class BackupRequests(ActorSystem system, RaftStreams streams)
+{
+    public const string Verb = "backup";
+    public const string Last = "last";
+
+    /// <summary>A read is answered within this time, with or without data.</summary>
+    public static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
+
+    private const int MaxOpen = 4;
+    private const string All = "all";
+
+    /// <summary>Room in a frame for the reply's own fields.</summary>
+    private const int ReplyBytes = 256;
+
+    private readonly ConcurrentDictionary<string, OutgoingBackup> _open = new(StringComparer.Ordinal);
+
+    /// <summary>A backup that nobody reads for this long is dropped, because it keeps old snapshots from being deleted.</summary>
+    public TimeSpan IdleTimeout { get; set; } = TimeSpan.FromMinutes(1);
+
+    public SnapshotPins Pins { get; } = new();
+
+    public static string Begin(StreamId[]? chosen) => $"{Verb} begin {(chosen is null ? All : string.Join(',', chosen))}";
+
+    public static string Read(string id, int bytes) => string.Create(CultureInfo.InvariantCulture, $"{Verb} read {id} {bytes}");
+
+    public static string End(string id) => $"{Verb} end {id}";
+
+    /// <exception cref="BackupException">A stream does not run here, or there is none.</exception>
+    public BackupSource Source(StreamId[]? chosen)
+    {
+        RaftStream[] found = [.. (chosen ?? streams.Streams).Distinct().Select(id => streams.TryGetStream(id, out RaftStream? stream)
+            ? stream
+            : throw new BackupException($"Stream {id} does not run on this node."))];
+        return found.Length > 0
+            ? new BackupSource(system, streams.Environment, Pins, found)
+            : throw new BackupException("There is no stream to back up.");
+    }
+
+    public async Task<AdminReply> RunAsync(string[] words)
+    {
+        try
+        {
+            return words switch
+            {
+                [_, "begin", All] => Open(null),
+                [_, "begin", var list] when TryReadIds(list) is { } ids => Open(ids),
+                [_, "read", var id, var size] when int.TryParse(size, CultureInfo.InvariantCulture, out int bytes) && bytes > 0 =>
+                    await ReadAsync(id, bytes).ConfigureAwait(false),
+                [_, "end", var id] => Close(id),
+                _ => new AdminReply(false, [$"allowed: {Verb} begin all|STREAM,..; {Verb} read ID BYTES; {Verb} end ID"]),
+            };
+        }
+        catch (BackupException e)
+        {
+            return new AdminReply(false, [e.Message]);
+        }
+    }
+
+    private static StreamId[]? TryReadIds(string list)
+    {
+        List<StreamId> ids = [];
+        foreach (string word in list.Split(',', StringSplitOptions.RemoveEmptyEntries))
+        {
+            if (!uint.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out uint id))
+            {
+                return null;
+            }
+
+            ids.Add(new StreamId(id));
+        }
+
+        return [.. ids];
+    }
+
+    // Only the supervisor's turn gets here, so the count cannot rise meanwhile.
+    private AdminReply Open(StreamId[]? chosen)
+    {
+        if (_open.Count >= MaxOpen)
+        {
+            throw new BackupException($"{MaxOpen} backups are running on this node already. Try again later, or ask another node.");
+        }
+
+        string id = Guid.NewGuid().ToString("N");
+        _open[id] = new OutgoingBackup(Source(chosen), system.Scheduler, IdleTimeout, () => Close(id));
+        return new AdminReply(true, [id]);
+    }
+
+    private async Task<AdminReply> ReadAsync(string id, int bytes)
+    {
+        if (!_open.TryGetValue(id, out OutgoingBackup? backup))
+        {
+            throw new BackupException("The node has restarted, or dropped the backup because nobody read it. Run the backup again.");
+        }
+
+        int limit = Math.Min(bytes, streams.Environment.Transport.MaxFrameBytes - ReplyBytes);
+        (long offset, byte[] data, bool isLast) = await backup.ReadAsync(limit, MaxWait).ConfigureAwait(false);
+        return new AdminReply(true, [offset.ToString(CultureInfo.InvariantCulture), isLast ? Last : "more"]) { Data = data };
+    }
+
+    private AdminReply Close(string id)
+    {
+        if (_open.TryRemove(id, out OutgoingBackup? backup))
+        {
+            backup.Dispose();
+        }
+
+        return new AdminReply(true, []);
+    }
+}

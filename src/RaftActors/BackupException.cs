@@ -1,0 +1,10 @@
+namespace RaftActors;
+
+/// <summary>A backup could not be written, is not a complete and intact backup, or could not be restored.</summary>
+public sealed class BackupException : RaftActorsException
+{
+    internal BackupException(string message, Exception? innerException = null)
+        : base(message, innerException)
+    {
+    }
+}

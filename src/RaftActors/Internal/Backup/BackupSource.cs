@@ -1,0 +1,241 @@
+using System.IO.Pipelines;
+using Akka.Actor;
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Log;
+using RaftActors.Internal.Node;
+using RaftActors.Internal.Snapshots;
+using RaftActors.Persistence;
+
+namespace RaftActors.Internal.Backup;
+
+/// <summary>
+/// Produces the backup of streams that run on this node, one after the other. Each is a snapshot if the state machine gives one, and
+/// the committed entries that the snapshot does not cover: none, some or the whole log.
+/// </summary>
+internal sealed class BackupSource(ActorSystem system, NodeEnvironment environment, SnapshotPins pins, RaftStream[] streams)
+{
+    /// <summary>Each lasts <c>snapshot-timeout</c>, which a large state may need several times.</summary>
+    private const int MaxSnapshotWaits = 60;
+
+    private const long LargeStateBytes = 16 << 20;
+    private const long MaxLoadedBytes = 32 << 20;
+
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(100);
+
+    private readonly Guid _id = Guid.NewGuid();
+
+    private TimeSpan Now => environment.Clock.Now;
+
+    /// <exception cref="BackupException">A stream cannot be backed up here.</exception>
+    public async Task WriteAsync(PipeWriter to, CancellationToken cancellation)
+    {
+        BackupWriter writer = new(to, cancellation);
+        foreach (RaftStream stream in streams)
+        {
+            try
+            {
+                StreamBackup backup = await WriteAsync(stream, writer, cancellation).ConfigureAwait(false);
+                BackupLogLines.BackedUp(StreamLog.Of(system, this, stream.Definition), stream.NodeId, backup);
+            }
+            catch (Exception e) when (!cancellation.IsCancellationRequested)
+            {
+                // Journal and snapshot store plugins may throw anything.
+                BackupLogLines.Failed(StreamLog.Of(system, this, stream.Definition), stream.Id, stream.NodeId, e.Message);
+                throw new BackupException(
+                    $"Node {stream.NodeId} cannot back up stream {stream.Definition.Label}: {e.Message.TrimEnd('.')}.", e);
+            }
+        }
+
+        await writer.EndAsync().ConfigureAwait(false);
+    }
+
+    private async Task<StreamBackup> WriteAsync(RaftStream stream, BackupWriter writer, CancellationToken cancellation)
+    {
+        DateTimeOffset takenAt = DateTimeOffset.UtcNow;
+        LogIndex needed = await ReadIndexAsync(stream, cancellation).ConfigureAwait(false);
+        Lazy<SnapshotStorage> storage = SnapshotStorage.Of(stream.Link, environment, system);
+        using IDisposable pin = pins.Hold(SnapshotStorage.IdOf(LogActor.PersistenceIdOf(stream.Id, stream.NodeId)));
+        using Contents contents = await TryReuseSnapshotAsync(stream, storage, needed, cancellation).ConfigureAwait(false)
+            ?? await WithNewSnapshotAsync(stream, storage, needed, cancellation).ConfigureAwait(false);
+        (StreamStatus status, StoredSnapshotHeader? snapshot, CommittedLog log) = contents;
+        StreamBackup backup = new()
+        {
+            BackupId = _id,
+            Id = stream.Id,
+            Name = stream.Definition.Name,
+            Identity = status.Identity,
+            TakenAt = takenAt,
+            Term = status.Term,
+            LastIndex = log.Last,
+            SnapshotIndex = status.SnapshotIndex,
+            SnapshotTerm = snapshot?.Info.Last.Term ?? Term.Zero,
+            SnapshotBytes = snapshot?.TotalSize ?? 0,
+            Bytes = log.Bytes + (snapshot?.TotalSize ?? 0),
+            EffectiveVersion = status.EffectiveVersion,
+        };
+        await writer.BeginStreamAsync(backup).ConfigureAwait(false);
+
+        // The entries first: unlike the snapshot, they are not pinned.
+        await log.CopyAsync(writer, cancellation).ConfigureAwait(false);
+        if (snapshot is not null)
+        {
+            await CopyAsync(storage.Value, snapshot, writer).ConfigureAwait(false);
+        }
+
+        return backup;
+    }
+
+    /// <summary>
+    /// Saving a large state stalls its state machine and may take as much memory again, so its newest snapshot is used when the entries
+    /// after it fit in memory, where no compaction can take them away.
+    /// </summary>
+    private async Task<Contents?> TryReuseSnapshotAsync(
+        RaftStream stream, Lazy<SnapshotStorage> storage, LogIndex needed, CancellationToken cancellation)
+    {
+        Contents? found = null;
+        try
+        {
+            found = await FindAsync(stream, storage, needed, cancellation).ConfigureAwait(false);
+            if (found.Snapshot?.TotalSize >= LargeStateBytes
+                && await found.Log.TryLoadAsync(MaxLoadedBytes, cancellation).ConfigureAwait(false))
+            {
+                (Contents reused, found) = (found, null);
+                return reused;
+            }
+
+            return null;
+        }
+        catch (Exception e) when (e is SnapshotUnusableException or BackupException)
+        {
+            // A new snapshot needs neither the old one nor the log.
+            return null;
+        }
+        finally
+        {
+            found?.Dispose();
+        }
+    }
+
+    private async Task<Contents> WithNewSnapshotAsync(
+        RaftStream stream, Lazy<SnapshotStorage> storage, LogIndex needed, CancellationToken cancellation)
+    {
+        await TakeSnapshotAsync(stream, needed, cancellation).ConfigureAwait(false);
+        Contents found = await FindAsync(stream, storage, needed, cancellation).ConfigureAwait(false);
+        try
+        {
+            await found.Log.ScanAsync(cancellation).ConfigureAwait(false);
+            return found;
+        }
+        catch
+        {
+            found.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>The newest snapshot, and the entries after it that the backup needs.</summary>
+    private async Task<Contents> FindAsync(
+        RaftStream stream, Lazy<SnapshotStorage> storage, LogIndex needed, CancellationToken cancellation)
+    {
+        StreamStatus status = await StatusAsync(stream, s => s.CommitIndex >= needed, cancellation).ConfigureAwait(false);
+        LogIndex snapshot = status.SnapshotIndex;
+
+        // Up to the commit index, not the read index: the decision to skip an entry comes after that entry.
+        LogIndex last = snapshot >= needed ? snapshot : status.CommitIndex;
+        await StatusAsync(stream, s => s.DurableIndex >= last, cancellation).ConfigureAwait(false);
+        return new Contents(
+            status,
+            snapshot == LogIndex.Zero ? null : await storage.Value.LoadHeaderAsync(snapshot).ConfigureAwait(false),
+            new CommittedLog(system, environment.JournalPlugin, LogActor.PersistenceIdOf(stream.Id, stream.NodeId), snapshot.Next, last));
+    }
+
+    private static async Task CopyAsync(SnapshotStorage storage, StoredSnapshotHeader snapshot, BackupWriter writer)
+    {
+        uint checksum = 0;
+        SnapshotBlocks blocks = new(storage, snapshot);
+        while (blocks.TryNext(out Task<StoredSnapshotBlock>? next))
+        {
+            StoredSnapshotBlock block = await next.ConfigureAwait(false);
+            checksum = Crc32C.Compute(block.Data.Span, checksum);
+            await writer.WriteSnapshotAsync(block.Data).ConfigureAwait(false);
+        }
+
+        if (checksum != snapshot.Checksum)
+        {
+            throw new SnapshotUnusableException($"snapshot {snapshot.Info.Last.Index} has a wrong checksum");
+        }
+    }
+
+    /// <summary>An index that covers every acknowledged write, confirmed by a quorum. Waits for an election that is under way.</summary>
+    private async Task<LogIndex> ReadIndexAsync(RaftStream stream, CancellationToken cancellation)
+    {
+        TimeSpan deadline = Now + (2 * stream.Link.Settings.ClientTimeout);
+        while (true)
+        {
+            ReadAnswer answer = await stream.ReadBarrierAsync(ReadConsistency.Linearizable, cancellation).ConfigureAwait(false);
+            StreamStatus status = await stream.GetStatusAsync(cancellation).ConfigureAwait(false);
+            if (status.Membership.Find(stream.NodeId) is { Kind: MemberKind.LogOnly })
+            {
+                throw new BackupException("it is a log-only member, which has no state. Ask another node");
+            }
+
+            if (answer is ReadCompleted completed)
+            {
+                return completed.AppliedIndex;
+            }
+
+            ReadFailed failed = (ReadFailed)answer;
+            if (!failed.CanRetry || Now >= deadline)
+            {
+                throw new BackupException($"it cannot confirm that it has every acknowledged write ({failed.Reason})");
+            }
+
+            await Task.Delay(RetryInterval, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>A failure is no error here: the log holds what the newest snapshot lacks.</summary>
+    private async Task TakeSnapshotAsync(RaftStream stream, LogIndex needed, CancellationToken cancellation)
+    {
+        bool mayBeEarlier = true;
+        for (int waits = 0; waits < MaxSnapshotWaits; waits++)
+        {
+            TimeSpan asked = Now;
+            SnapshotAnswer answer = await stream.TakeSnapshotAsync(cancellation).ConfigureAwait(false);
+            if (answer is SnapshotCompleted completed && completed.Index < needed && mayBeEarlier)
+            {
+                // The request has joined a snapshot that began before the backup.
+                mayBeEarlier = false;
+            }
+            else if (answer is SnapshotCompleted || Now - asked < stream.Link.Settings.SnapshotTimeout)
+            {
+                return;
+            }
+        }
+    }
+
+    private async Task<StreamStatus> StatusAsync(RaftStream stream, Func<StreamStatus, bool> holds, CancellationToken cancellation)
+    {
+        TimeSpan deadline = Now + stream.Link.Settings.ClientTimeout;
+        while (true)
+        {
+            StreamStatus status = await stream.GetStatusAsync(cancellation).ConfigureAwait(false);
+            if (holds(status))
+            {
+                return status;
+            }
+
+            if (Now >= deadline)
+            {
+                throw new BackupException(status.HealthReason ?? "its journal does not keep up");
+            }
+
+            await Task.Delay(RetryInterval, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    private sealed record Contents(StreamStatus Status, StoredSnapshotHeader? Snapshot, CommittedLog Log) : IDisposable
+    {
+        public void Dispose() => Log.Dispose();
+    }
+}

@@ -1,0 +1,143 @@
+using Akka.Actor;
+using Akka.Event;
+using RaftActors.Configuration;
+using RaftActors.Internal.Databases;
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Dispatch;
+using RaftActors.Internal.Log;
+using RaftActors.Internal.Node;
+using RaftActors.Internal.Snapshots;
+using RaftActors.Internal.Streams;
+
+namespace RaftActors.Internal.Backup;
+
+/// <summary>Restores backups into the empty storage of one node. Every check comes before the first write.</summary>
+internal static class NodeRestore
+{
+    public static async Task<IReadOnlyList<StreamBackup>> RunAsync(
+        ExtendedActorSystem system, string[] paths, RestoreOptions options, IProgress<BackupProgress>? progress, CancellationToken token)
+    {
+        SystemDefaults.AddTo(system);
+        RaftSettings settings = new(system.Settings.Config);
+        NodeId node = options.NodeId.IsNone ? settings.NodeId : options.NodeId;
+        if (node.IsNone)
+        {
+            throw new RaftConfigurationException($"{RaftSettings.Root}.node-id", null, "must say which node of the new cluster this is");
+        }
+
+        StreamDatabases databases = new(system, settings);
+        Dictionary<StreamId, StreamRestore> streams = [];
+        ILoggingAdapter log = Logging.GetLogger(system, typeof(RaftBackup));
+        try
+        {
+            foreach (StreamBackup backup in await VerifyAsync(paths, token).ConfigureAwait(false))
+            {
+                StreamSettings own = settings.ForStream(
+                    settings.Streams.FirstOrDefault(s => s.Id == backup.Id)?.Settings, $"stream {backup.Label}.settings");
+                StreamMembership membership = RestoredMembership.Of(backup, node, settings, options);
+                streams.Add(backup.Id, new StreamRestore(system, databases, own, backup, node, membership));
+            }
+
+            // The streams of this actor system may start long after this.
+            system.ActorOf(DispatcherKeeper.Props(NodeEnvironment.Consensus));
+            ExtensionSetup.CheckReplayFilter(system, settings, log);
+            await databases.PrepareAsync(token).ConfigureAwait(false);
+            await RequireEmptyAsync(system, settings, node, streams, token).ConfigureAwait(false);
+            await WriteAsync(paths, streams, progress, token).ConfigureAwait(false);
+        }
+        catch (Exception e)
+            when (e is SnapshotUnusableException or (RaftActorsException and not (BackupException or RaftConfigurationException)))
+        {
+            throw new BackupException($"The restore failed: {StorageTrouble.Say(e).TrimEnd('.')}.", e);
+        }
+        finally
+        {
+            foreach (StreamRestore stream in streams.Values)
+            {
+                stream.Dispose();
+            }
+        }
+
+        foreach (StreamRestore stream in streams.Values)
+        {
+            BackupLogLines.Restored(log, node, stream.Backup, stream.Membership);
+        }
+
+        return [.. streams.Values.Select(s => s.Backup)];
+    }
+
+    private static async Task<List<StreamBackup>> VerifyAsync(string[] paths, CancellationToken token)
+    {
+        List<StreamBackup> all = [];
+        foreach (string path in paths)
+        {
+            all.AddRange(await BackupFile.VerifyAsync(path, null, token).ConfigureAwait(false));
+        }
+
+        return all.GroupBy(s => s.Id).FirstOrDefault(same => same.Count() > 1) is { } twice
+            ? throw new BackupException($"Stream {twice.First().Label} is in more than one of the backups. Nothing was restored.")
+            : all;
+    }
+
+    private static async Task RequireEmptyAsync(
+        ActorSystem system, RaftSettings settings, NodeId node, Dictionary<StreamId, StreamRestore> streams, CancellationToken token)
+    {
+        if (system.HasExtension<RaftStreams>() && RaftStreams.Get(system).All.FirstOrDefault(s => streams.ContainsKey(s.Id)) is { } running)
+        {
+            throw new BackupException($"Stream {running.Definition.Label} runs in this actor system. Restore before starting it.");
+        }
+
+        JournalInventory? inventory = JournalInventory.Of(system, settings);
+        foreach (string id in inventory is null ? [] : await inventory.ReadAsync().WaitAsync(token).ConfigureAwait(false))
+        {
+            if (LogActor.NodeOf(id) is { IsNone: false } owner && (owner != node || !streams.ContainsKey(LogActor.StreamOf(id))))
+            {
+                throw NotEmpty($"stream {LogActor.StreamOf(id)} of node {owner}");
+            }
+        }
+
+        foreach (StreamRestore stream in streams.Values)
+        {
+            if (!await stream.IsFreeAsync(token).ConfigureAwait(false))
+            {
+                throw NotEmpty($"stream {stream.Backup.Label} of node {node}");
+            }
+        }
+
+        BackupException NotEmpty(string what) => new(
+            $"The storage{(inventory is null ? "" : $" at {inventory.Place}")} is not empty: it holds {what}. Nothing was restored. "
+            + "Restore into an empty data folder, and keep the old one until the new cluster works.");
+    }
+
+    // All streams are marked before the first is filled, and released after the last: none may start empty beside restored ones.
+    private static async Task WriteAsync(
+        string[] paths, Dictionary<StreamId, StreamRestore> streams, IProgress<BackupProgress>? progress, CancellationToken token)
+    {
+        await Task.WhenAll(streams.Values.Select(s => s.BeginAsync(token))).ConfigureAwait(false);
+        HashSet<StreamId> open = [.. streams.Keys];
+        foreach (string path in paths)
+        {
+            await BackupFile.ReadAsync(path, progress, async reader =>
+            {
+                while (await reader.ReadAsync(token).ConfigureAwait(false))
+                {
+                    StreamBackup backup = reader.Streams[^1];
+                    StreamRestore stream = open.Contains(backup.Id) && streams[backup.Id].Backup == backup
+                        ? streams[backup.Id]
+                        : throw Changed();
+                    await stream.WriteAsync(reader, token).ConfigureAwait(false);
+                    if (reader.IsStreamComplete)
+                    {
+                        open.Remove(backup.Id);
+                    }
+                }
+
+                return reader.Streams;
+            }).ConfigureAwait(false);
+        }
+
+        await Task.WhenAll(open.Count == 0 ? streams.Values.Select(s => s.FinishAsync()) : throw Changed()).ConfigureAwait(false);
+
+        static BackupException Changed() => new("A backup file was replaced during the restore. Run the restore again.");
+    }
+}

@@ -1,0 +1,97 @@
+using Akka.Actor;
+using RaftActors.Internal.Log;
+using RaftActors.Internal.Node;
+
+namespace RaftActors.Internal.Backup;
+
+/// <summary>Lets a restore write a member's journal through the same <see cref="LogActor"/> as a running stream.</summary>
+/// <remarks>
+/// A <see cref="Write"/> is answered when its events are durable, and <see cref="Inspect"/> with the <see cref="Contents"/> that the
+/// journal had before. One request at a time.
+/// </remarks>
+internal sealed class RestoreJournal(Props log) : UntypedActor
+{
+    private IActorRef _log = ActorRefs.Nobody;
+    private IActorRef? _asker;
+    private Contents _contents = new(IsEmpty: true, null);
+    private JournalMark _last;
+    private Status.Failure? _failure;
+    private bool _isRecovered;
+
+    public static Props Props(Props log) =>
+        Akka.Actor.Props.Create(() => new RestoreJournal(log)).WithDispatcher(NodeEnvironment.Consensus);
+
+    protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(cause =>
+    {
+        Fail(cause.Message, cause);
+        return Directive.Stop;
+    });
+
+    protected override void PreStart() => _log = Context.Watch(Context.ActorOf(log, NodeSupervision.Journal));
+
+    protected override void PostStop() => Fail("the actor system has terminated", null);
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case Inspect or Write when _failure is not null:
+                Sender.Tell(_failure);
+                break;
+            case Inspect when _isRecovered:
+                Sender.Tell(_contents);
+                break;
+            case Inspect:
+                _asker = Sender;
+                break;
+            case RecoveredEvents recovered:
+                Founding? founding = recovered.Events
+                    .Select(e => (e as IncarnationTaken)?.Founding ?? (e as LogCompacted)?.Founding).LastOrDefault(f => f is not null);
+                _contents = new Contents(IsEmpty: false, founding ?? _contents.Founding);
+                break;
+            case RecoveryFinished:
+                _isRecovered = true;
+                Answer(_contents);
+                break;
+            case Write write:
+                _asker = Sender;
+                foreach (RaftEvent fact in write.Events)
+                {
+                    _last = _last.Next;
+                    _log.Tell(new Effect.Persist(_last, fact));
+                }
+
+                break;
+            case RaftInput.Durable durable when durable.Mark >= _last:
+                Answer(Akka.Done.Instance);
+                break;
+            case JournalFailed failed:
+                Fail(failed.Reason, failed.Cause);
+                break;
+            case Terminated:
+                Fail("the journal's actor ended", null);
+                break;
+        }
+    }
+
+    private void Answer(object answer)
+    {
+        _asker?.Tell(answer);
+        _asker = null;
+    }
+
+    private void Fail(string reason, Exception? cause)
+    {
+        _failure ??= new Status.Failure(new BackupException($"The restore failed: {reason.TrimEnd('.')}.", cause));
+        Answer(_failure);
+    }
+
+    public sealed record Inspect : INoSerializationVerificationNeeded;
+
+    /// <param name="Events">At least one.</param>
+    public sealed record Write(IReadOnlyList<RaftEvent> Events) : INoSerializationVerificationNeeded;
+
+    /// <param name="IsEmpty">The journal has no events.</param>
+    /// <param name="Founding">Its last founding record.</param>
+    public sealed record Contents(bool IsEmpty, Founding? Founding) : INoSerializationVerificationNeeded;
+}

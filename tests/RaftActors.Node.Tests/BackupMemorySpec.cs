@@ -1,0 +1,125 @@
+using Akka.Actor;
+using Akka.Configuration;
+using RaftActors.Configuration;
+using RaftActors.Journal;
+using RaftActors.Protocol;
+using RaftActors.Remoting;
+using RaftActors.Tests.Shared;
+using RaftActors.Transport;
+using Xunit;
+
+namespace RaftActors.Node.Tests;
+
+/// <summary>Node and operator share this process and its heap, and talk over a socket.</summary>
+[Trait("Tier", "Full")]
+[Collection(Alone.Name)]
+public sealed class BackupMemorySpec
+{
+    private const int MiB = 1 << 20;
+    private const int StateMiB = 128;
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Backup_and_restore_must_hold_only_a_small_part_of_the_data_in_memory(bool hasSnapshots)
+    {
+        using TemporaryFolder folder = new();
+        int port = FreePort.Next();
+        string file = folder.File("large.backup");
+        using ActorSystem node = Create(folder.File("old"), port);
+        using ActorSystem tool = Create(folder.File("new"), FreePort.Next());
+        RaftStream old = await StartAsync(node, hasSnapshots);
+        for (int i = 0; i < StateMiB; i++)
+        {
+            Assert.IsType<ProposalCommitted>(await old.ProposeAsync(new byte[hasSnapshots ? 1 : MiB]));
+        }
+
+        HeapWatch heap = new();
+        await new RaftAdmin(tool).BackupAsync($"127.0.0.1:{port}", node.Name, file, progress: heap);
+        await RaftBackup.RestoreAsync(tool, [file], progress: heap);
+
+        Assert.InRange(new FileInfo(file).Length, StateMiB * MiB, (StateMiB + 1) * MiB);
+        Assert.InRange(heap.Samples, 8, 32);
+        Assert.InRange(heap.MaxGrowth, 0, 40 * MiB);
+        ReadCompleted count = Assert.IsType<ReadCompleted>(await (await StartAsync(tool, hasSnapshots)).QueryAsync(default));
+        Assert.Equal(StateMiB, BitConverter.ToInt32(count.Result.Span));
+        await Task.WhenAll(node.Terminate(), tool.Terminate());
+    }
+
+    private static ActorSystem Create(string data, int port) => ActorSystem.Create(
+        "raftactors",
+        MemberSystem.Setup(ConfigurationFactory.ParseString(
+            $$"""
+            akka.loglevel = OFF
+            akka.actor.provider = remote
+            akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{port}} }
+            raft-actors {
+              node-id = 1
+              nodes { 1 = "127.0.0.1:{{port}}" }
+              journal { plugin = {{RaftJournal.JournalPluginId}}, snapshot-plugin = {{RaftJournal.SnapshotStorePluginId}} }
+              journal.wal.directory = "{{data.Replace('\\', '/')}}/log"
+              snapshot-store.file.directory = "{{data.Replace('\\', '/')}}/snapshots"
+              stream-defaults { election-timeout-min = 20s, election-timeout-max = 30s, client-timeout = 60s }
+            }
+            """).WithFallback(RaftTransport.Config).WithFallback(RaftSettings.Serializers()).WithFallback(RaftJournal.DefaultConfig())));
+
+    private static Task<RaftStream> StartAsync(ActorSystem system, bool hasSnapshots) => RaftStreams.Get(system).StartStreamAsync(new()
+    {
+        Id = new StreamId(1),
+        NodeId = new NodeId(1),
+        Members = [.. RaftStreams.Get(system).Settings.Nodes.Select(n => new Member(n.Key, MemberKind.Voter, n.Value))],
+        StateMachine = () => new Bulky(hasSnapshots),
+    });
+
+    /// <summary>Counts its entries, and saves one MiB for each.</summary>
+    private sealed class Bulky(bool hasSnapshots) : IStateMachine
+    {
+        private int _count;
+
+        public bool SupportsSnapshots => hasSnapshots;
+
+        public void Apply(CommittedEntries entries) => _count += entries.Count;
+
+        public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query) => BitConverter.GetBytes(_count);
+
+        public async Task SaveSnapshotAsync(Stream destination, CancellationToken cancellationToken)
+        {
+            byte[] block = new byte[MiB];
+            for (int left = _count; left > 0; left--)
+            {
+                await destination.WriteAsync(block, cancellationToken);
+            }
+        }
+
+        public async Task LoadSnapshotAsync(Stream source, CancellationToken cancellationToken)
+        {
+            byte[] block = new byte[MiB];
+            _count = 0;
+            while (await source.ReadAtLeastAsync(block, MiB, throwOnEndOfStream: false, cancellationToken) == MiB)
+            {
+                _count++;
+            }
+        }
+    }
+
+    /// <summary>The collections also make the consumer slow, so a producer without backpressure would run ahead.</summary>
+    private sealed class HeapWatch : IProgress<BackupProgress>
+    {
+        private readonly long _before = GC.GetTotalMemory(forceFullCollection: true);
+        private long _step = -1;
+
+        public int Samples { get; private set; }
+
+        public long MaxGrowth { get; private set; }
+
+        public void Report(BackupProgress value)
+        {
+            if (value.Bytes / (16 * MiB) is var step && step != _step)
+            {
+                _step = step;
+                Samples++;
+                MaxGrowth = Math.Max(MaxGrowth, GC.GetTotalMemory(forceFullCollection: true) - _before);
+            }
+        }
+    }
+}
