@@ -1,6 +1,7 @@
 using Akka.Configuration;
 using Microsoft.Data.Sqlite;
 using RaftActors.Databases;
+using RaftActors.Disk;
 using RaftActors.Protocol;
 
 namespace RaftActors.Node;
@@ -34,7 +35,7 @@ internal static class SqliteJournal
             }
 
             file = Path.GetFullPath(file);
-            Directory.CreateDirectory(Path.GetDirectoryName(file)!);
+            DiskSync.CreateFolder(Path.GetDirectoryName(file)!);
             using SqliteConnection connection = new(builder.ConnectionString);
             connection.Open();
             if (ForeignJournal.Why(node, Writers(connection)) is { } foreign)

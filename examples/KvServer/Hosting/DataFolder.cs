@@ -1,4 +1,5 @@
 using System.Text.Json;
+using RaftActors.Disk;
 
 namespace KvServer.Hosting;
 
@@ -47,7 +48,7 @@ internal sealed class DataFolder : IDisposable
             }
 
             bool known = CheckIdentity(path, node, cluster);
-            Directory.CreateDirectory(path);
+            DiskSync.CreateFolder(path);
             held = Lock(path);
             if (!known)
             {
@@ -168,10 +169,15 @@ internal sealed class DataFolder : IDisposable
         using (FileStream stream = new(temporary, FileMode.Create, FileAccess.Write, FileShare.None))
         {
             stream.Write(System.Text.Encoding.UTF8.GetBytes(text));
-            stream.Flush(flushToDisk: true);
+            stream.Flush(flushToDisk: OperatingSystem.IsWindows());
+            if (!OperatingSystem.IsWindows())
+            {
+                DiskSync.Check(DiskSync.Sync((int)stream.SafeFileHandle.DangerousGetHandle()), temporary);
+            }
         }
 
         File.Move(temporary, file, overwrite: true);
+        DiskSync.SyncFolder(path);
     }
 
     private static StartException Refused(string message, Exception? inner = null) => new(ExitCode.Storage, message, inner);

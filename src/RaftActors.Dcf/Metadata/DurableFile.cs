@@ -1,5 +1,4 @@
-using System.ComponentModel;
-using System.Runtime.InteropServices;
+using RaftActors.Disk;
 
 namespace RaftActors.Dcf;
 
@@ -12,7 +11,7 @@ internal static class DurableFile
     public static void Write(string path, ReadOnlySpan<byte> bytes)
     {
         string folder = Path.GetDirectoryName(Path.GetFullPath(path))!;
-        CreateFolder(folder);
+        DiskSync.CreateFolder(folder);
         string temporary = path + ".tmp";
         FileStreamOptions options = new() { Mode = FileMode.Create, Access = FileAccess.Write, Share = FileShare.None };
         if (!OperatingSystem.IsWindows())
@@ -24,72 +23,13 @@ internal static class DurableFile
         {
             stream.Write(bytes);
             stream.Flush(flushToDisk: OperatingSystem.IsWindows());
-            Sync((int)stream.SafeFileHandle.DangerousGetHandle(), temporary);
+            if (!OperatingSystem.IsWindows())
+            {
+                DiskSync.Check(DiskSync.Sync((int)stream.SafeFileHandle.DangerousGetHandle()), temporary);
+            }
         }
 
         File.Move(temporary, path, overwrite: true);
-        SyncFolder(folder);
+        DiskSync.SyncFolder(folder);
     }
-
-    private static void CreateFolder(string folder)
-    {
-        if (Directory.Exists(folder))
-        {
-            return;
-        }
-
-        // A new folder's name stands in its parent, so the parent has to reach the disk too.
-        string? parent = Path.GetDirectoryName(folder);
-        if (parent is not null)
-        {
-            CreateFolder(parent);
-        }
-
-        Directory.CreateDirectory(folder);
-        if (parent is not null)
-        {
-            SyncFolder(parent);
-        }
-    }
-
-    private static void SyncFolder(string folder)
-    {
-        if (OperatingSystem.IsWindows())
-        {
-            return;
-        }
-
-        const int ReadOnly = 0;
-        int descriptor = Open(folder, ReadOnly);
-        if (descriptor < 0)
-        {
-            throw new IOException($"{folder} cannot be opened to make it durable: {new Win32Exception(Marshal.GetLastPInvokeError()).Message}");
-        }
-
-        try
-        {
-            Sync(descriptor, folder);
-        }
-        finally
-        {
-            _ = Close(descriptor);
-        }
-    }
-
-    private static void Sync(int descriptor, string path)
-    {
-        if (!OperatingSystem.IsWindows() && FSync(descriptor) != 0)
-        {
-            throw new IOException($"{path} could not be made durable (fsync): {new Win32Exception(Marshal.GetLastPInvokeError()).Message}");
-        }
-    }
-
-    [DllImport("libc", EntryPoint = "fsync", SetLastError = true)]
-    private static extern int FSync(int descriptor);
-
-    [DllImport("libc", EntryPoint = "open", SetLastError = true, CharSet = CharSet.Ansi, BestFitMapping = false)]
-    private static extern int Open([MarshalAs(UnmanagedType.LPUTF8Str)] string path, int flags);
-
-    [DllImport("libc", EntryPoint = "close", SetLastError = true)]
-    private static extern int Close(int descriptor);
 }

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
+using RaftActors.Disk;
 
 namespace RaftActors.Journal.Storage;
 
@@ -11,29 +12,7 @@ internal sealed class FileSystem : IFileSystem
 
     public static FileSystem Instance { get; } = new();
 
-    public void CreateDirectory(string path)
-    {
-        if (Directory.Exists(path))
-        {
-            return;
-        }
-
-        if (OperatingSystem.IsWindows())
-        {
-            Directory.CreateDirectory(path);
-        }
-        else
-        {
-            Directory.CreateDirectory(path, OwnerDirectory);
-        }
-
-        // The new name itself must survive a power cut.
-        string? parent = Path.GetDirectoryName(Path.GetFullPath(path));
-        if (parent is not null)
-        {
-            SyncDirectory(parent);
-        }
-    }
+    public void CreateDirectory(string path) => DiskSync.CreateFolder(path, OwnerDirectory, SyncDirectory);
 
     public IReadOnlyList<string> List(string directory, string prefix = "") => Directory.GetFiles(directory, prefix + "*");
 
@@ -45,37 +24,9 @@ internal sealed class FileSystem : IFileSystem
 
     public void SyncDirectory(string path)
     {
-        // Windows has no such call; NTFS journals names.
-        if (OperatingSystem.IsWindows())
+        if (DiskSync.TrySyncFolder(path) is not 0 and int error)
         {
-            return;
-        }
-
-        const int ReadOnly = 0;
-        int descriptor = NativeMethods.Open(path, ReadOnly);
-        if (descriptor < 0)
-        {
-            throw new StorageException("Opening for a sync", path, Marshal.GetLastPInvokeError());
-        }
-
-        try
-        {
-            int result;
-            do
-            {
-                result = NativeMethods.FsyncDescriptor(descriptor);
-            }
-            while (result != 0 && Marshal.GetLastPInvokeError() == NativeMethods.ErrorInterrupted);
-
-            // Some file systems cannot sync a directory and say EINVAL; there is nothing better to do there.
-            if (result != 0 && Marshal.GetLastPInvokeError() != NativeMethods.ErrorInvalid)
-            {
-                throw new StorageException("Sync of the directory", path, Marshal.GetLastPInvokeError());
-            }
-        }
-        finally
-        {
-            _ = NativeMethods.Close(descriptor);
+            throw new StorageException("Sync of the directory", path, error);
         }
     }
 

@@ -1,0 +1,115 @@
+using System.Runtime.InteropServices;
+
+namespace RaftActors.Disk;
+
+/// <summary>Makes files and folders durable, with the checked system calls that .NET does not offer on Unix.</summary>
+/// <remarks>The file is part of every assembly that needs it.</remarks>
+internal static class DiskSync
+{
+    private const int Interrupted = 4;
+    private const int Invalid = 22;
+    private const int NoSuchControl = 25;
+    private const int NotSupportedMacOs = 45;
+    private const int FullFsyncMacOs = 51;
+
+    private static readonly Lock Creating = new();
+
+    /// <summary>Syncs an open file or folder on Unix. Returns 0 or the error number.</summary>
+    public static int Sync(int descriptor) => Sync(
+        OperatingSystem.IsMacOS() ? () => ErrorOf(Fcntl(descriptor, FullFsyncMacOs)) : null, () => ErrorOf(Fsync(descriptor)));
+
+    /// <param name="fullFsync">F_FULLFSYNC on macOS, where fsync leaves the data in the drive's cache; null elsewhere.</param>
+    /// <param name="fsync">The ordinary call.</param>
+    public static int Sync(Func<int>? fullFsync, Func<int> fsync)
+    {
+        // Network file systems lack F_FULLFSYNC. After any other error, an fsync that succeeds would hide the lost data.
+        int error = fullFsync is null ? NotSupportedMacOs : Uninterrupted(fullFsync);
+        return error is NotSupportedMacOs or Invalid or NoSuchControl ? Uninterrupted(fsync) : error;
+    }
+
+    /// <summary>Makes creations, renames and deletions in a folder durable. Returns 0 or the error number.</summary>
+    public static int TrySyncFolder(string path)
+    {
+        // Windows has no such call; NTFS journals names.
+        if (OperatingSystem.IsWindows())
+        {
+            return 0;
+        }
+
+        const int ReadOnly = 0;
+        int descriptor = Open(path, ReadOnly);
+        if (descriptor < 0)
+        {
+            return Marshal.GetLastPInvokeError();
+        }
+
+        int error = Sync(descriptor);
+        _ = Close(descriptor);
+
+        // Some file systems cannot sync a folder and say EINVAL; there is nothing better to do there.
+        return error == Invalid ? 0 : error;
+    }
+
+    /// <exception cref="IOException">The sync failed.</exception>
+    public static void SyncFolder(string path) => Check(TrySyncFolder(path), path);
+
+    /// <summary>Throws unless the error number is 0.</summary>
+    public static void Check(int error, string path)
+    {
+        if (error != 0)
+        {
+            throw new IOException($"{path} could not be made durable (fsync): {Marshal.GetPInvokeErrorMessage(error)}", error);
+        }
+    }
+
+    /// <summary>Creates a folder and its missing parents so that all of them survive a power cut.</summary>
+    /// <param name="path">The folder. Nothing is done if it exists.</param>
+    /// <param name="mode">Its permissions on Unix; null for the default, which the parents get too.</param>
+    /// <param name="syncFolder">Null for <see cref="SyncFolder"/>.</param>
+    public static void CreateFolder(string path, UnixFileMode? mode = null, Action<string>? syncFolder = null)
+    {
+        if (Directory.Exists(path))
+        {
+            return;
+        }
+
+        // The log and the snapshots share parents. Neither may rely on one that the other has created and not yet synced.
+        lock (Creating)
+        {
+            List<string> changed = [];
+            string folder = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
+            for (; !Directory.Exists(folder) && Path.GetDirectoryName(folder) is { } parent; folder = parent)
+            {
+                changed.Add(parent);
+            }
+
+            _ = mode is null || OperatingSystem.IsWindows() ? Directory.CreateDirectory(path) : Directory.CreateDirectory(path, mode.Value);
+            changed.ForEach(syncFolder ?? SyncFolder);
+        }
+    }
+
+    private static int ErrorOf(int result) => result < 0 ? Marshal.GetLastPInvokeError() : 0;
+
+    private static int Uninterrupted(Func<int> call)
+    {
+        int error;
+        do
+        {
+            error = call();
+        }
+        while (error == Interrupted);
+        return error;
+    }
+
+    [DllImport("libc", EntryPoint = "fsync", SetLastError = true)]
+    private static extern int Fsync(int descriptor);
+
+    [DllImport("libc", EntryPoint = "fcntl", SetLastError = true)]
+    private static extern int Fcntl(int descriptor, int command);
+
+    [DllImport("libc", EntryPoint = "open", SetLastError = true, CharSet = CharSet.Ansi, BestFitMapping = false)]
+    private static extern int Open([MarshalAs(UnmanagedType.LPUTF8Str)] string path, int flags);
+
+    [DllImport("libc", EntryPoint = "close", SetLastError = true)]
+    private static extern int Close(int descriptor);
+}
