@@ -19,18 +19,29 @@ internal sealed class DashboardFeed
     private IReadOnlyList<DashboardStream> _streams = [];
     private IReadOnlyList<string> _troubles = [];
     private int _others;
+    private int _readers;
     private string? _json;
     private volatile bool _ended;
     private volatile TaskCompletionSource _next = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
+    public bool HasReaders => Volatile.Read(ref _readers) > 0;
+
     /// <summary>The state now and whenever there is a new one, as JSON, until the end.</summary>
     public async IAsyncEnumerable<string> ReadAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        while (!_ended)
+        Interlocked.Increment(ref _readers);
+        try
         {
-            Task next = _next.Task;
-            yield return Read();
-            await next.WaitAsync(cancellationToken).ConfigureAwait(false);
+            while (!_ended)
+            {
+                Task next = _next.Task;
+                yield return Read();
+                await next.WaitAsync(cancellationToken).ConfigureAwait(false);
+            }
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _readers);
         }
     }
 
@@ -52,22 +63,26 @@ internal sealed class DashboardFeed
     public void Show(IReadOnlyList<DashboardStream> all, IReadOnlyList<string> troubles)
     {
         DashboardStream[] shown =
-            [.. all.OrderBy(s => s.Ready).ThenBy(s => s.Name, StringComparer.Ordinal).ThenBy(s => s.Node).Take(MaxStreams)];
+        [
+            .. all.OrderBy(s => s.Own.IsReady).ThenBy(s => s.Members.All(m => m.IsWorking != false))
+                .ThenBy(s => s.Own.Name, StringComparer.Ordinal).ThenBy(s => s.Own.NodeId).Take(MaxStreams),
+        ];
         lock (_lock)
         {
             Dictionary<(uint, uint, uint), Queue<long>> lags = [];
             foreach (DashboardStream stream in shown)
             {
-                foreach (DashboardPeer peer in stream.Peers)
+                foreach (DashboardMember member in stream.Members.Where(m => m.Lag is not null))
                 {
-                    Queue<long> line = _lags.GetValueOrDefault((stream.Id, stream.Node, peer.Node)) ?? new Queue<long>(Points);
+                    (uint, uint, uint) key = (stream.Own.StreamId, stream.Own.NodeId, member.Node);
+                    Queue<long> line = _lags.GetValueOrDefault(key) ?? new Queue<long>(Points);
                     if (line.Count == Points)
                     {
                         line.Dequeue();
                     }
 
-                    line.Enqueue(Math.Max(0, stream.LastIndex - peer.Match));
-                    lags[(stream.Id, stream.Node, peer.Node)] = line;
+                    line.Enqueue(member.Lag!.Value);
+                    lags[key] = line;
                 }
             }
 
@@ -107,19 +122,27 @@ internal sealed class DashboardFeed
 
     private object Describe(DashboardStream s) => new
     {
-        s.Id,
-        s.Name,
-        s.Node,
-        s.Role,
-        s.Term,
-        s.Leader,
-        s.LeaderSince,
-        s.Commit,
-        s.Applied,
-        s.Ready,
-        s.Health,
-        s.Reason,
-        s.Members,
-        Peers = s.Peers.Select(p => new { p.Node, p.State, p.Reachable, Lag = _lags[(s.Id, s.Node, p.Node)] }),
+        Id = s.Own.StreamId,
+        s.Own.Name,
+        Node = s.Own.NodeId,
+        Role = MemberReport.Spell<Role>(s.Own.Role),
+        s.Own.Term,
+        s.Own.Leader,
+        s.Own.LeaderSince,
+        s.Own.Commit,
+        s.Own.Applied,
+        Ready = s.Own.IsReady,
+        Health = MemberReport.Spell<StreamHealth>(s.Own.Health),
+        Reason = s.Own.HealthReason,
+        s.Own.Members,
+        s.ToleratedFailures,
+        Peers = s.Members.Select(m => new
+        {
+            m.Node,
+            Kind = s.Membership.KindOf(m.Node).ToString(),
+            Working = m.IsWorking,
+            m.Trouble,
+            Lag = _lags.GetValueOrDefault((s.Own.StreamId, s.Own.NodeId, m.Node)) ?? [],
+        }),
     };
 }

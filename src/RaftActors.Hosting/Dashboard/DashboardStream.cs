@@ -1,57 +1,69 @@
 namespace RaftActors.Hosting.Dashboard;
 
-/// <summary>What the page shows of one stream on one node.</summary>
-internal sealed record DashboardStream
+/// <summary>What the page shows of one stream on one node: its own report, and what is known about each member.</summary>
+internal sealed class DashboardStream
 {
-    public required uint Id { get; init; }
+    private readonly MemberReport[] _reports;
+    private readonly MemberReport[] _sameHistory;
+    private readonly MemberReport? _leader;
 
-    public required string Name { get; init; }
-
-    public required uint Node { get; init; }
-
-    public required string Role { get; init; }
-
-    public long Term { get; init; }
-
-    public uint Leader { get; init; }
-
-    public DateTimeOffset? LeaderSince { get; init; }
-
-    public long Commit { get; init; }
-
-    public long Applied { get; init; }
-
-    public long LastIndex { get; init; }
-
-    public bool Ready { get; init; }
-
-    public required string Health { get; init; }
-
-    public string? Reason { get; init; }
-
-    public string Members { get; init; } = "";
-
-    public IReadOnlyList<DashboardPeer> Peers { get; init; } = [];
-
-    public static DashboardStream Of(StreamStatus s) => new()
+    /// <param name="own">The report of the node that is shown.</param>
+    /// <param name="reports">All reports about this stream, with or without <paramref name="own"/>.</param>
+    /// <param name="whyMissing">Why a node has given no report; null if it was not asked.</param>
+    public DashboardStream(MemberReport own, IEnumerable<MemberReport> reports, Func<uint, string?> whyMissing)
     {
-        Id = s.Stream.Value,
-        Name = s.Name ?? s.Stream.ToString(),
-        Node = s.Node.Value,
-        Role = s.Role.ToString(),
-        Term = s.Term.Value,
-        Leader = s.Leader.Value,
-        LeaderSince = s.LeaderSince,
-        Commit = s.CommitIndex.Value,
-        Applied = s.AppliedIndex.Value,
-        LastIndex = s.LastEntry.Index.Value,
-        Ready = s.IsReady,
-        Health = s.Health.ToString(),
-        Reason = s.HealthReason,
-        Members = EventListener.Describe(s.Membership),
-        Peers = [.. s.Peers.Select(p => new DashboardPeer(p.Node.Value, p.State, p.Reachable, p.Match.Value))],
-    };
-}
+        Own = own;
+        _reports = [own, .. reports];
+        _sameHistory = Array.FindAll(_reports, own.SharesHistoryWith);
 
-/// <summary>How far another member is, as the leader sees it.</summary>
-internal sealed record DashboardPeer(uint Node, string State, bool Reachable, long Match);
+        // A leader that is cut off does not know yet that it has been replaced.
+        long term = _sameHistory.Max(r => r.Term);
+        _leader = Array.Find(_sameHistory, r => r.IsLeader && r.Term == term);
+        Membership = (_leader ?? own).Membership;
+        Members = [.. Membership.All.Select(node => Describe(node, whyMissing(node)))];
+        bool isKnown = Members.Count > 0 && Members.All(m => m.IsWorking is not null || Membership.KindOf(m.Node) == MemberKind.Learner);
+        HashSet<uint> working = [.. Members.Where(m => m.IsWorking == true).Select(m => m.Node)];
+        ToleratedFailures = isKnown ? Membership.ToleratedFailures(working) : null;
+    }
+
+    public MemberReport Own { get; }
+
+    public MembersReport Membership { get; }
+
+    public IReadOnlyList<DashboardMember> Members { get; }
+
+    /// <summary>Negative if the stream has no quorum; null if too little is known about its members.</summary>
+    public int? ToleratedFailures { get; }
+
+    // Members in these states do not serve clients, but they vote and store entries.
+    private static bool Votes(MemberReport report) => report.IsReady || MemberReport.Spell<StreamHealth>(report.Health)
+        is nameof(StreamHealth.Healthy) or nameof(StreamHealth.NoLeader) or nameof(StreamHealth.NeedsUpgrade)
+        or nameof(StreamHealth.Diverged);
+
+    private DashboardMember Describe(uint node, string? whyMissing)
+    {
+        MemberReport? report = Array.Find(_reports, r => r.NodeId == node);
+        PeerReport? seen = _leader?.Peers.Cast<PeerReport?>().FirstOrDefault(p => p?.NodeId == node);
+        if (report is not null && !Own.SharesHistoryWith(report))
+        {
+            return new DashboardMember(node, false, "AnotherHistory", null);
+        }
+
+        string? health = report is null ? null : MemberReport.Spell<StreamHealth>(report.Health);
+        string? fault = (seen, report) switch
+        {
+            ({ State: "AnotherIncarnation" }, _) => "LostJournal",
+            ({ Reachable: false }, _) => "Unreachable",
+            (_, null) when whyMissing is not null => whyMissing,
+            ({ State: "InstallingSnapshot" }, _) => "InstallingSnapshot",
+            (_, not null) when !Votes(report) => health,
+            _ => null,
+        };
+        long? lag = (_leader ?? _sameHistory.MaxBy(r => r.LastIndex))!.LastIndex - (seen?.Match ?? report?.LastIndex);
+        return new DashboardMember(
+            node,
+            fault is not null ? false : report is not null || seen is not null ? true : null,
+            fault ?? (health == nameof(StreamHealth.Healthy) ? null : health),
+            lag < 0 ? 0 : lag);
+    }
+}

@@ -15,17 +15,20 @@ internal static class OwnStreams
     {
         IActorRef listener = system.ActorOf(Props.Create(() => new EventListener(feed)));
         system.EventStream.Subscribe(listener, typeof(StreamEvent));
-        _ = Task.Run(() => WatchAsync(feed, RaftStreams.Get(system), stopping), CancellationToken.None);
+        _ = Task.Run(() => WatchAsync(feed, RaftStreams.Get(system), new OtherMembers(system), stopping), CancellationToken.None);
     }
 
-    private static async Task WatchAsync(DashboardFeed feed, RaftStreams streams, CancellationToken stopping)
+    private static async Task WatchAsync(DashboardFeed feed, RaftStreams streams, OtherMembers others, CancellationToken stopping)
     {
         try
         {
             while (true)
             {
                 IReadOnlyList<StreamStatus> all = await streams.GetStatusAsync(stopping).ConfigureAwait(false);
-                feed.Show([.. all.Select(DashboardStream.Of)], []);
+
+                // A page that nobody has open causes no traffic.
+                await others.RefreshAsync(feed.HasReaders ? all : [], stopping).ConfigureAwait(false);
+                feed.Show([.. all.Select(others.Describe)], []);
                 await Task.Delay(Pause + (PauseForEach * all.Count), stopping).ConfigureAwait(false);
             }
         }

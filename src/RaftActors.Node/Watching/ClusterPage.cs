@@ -5,8 +5,6 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using RaftActors.Hosting;
-using RaftActors.Hosting.Dashboard;
-using RaftActors.Protocol;
 
 namespace RaftActors.Node.Watching;
 
@@ -58,7 +56,10 @@ internal static class ClusterPage
             }
 
             feed.Show(
-                [.. answers.SelectMany(a => a.Reports).Select(Describe)],
+                [
+                    .. answers.SelectMany(a => a.Reports).GroupBy(r => r.StreamId)
+                        .SelectMany(reports => reports.Select(own => new DashboardStream(own, reports, _ => null))),
+                ],
                 [.. answers.Where(a => a.Trouble is not null).Select(a => a.IsSilent ? a.Trouble! : $"{a.Address} {a.Trouble}")]);
             await Task.WhenAny(asking, Task.Delay(Pause, CancellationToken.None)).ConfigureAwait(false);
         }
@@ -67,28 +68,4 @@ internal static class ClusterPage
         feed.End();
         await asking.ConfigureAwait(false);
     }
-
-    private static DashboardStream Describe(MemberReport report) => new()
-    {
-        Id = report.StreamId,
-        Name = report.Name,
-        Node = report.NodeId,
-        Role = WordFor<Role>(report.Role),
-        Term = report.Term,
-        Leader = report.Leader,
-        LeaderSince = report.LeaderSince,
-        Commit = report.Commit,
-        Applied = report.Applied,
-        LastIndex = report.LastIndex,
-        Ready = report.IsReady,
-        Health = WordFor<StreamHealth>(report.Health),
-        Reason = report.HealthReason,
-        Members = report.Members,
-        Peers = [.. report.Peers.Select(p => new DashboardPeer(p.NodeId, p.State ?? "", p.Reachable, p.Match))],
-    };
-
-    // "slow-disk" is SlowDisk on the page; what only a newer version knows stays as it is.
-    private static string WordFor<T>(string word)
-        where T : struct, Enum =>
-        Enum.TryParse(word.Replace("-", "", StringComparison.Ordinal), ignoreCase: true, out T known) ? known.ToString() : word;
 }

@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace RaftActors.Node.Watching;
+namespace RaftActors.Hosting.Dashboard;
 
 /// <summary>What a node says of one of its streams, as <see cref="StreamStatusJson"/> writes it. Nodes of other versions say more or less.</summary>
 internal sealed record MemberReport
@@ -39,6 +39,8 @@ internal sealed record MemberReport
 
     public uint Generation { get; init; }
 
+    public string Identity { get; init; } = "none";
+
     public MembersReport Membership { get; init; }
 
     public PeerReport[] Peers { get; init; } = [];
@@ -49,12 +51,37 @@ internal sealed record MemberReport
 
     public bool IsReady => Ready ?? Health == "healthy";
 
-    public string Members => string.Join(", ",
-    [
-        .. (Membership.Voters ?? []).Select(id => $"{id}"),
-        .. (Membership.Learners ?? []).Select(id => $"{id} (Learner)"),
-        .. (Membership.Loggers ?? []).Select(id => $"{id} (LogOnly)"),
-    ]);
+    public string Members => string.Join(
+        ", ", Membership.All.Select(id => Membership.KindOf(id) is not MemberKind.Voter and var kind ? $"{id} ({kind})" : $"{id}"));
+
+    public static MemberReport Of(StreamStatus s) => new()
+    {
+        StreamId = s.Stream.Value,
+        Stream = s.Name,
+        NodeId = s.Node.Value,
+        Role = s.Role.ToString().ToLowerInvariant(),
+        Term = s.Term.Value,
+        Leader = s.Leader.Value,
+        LeaderSince = s.LeaderSince,
+        Health = JsonNamingPolicy.KebabCaseLower.ConvertName(s.Health.ToString()),
+        HealthReason = s.HealthReason,
+        Ready = s.IsReady,
+        Commit = s.CommitIndex.Value,
+        Applied = s.AppliedIndex.Value,
+        LastIndex = s.LastEntry.Index.Value,
+        Generation = s.Generation.Number,
+        Identity = s.Identity.ToString(),
+        Membership = MembersReport.Of(s.Membership),
+        Peers = [.. s.Peers.Select(p => new PeerReport(p.Node.Value, p.Match.Value, p.State, p.Reachable))],
+    };
+
+    /// <summary>A word of the status as the page spells it: "slow-disk" is SlowDisk. Unknown words stay as they are.</summary>
+    public static string Spell<T>(string word)
+        where T : struct, Enum =>
+        Enum.TryParse(word.Replace("-", "", StringComparison.Ordinal), ignoreCase: true, out T known) ? known.ToString() : word;
+
+    public bool SharesHistoryWith(MemberReport other) =>
+        Generation == other.Generation && (Identity == other.Identity || Identity == "none" || other.Identity == "none");
 
     /// <summary>Null for what is no status.</summary>
     public static MemberReport? TryRead(string line)
@@ -69,9 +96,6 @@ internal sealed record MemberReport
         }
     }
 }
-
-/// <summary>Who belongs to a stream, by kind.</summary>
-internal readonly record struct MembersReport(uint[]? Voters, uint[]? Learners, uint[]? Loggers);
 
 /// <summary>How far another member is, as the leader sees it.</summary>
 internal readonly record struct PeerReport(uint NodeId, long Match, string? State, bool Reachable);

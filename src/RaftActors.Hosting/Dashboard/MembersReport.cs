@@ -1,0 +1,52 @@
+namespace RaftActors.Hosting.Dashboard;
+
+/// <summary>The membership in a <see cref="MemberReport"/>. The voters include the log-only members.</summary>
+internal readonly record struct MembersReport(uint[]? Voters, uint[]? Learners, uint[]? Loggers)
+{
+    /// <summary>The voters of the previous membership, while a joint change is under way.</summary>
+    public uint[]? Outgoing { get; init; }
+
+    public int CommitQuorum { get; init; }
+
+    public int ElectionQuorum { get; init; }
+
+    public int[]? RequiredGroups { get; init; }
+
+    /// <summary>The group of each member that has one.</summary>
+    public Dictionary<uint, int>? Groups { get; init; }
+
+    public IEnumerable<uint> All => (Voters ?? []).Union(Outgoing ?? []).Union(Learners ?? []).Union(Loggers ?? []).Order();
+
+    public static MembersReport Of(StreamMembership m) => new(Ids(m.Voters), Ids(m.Learners), Ids(m.Loggers))
+    {
+        Outgoing = Ids(m.OutgoingVoters),
+        CommitQuorum = m.Quorum.CommitSize(m.Voters.Length),
+        ElectionQuorum = m.Quorum.ElectionSize(m.Voters.Length),
+        RequiredGroups = [.. m.Quorum.RequiredGroups],
+        Groups = m.Members.Where(member => member.Group != 0).ToDictionary(member => member.Id.Value, member => member.Group),
+    };
+
+    public MemberKind KindOf(uint node) =>
+        Loggers?.Contains(node) == true ? MemberKind.LogOnly : Learners?.Contains(node) == true ? MemberKind.Learner : MemberKind.Voter;
+
+    /// <summary>
+    /// How many of these members may fail, whichever they are, while the stream can still elect a leader, commit and serve.
+    /// Negative if too many have failed already.
+    /// </summary>
+    public int ToleratedFailures(IReadOnlySet<uint> working)
+    {
+        MembersReport members = this;
+        uint[] voters = [.. (Voters ?? []).Where(working.Contains)];
+        int quorum = Math.Max(Math.Max(CommitQuorum, ElectionQuorum), ((Voters?.Length ?? 0) / 2) + 1);
+        IEnumerable<int> margins =
+        [
+            voters.Length - quorum,
+            voters.Count(id => members.KindOf(id) == MemberKind.Voter) - 1,
+            Outgoing is [_, ..] old ? old.Count(working.Contains) - ((old.Length / 2) + 1) : int.MaxValue,
+            .. (RequiredGroups ?? []).Select(group => voters.Count(id => members.Groups?.GetValueOrDefault(id) == group) - 1),
+        ];
+        return margins.Min();
+    }
+
+    private static uint[] Ids(IEnumerable<NodeId> nodes) => [.. nodes.Select(node => node.Value)];
+}
