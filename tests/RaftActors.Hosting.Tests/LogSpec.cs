@@ -64,6 +64,18 @@ public sealed class LogSpec : IDisposable
         Task<IHost> StartWatchedAsync() => StartAsync(akka => akka.WithRaftStream<Counter>("watched", s => s.Observer = new Clumsy()));
     }
 
+    [Fact]
+    public async Task Member_that_is_down_must_be_told_once_and_not_at_each_attempt()
+    {
+        using IHost host = await StartAsync(
+            akka => akka.WithRaftStream<Counter>("first"), $"raft-actors.nodes.2 = \"127.0.0.1:{FreePort.Next()}\"");
+
+        await _lines.FirstAsync(l => l.Text.Contains("cannot be reached", StringComparison.Ordinal));
+        await host.StopAsync();
+
+        Assert.Single(_lines.All, l => l.Text.Contains("Connection refused", StringComparison.Ordinal));
+    }
+
     // A field without a name has its place as one: {0}.
     private static void MustHaveNumberAndNames(Line line) => Assert.True(
         int.TryParse(line["EventId"], out _) && !line.Fields.Keys.Any(name => char.IsAsciiDigit(name[0])),
@@ -102,6 +114,8 @@ public sealed class LogSpec : IDisposable
     private sealed class Lines : ILoggerProvider
     {
         private readonly ConcurrentQueue<Line> _all = new();
+
+        public IEnumerable<Line> All => _all;
 
         /// <summary>Those that the product wrote, and neither Akka nor this test.</summary>
         public IEnumerable<Line> OfRaftActors =>

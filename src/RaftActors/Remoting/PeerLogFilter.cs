@@ -19,6 +19,7 @@ public sealed class PeerLogFilter : LogFilterBase
         "AssociationError",
         "Disassociated",
         "Removing receive buffers for",
+        "No response from remote for outbound association",
     ];
 
     private readonly ConcurrentDictionary<string, bool> _members = new();
@@ -49,7 +50,8 @@ public sealed class PeerLogFilter : LogFilterBase
     internal static PeerLogFilter? Of(ActorSystem system) =>
         system.Settings.Setup.Get<LogFilterSetup>() is { HasValue: true } setup ? setup.Value.Filters.OfType<PeerLogFilter>().FirstOrDefault() : null;
 
-    internal void Add(Address member) => _members.TryAdd(member.ToString(), true);
+    // Without the protocol, which the lower layers of Akka.Remote spell differently.
+    internal void Add(Address member) => _members.TryAdd($"://{member.System}@{member.Host}:{member.Port}", true);
 
     // Port 425 is not port 4251.
     private static bool Names(string text, string member)

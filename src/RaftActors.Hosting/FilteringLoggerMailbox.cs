@@ -1,0 +1,52 @@
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Dispatch;
+using Akka.Dispatch.MessageQueues;
+using Akka.Event;
+using RaftActors.Remoting;
+
+namespace RaftActors.Hosting;
+
+/// <summary>
+/// The mailbox of Akka's loggers, with <see cref="PeerLogFilter"/> in front. The logger of <c>AddLoggerFactory</c> ignores log filters,
+/// and would write ten warnings a second for as long as a member is down.
+/// </summary>
+internal sealed class FilteringLoggerMailbox(Settings settings, Config config)
+    : MailboxType(settings, config), IProducesMessageQueue<FilteringLoggerMailbox.LogQueue>
+{
+    public override IMessageQueue Create(IActorRef owner, ActorSystem system) => new LogQueue(Settings);
+
+    internal sealed class LogQueue(Settings settings) : IMessageQueue, ILoggerMessageQueueSemantics
+    {
+        private readonly UnboundedMessageQueue _queue = new();
+        private readonly PeerLogFilter? _filter = settings.Setup.Get<LogFilterSetup>() is { HasValue: true } setup
+            ? setup.Value.Filters.OfType<PeerLogFilter>().FirstOrDefault()
+            : null;
+
+        public bool HasMessages => _queue.HasMessages;
+
+        public int Count => _queue.Count;
+
+        public void Enqueue(IActorRef receiver, Envelope envelope)
+        {
+            if (envelope.Message is not LogEvent line || _filter?.ShouldKeepMessage(line) != LogFilterDecision.Drop)
+            {
+                _queue.Enqueue(receiver, envelope);
+            }
+        }
+
+        public bool TryDequeue(out Envelope envelope) => _queue.TryDequeue(out envelope);
+
+        // As Akka's own mailbox for loggers does, so that the last lines of a system that ends are not lost.
+        public void CleanUp(IActorRef owner, IMessageQueue deadletters)
+        {
+            while (TryDequeue(out Envelope envelope))
+            {
+                if (envelope.Message is LogEvent)
+                {
+                    settings.StdoutLogger.Tell(envelope.Message, envelope.Sender);
+                }
+            }
+        }
+    }
+}
