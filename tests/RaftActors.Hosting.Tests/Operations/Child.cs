@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using System.Threading.Channels;
 
 namespace RaftActors.Hosting.Tests.Operations;
 
@@ -8,6 +9,7 @@ internal sealed class Child : IDisposable
 {
     private readonly ConcurrentQueue<string?> _output = new();
     private readonly ConcurrentQueue<string?> _errors = new();
+    private readonly Channel<string?> _unread = Channel.CreateUnbounded<string?>();
     private readonly Process _process;
 
     public Child(string folder, params string[] command)
@@ -26,6 +28,7 @@ internal sealed class Child : IDisposable
         info.Environment["DOTNET_TC_CallCountingDelayMs"] = "100";
         _process = new Process { StartInfo = info };
         _process.OutputDataReceived += (_, e) => _output.Enqueue(e.Data);
+        _process.OutputDataReceived += (_, e) => _unread.Writer.TryWrite(e.Data);
         _process.ErrorDataReceived += (_, e) => _errors.Enqueue(e.Data);
         _process.Start();
         _process.BeginOutputReadLine();
@@ -50,6 +53,14 @@ internal sealed class Child : IDisposable
     }
 
     public static Task<Outcome> ToolAsync(string folder, string arguments) => RunAsync(folder, [.. Tool, .. arguments.Split(' ')]);
+
+    /// <summary>Writes a line to its input and returns the next line of its output. One call at a time.</summary>
+    public async Task<string> AskAsync(string line)
+    {
+        await _process.StandardInput.WriteLineAsync(line);
+        return await _unread.Reader.ReadAsync().AsTask().WaitAsync(TimeSpan.FromMinutes(3))
+            ?? throw new IOException($"The process ended before it answered '{line}': {Errors}");
+    }
 
     public async Task<Outcome> WaitAsync()
     {
