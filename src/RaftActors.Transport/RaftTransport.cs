@@ -2,16 +2,15 @@ using Akka.Configuration;
 
 namespace RaftActors.Transport;
 
-/// <summary>Switches the transport on.</summary>
+/// <summary>The configuration of the transport.</summary>
 public static class RaftTransport
 {
     private const string ResourceName = "RaftActors.Transport.reference.conf";
 
     /// <summary>
-    /// Puts this transport in the place of Akka.Remote's own; everything set under <c>akka.remote.dot-netty.tcp</c> goes on meaning what
-    /// it did.
-    /// Use it as <c>RaftTransport.Config.WithFallback(config)</c>, or with Akka.Hosting as <c>builder.AddHocon(RaftTransport.Config,
-    /// HoconAddMode.Prepend)</c>.
+    /// Selects this transport in place of DotNetty; the settings under <c>akka.remote.dot-netty.tcp</c> keep their meaning.
+    /// <c>WithRaft</c> and <c>WithRaftClient</c> add it already. For an actor system that you create yourself, use
+    /// <c>RaftTransport.Config.WithFallback(config)</c>.
     /// </summary>
     public static Config Config { get; } = ConfigurationFactory.ParseString(
         $"akka.remote.dot-netty.tcp.transport-class = \"{typeof(TcpTransport).FullName}, {typeof(TcpTransport).Assembly.GetName().Name}\"");

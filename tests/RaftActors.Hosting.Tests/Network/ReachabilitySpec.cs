@@ -1,4 +1,7 @@
+using System.Net;
+using System.Net.Sockets;
 using Akka.Actor;
+using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests.Network;
 
@@ -41,6 +44,24 @@ public sealed class ReachabilitySpec
         port.Cut(nodeNotices);
 
         Assert.Equal(2, await Site.AddAsync(client, 1));
+    }
+
+    [Fact]
+    public async Task Client_must_be_answered_while_the_node_is_dialling_it_back_in_vain()
+    {
+        await using Site site = new();
+        using TcpListener firewall = new(IPAddress.Loopback, 0);
+        firewall.Start();
+        ActorSystem node = await site.NodeAsync(1, n => (n.Tls, n.Hocon) =
+            (site.Tls("node1"), "akka.remote { handshake-timeout = 10 m, dot-netty.tcp.connection-timeout = 10 m }"));
+        ActorSystem client = await site.ClientAsync(
+            site.AddressOf(1), site.Tls("web"), $"akka.remote.dot-netty.tcp.public-port = {((IPEndPoint)firewall.LocalEndpoint).Port}");
+
+        // As an answer does that is ready only after the client's connection was lost.
+        Site.EchoOf(node, client).Tell("late");
+        await Poll.UntilAsync(firewall.Pending);
+
+        Assert.Equal(1, await Site.AddAsync(client, 1));
     }
 
     [Fact]

@@ -84,6 +84,21 @@ public sealed class RightsSpec
         Assert.All(nodes, n => Assert.Equal(0, RaftStreams.Get(n).Traffic.FramesReceived));
     }
 
+    [Fact]
+    public async Task Client_must_not_announce_the_address_of_the_system_that_it_connects_to()
+    {
+        await using Site site = new();
+
+        // No list of nodes has its address, as on a node whose members are defined in code.
+        ActorSystem target = await site.ClientAsync(site.AddressOf(1), Rights(site, "node1"));
+        int port = ((ExtendedActorSystem)target).Provider.DefaultAddress.Port!.Value;
+        using ForwardedPort forwarded = new(port);
+        ActorSystem web = await site.ClientAsync(forwarded.Address, site.Tls("web"), $"akka.remote.dot-netty.tcp.public-port = {port}");
+        ActorRegistry.For(web).Get<Add>().Tell(new Add(1));
+
+        await site.LoggedAsync("[web] is not that of a member");
+    }
+
     private static async Task DeniedAsync(string reason, Task request) =>
         Assert.Contains(reason, (await Assert.ThrowsAnyAsync<RaftActorsException>(() => request)).Message, StringComparison.Ordinal);
 

@@ -61,16 +61,22 @@ internal sealed class Association : AssociationHandle, IHandleEventListener
     /// </summary>
     public bool IsCrossed { get; set; }
 
+    /// <summary>A client or an operator has opened it, and Akka.Remote keeps no state for that peer.</summary>
+    public bool IsFromClient => IsInbound && _isClient && _peer is { } peer && Table.MayForget(peer);
+
     private AssociationTable Table => _adapter.Associations;
 
     // Akka.Remote answers on an inbound connection only if it does not remember an earlier one, and forgets peers that have shut down.
-    private bool EndsAsShutdown => IsInbound && _isClient && _peer is { } peer && Table.MayForget(peer);
+    private bool EndsAsShutdown => IsFromClient;
 
     /// <summary>Registers the connection under the peer's address, or closes it and returns why.</summary>
     public string? Admit(Endpoint peer)
     {
         IEnumerable<PeerRights> connected = Table.With(peer).Select(a => a._rights!);
-        if (_adapter.Policy?.WhyNotAt(peer, _rights!, IsInbound, Table.RouteTo(peer) is not null, connected) is { } refusal)
+
+        // With this system's own address, a peer could have answers sent to any actor here.
+        bool isMemberAddress = Table.RouteTo(peer) is not null || peer == _adapter.Own;
+        if (_adapter.Policy?.WhyNotAt(peer, _rights!, IsInbound, isMemberAddress, connected) is { } refusal)
         {
             _adapter.Log.Denied(RemoteAddress, refusal);
             End(null);

@@ -18,6 +18,7 @@ internal sealed class TransportAdapter(Transport inner, ExtendedActorSystem syst
     private const int MemberPauseSeconds = 4;
 
     private static readonly TimeSpan Tick = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan DialBackTime = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan AkkaDefaultPause = TimeSpan.FromSeconds(120);
     private static readonly ConditionalWeakTable<ActorSystem, TransportAdapter> BySystem = new();
 
@@ -80,7 +81,7 @@ internal sealed class TransportAdapter(Transport inner, ExtendedActorSystem syst
         Association[] existing = Associations.With(peer);
         try
         {
-            Association association = new(this, await inner.Associate(remoteAddress).ConfigureAwait(false), peer);
+            Association association = new(this, await DialAsync(remoteAddress, peer).ConfigureAwait(false), peer);
             return association.Admit(peer) is { } refusal
                 ? throw new InvalidAssociationException($"Cannot connect to [{remoteAddress}]: {refusal}.")
                 : association;
@@ -104,6 +105,32 @@ internal sealed class TransportAdapter(Transport inner, ExtendedActorSystem syst
     {
         _ticks?.Cancel();
         return inner.Shutdown();
+    }
+
+    // Akka.Remote ignores a peer's own connection while it is dialling that peer, which behind a firewall lasts until the timeout.
+    private async Task<AssociationHandle> DialAsync(Address address, Endpoint peer)
+    {
+        Task<AssociationHandle> dial = inner.Associate(address);
+        while (await Task.WhenAny(dial, Task.Delay(DialBackTime, CancellationToken.None)).ConfigureAwait(false) != dial)
+        {
+            if (Array.Exists(Associations.With(peer), a => a.IsFromClient)
+                && TlsCheck.IsOn(system.Settings.Config, "akka.remote.use-passive-connections"))
+            {
+                _ = AbandonAsync(dial);
+                throw new InvalidAssociationException($"Cannot connect to [{address}]: it is a client that cannot be dialled back.");
+            }
+        }
+
+        return await dial.ConfigureAwait(false);
+    }
+
+    private static async Task AbandonAsync(Task<AssociationHandle> dial)
+    {
+        await ((Task)dial).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (dial.IsCompletedSuccessfully)
+        {
+            (await dial.ConfigureAwait(false)).Disassociate("nobody waits for this connection any more", NoLogger.Instance);
+        }
     }
 
     private async Task AcceptAsync(Task<IAssociationEventListener> above, TaskCompletionSource<IAssociationEventListener> below) =>
