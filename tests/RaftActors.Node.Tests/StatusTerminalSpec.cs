@@ -54,7 +54,8 @@ public sealed class StatusTerminalSpec : IDisposable
 
     private static async Task<(int Code, string Shown)> OnTerminalAsync(string arguments, string? until = null, string type = "")
     {
-        string command = $"stty cols 160 rows 40; exec dotnet '{typeof(ExitCode).Assembly.Location}' {arguments}";
+        // A test run that a shell has started in the background ignores SIGINT, and its children would inherit that.
+        string command = $"stty cols 160 rows 40; exec env --default-signal=INT dotnet '{typeof(ExitCode).Assembly.Location}' {arguments}";
         ProcessStartInfo info = new("script", ["--quiet", "--return", "--flush", "--command", command, "/dev/null"])
         {
             RedirectStandardInput = true,

@@ -8,12 +8,12 @@ internal sealed class OperatorOptions
 {
     private readonly Option<string> _node;
     private readonly Option<string> _stream = StreamOption.Create();
-    private readonly Option<string?> _config = new("--config") { Description = "Take TLS and frame sizes from this HOCON file." };
+    private readonly Option<string?> _config = new("--config") { Description = "Take TLS from this HOCON file or appsettings.json." };
     private readonly Option<string> _system = new("--system") { Description = "Name of the nodes' ActorSystem.", DefaultValueFactory = _ => "raftactors" };
     private readonly Option<double> _timeout;
     private Option<bool>? _all;
 
-    public OperatorOptions(double defaultTimeout, string node = "Any node of the stream, host:port. One that does not lead names the leader, which is asked then.")
+    public OperatorOptions(double defaultTimeout, string node = "Any node of the stream, host:port. A follower relays to the leader.")
     {
         _timeout = OptionRules.Timeout("Seconds to wait for the outcome.", defaultTimeout);
         _node = new Option<string>("--node") { Description = node, Required = true };

@@ -19,7 +19,7 @@ internal static class RecoverCommand
         Option<uint?> on = new("--on") { Description = "The survivor to force it on; the furthest when not given." };
         Option<bool> shorter = new("--take-shorter-log") { Description = "Go on although another survivor has more. What only that one has is lost." };
         Option<string?> confirm = new("--confirm") { Description = "The words that the command asks for. Without them it only shows what it would do." };
-        Option<string?> config = new("--config") { Description = "Take TLS and frame sizes from this HOCON file." };
+        Option<string?> config = new("--config") { Description = "Take TLS from this HOCON file or appsettings.json." };
         Option<string> system = new("--system") { Description = "Name of the nodes' ActorSystem.", DefaultValueFactory = _ => "raftactors" };
         Option<double> timeout = OptionRules.Timeout("Seconds to wait for each answer.", 10);
         Command command = new("recover", "Go on without a majority: a forced recovery that may lose acknowledged writes. For the day on which a majority is gone for good.")

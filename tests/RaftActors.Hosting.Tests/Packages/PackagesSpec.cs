@@ -67,12 +67,9 @@ public sealed class PackagesSpec(PackagesFixture made) : IClassFixture<PackagesF
             File.Copy(source, Path.Combine(console, Path.GetFileName(source)), overwrite: true);
         }
 
-        Dictionary<string, string> versions = XDocument.Load(Path.Combine(Repository.Root, "Directory.Packages.props"))
-            .Descendants("PackageVersion").ToDictionary(p => p.Attribute("Include")!.Value, p => p.Attribute("Version")!.Value);
-        await made.RunAsync(console, "dotnet", "add", "package", "RaftActors", "--version", made.Version);
-        foreach (string package in (string[])["Akka.Persistence.Sql", "Microsoft.Data.Sqlite.Core", "SQLitePCLRaw.bundle_e_sqlite3"])
+        foreach (string package in (string[])["RaftActors", "RaftActors.Journal", "RaftActors.Transport"])
         {
-            await made.RunAsync(console, "dotnet", "add", "package", package, "--version", versions[package]);
+            await made.RunAsync(console, "dotnet", "add", "package", package, "--version", made.Version);
         }
 
         Assert.EndsWith("count: 1500", (await made.RunAsync(console, "dotnet", "run")).TrimEnd(), StringComparison.Ordinal);
