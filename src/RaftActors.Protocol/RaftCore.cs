@@ -12,7 +12,9 @@ public sealed partial class RaftCore
     private readonly LeaderReplication _leader;
     private readonly FollowerReplication _follower;
     private readonly SnapshotTransfer _snapshots;
+    private readonly Succession _succession;
     private readonly LeadershipTransfers _transfers;
+    private readonly LeaderReview _review;
     private readonly MembershipChanges _changes;
     private readonly ForcedRecovery _recovery;
     private readonly LeaderReads _leaderReads;
@@ -44,7 +46,9 @@ public sealed partial class RaftCore
         _leader = new LeaderReplication(_state, _roles);
         _follower = new FollowerReplication(_state, _roles);
         _election = new ElectionLogic(_state, _roles, _leader);
-        _transfers = new LeadershipTransfers(_state, _roles);
+        _succession = new Succession(_state);
+        _transfers = new LeadershipTransfers(_state, _roles, _leader, _succession);
+        _review = new LeaderReview(_state, _succession, _transfers);
         _changes = new MembershipChanges(_state, _leader, _transfers);
         _recovery = new ForcedRecovery(_state, _roles, _election, _leader, _changes);
         _leaderReads = new LeaderReads(_state, _leader);
@@ -208,6 +212,11 @@ public sealed partial class RaftCore
         _introductions.ReadOwnTenure();
 
         // Each of these may end the leadership.
+        if (_state.Leadership is { } transferring)
+        {
+            ContinueTransfer(transferring);
+        }
+
         if (_state.Leadership is { } leader)
         {
             _changes.Continue(leader);
@@ -314,6 +323,7 @@ public sealed partial class RaftCore
 
             case RaftInput.SnapshotTaken taken:
                 _snapshots.OnTaken(taken.Snapshot, taken.Bytes);
+                _leader.OnSnapshotTaken();
                 break;
 
             case RaftInput.TruncateLog truncate:
@@ -330,7 +340,7 @@ public sealed partial class RaftCore
                 break;
 
             case RaftInput.SnapshotSendFailed failed:
-                _leader.OnPeerUnreachable(failed.Peer);
+                _leader.OnSnapshotNotSent(failed);
                 break;
 
             case RaftInput.SnapshotBlockStored stored:
@@ -404,7 +414,7 @@ public sealed partial class RaftCore
 
             case RaftTimer.Heartbeat:
                 _leader.OnHeartbeatDue();
-                _transfers.OnHeartbeat(_state.Leadership!);
+                ReviewLeadership(_state.Leadership!);
                 if (_state.Leadership is { } leading)
                 {
                     _recovery.OnHeartbeat(leading);

@@ -180,7 +180,7 @@ public enum StreamHealth
     /// <summary>Stopped.</summary>
     Stopped = 4,
 
-    /// <summary>Takes part, or is being taken in, but is far behind the leader: reads would wait. It passes by itself.</summary>
+    /// <summary>Has not yet applied what was committed when it started, or is far behind a new leader. It passes by itself.</summary>
     CatchingUp = 5,
 
     /// <summary>The stream went on without this member, which was removed from it. Stop it here, or add it again.</summary>
@@ -205,4 +205,7 @@ public enum StreamHealth
 
     /// <summary>The typed state does not read back as it was saved. The member serves, but takes no snapshots, so its log grows.</summary>
     SnapshotMismatch = 15,
+
+    /// <summary>The member serves, but as leader could not read or replace the snapshot or entries that a follower needed.</summary>
+    UnreadableStorage = 16,
 }

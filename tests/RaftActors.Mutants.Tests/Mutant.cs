@@ -98,6 +98,18 @@ public enum Mutant
 
     /// <summary>A leader counts what is on its way to its own disk as there.</summary>
     LeaderCountsItselfBeforeItsDisk,
+
+    /// <summary>A leader whose state machine has stopped steps down before it has brought another voter up to date.</summary>
+    StoppedLeaderStepsDownAtOnce,
+
+    /// <summary>A leader whose state machine hangs keeps leading.</summary>
+    SlowLeaderStays,
+
+    /// <summary>Leadership goes to a voter that has the log, however much of it is not applied.</summary>
+    TransferIgnoresBacklog,
+
+    /// <summary>A leader that cannot read what a follower needs tries again for ever.</summary>
+    UnreadableStorageIsOnlyRetried,
 }
 
 /// <summary>Which mutant is on.</summary>

@@ -43,6 +43,8 @@ public sealed class MutantSpec(ITestOutputHelper output) : IDisposable
         Mutant.LeaseIgnoresDrift or Mutant.LeaseSurvivesTransfer => "leases",
         Mutant.FullConsensusWithoutQuorum or Mutant.FullConsensusOfQuorum => "consensus",
         Mutant.SnapshotBeforeOwnDisk => "ahead",
+        Mutant.StoppedLeaderStepsDownAtOnce or Mutant.SlowLeaderStays or Mutant.TransferIgnoresBacklog
+            or Mutant.UnreadableStorageIsOnlyRetried => "unfit",
         _ => "all",
     };
 

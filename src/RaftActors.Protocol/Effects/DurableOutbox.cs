@@ -97,6 +97,7 @@ public sealed class DurableOutbox
                     CurrentIndex = LogIndex.Max(one.CurrentIndex, other.CurrentIndex),
                     Applied = LogIndex.Max(one.Applied, other.Applied),
                     Busy = one.Token > other.Token ? one.Busy : other.Busy,
+                    Fitness = one.Token > other.Token ? one.Fitness : other.Fitness,
                 };
             }
 

@@ -10,6 +10,13 @@ public abstract partial record Effect
     /// <param name="Snapshot">The newest snapshot.</param>
     public sealed record SendSnapshot(NodeId Peer, SnapshotInfo Snapshot) : Effect;
 
+    /// <summary>
+    /// The leader cannot read the snapshot or the entries that a peer needs. A new snapshot repairs that, even one that replaces the newest
+    /// at the same index; report it with <see cref="RaftInput.SnapshotTaken"/>. Repeated at growing intervals while reads fail.
+    /// </summary>
+    /// <param name="Peer">Who needs it.</param>
+    public sealed record SnapshotNeeded(NodeId Peer) : Effect;
+
     /// <summary>The peer has what it needs, or cannot be reached: stop reading for it.</summary>
     /// <param name="Peer">The peer.</param>
     public sealed record StopSendingSnapshot(NodeId Peer) : Effect;

@@ -76,7 +76,8 @@ internal sealed class ElectionLogic
 
         if (MayStandAsCaretaker)
         {
-            Campaign("no leader was heard for long, and this log-only member may be the only one that can be elected");
+            string member = _state.IsLogOnlyVoter ? "this log-only member" : "this member, whose state machine has stopped,";
+            Campaign($"no leader was heard for long, and {member} may be the only one that can be elected");
             return;
         }
 
@@ -148,7 +149,9 @@ internal sealed class ElectionLogic
             return false;
         }
 
-        if (request.Term < _state.Term || _state.Role == Role.Leader || !MayStand)
+        // A leader that is a full voter is at least as useful as a member that cannot serve.
+        bool isOfNoUse = !CanServe && _state.Membership.MayLead(from);
+        if (request.Term < _state.Term || _state.Role == Role.Leader || !MayStand || isOfNoUse)
         {
             return true;
         }
@@ -344,7 +347,9 @@ internal sealed class ElectionLogic
     /// </summary>
     private bool LeaseMayBeHeld => _state.Options.LeaseReads && _state.Role != Role.Leader && _state.Now - _state.LeaderContactAt < _state.Options.ElectionTimeoutMin;
 
-    private bool StandsByItself => MayStand && (!_state.Options.ManualElection || IsToOpen);
+    private bool CanServe => _state.Fitness != Fitness.Stopped;
+
+    private bool StandsByItself => MayStand && CanServe && (!_state.Options.ManualElection || IsToOpen);
 
     /// <summary>Nobody has ever led the stream, as far as this member knows.</summary>
     private bool IsFirstStart => _state.Term == Term.Zero && _state.Log.Last == EntryId.Zero;
@@ -360,18 +365,23 @@ internal sealed class ElectionLogic
 
     /// <summary>
     /// Who is refused for its log begins its wait anew. This member has what it lacks and no leader either; waiting for its own timer as well would only keep the stream without one. A member that others are
-    /// preferred to waits for its turn all the same.
+    /// preferred to waits for its turn all the same, unless it cannot serve and so will transfer leadership anyway.
     /// </summary>
-    private bool MayStandInstead => _state.Role == Role.Follower && MayStand && !_state.Options.ManualElection && Preferred() == 0;
+    private bool MayStandInstead =>
+        _state.Role == Role.Follower && MayStand && !_state.Options.ManualElection && (Preferred() == 0 || !CanServe);
 
-    /// <summary>See <see cref="RaftState.MayTakeCare"/>. It votes and is voted for by the rules that hold for everybody; only when it stands differs.</summary>
+    /// <summary>
+    /// A voter that cannot serve may hold entries that the others lack (<see cref="RaftState.IsLogOnlyVoter"/>). It votes and is elected by
+    /// the usual rules, but campaigns last.
+    /// </summary>
     private bool MayStandAsCaretaker
     {
         get
         {
             TimeSpan last = _state.LedUntil > _state.LeaderContactAt ? _state.LedUntil : _state.LeaderContactAt;
             last = _state.Quiescence.EndedAt > last ? _state.Quiescence.EndedAt : last;
-            return _state is { MayTakeCare: true, WasRemoved: false, IsJoining: false, Options.ManualElection: false }
+            return (_state.IsLogOnlyVoter || (MayStand && !CanServe))
+                && _state is { WasRemoved: false, IsJoining: false, Options.ManualElection: false }
                 && _state.Now - last >= CaretakerPatience * _state.Options.ElectionTimeoutMax;
         }
     }
@@ -400,7 +410,10 @@ internal sealed class ElectionLogic
     /// Voters that are wanted more as leaders try first: this one lets as many election timeouts pass as there are higher priorities, at most three. A timeout that
     /// passes lowers the bar, so a wanted member that is gone keeps nobody from leading for long (braft, NuRaft: priority decay).
     /// </summary>
-    private bool IsMyTurn() => _turnsWaited++ >= Math.Min(Preferred(), MostTurnsWaited);
+    /// <remarks>
+    /// A state machine that is still busy an election timeout after the leader fell silent is far behind. Its member goes last.
+    /// </remarks>
+    private bool IsMyTurn() => _turnsWaited++ >= Math.Min(_state.HasBacklog ? PrioritiesAbove(int.MinValue) : Preferred(), MostTurnsWaited);
 
     /// <summary>How many priorities there are above this member's.</summary>
     private int Preferred()
@@ -411,9 +424,11 @@ internal sealed class ElectionLogic
             return first == _state.Self ? 0 : MostTurnsWaited;
         }
 
-        int mine = _state.Membership.Find(_state.Self)?.Priority ?? 0;
-        return _state.Membership.Members.Where(m => m.Kind == MemberKind.Voter && m.Priority > mine).Select(m => m.Priority).Distinct().Count();
+        return PrioritiesAbove(_state.Membership.Find(_state.Self)?.Priority ?? 0);
     }
+
+    private int PrioritiesAbove(int priority) => _state.Membership.Members
+        .Where(m => m.Kind == MemberKind.Voter && m.Id != _state.Self && m.Priority > priority).Select(m => m.Priority).Distinct().Count();
 
     private ImmutableArray<NodeId> OtherVoters() =>
         [.. _state.Membership.Peers(_state.Self).Where(_state.Membership.IsVoter)];

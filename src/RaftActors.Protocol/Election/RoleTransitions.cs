@@ -32,7 +32,7 @@ internal sealed class RoleTransitions
             _state.Persist(_state.TermState with { Term = term, VotedFor = vote });
         }
 
-        Enter(Role.Follower, leader, reason);
+        Enter(Role.Follower, leader, _state.Leadership?.Transfer is { IsAsked: true, Reason: { } why } ? why : reason);
     }
 
     /// <summary>From follower; again from pre-candidate and candidate when a round came to nothing (thesis section 9.6).</summary>

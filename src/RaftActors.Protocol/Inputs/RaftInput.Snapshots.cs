@@ -43,7 +43,11 @@ public abstract partial record RaftInput
 
     /// <summary>A snapshot could not be read or was not answered for too long. The peer is asked again with the next heartbeat.</summary>
     /// <param name="Peer">Who needs it.</param>
-    public sealed record SnapshotSendFailed(NodeId Peer) : RaftInput;
+    public sealed record SnapshotSendFailed(NodeId Peer) : RaftInput
+    {
+        /// <summary>This member's storage is at fault. The core asks for a new snapshot (<see cref="Effect.SnapshotNeeded"/>).</summary>
+        public bool IsUnreadable { get; init; }
+    }
 
     /// <summary>A block is stored, or was of no use (<see cref="Effect.StoreSnapshotBlock"/>).</summary>
     /// <param name="From">Who sent it.</param>

@@ -79,12 +79,17 @@ public abstract partial record RaftInput
     public sealed record ChangeMembership(long Ticket, MembershipChange Change) : RaftInput;
 
     /// <summary>
-    /// Hand leadership over (thesis section 3.10). Answered by <see cref="Effect.TransferEnded"/>. Proposals are refused meanwhile.
+    /// Transfer leadership (thesis section 3.10). Answered by <see cref="Effect.TransferEnded"/>. Proposals are refused from the moment
+    /// at which the target can serve.
     /// </summary>
     /// <param name="Ticket">The shell's own number for this request.</param>
     /// <param name="Target">The voter that is to lead; <see cref="NodeId.None"/> for the furthest.</param>
     /// <param name="Timeout">After this the leader serves on.</param>
-    public sealed record TransferLeadership(long Ticket, NodeId Target, TimeSpan Timeout) : RaftInput;
+    public sealed record TransferLeadership(long Ticket, NodeId Target, TimeSpan Timeout) : RaftInput
+    {
+        /// <summary>The transfer takes place only if clients will not notice it, as balancing requires.</summary>
+        public bool IsOptional { get; init; }
+    }
 }
 
 /// <summary>The core's timers. The shell runs them; the core says when.</summary>

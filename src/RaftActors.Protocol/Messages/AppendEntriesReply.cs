@@ -23,4 +23,7 @@ public sealed record AppendEntriesReply(
 {
     /// <summary>Accepted: the follower has all that the leader has committed, has applied it, and knows how to rest.</summary>
     public bool MayQuiesce { get; init; }
+
+    /// <summary>Accepted: how well the follower could lead.</summary>
+    public Fitness Fitness { get; init; }
 }

@@ -20,7 +20,8 @@ internal sealed partial class FollowerReplication
         if (_state.Role == Role.Follower && !_state.Leader.IsNone && _state.Term == heldUp.Term)
         {
             LogIndex known = LogIndex.Min(_state.MatchedThisTerm, _state.Log.DurableIndex);
-            _state.Promise(JournalMark.Zero, _state.Leader, new AppendEntriesReply(_state.Term, heldUp.Token, true, known, Applied: _state.ReportedApplied));
+            AppendEntriesReply reply = new(_state.Term, heldUp.Token, true, known, Applied: _state.ReportedApplied);
+            _state.Promise(JournalMark.Zero, _state.Leader, reply with { Fitness = _state.Fitness });
         }
     }
 

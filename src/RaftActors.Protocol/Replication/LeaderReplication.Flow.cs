@@ -6,6 +6,9 @@ internal sealed partial class LeaderReplication
     /// <summary>So many reads in a row may fail before a peer gets the snapshot instead.</summary>
     private const int MaxFailedReads = 3;
 
+    /// <summary>The wait before unreadable storage is tried again doubles this often, from the longest election timeout on.</summary>
+    private const int MaxRetryDoublings = 3;
+
     /// <summary>Entries for a peer have come from the journal; none when they could not be read.</summary>
     public void OnEntriesRead(NodeId id, LogIndex first, IReadOnlyList<EntryBatch> batches)
     {
@@ -88,19 +91,66 @@ internal sealed partial class LeaderReplication
         return PauseOutcome.Paused;
     }
 
+    /// <summary>A peer did not get its snapshot.</summary>
+    public void OnSnapshotNotSent(RaftInput.SnapshotSendFailed failed)
+    {
+        OnPeerUnreachable(failed.Peer);
+        if (failed.IsUnreadable && _state.Leadership?.Find(failed.Peer) is { } peer)
+        {
+            OnUnreadable(peer);
+        }
+    }
+
+    /// <summary>A new snapshot may be what a peer has waited for.</summary>
+    public void OnSnapshotTaken()
+    {
+        _state.ClearImpairment();
+        foreach (PeerProgress peer in _state.Leadership is { } leadership ? leadership.Peers : [])
+        {
+            if (peer.Flow.TimesUnreadable > 0)
+            {
+                peer.Flow.HoldReads(_state.Now);
+            }
+        }
+    }
+
     private void OnReadFailed(PeerProgress peer)
     {
-        peer.Flow.FailedReads++;
-        bool hasSnapshot = _state.Snapshot is { } snapshot && snapshot.Last.Index >= peer.Next;
-        if (peer.Flow.FailedReads >= MaxFailedReads && hasSnapshot)
+        if (++peer.Flow.FailedReads < MaxFailedReads)
+        {
+            peer.Flow.HoldReads(_state.Now);
+        }
+        else if (_state.Snapshot is { } snapshot && snapshot.Last.Index >= peer.Next)
         {
             peer.Flow.FailedReads = 0;
             BeginInstalling(peer);
         }
         else
         {
-            peer.Flow.HoldReads();
+            OnUnreadable(peer);
         }
+    }
+
+    /// <summary>The leader first tries to repair its storage. If the next attempt fails too, another voter should lead.</summary>
+    private void OnUnreadable(PeerProgress peer)
+    {
+#if RAFT_MUTANTS
+        if (Mutants.Active == Mutant.UnreadableStorageIsOnlyRetried)
+        {
+            peer.Flow.HoldReads(_state.Now);
+            return;
+        }
+
+#endif
+        int times = peer.Flow.TimesUnreadable++;
+        peer.Flow.HoldReads(_state.Now + (_state.Options.ElectionTimeoutMax * (1 << Math.Min(times, MaxRetryDoublings))));
+        if (times > 0)
+        {
+            // For longer than the longest wait: it lasts while reads fail, and keeps leadership from returning at once.
+            _state.Impair(_state.Options.ElectionTimeoutMax * (2 << MaxRetryDoublings));
+        }
+
+        _state.Emit(new Effect.SnapshotNeeded(peer.Id));
     }
 
     /// <summary>Time to try again with peers that were held up.</summary>

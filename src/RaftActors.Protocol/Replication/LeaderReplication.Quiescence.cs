@@ -132,6 +132,7 @@ internal sealed partial class LeaderReplication
         && _state.Log.DurableIndex == _state.CommitIndex
         && _state.AppliedIndex == _state.CommitIndex
         && !_state.Options.LeaseReads
+        && _state.Fitness == Fitness.Fit
         && leadership.Transfer is null
         && leadership.Change is null
         && leadership.Reads.Count == 0
@@ -160,7 +161,8 @@ internal sealed partial class LeaderReplication
         int own = _state.Membership.Find(_state.Self)?.Priority ?? 0;
         foreach (PeerProgress peer in leadership.Peers)
         {
-            if (IsHeard(peer) && _state.Membership.Find(peer.Id) is { Kind: MemberKind.Voter } member && member.Priority > own)
+            if (IsHeard(peer) && peer.Flow.Fitness != Fitness.Stopped
+                && _state.Membership.Find(peer.Id) is { Kind: MemberKind.Voter } member && member.Priority > own)
             {
                 return true;
             }

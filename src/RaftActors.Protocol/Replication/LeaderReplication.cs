@@ -28,7 +28,7 @@ internal sealed partial class LeaderReplication
         LogIndex noOp = _state.Log.Last.Index.Next;
         Leadership leadership = new(_state, noOp);
         _state.Leadership = leadership;
-        if (_state.MayTakeCare)
+        if (_state.IsLogOnlyVoter)
         {
             // From the first moment, so that nothing is taken in and no lease holds: it has no state to serve from.
             leadership.Transfer = new PendingTransfer(0, NodeId.None, _state.Now, Leaves: true, TakesCare: true);
@@ -185,6 +185,7 @@ internal sealed partial class LeaderReplication
             }
         }
 
+        leadership.Applied.Add(leadership.NextToken, _state.AppliedIndex);
         leadership.ForgetLeft(_state);
         ReviewConsensus(leadership);
         leadership.Rate.Measure(_state.Now);
@@ -345,7 +346,7 @@ internal sealed partial class LeaderReplication
             return ProposalRefusal.NotLeader;
         }
 
-        if (leadership.Transfer is not null)
+        if (leadership.Transfer is { IsWaiting: false })
         {
             return ProposalRefusal.Transferring;
         }
@@ -395,6 +396,12 @@ internal sealed partial class LeaderReplication
 
         if (peer.Match > before)
         {
+            if (peer.Flow.TimesUnreadable > 0)
+            {
+                peer.Flow.TimesUnreadable = 0;
+                _state.ClearImpairment();
+            }
+
             TryCommit();
         }
 

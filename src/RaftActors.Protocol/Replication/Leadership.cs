@@ -16,6 +16,7 @@ internal sealed class Leadership
         BusyAt = state.Now - state.Options.QuiesceAfter;
         Rate = new BatchRate(state.Now);
 
+        Applied.Add(NextToken, state.AppliedIndex);
         Lease = new LeaderLease(state);
         Reads = new ReadQueue(state);
         Proposals = new UncommittedProposals(state.Options);
@@ -38,6 +39,9 @@ internal sealed class Leadership
 
     /// <summary>When something happened last that is more than heartbeats and their answers.</summary>
     public TimeSpan BusyAt { get; set; }
+
+    /// <summary>How far its state machine was lately.</summary>
+    public AppliedHistory Applied { get; } = new();
 
     /// <summary>How many batches clients bring.</summary>
     public BatchRate Rate { get; }

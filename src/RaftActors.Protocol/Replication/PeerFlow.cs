@@ -3,8 +3,7 @@ namespace RaftActors.Protocol;
 /// <summary>Why a peer gets no entries for a while, and how fast it is. Heartbeats go on in any case.</summary>
 internal sealed class PeerFlow
 {
-    private bool _readsHeld;
-    private ulong _busyToken;
+    private TimeSpan? _readsHeldUntil;
     private TimeSpan? _pausedUntil;
     private LogIndex _sampled;
     private TimeSpan _sampledAt;
@@ -17,6 +16,18 @@ internal sealed class PeerFlow
     /// <summary>Reads for it that failed in a row.</summary>
     public int FailedReads { get; set; }
 
+    /// <summary>How often the leader has found that it cannot read what the peer needs, since the peer last made progress.</summary>
+    public int TimesUnreadable { get; set; }
+
+    /// <summary>The token of its newest acknowledgement.</summary>
+    public ulong LastToken { get; private set; }
+
+    /// <summary>What its state machine had applied then. Unlike <see cref="Applied"/>, this falls when the peer restarts.</summary>
+    public LogIndex LastApplied { get; private set; }
+
+    /// <summary>How well it could lead, as it said then.</summary>
+    public Fitness Fitness { get; private set; }
+
     /// <summary>It has more to apply than it may, and has said so.</summary>
     public bool IsBusy { get; private set; }
 
@@ -24,7 +35,7 @@ internal sealed class PeerFlow
     public bool IsPaused => _pausedUntil is not null;
 
     /// <summary>It gets no entries now.</summary>
-    public bool IsHeld => _readsHeld || IsBusy || IsPaused;
+    public bool IsHeld => _readsHeldUntil is not null || IsBusy || IsPaused;
 
     /// <summary>What its state machine has applied, as far as it has said.</summary>
     public LogIndex Applied { get; private set; }
@@ -70,8 +81,8 @@ internal sealed class PeerFlow
         return now - _lagSince;
     }
 
-    /// <summary>The journal could not be read: not again before the next heartbeat.</summary>
-    public void HoldReads() => _readsHeld = true;
+    /// <summary>Storage could not be read: no further attempt before the first heartbeat after <paramref name="until"/>.</summary>
+    public void HoldReads(TimeSpan until) => _readsHeldUntil = until;
 
     /// <summary>No entries before <paramref name="until"/>.</summary>
     public void Pause(TimeSpan until) => _pausedUntil = until;
@@ -88,9 +99,11 @@ internal sealed class PeerFlow
             MovedAt = now;
         }
 
-        if (reply.Token >= _busyToken)
+        if (reply.Token >= LastToken)
         {
-            _busyToken = reply.Token;
+            LastToken = reply.Token;
+            LastApplied = reply.Applied;
+            Fitness = reply.Fitness;
             IsBusy = reply.Busy;
         }
     }
@@ -100,7 +113,11 @@ internal sealed class PeerFlow
     public bool Release(TimeSpan now)
     {
         bool wasHeld = IsHeld;
-        _readsHeld = false;
+        if (_readsHeldUntil <= now)
+        {
+            _readsHeldUntil = null;
+        }
+
         if (_pausedUntil <= now)
         {
             _pausedUntil = null;

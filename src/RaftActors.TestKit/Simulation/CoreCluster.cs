@@ -274,6 +274,14 @@ public sealed class CoreCluster
         return request;
     }
 
+    /// <summary>The balancer asks for another leader.</summary>
+    internal void Balance(SimulatedMember at, NodeId target)
+    {
+        OperatorRequest request = new(++_ticket);
+        Requests.Add(request);
+        at.Submit(request, new RaftInput.TransferLeadership(request.Ticket, target, SimulationProfile.ElectionTimeoutMin) { IsOptional = true });
+    }
+
     /// <summary>An operator forces a recovery on a survivor, and has asked all of them how far they are.</summary>
     public OperatorRequest ForceRecovery(SimulatedMember at, IReadOnlyCollection<SimulatedMember> survivors)
     {

@@ -70,6 +70,7 @@ public sealed partial class SimulatedMember
         _failNextWrite = false;
         _crashAfter = -1;
         _pausedUntil = TimeSpan.Zero;
+        RestoreFitness();
     }
 
     private void Record(string what) => _cluster.Recorder?.Add(TraceKind.Fault, Id, NodeId.None, what);

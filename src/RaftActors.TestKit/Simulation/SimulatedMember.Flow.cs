@@ -35,7 +35,7 @@ public sealed partial class SimulatedMember
     {
         JournalReads++;
         TimeSpan takes = _flow.Between(_cluster.Profile.MinDisk, _cluster.Profile.MaxDisk) + DiskDelay;
-        bool fails = _flow.Chance(_cluster.Profile.ReadFailures);
+        bool fails = _flow.Chance(_cluster.Profile.ReadFailures) || (IsUnreadable && !read.For.IsNone);
 
         // A reader without a memory of what was replaced: the core must notice.
         bool isCareless = _cluster.Profile.ReadFailures > 0 && _flow.Chance(0.3);

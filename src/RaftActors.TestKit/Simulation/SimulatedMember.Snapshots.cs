@@ -55,11 +55,14 @@ public sealed partial class SimulatedMember
     private void SnapshotWhenDue()
     {
         int every = _cluster.Profile.SnapshotEvery;
-        if (every == 0 || _takingSnapshot || Core is null || Applied.Count - (Core.Snapshot?.Last.Index.Value ?? 0) < every)
+        if (every > 0 && !_takingSnapshot && Core is not null && Applied.Count - (Core.Snapshot?.Last.Index.Value ?? 0) >= every)
         {
-            return;
+            BeginSnapshot();
         }
+    }
 
+    private void BeginSnapshot()
+    {
         _takingSnapshot = true;
         LogIndex at = new(Applied.Count);
         byte[] bytes = SnapshotBytes();
@@ -142,6 +145,9 @@ public sealed partial class SimulatedMember
                 _sending[send.Peer] = (send.Snapshot, 0, 0, ++_transferRound);
                 SendBlock(send.Peer, _transferRound);
                 break;
+            case Effect.SnapshotNeeded:
+                RepairSnapshot();
+                break;
             case Effect.StopSendingSnapshot stop:
                 _sending.Remove(stop.Peer);
                 break;
@@ -172,10 +178,10 @@ public sealed partial class SimulatedMember
             return;
         }
 
-        if (transfer.Tries >= MaxTries)
+        if (transfer.Tries >= MaxTries || !CanRead(transfer.Snapshot))
         {
             _sending.Remove(peer);
-            Take(new RaftInput.SnapshotSendFailed(peer));
+            Take(new RaftInput.SnapshotSendFailed(peer) { IsUnreadable = !CanRead(transfer.Snapshot) });
             return;
         }
 

@@ -139,6 +139,7 @@ public sealed partial class SimulatedMember
         _crashAfter = -1;
         _failNextWrite = false;
         _toApply.Clear();
+        _appliesMissed = 0;
         ForgetTransfers();
         _round = null;
         _watch = null;
@@ -456,7 +457,19 @@ public sealed partial class SimulatedMember
 
     private void Apply()
     {
+        if (Hangs)
+        {
+            _appliesMissed++;
+            return;
+        }
+
         (LogIndex first, LogIndex last, IReadOnlyList<EntryBatch> batches, SnapshotInfo? restore) = _toApply.Dequeue();
+        if (HasStopped)
+        {
+            GiveUpWrites();
+            return;
+        }
+
         if (restore is not null)
         {
             Restore(restore.Last);

@@ -14,8 +14,10 @@ public sealed record SimulationProfile
     /// transfers, elections on demand. disasters: lost majorities and forced recoveries. losses: lost journals. restores: old copies of
     /// disks. strangers: members of another cluster with the same ids. consensus, ahead, leases, sessions and quorums: everything, with
     /// full consensus, applying before the own disk, lease reads, sessions or other quorums. edits: edited member lists, swapped disks.
+    /// unfit: state machines that stop or hang, storage that a leader cannot read, balancing. defaults: everything, with quiescence,
+    /// coalescing and deferred appends on together, as the runtime's reference.conf has them.
     /// </remarks>
-    public static IReadOnlyList<string> Names { get; } = ["all", "calm", "network", "storage", "time", "crashes", "operators", "sessions", "quorums", "disasters", "losses", "leases", "consensus", "ahead", "strangers", "edits", "restores"];
+    public static IReadOnlyList<string> Names { get; } = ["all", "calm", "network", "storage", "time", "crashes", "operators", "sessions", "quorums", "disasters", "losses", "leases", "consensus", "ahead", "strangers", "edits", "unfit", "defaults", "restores"];
 
     /// <summary>Members that vote and apply.</summary>
     public int Voters { get; init; } = 3;
@@ -64,6 +66,9 @@ public sealed record SimulationProfile
 
     /// <summary>Operators edit member lists and swap disks.</summary>
     internal bool Edits { get; init; }
+
+    /// <summary>Members that run but cannot serve, or cannot feed their followers.</summary>
+    internal bool Unfitness { get; init; }
 
     /// <summary>How many decide at first.</summary>
     public QuorumRule Quorum { get; init; } = QuorumRule.Majority;
@@ -227,11 +232,12 @@ public sealed record SimulationProfile
             FlowFaultEvery = TimeSpan.Zero,
             BitRot = false,
             Edits = false,
+            Unfitness = false,
             Strangers = false,
         };
         return name switch
         {
-            "all" => all,
+            "all" => random.Fork(184).Chance(0.2) ? WithDefaults(all) : all,
             "calm" => quiet with { FaultEvery = TimeSpan.Zero },
             "network" => quiet with
             {
@@ -256,6 +262,8 @@ public sealed record SimulationProfile
             "restores" => all with { Voters = Math.Max(3, all.Voters), Quorums = false, Quorum = QuorumRule.Majority, BitRot = false, Losses = true, OldDisks = true },
             "strangers" => all with { Strangers = true, OldStarts = 0 },
             "edits" => all with { Edits = true, OldStarts = 0, StartsWithoutFounding = 0 },
+            "unfit" => all with { Unfitness = true, OldStarts = 0 },
+            "defaults" => WithDefaults(all),
             "consensus" => all with { Voters = Math.Max(3, all.Voters), FullConsensus = true },
             "ahead" => WithLeadersAhead(all, random.Fork(101)),
             "quorums" => WithQuorums(all, random),
@@ -263,6 +271,25 @@ public sealed record SimulationProfile
             _ => throw new ArgumentException($"There is no profile '{name}'; there are {string.Join(", ", Names)}.", nameof(name)),
         };
     }
+
+    /// <summary>
+    /// The protocol's switches as users get them. Sizes and times are scaled to the simulation's small batches and short heartbeats.
+    /// </summary>
+    private static SimulationProfile WithDefaults(SimulationProfile profile) => profile with
+    {
+        PreVote = true,
+        CheckQuorum = true,
+        CommitNoticesAfterApply = true,
+        ApplyBeforeOwnDisk = false,
+        PaceLagEntries = 0,
+        PaceApplyTime = TimeSpan.Zero,
+        QuiesceAfter = TimeSpan.FromMilliseconds(200),
+        ElectionOrder = 1,
+        CoalesceAppendsBelow = 400,
+        SpareAppendsBelow = 2400,
+        SpareAppendsFor = TimeSpan.FromMilliseconds(5),
+        SpareAppendsFromRate = 20,
+    };
 
     /// <summary>What may happen to a leader that is ahead of its disk.</summary>
     internal const FaultKinds EndsOfLeaders = FaultKinds.Crash | FaultKinds.CrashBetweenEffects | FaultKinds.FailedWrite | FaultKinds.Partition | FaultKinds.StepDown;
@@ -331,6 +358,7 @@ public sealed record SimulationProfile
             OldStarts = random.Fork(106).Pick([0, 0, 0, 1, 2]),
             StartsWithoutFounding = random.Fork(172).Pick([0, 0, 0, 0, 1, 2]),
             Edits = random.Fork(173).Chance(0.2),
+            Unfitness = random.Fork(183).Chance(0.25),
             CommitNoticesAfterApply = random.Fork(97).Chance(0.3),
             CoalesceAppendsBelow = random.Fork(98).Pick([0, 0, 100, 400, 100_000]),
             SpareAppendsBelow = random.Fork(103) is var spare && spare.Chance(0.4) ? spare.Pick([300, 2000, 100_000]) : 0,

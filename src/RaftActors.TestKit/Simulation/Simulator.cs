@@ -34,6 +34,7 @@ public static class Simulator
             faults.Begin();
             disasters.Begin();
             new RandomEdits(cluster, schedule).Begin();
+            new RandomUnfitness(cluster, schedule).Begin();
             losses.Begin();
             flow.Begin();
             rot.Begin();
@@ -59,6 +60,7 @@ public static class Simulator
 
             RestoreMembership(cluster);
             CheckLiveness(cluster);
+            CheckService(cluster, schedule);
             CheckRest(cluster);
             cluster.End();
         }
@@ -104,6 +106,21 @@ public static class Simulator
         {
             throw NotLive(cluster, $"the healed cluster does not serve (write {write.State}, reads {string.Join(',', reads.Select(r => r.Index))})");
         }
+    }
+
+    private static void CheckService(CoreCluster cluster, SimulationSchedule schedule)
+    {
+        if (!cluster.Profile.Unfitness)
+        {
+            return;
+        }
+
+        if (new ServiceCheck(cluster, schedule).Run() is { } failure)
+        {
+            throw NotLive(cluster, $"{failure}: {Describe(cluster)}");
+        }
+
+        CheckLiveness(cluster);
     }
 
     /// <summary>A stream that nobody uses comes to rest, and still notices the end of its leader.</summary>
@@ -190,7 +207,7 @@ public static class Simulator
     }
 
     private static bool HasSettled(CoreCluster cluster) =>
-        cluster.Leader is { Core: { IsReady: true } leader }
+        cluster.Leader is { Core: { IsReady: true, Fitness: Fitness.Fit } leader }
         && leader.CommitIndex == leader.LastEntry.Index
         && !leader.IsChangingMembership
         && leader.TransferTarget.IsNone

@@ -71,6 +71,7 @@ public static class StreamStatusJson
     {
         StreamHealth.NeedsUpgrade => "needs-upgrade",
         StreamHealth.SnapshotMismatch => "snapshot-mismatch",
+        StreamHealth.UnreadableStorage => "unreadable-storage",
         StreamHealth.CatchingUp => "catching-up",
         StreamHealth.SlowDisk => "slow-disk",
         _ => health.ToString().ToLowerInvariant(),

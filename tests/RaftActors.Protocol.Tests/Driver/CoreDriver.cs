@@ -12,6 +12,7 @@ internal sealed class CoreDriver
     private readonly Dictionary<RaftTimer, (long Generation, TimeSpan Deadline)> _timers = [];
     private readonly Dictionary<uint, ulong> _lastTokens = [];
     private JournalMark _written;
+    private Fitness _peersFitness;
     private long _ticket;
 
     private CoreDriver(RaftOptions options, IEnumerable<RaftEvent> journal) => Core = new RaftCore(options, journal);
@@ -226,7 +227,19 @@ internal sealed class CoreDriver
 
     /// <summary>A peer acknowledges; with a token of its own unless one is given.</summary>
     public IReadOnlyList<Effect> Acknowledge(uint from, long index, ulong? token = null) =>
-        Receive(from, new AppendEntriesReply(Core.Term, token ?? LastTokenTo(from), true, new LogIndex(index)));
+        Receive(from, new AppendEntriesReply(Core.Term, token ?? LastTokenTo(from), true, new LogIndex(index)) { Fitness = _peersFitness });
+
+    /// <summary>The state machines of all members stop, so a leader has nobody to transfer to.</summary>
+    public void FailAllStateMachines()
+    {
+        _peersFitness = Fitness.Stopped;
+        foreach (PeerStatus peer in Core.Peers)
+        {
+            Acknowledge(peer.Id.Value, peer.Match.Value);
+        }
+
+        Step(new RaftInput.StateMachineFailed());
+    }
 
     /// <summary>The token of the newest append that this peer was sent.</summary>
     public ulong LastTokenTo(uint peer) => _lastTokens[peer];

@@ -55,6 +55,7 @@ public sealed class IncarnationSpec
 
         member.Receive(2, Append(1, Id(1, 1), 1, 5, Membership(2, Voters(2)), Membership(3, Voters(1, 2))));
         member.Confirm();
+        member.Step(new RaftInput.Applied(new LogIndex(1)));
         member.Elapse(RaftTimer.Election);
         Assert.Equal(Role.PreCandidate, member.Core.Role);
     }

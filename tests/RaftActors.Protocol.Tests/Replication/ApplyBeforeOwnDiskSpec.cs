@@ -200,7 +200,7 @@ public sealed class ApplyBeforeOwnDiskSpec
     public void Whoever_waits_is_told_that_it_is_committed_when_the_state_machine_has_failed()
     {
         CoreDriver leader = LeadingInSync(Ahead);
-        leader.Step(new RaftInput.StateMachineFailed());
+        leader.FailAllStateMachines();
         leader.Propose("a");
         leader.Acknowledge(2, 2);
         leader.Acknowledge(3, 2);

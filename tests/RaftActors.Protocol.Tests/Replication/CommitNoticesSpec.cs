@@ -63,7 +63,7 @@ public sealed class CommitNoticesSpec
     public void A_state_machine_that_applies_nothing_any_more_is_not_waited_for()
     {
         CoreDriver leader = LeadingWithAllTold(AfterApply);
-        leader.Step(new RaftInput.StateMachineFailed());
+        leader.FailAllStateMachines();
         leader.ProposeDurably("a");
         leader.Acknowledge(2, 2);
         Assert.Equal(2, leader.SentOne<AppendEntries>(2).Commit.Value);

@@ -93,7 +93,7 @@ public sealed class FlowControlSpec
         leader.Confirm();
         leader.Acknowledge(2, 5);
 
-        leader.Step(new RaftInput.StateMachineFailed());
+        leader.FailAllStateMachines();
         Assert.False(leader.Core.IsApplyQueueFull);
         leader.Propose("more");
         leader.Only<Effect.ProposalAccepted>();

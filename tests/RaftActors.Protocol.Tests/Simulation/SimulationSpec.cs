@@ -47,6 +47,9 @@ public sealed class SimulationSpec(ITestOutputHelper output)
     [InlineData("consensus")]
     [InlineData("ahead")]
     [InlineData("strangers")]
+    [InlineData("edits")]
+    [InlineData("unfit")]
+    [InlineData("defaults")]
     [InlineData("restores")]
     public void A_cluster_keeps_its_promises_in_every_kind_of_bad_world(string faults) => Run(1, TestSeed.CountOr(40), faults);
 

@@ -27,6 +27,53 @@ public sealed class HealthSpec
         Assert.True(leader.Status().IsReady);
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void Restarted_member_is_not_ready_before_it_has_applied_what_was_committed(int members)
+    {
+        using VirtualCluster cluster = new(members: members);
+        LogIndex committed = cluster.Leader().Write("before").Index;
+        cluster.Converged();
+        NodeId[] all = [.. cluster.Nodes.Select(n => n.Id)];
+        Array.ForEach(all, cluster.Stop);
+        VirtualNode[] nodes = [.. all.Select(cluster.Start)];
+
+        // Every step is looked at: the window was a few milliseconds wide on a short log.
+        bool[] isReady = new bool[members];
+        while (!isReady.All(ready => ready))
+        {
+            for (int i = 0; i < members; i++)
+            {
+                StreamStatus status = nodes[i].Status();
+                isReady[i] = status.IsReady;
+                Assert.False(status.IsReady && status.AppliedIndex < committed, $"ready at {status.AppliedIndex} of {committed}");
+            }
+
+            Assert.InRange(cluster.Local.Now, TimeSpan.Zero, TimeSpan.FromSeconds(30));
+            cluster.Advance(TimeSpan.FromMilliseconds(nodes.Any(n => n.Status().Role != Role.Follower) ? 0.1 : 1));
+        }
+    }
+
+    [Fact]
+    public void Member_whose_replay_fails_is_never_ready()
+    {
+        bool isSecondStart = false;
+        using VirtualCluster cluster = new(prepare: machine => machine.FailOn = isSecondStart ? "last" : null);
+        VirtualNode leader = cluster.Leader();
+        NodeId follower = cluster.Follower().Id;
+        leader.Write("first");
+        leader.Write("last");
+        isSecondStart = true;
+        VirtualNode restarted = cluster.Restart(follower);
+
+        for (StreamStatus status; (status = restarted.Status()).Health != StreamHealth.Failed; cluster.Advance(TimeSpan.FromMilliseconds(0.1)))
+        {
+            Assert.False(status.IsReady);
+            Assert.InRange(cluster.Local.Now, TimeSpan.Zero, TimeSpan.FromSeconds(10));
+        }
+    }
+
     [Fact]
     public void Member_that_is_far_behind_a_leader_that_it_meets_catches_up_before_it_is_ready()
     {

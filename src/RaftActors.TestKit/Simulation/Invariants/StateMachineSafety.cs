@@ -43,7 +43,8 @@ public sealed class StateMachineSafety : IClusterInvariant
             return;
         }
 
-        if (effect is not Effect.Commit commit)
+        // A stopped state machine applies nothing. Its member is only told which entries are committed, for clients that wait.
+        if (effect is not Effect.Commit commit || member.HasStopped)
         {
             return;
         }

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
+using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.Node;
@@ -15,6 +16,10 @@ internal sealed class LeaderBalanceActor(RaftStreams streams, NodeEnvironment en
     private static readonly object Look = new();
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
+    private readonly HashSet<StreamId> _declined = [];
+    private int _planned;
+    private int _open;
+    private int _moved;
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -25,29 +30,65 @@ internal sealed class LeaderBalanceActor(RaftStreams streams, NodeEnvironment en
 
     protected override void OnReceive(object message)
     {
-        if (!ReferenceEquals(message, Look))
+        if (ReferenceEquals(message, Look))
+        {
+            Begin();
+        }
+        else if (message is TransferEnded ended)
+        {
+            End(ended);
+        }
+        else
         {
             Unhandled(message);
+        }
+    }
+
+    private void Begin()
+    {
+        if (_open > 0)
+        {
             return;
         }
 
-        Dictionary<StreamLink, RaftStream> all = streams.All.ToDictionary(static s => s.Link);
-        IReadOnlyList<(StreamLink Stream, NodeId To)> plan = LeaderBalance.Plan(all.Keys, environment.Clock.Now);
+        // Streams whose transfer was declined come last, or they would keep the others from moving.
+        IEnumerable<StreamLink> links =
+            streams.All.Select(static s => s.Link).OrderBy(link => (_declined.Contains(link.Id), link.Id.Value));
+        IReadOnlyList<(StreamLink Stream, NodeId To)> plan = LeaderBalance.Plan(links, environment.Clock.Now);
+        if (plan.Count == 0)
+        {
+            _declined.Clear();
+        }
+
+        (_open, _planned, _moved) = (plan.Count, plan.Count, 0);
+        IActorRef self = Self;
         foreach ((StreamLink stream, NodeId to) in plan)
         {
-            // Where it does not come about, the next look finds out.
-            _ = all[stream].TransferLeadershipAsync(to);
+            stream.Submit(new PendingTransferRequest(to, stream.Settings.ElectionTimeoutMin)
+            {
+                IsOptional = true,
+                Deadline = environment.Clock.Now + stream.Settings.ElectionTimeoutMin + stream.Settings.LongestSilence,
+                OnAnswer = answer => self.Tell(new TransferEnded(stream.Id, answer is LeadershipTransferred)),
+            });
         }
+    }
 
-        if (plan.Count > 0)
+    private void End(TransferEnded ended)
+    {
+        _moved += ended.HasMoved ? 1 : 0;
+        _ = ended.HasMoved ? _declined.Remove(ended.Stream) : _declined.Add(ended.Stream);
+        if (--_open > 0 || _moved == 0)
         {
-            LogLines.LeadersHandedOver(_log, plan.Count);
+            return;
         }
 
-        if (plan.Count >= LeaderBalance.MostAtOnce)
+        LogLines.LeadersHandedOver(_log, _moved);
+        if (_planned >= LeaderBalance.MostAtOnce)
         {
             // There is more: the node that was up first may have won nearly all elections.
             Timers.StartPeriodicTimer(Look, Look, NextPortion, Interval);
         }
     }
+
+    private sealed record TransferEnded(StreamId Stream, bool HasMoved);
 }

@@ -23,6 +23,9 @@ internal sealed class PendingTransferRequest(NodeId target, TimeSpan timeout) : 
 
     public TimeSpan Timeout { get; } = timeout;
 
+    /// <summary>Only if clients will not notice.</summary>
+    public bool IsOptional { get; init; }
+
     public override void Abandon(string reason, RefusalCode code) =>
         Answer(new LeadershipNotTransferred(TransferOutcome.NotLeader, reason, NodeId.None, null));
 

@@ -8,11 +8,15 @@ internal abstract class PendingRequest<TAnswer> : ClientRequest
 
     public Task<TAnswer> Task => _completion.Task;
 
+    /// <summary>For an actor that asks: called with the answer on the thread that gives it, so it must only send a message.</summary>
+    public Action<TAnswer>? OnAnswer { get; init; }
+
     public void Answer(TAnswer answer)
     {
         if (Claim())
         {
             _completion.TrySetResult(answer);
+            OnAnswer?.Invoke(answer);
         }
     }
 

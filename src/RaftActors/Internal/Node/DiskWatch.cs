@@ -9,7 +9,7 @@ internal sealed class DiskWatch(INode node, JournalWrites writes)
     private LogIndex _expected;
 
     /// <summary>The oldest write has not been confirmed for so long that clients should not wait for it.</summary>
-    public bool IsSilent => writes.LongestWait >= Patience;
+    public bool IsSilent => writes.LongestWait >= Timeout;
 
     /// <summary>Why the disk is to blame when this member is slow; null when it is not.</summary>
     public string? WhySlow =>
@@ -22,13 +22,13 @@ internal sealed class DiskWatch(INode node, JournalWrites writes)
 
     /// <summary>Why this member gets no entries any more; null when it does.</summary>
     public string? WhyNotFed =>
-        _lacksSince is { } since && node.Now - since >= Patience
+        _lacksSince is { } since && node.Now - since >= Timeout
             ? $"the leader knows that this member had acknowledged entries up to {_expected}, and its log ends at "
                 + $"{node.Core.LastEntry.Index} now: an old copy of its disk was put back, or a part of it is lost. "
                 + "Remove it, empty its data folder, and add it again"
             : null;
 
-    private TimeSpan Patience => node.Link.Settings.ElectionTimeoutMax * 1.5;
+    public TimeSpan Timeout => node.Link.Settings.ElectionTimeoutMax * 1.5;
 
     /// <summary>
     /// The leader says what this member's log holds as far as it knows. While it looks for the place where both logs part, that can be too

@@ -18,6 +18,7 @@ internal sealed class JournalReads(INode node, IActorRef journal)
 
     // The core's tickets are above 0, those of clients below.
     private readonly Dictionary<long, PendingEntryRead> _clientReads = [];
+    private readonly Dictionary<NodeId, LogIndex> _reported = [];
     private long _clientTicket;
     private long _mismatches;
     private int _failedReads;
@@ -80,7 +81,13 @@ internal sealed class JournalReads(INode node, IActorRef journal)
 
     public void OnFailed(JournalReadFailed failed)
     {
-        LogLines.EntriesNotRead(node.Log, failed.Cause, node.Link.Id, node.Link.Self, failed.First, failed.For, failed.Reason);
+        // The core asks again for as long as a peer needs the entries.
+        if (failed.For.IsNone || _reported.GetValueOrDefault(failed.For) != failed.First)
+        {
+            _reported[failed.For] = failed.First;
+            LogLines.EntriesNotRead(node.Log, failed.Cause, node.Link.Id, node.Link.Self, failed.First, failed.For, failed.Reason);
+        }
+
         if (failed.Ticket < 0)
         {
             if (_clientReads.Remove(failed.Ticket, out PendingEntryRead? request))

@@ -9,11 +9,12 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
     private bool _loggedThatItServes = true;
     private LogIndex _leaderHad;
     private bool _leaderMet;
+    private bool _hasCaughtUp;
 
     /// <summary>Why nobody should read here; null when there is no reason, or it will pass by itself.</summary>
     public string? WhyItLacksEntries => WhyItTakesNoPart(node.Core) ?? disk.WhyNotFed;
 
-    private bool IsCatchingUp =>
+    private bool IsFarBehind =>
         node.Core.Role != Role.Leader && (node.Core.IsJoining || _leaderHad - applying.Applied > node.Link.Settings.CatchUpMargin);
 
     /// <summary>Null while a member takes part, or will by itself.</summary>
@@ -27,13 +28,15 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
         RaftCore core = node.Core;
         return applying.Failure is { } failure ? (applying.FailureHealth, failure)
             : WhyItLacksEntries is { } why ? (core.IsRemoved && !core.HasLostJournal ? StreamHealth.Removed : StreamHealth.Failed, why)
-            : core.Leader.IsNone
-                ? (StreamHealth.NoLeader, core.IsJoining ? "this member waits to be added to the stream" : "no leader is known")
-            : IsCatchingUp
-                ? (StreamHealth.CatchingUp,
-                    $"this member has applied {applying.Applied}, and the leader had committed {_leaderHad} when it was met")
+            : core.Leader.IsNone ? (StreamHealth.NoLeader, WithConflicts(MembershipText.WhyNoLeader(core, node.Link)))
+            : !_hasCaughtUp && disk.IsSilent ? (StreamHealth.SlowDisk, disk.WhySlow)
+            : IsFarBehind || !_hasCaughtUp ? (StreamHealth.CatchingUp, WhyBehind())
             : disk.WhySlow is { } slow ? (StreamHealth.SlowDisk, slow)
-            : applying.Warning ?? (StreamHealth.Healthy, null);
+            : core.DescribeConflicts(node.Now) is { } conflicts ? (StreamHealth.Conflict, conflicts)
+            : applying.Warning is { } warning ? warning
+            : core.Fitness == Fitness.Impaired
+                ? (StreamHealth.UnreadableStorage, "this member cannot read the snapshot or entries that a follower needs: check its disk")
+            : (StreamHealth.Healthy, null);
     }
 
     /// <summary>
@@ -41,7 +44,8 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
     /// same; one that does not answer is.
     /// </summary>
     public bool Serves(StreamHealth health) =>
-        health is StreamHealth.Healthy or StreamHealth.Disputed or StreamHealth.SnapshotMismatch
+        health is StreamHealth.Healthy or StreamHealth.Disputed or StreamHealth.SnapshotMismatch or StreamHealth.Conflict
+            or StreamHealth.UnreadableStorage
         || (health == StreamHealth.SlowDisk && !disk.IsSilent);
 
     /// <summary>Another leader: what that one has committed is not known yet.</summary>
@@ -66,6 +70,7 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
             {
                 _leaderHad = append.Commit;
                 _leaderMet = true;
+                NoteProgress();
                 LogChange();
             }
         }
@@ -77,6 +82,7 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
 
     public void OnApplied()
     {
+        NoteProgress();
         if (_logged == StreamHealth.CatchingUp)
         {
             LogChange();
@@ -88,7 +94,10 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
     {
         (StreamHealth health, string? why) = Read();
         bool serves = Serves(health);
-        if (health == StreamHealth.NoLeader || (health == _logged && serves == _loggedThatItServes))
+
+        // Every start catches up for a moment.
+        bool isStarting = health == StreamHealth.CatchingUp && !IsFarBehind;
+        if (health == StreamHealth.NoLeader || isStarting || (health == _logged && serves == _loggedThatItServes))
         {
             return;
         }
@@ -103,9 +112,26 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
         {
             LogLines.DiskIsSlow(node.Log, node.Link.Id, node.Link.Self, why!);
         }
-        else if (applying.Warning is null)
+        else if (health == StreamHealth.Healthy)
         {
             LogLines.TakesPartAgain(node.Log, node.Link.Id, node.Link.Self);
         }
     }
+
+    /// <summary>
+    /// A new leader does not know how much was committed before it, so its commit index alone proves nothing. An applied entry of its own
+    /// term does (Raft paper section 8).
+    /// </summary>
+    private void NoteProgress()
+    {
+        RaftCore core = node.Core;
+        _hasCaughtUp = _hasCaughtUp
+            || ((core.Role == Role.Leader || (_leaderMet && applying.Applied >= _leaderHad)) && core.TermAt(applying.Applied) == core.Term);
+    }
+
+    private string WhyBehind() => _leaderHad > applying.Applied
+        ? $"this member has applied {applying.Applied}, and the leader had committed {_leaderHad} when it was met"
+        : $"this member has applied {applying.Applied} of the {node.Core.LastEntry.Index} entries in its log since it started";
+
+    private string WithConflicts(string reason) => node.Core.DescribeConflicts(node.Now) is { } conflicts ? $"{reason}; {conflicts}" : reason;
 }

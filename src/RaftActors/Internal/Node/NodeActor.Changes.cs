@@ -77,7 +77,6 @@ internal sealed partial class NodeActor
             Self.Tell(FlushRequests.Instance);
         }
 
-        LetAnotherLead();
         _health.LogChange();
     }
 
@@ -110,19 +109,6 @@ internal sealed partial class NodeActor
         _snapshots.OnStateMachineFailed();
         Step(new RaftInput.StateMachineFailed());
         Report(failed);
-        LetAnotherLead();
-    }
-
-    /// <summary>
-    /// A member that cannot apply should not lead: clients would wait for nothing. It stays a voter and keeps the log, so the stream does
-    /// not lose a copy. When nobody else can lead it does, and refuses proposals.
-    /// </summary>
-    private void LetAnotherLead()
-    {
-        if (_applying.Failure is not null && _core.Role == Role.Leader && _channels.Actors.Count > 0)
-        {
-            Step(new RaftInput.StepDown { Reason = "its state machine has failed" });
-        }
     }
 
     private void OnChildEnded(IActorRef child)

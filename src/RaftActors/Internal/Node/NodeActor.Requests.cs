@@ -86,7 +86,7 @@ internal sealed partial class NodeActor
 
     /// <summary>
     /// A member whose disk does not answer can apply nothing, and as a leader its heartbeats go out as ever: its clients would wait for
-    /// nothing. Another may lead, or this one again when the disk is back.
+    /// nothing. It steps down if the others can elect a successor without its vote, which needs the disk.
     /// </summary>
     private void StepDownWithStalledJournal()
     {
@@ -95,10 +95,15 @@ internal sealed partial class NodeActor
             return;
         }
 
-        if (_core.Role == Role.Leader)
+        if (_core.IsReplaceable)
         {
             LogLines.JournalStalled(_log, _link.Id, Me, _writes.LongestWait);
             Step(new RaftInput.StepDown { Reason = "its journal does not answer" });
+        }
+        else if (_core.Role == Role.Leader)
+        {
+            _openProposals.AnswerInLogSince(Now - _disk.Timeout, "this member leads, but its journal does not answer");
+            _health.LogChange();
         }
 
         foreach (ClientRequest request in _openRequests.All)

@@ -55,6 +55,7 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
     private readonly SessionTime _sessionTime;
     private readonly CommitNotice _commitNotice;
     private readonly SnapshotSchedule _snapshots;
+    private readonly UnreadableStorage _unreadable;
     private readonly OperatorRequests _operators;
     private readonly ReplicaOversight _replicas;
 
@@ -97,6 +98,7 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
         _reads = new Reads(this, _health, _applying, _stateMachine);
         _commitNotice = new CommitNotice(this);
         _snapshots = new SnapshotSchedule(this, _applying, _stateMachine, _snapshotActor, storage, environment.Randomness);
+        _unreadable = new UnreadableStorage(this, _snapshots);
         _operators = new OperatorRequests(this, _channels, _snapshots);
         _replicas = new ReplicaOversight(this, Self, _stateMachine, _channels, _applying, _snapshots, storage);
         _proposals.Gate = _replicas.Gate;
@@ -237,6 +239,9 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
             case JournalReadFailed failed:
                 _journalReads.OnFailed(failed);
                 break;
+            case SnapshotUnreadable unreadable:
+                _unreadable.OnSnapshotUnreadable(unreadable);
+                break;
             case ForwardedAnswers answers:
                 _proposals.OnForwardedAnswers(answers);
                 break;
@@ -331,12 +336,6 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
 
     private void OnReceived(RaftInput.Received received)
     {
-        if (received.Message is TimeoutNow && _applying.Failure is not null)
-        {
-            // It could only step down again; and two members like that would do nothing else.
-            return;
-        }
-
         if (received.Message is RequestVoteReply reply)
         {
             _election.Tell(new VoteAnswered(received.From, reply.RequestTerm, reply.PreVote));
@@ -396,6 +395,9 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
                 break;
             case Effect.SendSnapshot or Effect.StopSendingSnapshot or Effect.SnapshotAcknowledged or Effect.StoreSnapshotBlock:
                 _snapshotActor.Tell(effect);
+                break;
+            case Effect.SnapshotNeeded needed:
+                _unreadable.OnSnapshotNeeded(needed.Peer);
                 break;
             case Effect.RestoreState restore:
                 _snapshots.Restore(restore.Snapshot);

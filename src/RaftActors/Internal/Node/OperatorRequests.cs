@@ -27,7 +27,10 @@ internal sealed class OperatorRequests(INode node, MemberChannels channels, Snap
                 node.Step(new RaftInput.ChangeMembership(Register(change), change.Change));
                 break;
             case PendingTransferRequest transfer:
-                node.Step(new RaftInput.TransferLeadership(Register(transfer), transfer.Target, transfer.Timeout));
+                node.Step(new RaftInput.TransferLeadership(Register(transfer), transfer.Target, transfer.Timeout)
+                {
+                    IsOptional = transfer.IsOptional,
+                });
                 break;
             case PendingPause pause:
                 node.Step(new RaftInput.PauseReplication(Register(pause), pause.Peer, pause.Duration));
@@ -243,11 +246,15 @@ internal sealed class OperatorRequests(INode node, MemberChannels channels, Snap
         node.Link.Definition.Members.Where(m => m.Id == Me).Select(m => (m.Id, m.Address))
             .Concat(channels.All.Select(c => (c.Key, c.Value.Address)));
 
-    private static string ReasonOf(Effect.TransferEnded ended) => ended.Outcome switch
+    private string ReasonOf(Effect.TransferEnded ended) => ended.Outcome switch
     {
-        TransferOutcome.TimedOut => $"member {ended.Target} did not take over in time; the leader serves on",
+        TransferOutcome.TimedOut =>
+            $"member {ended.Target} did not take over in time: it is unreachable, or still catching up. The leader continues",
         TransferOutcome.NotLeader => "this member does not lead",
-        TransferOutcome.NoTarget => ended.Target.IsNone ? "no other member can lead" : $"member {ended.Target} cannot lead",
+        TransferOutcome.NoTarget when ended.Target.IsNone => "no other member can lead",
+        TransferOutcome.NoTarget when node.Core.Membership.MayLead(ended.Target) =>
+            $"member {ended.Target} cannot lead: its state machine has stopped, or it has lost its journal",
+        TransferOutcome.NoTarget => $"member {ended.Target} cannot lead",
         _ => "another transfer is under way",
     };
 }

@@ -176,7 +176,11 @@ internal sealed class Proposals(
             }
 
             open.TakeArrived();
-            if (WhyNot(next) is { } refusal)
+            if (applying.Failure is not null && node.Core.HasSuccessor)
+            {
+                AwaitLeader(next);
+            }
+            else if (WhyNot(next) is { } refusal)
             {
                 next.Answer(refusal);
             }

@@ -32,6 +32,7 @@ internal sealed class SnapshotSchedule(
     private double _draw;
     private bool _isTaking;
     private bool _isUnsupported;
+    private bool _isRewriting;
 
     /// <summary>The newest snapshot is damaged: the log has to stay until there is another one.</summary>
     public bool IsNewestUnusable { get; private set; }
@@ -79,6 +80,23 @@ internal sealed class SnapshotSchedule(
             _requests.Add(request);
             Begin();
         }
+    }
+
+    /// <summary>A follower needs a snapshot that the newest cannot stand in for.</summary>
+    /// <param name="damaged">The snapshot whose stored bytes are known to be wrong, if any.</param>
+    /// <returns>True when one is being taken now.</returns>
+    public bool Replace(LogIndex? damaged)
+    {
+        IsNewestUnusable |= damaged == Newest;
+        if (!_isTaking && (applying.Applied > Newest || IsNewestUnusable))
+        {
+            // A quorum may need that follower, and then nothing more is applied until it has the snapshot. Writing over a snapshot is
+            // not atomic, so only a damaged one is treated like that.
+            Begin(isRewriting: applying.Applied == Newest);
+            return _isTaking;
+        }
+
+        return false;
     }
 
     /// <summary>Called when more is applied.</summary>
@@ -210,7 +228,7 @@ internal sealed class SnapshotSchedule(
         return small == 0 ? most : Math.Min(most, Math.Max(small, Growth * _stateBytes));
     }
 
-    private void Begin()
+    private void Begin(bool isRewriting = false)
     {
         if (_isTaking || _isUnsupported || applying.Failure is not null)
         {
@@ -220,7 +238,9 @@ internal sealed class SnapshotSchedule(
         _isTaking = true;
         _begunAt = node.Now;
         int blockBytes = Settings.SnapshotBlockBytes;
-        stateMachine.Tell(new CaptureSnapshot(Newest, index => new SnapshotWriteStream(storage.Value, index, blockBytes)));
+        _isRewriting = isRewriting;
+        LogIndex covered = isRewriting ? Newest.Previous : Newest;
+        stateMachine.Tell(new CaptureSnapshot(covered, index => new SnapshotWriteStream(storage.Value, index, blockBytes)));
     }
 
     private void Finish(SnapshotCaptured captured)
@@ -232,7 +252,8 @@ internal sealed class SnapshotSchedule(
             return;
         }
 
-        if (captured.Index <= Newest || node.Core.DescribeSnapshot(captured.Index) is not { } info)
+        bool isOutdated = captured.Index < Newest || (captured.Index == Newest && !(_isRewriting && IsNewestUnusable));
+        if (isOutdated || node.Core.DescribeSnapshot(captured.Index) is not { } info)
         {
             End(new SnapshotFailed("the leader's snapshot came first"));
             return;
@@ -245,6 +266,14 @@ internal sealed class SnapshotSchedule(
 
     private void OnDisk(SnapshotOnDisk onDisk)
     {
+        if (_isRewriting && onDisk.Info.Last.Index == Newest)
+        {
+            IsNewestUnusable = false;
+            node.Step(new RaftInput.SnapshotTaken(onDisk.Info) { Bytes = onDisk.Bytes });
+            End(new SnapshotCompleted(Newest));
+            return;
+        }
+
         _previous = Newest;
         _underWay = onDisk.Info.Last.Index;
         _stateBytes = onDisk.Bytes;

@@ -1,3 +1,4 @@
+using System.Data.Common;
 using Akka.Actor;
 using Akka.Event;
 using RaftActors.Configuration;
@@ -202,7 +203,7 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
             }
             catch (Exception e)
             {
-                return new HeaderRead(send.Peer, transfer, null, e.Message);
+                return new HeaderRead(send.Peer, transfer, null, e);
             }
         }
 
@@ -218,7 +219,7 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
 
         if (read.Header is not { } header)
         {
-            Fail(read.Peer, read.Error!);
+            OnUnreadable(read.Peer, read.Transfer, read.Error!);
             return;
         }
 
@@ -281,7 +282,7 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
             }
             catch (Exception e)
             {
-                return new BlockRead(peer, transfer, number, null, e.Message);
+                return new BlockRead(peer, transfer, number, null, e);
             }
         }
 
@@ -297,7 +298,7 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
 
         if (read.Block is not { } block)
         {
-            Fail(read.Peer, read.Error!);
+            OnUnreadable(read.Peer, read.Transfer, read.Error!);
             return;
         }
 
@@ -334,6 +335,14 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
         LogLines.SnapshotNotSent(_log, _link.Id, _link.Self, peer, reason);
         End(peer);
         Context.Parent.Tell(new RaftInput.SnapshotSendFailed(peer));
+    }
+
+    private void OnUnreadable(NodeId peer, OutgoingSnapshot transfer, Exception error)
+    {
+        End(peer);
+        bool mayPass = error.GetBaseException() is IOException or UnauthorizedAccessException or DbException or TimeoutException
+            or AkkaException or OperationCanceledException or OutOfMemoryException;
+        Context.Parent.Tell(new SnapshotUnreadable(peer, transfer.Snapshot.Last.Index, error.Message, IsDamaged: !mayPass));
     }
 
     private void End(NodeId peer)
@@ -451,11 +460,11 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
         }
     }
 
-    private sealed record HeaderRead(NodeId Peer, OutgoingSnapshot Transfer, StoredSnapshotHeader? Header, string? Error);
+    private sealed record HeaderRead(NodeId Peer, OutgoingSnapshot Transfer, StoredSnapshotHeader? Header, Exception? Error);
 
     private sealed record SendNow(NodeId Peer);
 
-    private sealed record BlockRead(NodeId Peer, OutgoingSnapshot Transfer, int Number, StoredSnapshotBlock? Block, string? Error);
+    private sealed record BlockRead(NodeId Peer, OutgoingSnapshot Transfer, int Number, StoredSnapshotBlock? Block, Exception? Error);
 
     private sealed record BlockUnanswered(NodeId Peer);
 

@@ -30,6 +30,9 @@ internal sealed record SnapshotFound(LogIndex Index, long Bytes, string? WhyNotN
 /// <summary>From the snapshot actor: none, so the member cannot start.</summary>
 internal sealed record NoUsableSnapshot(string Reason, Exception? Cause) : ISnapshotReport;
 
+/// <summary>From the snapshot actor: the snapshot for a peer cannot be read. Damage is in the stored bytes, and does not pass.</summary>
+internal sealed record SnapshotUnreadable(NodeId Peer, LogIndex Snapshot, string Reason, bool IsDamaged);
+
 /// <summary>To the state machine's actor: replace the state.</summary>
 internal sealed record RestoreSnapshot(SnapshotStorage Storage, LogIndex Index);
 

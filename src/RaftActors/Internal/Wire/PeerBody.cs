@@ -17,6 +17,8 @@ internal static class PeerBody
     private const long FlagTakesUnaddressed = 2;
     private const long FlagMayQuiesce = 4;
     private const long FlagReadsCompressed = 8;
+    private const long FlagImpaired = 16;
+    private const long FlagStopped = 32;
     private const int VoteSize = 9;
     private const int VoteSizeWithTenure = 25;
     private const byte FlagPreVote = 1;
@@ -264,7 +266,8 @@ internal static class PeerBody
     }
 
     // Index: current index. Accepted: as in the message. Body: token 8; refused: hint term 8, hint index 8; accepted: applied index 8, flags 8 (1 busy, 2 takes appends with
-    // destination 0, 4 may rest, 8 reads what is compressed), which older nodes take for a hint and do not look at.
+    // destination 0, 4 may rest, 8 reads what is compressed, 16 impaired, 32 state machine stopped),
+    // which older nodes take for a hint and do not look at.
     private static PeerFrame Encode(
         AppendEntriesReply reply, StreamId stream, NodeId from, NodeId to, FrameIdentity identity,
         bool takesUnaddressed = false, int run = 0)
@@ -280,7 +283,8 @@ internal static class PeerBody
     }
 
     private static long FlagsOf(AppendEntriesReply reply, bool takesUnaddressed) =>
-        (reply.Busy ? FlagBusy : 0) | (takesUnaddressed ? FlagTakesUnaddressed | FlagReadsCompressed : 0) | (reply.MayQuiesce ? FlagMayQuiesce : 0);
+        (reply.Busy ? FlagBusy : 0) | (takesUnaddressed ? FlagTakesUnaddressed | FlagReadsCompressed : 0) | (reply.MayQuiesce ? FlagMayQuiesce : 0)
+        | reply.Fitness switch { Fitness.Impaired => FlagImpaired, Fitness.Stopped => FlagStopped, _ => 0 };
 
     private static bool TryDecodeAppendReply(in PeerFrameHeader header, ReadOnlySpan<byte> body, [NotNullWhen(true)] out PeerMessage? message, [NotNullWhen(false)] out string? error)
     {
@@ -303,6 +307,7 @@ internal static class PeerBody
             ? new AppendEntriesReply(header.Term, token, true, header.Index, Applied: new LogIndex(first), Busy: (second & FlagBusy) != 0)
             {
                 MayQuiesce = (second & FlagMayQuiesce) != 0,
+                Fitness = (second & FlagStopped) != 0 ? Fitness.Stopped : (second & FlagImpaired) != 0 ? Fitness.Impaired : Fitness.Fit,
             }
             : new AppendEntriesReply(header.Term, token, false, header.Index, new EntryId(new Term(first), new LogIndex(second)));
         return true;

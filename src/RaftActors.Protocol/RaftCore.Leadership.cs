@@ -1,0 +1,42 @@
+namespace RaftActors.Protocol;
+
+// Who may lead.
+public sealed partial class RaftCore
+{
+    /// <summary>How well this member could lead.</summary>
+    public Fitness Fitness => _state.Fitness;
+
+    /// <summary>True for a leader that hears a voter whose state machine runs.</summary>
+    public bool HasSuccessor => _state.Leadership is { } leadership && _succession.Best(leadership, _succession.IsHeard) is not null;
+
+    /// <summary>True for a leader with a successor that the other voters could elect without this member's vote.</summary>
+    public bool IsReplaceable => _state.Leadership is { } leadership && _succession.IsReplaceable(leadership);
+
+    private void ReviewLeadership(Leadership leadership)
+    {
+        if (leadership.Transfer is { } transfer)
+        {
+            _transfers.OnHeartbeat(leadership, transfer);
+        }
+        else
+        {
+            _review.OnHeartbeat(leadership);
+        }
+    }
+
+    private void ContinueTransfer(Leadership leadership)
+    {
+#if RAFT_MUTANTS
+        if (Mutants.Active == Mutant.StoppedLeaderStepsDownAtOnce && _state.Fitness == Fitness.Stopped && leadership.Peers.Length > 0)
+        {
+            _transfers.HandOver("its state machine has failed");
+            return;
+        }
+
+#endif
+        if (!_review.YieldIfUnfit(leadership))
+        {
+            _transfers.Continue(leadership);
+        }
+    }
+}

@@ -1,0 +1,14 @@
+namespace RaftActors.Protocol;
+
+/// <summary>How well a member could lead, best first. Followers report it with each acknowledgement.</summary>
+public enum Fitness : byte
+{
+    /// <summary>Nothing is known against it. Members of releases up to 0.2.0 always report this.</summary>
+    Fit = 0,
+
+    /// <summary>It serves clients, but could not read what a follower needed when it last led.</summary>
+    Impaired = 1,
+
+    /// <summary>Its state machine has stopped. It votes and stores the log, but serves no clients.</summary>
+    Stopped = 2,
+}

@@ -1,0 +1,127 @@
+namespace RaftActors.Protocol;
+
+/// <summary>
+/// Decides when a leader transfers leadership of its own accord: another voter would serve better, or has a higher priority. It never
+/// steps down without a successor, so a stream in which no member can serve keeps its leader and its term.
+/// </summary>
+internal sealed class LeaderReview(RaftState state, Succession succession, LeadershipTransfers transfers)
+{
+    private Leadership? _reviewed;
+    private NodeId _preferred;
+    private TimeSpan _preferredSince;
+    private NodeId _lastAsked;
+    private TimeSpan _nextAttempt;
+    private (LogIndex Index, TimeSpan Since)? _outrun;
+
+    /// <summary>With each heartbeat while no transfer is under way.</summary>
+    public void OnHeartbeat(Leadership leadership)
+    {
+        if (_reviewed != leadership)
+        {
+            (_reviewed, _preferred, _outrun) = (leadership, NodeId.None, null);
+        }
+
+        if (!YieldIfUnfit(leadership) && !state.Options.ManualElection && !YieldIfOutrun(leadership))
+        {
+            WatchPriorities(leadership);
+        }
+    }
+
+    /// <summary>A leader that is not fit transfers to a fitter voter as soon as that has the committed log.</summary>
+    /// <returns>True when a transfer has begun.</returns>
+    public bool YieldIfUnfit(Leadership leadership)
+    {
+        Fitness own = state.Fitness;
+        return own != Fitness.Fit && leadership.Transfer is null && YieldToFitter(leadership, own);
+    }
+
+    private bool YieldToFitter(Leadership leadership, Fitness own) => own == Fitness.Stopped
+        ? Yield(leadership, "its state machine has failed", peer =>
+            peer.State == PeerState.Replicating && succession.IsHeard(peer) && peer.Match >= state.CommitIndex)
+        : Yield(leadership, "it cannot read what a follower needs", peer => succession.IsFit(leadership, peer));
+
+    /// <summary>
+    /// A leader whose state machine hangs or is far behind makes every client wait. It transfers when it has still not applied what
+    /// another voter had applied two election timeouts ago.
+    /// </summary>
+    private bool YieldIfOutrun(Leadership leadership)
+    {
+#if RAFT_MUTANTS
+        if (Mutants.Active == Mutant.SlowLeaderStays)
+        {
+            return false;
+        }
+
+#endif
+        if (_outrun is not { } outrun || state.AppliedIndex >= outrun.Index)
+        {
+            LogIndex furthest = LogIndex.Zero;
+            foreach (PeerProgress peer in leadership.Peers)
+            {
+                furthest = succession.MayLead(peer) ? LogIndex.Max(furthest, peer.Flow.LastApplied) : furthest;
+            }
+
+            _outrun = (furthest, state.Now);
+            return false;
+        }
+
+        return state.Now - outrun.Since >= 2 * state.Options.ElectionTimeoutMax
+            && Yield(leadership, "its state machine is far behind", peer =>
+                succession.CanServe(leadership, peer) && peer.Flow.LastApplied > state.AppliedIndex);
+    }
+
+    private bool Yield(Leadership leadership, string reason, Func<PeerProgress, bool> qualifies)
+    {
+        // Clients wait during a transfer, so a leader that still serves them pauses between attempts.
+        if (state.Now < _nextAttempt && state.Fitness != Fitness.Stopped)
+        {
+            return false;
+        }
+
+        // A voter that was asked in vain may be unable to reach the others.
+        PeerProgress? next = succession.Best(leadership, p => p.Id != _lastAsked && qualifies(p)) ?? succession.Best(leadership, qualifies);
+        if (next is not null)
+        {
+            _lastAsked = next.Id;
+            _nextAttempt = state.Now + (3 * state.Options.ElectionTimeoutMax);
+            transfers.Begin(leadership, next, reason);
+        }
+
+        return next is not null;
+    }
+
+    /// <summary>
+    /// A voter with a higher priority takes over when it has been fit and up to date for long enough. After a failed transfer the wait
+    /// begins again.
+    /// </summary>
+    private void WatchPriorities(Leadership leadership)
+    {
+        if (state.Options.PrioritySwitchAfter == TimeSpan.Zero || leadership.Change is not null)
+        {
+            return;
+        }
+
+        int best = state.Membership.Find(state.Self)?.Priority ?? 0;
+        PeerProgress? wanted = null;
+        foreach (Member member in state.Membership.Members)
+        {
+            if (member.Priority > best && leadership.Find(member.Id) is { } peer
+                && succession.IsFit(leadership, peer) && peer.Match >= state.CommitIndex)
+            {
+                best = member.Priority;
+                wanted = peer;
+            }
+        }
+
+        if ((wanted?.Id ?? NodeId.None) != _preferred)
+        {
+            _preferred = wanted?.Id ?? NodeId.None;
+            _preferredSince = state.Now;
+        }
+        else if (wanted is not null && state.Now - _preferredSince >= state.Options.PrioritySwitchAfter)
+        {
+            _preferred = NodeId.None;
+            transfers.Begin(leadership, wanted);
+        }
+    }
+}

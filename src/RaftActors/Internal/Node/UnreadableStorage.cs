@@ -1,0 +1,43 @@
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Snapshots;
+
+namespace RaftActors.Internal.Node;
+
+/// <summary>
+/// A leader that cannot read what a follower needs reports that once and takes a new snapshot. If reads still fail, the core transfers
+/// leadership.
+/// </summary>
+internal sealed class UnreadableStorage(INode node, SnapshotSchedule snapshots)
+{
+    private SnapshotUnreadable? _cause;
+    private TimeSpan? _repairedAt;
+    private TimeSpan? _failedAt;
+
+    /// <summary>Failures that follow each other within this time are one incident. It exceeds the core's longest wait for a retry.</summary>
+    private TimeSpan Incident => 16 * node.Link.Settings.ElectionTimeoutMax;
+
+    public void OnSnapshotUnreadable(SnapshotUnreadable unreadable)
+    {
+        _cause = unreadable;
+        node.Step(new RaftInput.SnapshotSendFailed(unreadable.Peer) { IsUnreadable = true });
+        _cause = null;
+    }
+
+    public void OnSnapshotNeeded(NodeId peer)
+    {
+        if (!IsRecent(_failedAt))
+        {
+            LeadershipLogLines.StorageUnreadable(node.Log, node.Link.Id, node.Link.Self, peer, _cause?.Reason ?? "the journal cannot be read");
+        }
+
+        _failedAt = node.Now;
+
+        // Where new snapshots are unreadable too, one after the other would only stall the state machine.
+        if (!IsRecent(_repairedAt) && snapshots.Replace(_cause is { IsDamaged: true } ? _cause.Snapshot : null))
+        {
+            _repairedAt = node.Now;
+        }
+    }
+
+    private bool IsRecent(TimeSpan? time) => node.Now - time < Incident;
+}
