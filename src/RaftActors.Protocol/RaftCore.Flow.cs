@@ -50,7 +50,7 @@ public sealed partial class RaftCore
         }
         else
         {
-            _leader.OnEntriesRead(read.For, read.First, usable);
+            _leader.Feed.OnEntriesRead(read.For, read.First, usable);
         }
     }
 }

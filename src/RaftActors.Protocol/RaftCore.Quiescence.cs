@@ -8,10 +8,10 @@ public sealed partial class RaftCore
     {
         if (_state.Leadership is { } leadership)
         {
-            bool isOldNews = input is RaftInput.PeerUnreachable away && !_leader.IsThere(leadership, away.Peer);
+            bool isOldNews = input is RaftInput.PeerUnreachable away && !_leader.Quiescence.IsThere(leadership, away.Peer);
             if (IsActivity(input) && !isOldNews)
             {
-                _leader.OnActivity(leadership);
+                _leader.Quiescence.OnActivity(leadership);
             }
         }
         else if (input is RaftInput.PeerUnreachable lost && lost.Peer == _state.Leader)
@@ -38,7 +38,7 @@ public sealed partial class RaftCore
     {
         if (_state.Leadership is { } leadership)
         {
-            _leader.OnPeerSilent(leadership, peer);
+            _leader.Quiescence.OnPeerSilent(leadership, peer);
         }
         else if (peer == _state.Leader)
         {

@@ -231,7 +231,7 @@ public sealed partial class RaftCore
         if (_state.Leadership is { } leadership)
         {
             _leaderReads.Continue(leadership);
-            _leader.ContinueSparing(leadership);
+            _leader.Sender.ContinueSparing(leadership);
         }
 
         return _state.Effects;
@@ -310,7 +310,7 @@ public sealed partial class RaftCore
                 break;
 
             case RaftInput.PauseReplication pause:
-                _leader.OnPause(pause);
+                _leader.Feed.OnPause(pause);
                 break;
 
             case RaftInput.StepDown stepDown:
@@ -323,7 +323,7 @@ public sealed partial class RaftCore
 
             case RaftInput.SnapshotTaken taken:
                 _snapshots.OnTaken(taken.Snapshot, taken.Bytes);
-                _leader.OnSnapshotTaken();
+                _leader.Feed.OnSnapshotTaken();
                 break;
 
             case RaftInput.TruncateLog truncate:
@@ -340,7 +340,8 @@ public sealed partial class RaftCore
                 break;
 
             case RaftInput.SnapshotSendFailed failed:
-                _leader.OnSnapshotNotSent(failed);
+                _leader.OnPeerUnreachable(failed.Peer);
+                _leader.Feed.OnSnapshotNotSent(failed);
                 break;
 
             case RaftInput.SnapshotBlockStored stored:
@@ -431,7 +432,7 @@ public sealed partial class RaftCore
                 break;
 
             case RaftTimer.Spared:
-                _leader.OnSparedDue();
+                _leader.Sender.OnSparedDue();
                 break;
         }
     }
@@ -465,7 +466,7 @@ public sealed partial class RaftCore
         (NodeId from, PeerMessage message) = received;
         if (_state.Leadership is { } listening && IsActivity(from, message))
         {
-            _leader.OnActivity(listening);
+            _leader.Quiescence.OnActivity(listening);
         }
 
         switch (message)
@@ -551,7 +552,7 @@ public sealed partial class RaftCore
             leadership.Reads.Ask(from, request.Context);
             if (leadership.Find(from) is { } reader)
             {
-                _leader.OnReadAt(leadership, reader);
+                _leader.Sender.OnReadAt(leadership, reader);
             }
         }
         else

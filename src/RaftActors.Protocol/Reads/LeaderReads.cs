@@ -36,7 +36,7 @@ internal sealed class LeaderReads
             if (reads.NeedsRound)
             {
                 reads.BeginRound(leadership.NextToken);
-                _replication.SendHeartbeats(leadership);
+                _replication.Sender.SendHeartbeats(leadership);
             }
         }
 
@@ -58,7 +58,7 @@ internal sealed class LeaderReads
         if (reads.NeedsRound)
         {
             reads.BeginRound(leadership.NextToken);
-            _replication.SendHeartbeats(leadership);
+            _replication.Sender.SendHeartbeats(leadership);
         }
     }
 }

@@ -4,19 +4,34 @@ using System.Runtime.InteropServices;
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// A leader's side of log replication (Raft paper section 5.3): takes proposals in, feeds the peers, counts what they have on
-/// disk, commits, and watches that it still has a quorum.
+/// A leader's side of log replication (Raft paper section 5.3): takes proposals in, counts what the peers have on disk, commits, and
+/// watches that it still has a quorum.
 /// </summary>
-internal sealed partial class LeaderReplication
+internal sealed class LeaderReplication
 {
     private readonly RaftState _state;
     private readonly RoleTransitions _roles;
+    private readonly SendPolicy _policy;
+    private readonly Pacing _pacing;
+    private readonly FullConsensus _fullConsensus;
 
     public LeaderReplication(RaftState state, RoleTransitions roles)
     {
         _state = state;
         _roles = roles;
+        _policy = new SendPolicy(state);
+        _pacing = new Pacing(state);
+        _fullConsensus = new FullConsensus(state);
+        Sender = new AppendSender(state, _policy);
+        Feed = new StorageFeed(state, Sender);
+        Quiescence = new LeaderQuiescence(state, Sender);
     }
+
+    public AppendSender Sender { get; }
+
+    public StorageFeed Feed { get; }
+
+    public LeaderQuiescence Quiescence { get; }
 
     /// <summary>
     /// The candidate has won: a no-op of the new term goes out at once, so that what earlier terms left gets committed
@@ -38,7 +53,7 @@ internal sealed partial class LeaderReplication
         // Nobody can have another identity for a stream that has not begun: what a former leader wrote was not committed, or it would be in this log.
         bool isFirst = _state.Options.Identifies && !_state.Identity.IsGiven && _state.Log.Last == EntryId.Zero;
         _state.Persist(new EntriesAppended(EntryBatch.Create(_state.Term, noOp, [new ProposedEntry(EntryKind.NoOp, isFirst ? NewIdentity() : default)])));
-        SendAppends(leadership);
+        Sender.SendAppends(leadership);
 
         _state.Timers.Start(RaftTimer.Heartbeat, _state.Options.HeartbeatInterval);
         if (_state.Options.CheckQuorum)
@@ -51,7 +66,7 @@ internal sealed partial class LeaderReplication
     public void AppendIdentity(Leadership leadership)
     {
         _state.Persist(new EntriesAppended(EntryBatch.Create(_state.Term, _state.Log.Last.Index.Next, [new ProposedEntry(EntryKind.NoOp, NewIdentity())])));
-        SendAppends(leadership);
+        Sender.SendAppends(leadership);
         TryCommit();
     }
 
@@ -71,7 +86,7 @@ internal sealed partial class LeaderReplication
     public void OnPropose(RaftInput.Propose proposal)
     {
         string? reason = null;
-        if ((WhyRefuse(proposal) ?? WhyTooFast(out reason)) is { } refusal)
+        if ((WhyRefuse(proposal) ?? _pacing.WhyTooFast(out reason)) is { } refusal)
         {
             _state.Emit(new Effect.ProposalRefused(proposal.Ticket, refusal, _state.Leader, reason));
             return;
@@ -82,7 +97,7 @@ internal sealed partial class LeaderReplication
         leadership.Proposals.Add(batch);
         leadership.Rate.Add();
         _state.Persist(new EntriesAppended(batch));
-        SendAppends(leadership);
+        Sender.SendAppends(leadership);
         _state.Emit(new Effect.ProposalAccepted(proposal.Ticket, new EntryId(batch.Term, batch.FirstIndex), batch.Count));
     }
 
@@ -107,7 +122,7 @@ internal sealed partial class LeaderReplication
         ProposedEntry entry = new(kind, MembershipCodec.Encode(membership));
         _state.Persist(new EntriesAppended(EntryBatch.Create(_state.Term, _state.Log.Last.Index.Next, [entry])));
         leadership.Adopt(_state);
-        SendAppends(leadership);
+        Sender.SendAppends(leadership);
         TryCommit();
     }
 
@@ -157,7 +172,7 @@ internal sealed partial class LeaderReplication
     {
         if (peer.State == PeerState.InstallingSnapshot && peer.Installing.Index <= reply.Snapshot && reply.Snapshot < _state.Log.Base.Index)
         {
-            StopInstalling(peer);
+            Sender.StopInstalling(peer);
             peer.BecomeProbing(LogIndex.Max(peer.Match, reply.Snapshot).Next, leadership.NextToken);
         }
 
@@ -173,7 +188,7 @@ internal sealed partial class LeaderReplication
         Leadership leadership = _state.Leadership!;
         if (_state.Quiescence.IsOn)
         {
-            AskAbsent(leadership);
+            Quiescence.AskAbsent(leadership);
             return;
         }
 
@@ -189,15 +204,15 @@ internal sealed partial class LeaderReplication
         leadership.ForgetLeft(_state);
         ReviewConsensus(leadership);
         leadership.Rate.Measure(_state.Now);
-        ReviewSpared(leadership);
-        ReleaseHeld(leadership);
-        SendLate(leadership);
-        if (Quiesce(leadership))
+        _policy.ReviewSpared(leadership);
+        Feed.ReleaseHeld(leadership);
+        Sender.SendLate(leadership);
+        if (Quiescence.Quiesce(leadership))
         {
             return;
         }
 
-        SendHeartbeats(leadership);
+        Sender.SendHeartbeats(leadership);
         leadership.Reads.Expire(_state.Now - _state.Options.ElectionTimeoutMax, "no quorum has confirmed the leader in time");
         _state.Timers.Start(RaftTimer.Heartbeat, _state.Options.HeartbeatInterval);
     }
@@ -228,7 +243,7 @@ internal sealed partial class LeaderReplication
     {
         if (_state.Leadership is { } leadership && leadership.Find(id) is { } peer)
         {
-            StopInstalling(peer);
+            Sender.StopInstalling(peer);
             peer.BecomeProbing(peer.Match.Next, leadership.NextToken);
             peer.HoldProbes();
             peer.Flow.IsWaitedFor = false;
@@ -244,7 +259,7 @@ internal sealed partial class LeaderReplication
             return;
         }
 
-        LogIndex held = HeldByAllWaitedFor(leadership, HighestOnDisks(QuorumKind.Commit));
+        LogIndex held = _fullConsensus.HeldByAllWaitedFor(leadership, HighestOnDisks(QuorumKind.Commit));
         LogIndex commit = CommitRule.Advance(_state.Log, _state.Term, _state.CommitIndex, held);
         if (commit == _state.CommitIndex)
         {
@@ -255,7 +270,7 @@ internal sealed partial class LeaderReplication
         leadership.Proposals.Committed(commit);
         foreach (PeerProgress peer in leadership.Peers)
         {
-            TellCommit(leadership, peer);
+            Sender.TellCommit(leadership, peer);
         }
     }
 
@@ -270,7 +285,7 @@ internal sealed partial class LeaderReplication
         leadership.MayBeTold = LogIndex.Max(leadership.MayBeTold, _state.AppliedIndex);
         foreach (PeerProgress peer in leadership.Peers)
         {
-            TellCommit(leadership, peer);
+            Sender.TellCommit(leadership, peer);
         }
     }
 
@@ -284,51 +299,35 @@ internal sealed partial class LeaderReplication
         (ulong)JointQuorum.HighestReached(_state.Membership, QuorumKind.Read, (_state.Self, leadership), static (leader, id) =>
             id == leader.Self ? long.MaxValue : (long)(leader.leadership.Find(id)?.AnsweredToken ?? 0));
 
-    /// <summary>
-    /// An empty append to everybody (Raft paper section 5.2). To a replicating peer it names what that peer has acknowledged, not
-    /// what is in flight: it is answered at once, whatever the peer's disk is doing, and may overtake appends.
-    /// </summary>
-    public void SendHeartbeats(Leadership leadership)
-    {
-        foreach (PeerProgress peer in leadership.Peers)
-        {
-            SendHeartbeat(leadership, peer);
-        }
-    }
-
-    private void SendHeartbeat(Leadership leadership, PeerProgress peer)
-    {
-        if (peer.State == PeerState.Probing)
-        {
-            peer.HoldProbes();
-            SendAppend(leadership, peer, peer.Next.Previous, []);
-        }
-        else
-        {
-            SendAppend(leadership, peer, peer.Match, []);
-        }
-
-        peer.RoundTrip.Asked(leadership.NextToken - 1, _state.Now);
-    }
-
     /// <summary>A peer has lost its journal: it gets heartbeats and nothing else, until it is removed and added again.</summary>
     public void StopFeeding(PeerProgress peer)
     {
         if (!peer.IsAnotherIncarnation)
         {
-            StopInstalling(peer);
+            Sender.StopInstalling(peer);
             peer.BecomeProbing(peer.Match.Next, _state.Leadership!.NextToken);
             peer.HoldProbes();
             peer.IsAnotherIncarnation = true;
         }
     }
 
-    /// <summary>A peer that was getting a snapshot has what it needs, or cannot get it now.</summary>
-    public void StopInstalling(PeerProgress peer)
+    /// <summary>Options have changed that may change at any time.</summary>
+    public void OnTuned()
     {
-        if (peer.State == PeerState.InstallingSnapshot)
+        if (_state.Leadership is { } leadership)
         {
-            _state.Emit(new Effect.StopSendingSnapshot(peer.Id));
+            _fullConsensus.Reset(leadership);
+            TryCommit();
+        }
+    }
+
+    private void ReviewConsensus(Leadership leadership)
+    {
+        if (_state.Options.FullConsensus)
+        {
+            _fullConsensus.Review(leadership, CommitRule.Advance(_state.Log, _state.Term, _state.CommitIndex, HighestOnDisks(QuorumKind.Commit)));
+            TryCommit();
+            leadership.CommittedBefore = _state.CommitIndex;
         }
     }
 
@@ -390,7 +389,7 @@ internal sealed partial class LeaderReplication
         peer.Acknowledged(token, current, _state.Now);
         if (peer.State == PeerState.InstallingSnapshot && peer.Match >= _state.Log.Base.Index)
         {
-            StopInstalling(peer);
+            Sender.StopInstalling(peer);
             peer.EndInstalling();
         }
 
@@ -405,8 +404,8 @@ internal sealed partial class LeaderReplication
             TryCommit();
         }
 
-        SendAppends(leadership, peer);
-        TellCommit(leadership, peer);
+        Sender.SendAppends(leadership, peer);
+        Sender.TellCommit(leadership, peer);
     }
 
     /// <summary>The logs do not meet where the leader thought: go back and try again (Raft paper section 5.3).</summary>
@@ -428,142 +427,7 @@ internal sealed partial class LeaderReplication
             return;
         }
 
-        SendAppends(leadership, peer);
-    }
-
-    /// <summary>
-    /// What the peer needs next is no longer in the log (Raft paper section 7). One that is silent gets the snapshot when it has answered a heartbeat.
-    /// </summary>
-    private void BeginInstalling(PeerProgress peer)
-    {
-        if (peer.State == PeerState.Replicating || !peer.ProbeIsOut)
-        {
-            peer.BecomeInstalling(_state.Snapshot!.Last);
-            _state.Emit(new Effect.SendSnapshot(peer.Id, _state.Snapshot));
-        }
-    }
-
-    /// <summary>What waited for an answer that has not come.</summary>
-    private void SendLate(Leadership leadership)
-    {
-        foreach (PeerProgress peer in leadership.Peers)
-        {
-            if (peer.State == PeerState.Replicating)
-            {
-                SendAppends(leadership, peer);
-            }
-        }
-    }
-
-    private void SendAppends(Leadership leadership)
-    {
-        AppendEntries? latest = null;
-        foreach (PeerProgress peer in leadership.Peers)
-        {
-            latest = SendAppends(leadership, peer, latest);
-        }
-    }
-
-    /// <summary>Sends what the peer lacks, as far as its window allows (thesis section 10.2.1).</summary>
-    /// <param name="leadership">This leader's.</param>
-    /// <param name="peer">Whom to send to.</param>
-    /// <param name="latest">What another peer has been sent at this moment.</param>
-    /// <returns>What was sent last, or <paramref name="latest"/>.</returns>
-    /// <remarks>
-    /// Peers that lack the same get the very same message, token included: the shell has to encode it once. No peer gets it twice, so tokens rise for each of them; and what an answer to a token proves
-    /// (the peer has heard this leader since the token was taken) is true of each.
-    /// </remarks>
-    private AppendEntries? SendAppends(Leadership leadership, PeerProgress peer, AppendEntries? latest = null)
-    {
-        if (peer.State == PeerState.InstallingSnapshot || peer.IsAnotherIncarnation || peer.Flow.IsHeld)
-        {
-            return latest;
-        }
-
-        if (peer.Next <= _state.Log.Base.Index)
-        {
-            BeginInstalling(peer);
-            return latest;
-        }
-
-        if (peer.State == PeerState.Probing)
-        {
-            if (!peer.ProbeIsOut)
-            {
-                // Whether the logs meet there is asked first; then it is worth a read of the disk.
-                peer.HoldProbes();
-                SendAppend(leadership, peer, peer.Next.Previous, peer.Next < _state.Log.FirstInMemory ? [] : _state.Log.Read(peer.Next, _state.Options.MaxAppendBytes));
-            }
-
-            return latest;
-        }
-
-        while (peer.Next <= _state.Log.Last.Index && peer.InFlight.HasRoom && !WaitsForMore(leadership, peer))
-        {
-            if (peer.Next < _state.Log.FirstInMemory)
-            {
-                _state.Reads.Ask(peer.Id, peer.Next, _state.Log.FirstInMemory.Previous, _state.Options.MaxAppendBytes);
-                return latest;
-            }
-
-            if (latest?.Previous.Index.Next == peer.Next)
-            {
-                SendNext(leadership, peer, latest);
-            }
-            else
-            {
-                latest = SendNext(leadership, peer, _state.Log.Read(peer.Next, _state.Options.MaxAppendBytes));
-            }
-        }
-
-        return latest;
-    }
-
-    /// <summary>
-    /// What the peer lacks is little, and the answer to what is under way will be here soon: then it goes as one append with what comes until then. Clients that would be served in turns, each with a write and a sync
-    /// on every disk, are served together. Where the answer is late something may be lost, and the next append would show it. One that is spared waits even when nothing is under way.
-    /// </summary>
-    private bool WaitsForMore(Leadership leadership, PeerProgress peer) =>
-        IsSpared(leadership, peer)
-        || (peer.InFlight.Count > 0
-        && !_keepsNothingBack
-        && !peer.IsStalled(_state.Now, _state.Options.HeartbeatInterval)
-        && IsNear(peer)
-        && _state.Log.BytesBehind(peer.Next.Previous) < _state.Options.CoalesceAppendsBelow);
-
-    /// <summary>
-    /// Lets an idle peer apply what is committed without waiting for the heartbeat. While appends are in flight to it, their
-    /// answers come back here, and the appends behind them carry the commit index anyway: so at most one message for
-    /// each answer, and none that would tell nothing new.
-    /// </summary>
-    private void TellCommit(Leadership leadership, PeerProgress peer)
-    {
-        LogIndex news = LogIndex.Min(_state.CommitIndex, peer.Match);
-        if (_state.Options.CommitNoticesAfterApply && news > leadership.MayBeTold && _state.IsApplyingTheLast)
-        {
-            return;
-        }
-
-        bool isIdle = peer.State == PeerState.Replicating && peer.InFlight.Count == 0 && peer.Next > _state.Log.Last.Index;
-        if (isIdle && peer.CommitSent < news)
-        {
-            SendAppend(leadership, peer, peer.Match, []);
-        }
-    }
-
-    private AppendEntries SendAppend(Leadership leadership, PeerProgress peer, LogIndex previous, IReadOnlyList<EntryBatch> batches)
-    {
-        // A heartbeat to a peer that is far behind names no entry: it asks for nothing but an answer.
-        EntryId before = previous < _state.Log.Base.Index ? EntryId.Zero : _state.Log.IdAt(previous);
-        AppendEntries message = new(_state.Term, leadership.TakeToken(), before, _state.CommitIndex, batches);
-        Send(peer, message);
-        return message;
-    }
-
-    private void Send(PeerProgress peer, AppendEntries message)
-    {
-        peer.SentCommit(LogIndex.Min(message.Commit, message.LastIndex));
-        _state.Send(peer.Id, message);
+        Sender.SendAppends(leadership, peer);
     }
 
     private static ReadOnlySpan<ProposedEntry> AsSpan(IReadOnlyList<ProposedEntry> entries) => entries switch
@@ -572,15 +436,4 @@ internal sealed partial class LeaderReplication
         List<ProposedEntry> list => CollectionsMarshal.AsSpan(list),
         _ => entries.ToArray(),
     };
-
-    private static long BytesOf(IReadOnlyList<EntryBatch> batches)
-    {
-        long bytes = 0;
-        for (int i = 0; i < batches.Count; i++)
-        {
-            bytes += batches[i].Encoded.Length;
-        }
-
-        return bytes;
-    }
 }

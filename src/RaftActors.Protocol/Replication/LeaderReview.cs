@@ -37,7 +37,7 @@ internal sealed class LeaderReview(RaftState state, Succession succession, Leade
 
     private bool YieldToFitter(Leadership leadership, Fitness own) => own == Fitness.Stopped
         ? Yield(leadership, "its state machine has failed", peer =>
-            peer.State == PeerState.Replicating && succession.IsHeard(peer) && peer.Match >= state.CommitIndex)
+            peer.State == PeerState.Replicating && state.IsHeard(peer) && peer.Match >= state.CommitIndex)
         : Yield(leadership, "it cannot read what a follower needs", peer => succession.IsFit(leadership, peer));
 
     /// <summary>

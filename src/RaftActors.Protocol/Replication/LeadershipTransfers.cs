@@ -31,7 +31,7 @@ internal sealed class LeadershipTransfers(RaftState state, RoleTransitions roles
         if (input.IsOptional)
         {
             transfer = transfer with { ProbeToken = leadership!.NextToken };
-            replication.SendHeartbeats(leadership);
+            replication.Sender.SendHeartbeats(leadership);
         }
 
         Advance(leadership!, transfer, mayRepeat: false);
@@ -188,11 +188,11 @@ internal sealed class LeadershipTransfers(RaftState state, RoleTransitions roles
             return;
         }
 
-        bool IsUpToDate(PeerProgress peer) => succession.HasWholeLog(peer) && succession.IsHeard(peer);
+        bool IsUpToDate(PeerProgress peer) => succession.HasWholeLog(peer) && state.IsHeard(peer);
         PeerProgress? next = succession.Best(leadership, p => IsUpToDate(p) && p.Id != care.Target) ?? succession.Best(leadership, IsUpToDate);
 
         // Where every state machine has stopped, operators need a full voter as leader to skip an entry or change the membership.
-        if (next is null && succession.Best(leadership, succession.IsHeard) is null)
+        if (next is null && succession.Best(leadership, state.IsHeard) is null)
         {
             next = leadership.Peers.ToArray().FirstOrDefault(p => succession.IsElectable(p) && IsUpToDate(p));
         }

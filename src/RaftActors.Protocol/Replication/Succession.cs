@@ -9,7 +9,7 @@ internal sealed class Succession(RaftState state)
     public bool MayLead(PeerProgress peer) => IsElectable(peer) && peer.Flow.Fitness != Fitness.Stopped;
 
     /// <summary>It would serve clients as soon as it led: it answers, and its state machine is as far as the leader's.</summary>
-    public bool CanServe(Leadership leadership, PeerProgress peer) => MayLead(peer) && IsHeard(peer) && KeepsUp(leadership, peer);
+    public bool CanServe(Leadership leadership, PeerProgress peer) => MayLead(peer) && state.IsHeard(peer) && KeepsUp(leadership, peer);
 
     /// <summary>It can serve, and nothing is known against it. Only such a member gets leadership from a leader that works.</summary>
     public bool IsFit(Leadership leadership, PeerProgress peer) =>
@@ -55,15 +55,13 @@ internal sealed class Succession(RaftState state)
         Dictionary<NodeId, bool> votes = [];
         foreach (PeerProgress peer in leadership.Peers)
         {
-            votes[peer.Id] = IsHeard(peer) && !peer.IsAnotherIncarnation;
+            votes[peer.Id] = state.IsHeard(peer) && !peer.IsAnotherIncarnation;
         }
 
-        return Best(leadership, IsHeard) is not null && JointQuorum.Count(state.Membership, votes) == QuorumOutcome.Won;
+        return Best(leadership, state.IsHeard) is not null && JointQuorum.Count(state.Membership, votes) == QuorumOutcome.Won;
     }
 
     public bool IsElectable(PeerProgress peer) => state.Membership.Find(peer.Id) is { Kind: MemberKind.Voter } && !peer.IsAnotherIncarnation;
-
-    public bool IsHeard(PeerProgress peer) => state.Now - peer.LastHeard < state.Options.ElectionTimeoutMin;
 
     public bool HasWholeLog(PeerProgress peer) => peer.Match == state.Log.Last.Index;
 
@@ -82,7 +80,7 @@ internal sealed class Succession(RaftState state)
     private (bool CanServe, bool IsHeard, int Fitness, long Match, int Priority, long HeardAt) Rank(Leadership leadership, PeerProgress peer) =>
     (
         CanServe(leadership, peer),
-        IsHeard(peer),
+        state.IsHeard(peer),
         -(int)peer.Flow.Fitness,
         peer.Match.Value,
         state.Membership.Find(peer.Id)!.Priority,

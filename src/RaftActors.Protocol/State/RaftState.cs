@@ -196,6 +196,9 @@ internal sealed partial class RaftState
         Clock.Options = Options;
     }
 
+    /// <summary>The peer has answered this leader within the shortest election timeout.</summary>
+    public bool IsHeard(PeerProgress peer) => Now - peer.LastHeard < Options.ElectionTimeoutMin;
+
     /// <summary>Begins a step.</summary>
     public void Begin(TimeSpan now)
     {

@@ -1,22 +1,26 @@
 namespace RaftActors.Protocol;
 
-// Flow control of the whole stream (DCF: DN_FLOW_CONTROL_RPO and DN_FLOW_CONTROL_RTO): the leader takes in no more than its own state machine and the slowest healthy member can keep up with.
-internal sealed partial class LeaderReplication
+/// <summary>
+/// Flow control of the whole stream (DCF: DN_FLOW_CONTROL_RPO and DN_FLOW_CONTROL_RTO): the leader takes in no more than its own state
+/// machine and the slowest healthy member can keep up with.
+/// </summary>
+internal sealed class Pacing(RaftState state)
 {
-    private bool IsPaced => _state.Options.PaceLagEntries > 0 || _state.Options.PaceLagBytes > 0 || _state.Options.PaceLagTime > TimeSpan.Zero || _state.Options.PaceApplyTime > TimeSpan.Zero;
+    public static bool IsOn(RaftOptions options) =>
+        options.PaceLagEntries > 0 || options.PaceLagBytes > 0 || options.PaceLagTime > TimeSpan.Zero || options.PaceApplyTime > TimeSpan.Zero;
 
     /// <summary>Why a leader takes in nothing now, although its log has room; null when it does.</summary>
-    private ProposalRefusal? WhyTooFast(out string? reason)
+    public ProposalRefusal? WhyTooFast(out string? reason)
     {
         reason = null;
-        if (_state.IsApplyQueueFull)
+        if (state.IsApplyQueueFull)
         {
-            long behind = Math.Max(0, _state.CommitIndex - _state.Log.DurableIndex);
-            reason = $"the state machine has {_state.CommitIndex - _state.AppliedIndex} committed entries to apply, and this member's disk lacks {behind} (max-unapplied-entries, max-unapplied-bytes)";
+            long behind = Math.Max(0, state.CommitIndex - state.Log.DurableIndex);
+            reason = $"the state machine has {state.CommitIndex - state.AppliedIndex} committed entries to apply, and this member's disk lacks {behind} (max-unapplied-entries, max-unapplied-bytes)";
         }
-        else if (IsPaced)
+        else if (IsOn(state.Options))
         {
-            foreach (PeerProgress peer in _state.Leadership!.Peers)
+            foreach (PeerProgress peer in state.Leadership!.Peers)
             {
                 string? behind = WhyBehind(peer);
                 if (behind is not null && peer.Flow.IsPaced && IsHealthy(peer))
@@ -40,31 +44,31 @@ internal sealed partial class LeaderReplication
         peer.State != PeerState.InstallingSnapshot
         && !peer.Flow.IsPaused
         && !peer.IsLeaving
-        && IsHeard(peer)
-        && _state.Now - peer.Flow.MovedAt < 2 * _state.Options.ElectionTimeoutMax;
+        && state.IsHeard(peer)
+        && state.Now - peer.Flow.MovedAt < 2 * state.Options.ElectionTimeoutMax;
 
     private string? WhyBehind(PeerProgress peer)
     {
-        RaftOptions options = _state.Options;
-        long entries = _state.Log.Last.Index - peer.Match;
+        RaftOptions options = state.Options;
+        long entries = state.Log.Last.Index - peer.Match;
         if (options.PaceLagEntries > 0 && entries >= options.PaceLagEntries)
         {
             return $"member {peer.Id} is {entries} entries behind (pace-lag-entries)";
         }
 
-        if (options.PaceLagBytes > 0 && _state.Log.BytesBehind(peer.Match) is long bytes && bytes >= options.PaceLagBytes)
+        if (options.PaceLagBytes > 0 && state.Log.BytesBehind(peer.Match) is long bytes && bytes >= options.PaceLagBytes)
         {
             return $"member {peer.Id} is {bytes} bytes behind (pace-lag-bytes)";
         }
 
-        if (options.PaceLagTime > TimeSpan.Zero && peer.Flow.LagTime(peer.Match, _state.Log.Last.Index, _state.Now) is TimeSpan time && time >= options.PaceLagTime)
+        if (options.PaceLagTime > TimeSpan.Zero && peer.Flow.LagTime(peer.Match, state.Log.Last.Index, state.Now) is TimeSpan time && time >= options.PaceLagTime)
         {
             return $"member {peer.Id} has lacked entries for {time.TotalSeconds:0.0} s (pace-lag-time)";
         }
 
-        if (options.PaceApplyTime > TimeSpan.Zero && peer.Flow.Rate is { } rate && peer.Flow.Applied < _state.Log.Last.Index)
+        if (options.PaceApplyTime > TimeSpan.Zero && peer.Flow.Rate is { } rate && peer.Flow.Applied < state.Log.Last.Index)
         {
-            double seconds = (_state.Log.Last.Index - peer.Flow.Applied) / rate;
+            double seconds = (state.Log.Last.Index - peer.Flow.Applied) / rate;
             if (seconds >= options.PaceApplyTime.TotalSeconds)
             {
                 return $"member {peer.Id} would need {seconds:0.0} s to apply what it lacks (pace-apply-time)";

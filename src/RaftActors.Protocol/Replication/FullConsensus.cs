@@ -1,16 +1,14 @@
 namespace RaftActors.Protocol;
 
-// Full consensus among healthy members (NuRaft: use_full_consensus_among_healthy_members). Safe by construction: what a quorum has is still the upper bound, this only lowers it.
-internal sealed partial class LeaderReplication
+/// <summary>
+/// Full consensus among healthy members (NuRaft: use_full_consensus_among_healthy_members). It is safe by construction: what a quorum has
+/// remains the upper bound of a commit, and this only lowers it.
+/// </summary>
+internal sealed class FullConsensus(RaftState state)
 {
     /// <summary>Options have changed that may change at any time.</summary>
-    public void OnTuned()
+    public void Reset(Leadership leadership)
     {
-        if (_state.Leadership is not { } leadership)
-        {
-            return;
-        }
-
         foreach (PeerProgress peer in leadership.Peers)
         {
             peer.Flow.IsWaitedFor = IsReachable(peer);
@@ -18,13 +16,12 @@ internal sealed partial class LeaderReplication
 
         leadership.WaitsForItself = true;
         leadership.HeldBack = null;
-        TryCommit();
     }
 
     /// <summary>What may be committed of what a quorum has: as much as every voter that is waited for has on disk, this leader included.</summary>
-    private LogIndex HeldByAllWaitedFor(Leadership leadership, LogIndex quorum)
+    public LogIndex HeldByAllWaitedFor(Leadership leadership, LogIndex quorum)
     {
-        if (!_state.Options.FullConsensus)
+        if (!state.Options.FullConsensus)
         {
             return quorum;
         }
@@ -35,18 +32,18 @@ internal sealed partial class LeaderReplication
             return quorum;
         }
 
-        LogIndex all = Mutants.Active == Mutant.FullConsensusWithoutQuorum ? _state.Log.DurableIndex : quorum;
+        LogIndex all = Mutants.Active == Mutant.FullConsensusWithoutQuorum ? state.Log.DurableIndex : quorum;
 #else
         LogIndex all = quorum;
 #endif
-        if (leadership.WaitsForItself && _state.Membership.IsVoter(_state.Self))
+        if (leadership.WaitsForItself && state.Membership.IsVoter(state.Self))
         {
-            all = LogIndex.Min(all, _state.Log.DurableIndex);
+            all = LogIndex.Min(all, state.Log.DurableIndex);
         }
 
         foreach (PeerProgress peer in leadership.Peers)
         {
-            if (peer.Flow.IsWaitedFor && IsReachable(peer) && _state.Membership.IsVoter(peer.Id))
+            if (peer.Flow.IsWaitedFor && IsReachable(peer) && state.Membership.IsVoter(peer.Id))
             {
                 all = LogIndex.Min(all, peer.Match);
             }
@@ -60,40 +57,33 @@ internal sealed partial class LeaderReplication
     /// answers. Anyone who has come back is waited for again as soon as it has what was committed a heartbeat ago: so that waiting for it
     /// does not begin with waiting until it has caught up.
     /// </summary>
-    private void ReviewConsensus(Leadership leadership)
+    /// <param name="leadership">This leader's.</param>
+    /// <param name="possible">What a quorum alone would let it commit.</param>
+    public void Review(Leadership leadership, LogIndex possible)
     {
-        if (!_state.Options.FullConsensus)
-        {
-            return;
-        }
-
         foreach (PeerProgress peer in leadership.Peers)
         {
             bool hasCaughtUp = peer.State == PeerState.Replicating && peer.Match >= leadership.CommittedBefore;
             peer.Flow.IsWaitedFor = IsReachable(peer) && (peer.Flow.IsWaitedFor || hasCaughtUp);
         }
 
-        leadership.WaitsForItself |= _state.Log.DurableIndex >= leadership.CommittedBefore;
-        LogIndex possible = CommitRule.Advance(_state.Log, _state.Term, _state.CommitIndex, HighestOnDisks(QuorumKind.Commit));
-        if (leadership.HeldBack is not { } held || held.Index <= _state.CommitIndex)
+        leadership.WaitsForItself |= state.Log.DurableIndex >= leadership.CommittedBefore;
+        if (leadership.HeldBack is not { } held || held.Index <= state.CommitIndex)
         {
-            leadership.HeldBack = possible > _state.CommitIndex ? (possible, _state.Now) : null;
+            leadership.HeldBack = possible > state.CommitIndex ? (possible, state.Now) : null;
         }
-        else if (_state.Now - held.Since >= _state.Options.ElectionTimeoutMin)
+        else if (state.Now - held.Since >= state.Options.ElectionTimeoutMin)
         {
             foreach (PeerProgress peer in leadership.Peers)
             {
                 peer.Flow.IsWaitedFor &= peer.Match >= held.Index;
             }
 
-            leadership.WaitsForItself &= _state.Log.DurableIndex >= held.Index;
+            leadership.WaitsForItself &= state.Log.DurableIndex >= held.Index;
             leadership.HeldBack = null;
         }
-
-        TryCommit();
-        leadership.CommittedBefore = _state.CommitIndex;
     }
 
     /// <summary>It answers, and gets entries.</summary>
-    private bool IsReachable(PeerProgress peer) => peer.MayBeWaitedFor && IsHeard(peer);
+    private bool IsReachable(PeerProgress peer) => peer.MayBeWaitedFor && state.IsHeard(peer);
 }

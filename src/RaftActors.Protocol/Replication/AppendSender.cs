@@ -1,0 +1,236 @@
+namespace RaftActors.Protocol;
+
+/// <summary>Sends a leader's appends, heartbeats and commit notices, as far as each peer's window and the <see cref="SendPolicy"/> allow.</summary>
+internal sealed class AppendSender(RaftState state, SendPolicy policy)
+{
+    public void SendAppends(Leadership leadership)
+    {
+        AppendEntries? latest = null;
+        foreach (PeerProgress peer in leadership.Peers)
+        {
+            latest = SendAppends(leadership, peer, latest);
+        }
+    }
+
+    /// <summary>Sends what the peer lacks, as far as its window allows (thesis section 10.2.1).</summary>
+    /// <param name="leadership">This leader's.</param>
+    /// <param name="peer">Whom to send to.</param>
+    /// <param name="latest">What another peer has been sent at this moment.</param>
+    /// <param name="isUrgent">Somebody waits for this peer, so nothing is coalesced.</param>
+    /// <returns>What was sent last, or <paramref name="latest"/>.</returns>
+    /// <remarks>
+    /// Peers that lack the same get the very same message, token included: the shell has to encode it once. No peer gets it twice, so tokens rise for each of them; and what an answer to a token proves
+    /// (the peer has heard this leader since the token was taken) is true of each.
+    /// </remarks>
+    public AppendEntries? SendAppends(Leadership leadership, PeerProgress peer, AppendEntries? latest = null, bool isUrgent = false)
+    {
+        if (peer.State == PeerState.InstallingSnapshot || peer.IsAnotherIncarnation || peer.Flow.IsHeld)
+        {
+            return latest;
+        }
+
+        if (peer.Next <= state.Log.Base.Index)
+        {
+            BeginInstalling(peer);
+            return latest;
+        }
+
+        if (peer.State == PeerState.Probing)
+        {
+            if (!peer.ProbeIsOut)
+            {
+                // Whether the logs meet there is asked first; then it is worth a read of the disk.
+                peer.HoldProbes();
+                SendAppend(leadership, peer, peer.Next.Previous, peer.Next < state.Log.FirstInMemory ? [] : state.Log.Read(peer.Next, state.Options.MaxAppendBytes));
+            }
+
+            return latest;
+        }
+
+        while (peer.Next <= state.Log.Last.Index && peer.InFlight.HasRoom && !policy.WaitsForMore(leadership, peer, isUrgent))
+        {
+            if (peer.Next < state.Log.FirstInMemory)
+            {
+                state.Reads.Ask(peer.Id, peer.Next, state.Log.FirstInMemory.Previous, state.Options.MaxAppendBytes);
+                return latest;
+            }
+
+            if (latest?.Previous.Index.Next == peer.Next)
+            {
+                SendNext(leadership, peer, latest);
+            }
+            else
+            {
+                latest = SendNext(leadership, peer, state.Log.Read(peer.Next, state.Options.MaxAppendBytes));
+            }
+        }
+
+        return latest;
+    }
+
+    /// <summary>What waited for an answer that has not come.</summary>
+    public void SendLate(Leadership leadership)
+    {
+        foreach (PeerProgress peer in leadership.Peers)
+        {
+            if (peer.State == PeerState.Replicating)
+            {
+                SendAppends(leadership, peer);
+            }
+        }
+    }
+
+    /// <summary>
+    /// An empty append to everybody (Raft paper section 5.2). To a replicating peer it names what that peer has acknowledged, not
+    /// what is in flight: it is answered at once, whatever the peer's disk is doing, and may overtake appends.
+    /// </summary>
+    public void SendHeartbeats(Leadership leadership)
+    {
+        foreach (PeerProgress peer in leadership.Peers)
+        {
+            SendHeartbeat(leadership, peer);
+        }
+    }
+
+    public void SendHeartbeat(Leadership leadership, PeerProgress peer)
+    {
+        if (peer.State == PeerState.Probing)
+        {
+            peer.HoldProbes();
+            SendAppend(leadership, peer, peer.Next.Previous, []);
+        }
+        else
+        {
+            SendAppend(leadership, peer, peer.Match, []);
+        }
+
+        peer.RoundTrip.Asked(leadership.NextToken - 1, state.Now);
+    }
+
+    /// <summary>
+    /// Lets an idle peer apply what is committed without waiting for the heartbeat. While appends are in flight to it, their
+    /// answers come back here, and the appends behind them carry the commit index anyway: so at most one message for
+    /// each answer, and none that would tell nothing new.
+    /// </summary>
+    public void TellCommit(Leadership leadership, PeerProgress peer)
+    {
+        LogIndex news = LogIndex.Min(state.CommitIndex, peer.Match);
+        if (state.Options.CommitNoticesAfterApply && news > leadership.MayBeTold && state.IsApplyingTheLast)
+        {
+            return;
+        }
+
+        bool isIdle = peer.State == PeerState.Replicating && peer.InFlight.Count == 0 && peer.Next > state.Log.Last.Index;
+        if (isIdle && peer.CommitSent < news)
+        {
+            SendAppend(leadership, peer, peer.Match, []);
+        }
+    }
+
+    /// <summary>Something has been kept back for long enough: everybody gets what it lacks. Where a prompt peer is overdue, another one takes its place.</summary>
+    public void OnSparedDue()
+    {
+        Leadership leadership = state.Leadership!;
+        if (!policy.IsQuorumPrompt(leadership))
+        {
+            policy.ReviewSpared(leadership);
+        }
+
+        foreach (PeerProgress peer in leadership.Peers)
+        {
+            SendKept(leadership, peer);
+        }
+    }
+
+    /// <summary>
+    /// Called at the end of every step of a leader. Whatever the step was, a peer that may not be spared any more has what was kept back from it in the same step.
+    /// </summary>
+    public void ContinueSparing(Leadership leadership)
+    {
+        if (state.Timers.IsRunning(RaftTimer.Spared))
+        {
+            SendLate(leadership);
+        }
+    }
+
+    /// <summary>A read waits at this peer until what is committed is applied there, and more will follow: it is not spared.</summary>
+    public void OnReadAt(Leadership leadership, PeerProgress peer)
+    {
+        peer.Flow.ReadAt = state.Now;
+        peer.Flow.IsSpared = false;
+        SendKept(leadership, peer);
+    }
+
+    /// <summary>
+    /// What the peer needs next is no longer in the log (Raft paper section 7). One that is silent gets the snapshot when it has answered a heartbeat.
+    /// </summary>
+    public void BeginInstalling(PeerProgress peer)
+    {
+        if (peer.State == PeerState.Replicating || !peer.ProbeIsOut)
+        {
+            peer.BecomeInstalling(state.Snapshot!.Last);
+            state.Emit(new Effect.SendSnapshot(peer.Id, state.Snapshot));
+        }
+    }
+
+    /// <summary>A peer that was getting a snapshot has what it needs, or cannot get it now.</summary>
+    public void StopInstalling(PeerProgress peer)
+    {
+        if (peer.State == PeerState.InstallingSnapshot)
+        {
+            state.Emit(new Effect.StopSendingSnapshot(peer.Id));
+        }
+    }
+
+    public AppendEntries SendNext(Leadership leadership, PeerProgress peer, IReadOnlyList<EntryBatch> batches)
+    {
+        LogIndex previous = peer.Next.Previous;
+        peer.Sent(batches[^1].LastIndex, BytesOf(batches), state.Now);
+        return SendAppend(leadership, peer, previous, batches);
+    }
+
+    /// <summary>The same for what another peer has been sent.</summary>
+    private void SendNext(Leadership leadership, PeerProgress peer, AppendEntries same)
+    {
+        // Counted, though it has the token that it had for the first.
+        leadership.TakeToken();
+        peer.Sent(same.LastIndex, BytesOf(same.Batches), state.Now);
+        Send(peer, same);
+    }
+
+    public void Send(PeerProgress peer, AppendEntries message)
+    {
+        peer.SentCommit(LogIndex.Min(message.Commit, message.LastIndex));
+        state.Send(peer.Id, message);
+    }
+
+    /// <summary>Somebody waits for this peer: it gets what was kept back from it.</summary>
+    private void SendKept(Leadership leadership, PeerProgress peer)
+    {
+        if (state.Options.SpareAppendsBelow > 0 && peer.State == PeerState.Replicating)
+        {
+            peer.Flow.OwedUpTo = state.Log.Last.Index;
+            SendAppends(leadership, peer, isUrgent: true);
+        }
+    }
+
+    private AppendEntries SendAppend(Leadership leadership, PeerProgress peer, LogIndex previous, IReadOnlyList<EntryBatch> batches)
+    {
+        // A heartbeat to a peer that is far behind names no entry: it asks for nothing but an answer.
+        EntryId before = previous < state.Log.Base.Index ? EntryId.Zero : state.Log.IdAt(previous);
+        AppendEntries message = new(state.Term, leadership.TakeToken(), before, state.CommitIndex, batches);
+        Send(peer, message);
+        return message;
+    }
+
+    private static long BytesOf(IReadOnlyList<EntryBatch> batches)
+    {
+        long bytes = 0;
+        for (int i = 0; i < batches.Count; i++)
+        {
+            bytes += batches[i].Encoded.Length;
+        }
+
+        return bytes;
+    }
+}
