@@ -1,6 +1,6 @@
 namespace RaftActors.Protocol;
 
-/// <summary>Sends a leader's appends, heartbeats and commit notices, as far as each peer's window and the <see cref="SendPolicy"/> allow.</summary>
+/// <summary>Sends a leader's appends, heartbeats and commit notices, within each peer's window and the send policy.</summary>
 internal sealed class AppendSender(RaftState state, SendPolicy policy)
 {
     public void SendAppends(Leadership leadership)
@@ -19,8 +19,8 @@ internal sealed class AppendSender(RaftState state, SendPolicy policy)
     /// <param name="isUrgent">Somebody waits for this peer, so nothing is coalesced.</param>
     /// <returns>What was sent last, or <paramref name="latest"/>.</returns>
     /// <remarks>
-    /// Peers that lack the same get the very same message, token included: the shell has to encode it once. No peer gets it twice, so tokens rise for each of them; and what an answer to a token proves
-    /// (the peer has heard this leader since the token was taken) is true of each.
+    /// Peers that lack the same entries get the very same message, token included, so the shell encodes it once. No peer gets it twice, so
+    /// tokens rise for each of them, and an answer still proves that the peer has heard this leader since the token was taken.
     /// </remarks>
     public AppendEntries? SendAppends(Leadership leadership, PeerProgress peer, AppendEntries? latest = null, bool isUrgent = false)
     {
@@ -41,7 +41,8 @@ internal sealed class AppendSender(RaftState state, SendPolicy policy)
             {
                 // Whether the logs meet there is asked first; then it is worth a read of the disk.
                 peer.HoldProbes();
-                SendAppend(leadership, peer, peer.Next.Previous, peer.Next < state.Log.FirstInMemory ? [] : state.Log.Read(peer.Next, state.Options.MaxAppendBytes));
+                bool isInMemory = peer.Next >= state.Log.FirstInMemory;
+                SendAppend(leadership, peer, peer.Next.Previous, isInMemory ? state.Log.Read(peer.Next, state.Options.MaxAppendBytes) : []);
             }
 
             return latest;
@@ -127,7 +128,7 @@ internal sealed class AppendSender(RaftState state, SendPolicy policy)
         }
     }
 
-    /// <summary>Something has been kept back for long enough: everybody gets what it lacks. Where a prompt peer is overdue, another one takes its place.</summary>
+    /// <summary>Entries have been deferred long enough: every peer gets what it lacks. An overdue prompt peer is replaced.</summary>
     public void OnSparedDue()
     {
         Leadership leadership = state.Leadership!;
@@ -143,7 +144,7 @@ internal sealed class AppendSender(RaftState state, SendPolicy policy)
     }
 
     /// <summary>
-    /// Called at the end of every step of a leader. Whatever the step was, a peer that may not be spared any more has what was kept back from it in the same step.
+    /// Called at the end of every step of a leader, so that a peer that may no longer be spared gets its entries in the same step.
     /// </summary>
     public void ContinueSparing(Leadership leadership)
     {
@@ -162,7 +163,7 @@ internal sealed class AppendSender(RaftState state, SendPolicy policy)
     }
 
     /// <summary>
-    /// What the peer needs next is no longer in the log (Raft paper section 7). One that is silent gets the snapshot when it has answered a heartbeat.
+    /// What the peer needs next is no longer in the log (Raft paper section 7). A silent peer has to answer a heartbeat first.
     /// </summary>
     public void BeginInstalling(PeerProgress peer)
     {

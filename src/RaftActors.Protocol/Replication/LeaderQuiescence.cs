@@ -95,7 +95,8 @@ internal sealed class LeaderQuiescence(RaftState state, AppendSender sender)
         {
             if (ready.Contains(peer.Id))
             {
-                sender.Send(peer, new AppendEntries(state.Term, leadership.TakeToken(), state.Log.Last, state.CommitIndex, []) { Quiesces = true });
+                AppendEntries last = new(state.Term, leadership.TakeToken(), state.Log.Last, state.CommitIndex, []) { Quiesces = true };
+                sender.Send(peer, last);
             }
         }
 

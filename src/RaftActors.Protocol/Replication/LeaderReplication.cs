@@ -325,7 +325,8 @@ internal sealed class LeaderReplication
     {
         if (_state.Options.FullConsensus)
         {
-            _fullConsensus.Review(leadership, CommitRule.Advance(_state.Log, _state.Term, _state.CommitIndex, HighestOnDisks(QuorumKind.Commit)));
+            LogIndex possible = CommitRule.Advance(_state.Log, _state.Term, _state.CommitIndex, HighestOnDisks(QuorumKind.Commit));
+            _fullConsensus.Review(leadership, possible);
             TryCommit();
             leadership.CommittedBefore = _state.CommitIndex;
         }

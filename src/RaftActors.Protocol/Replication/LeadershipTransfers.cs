@@ -145,7 +145,8 @@ internal sealed class LeadershipTransfers(RaftState state, RoleTransitions roles
         {
             // The target may win at any moment now, and would take the outcome of new proposals with it.
             bool needsTime = transfer is { ProbeToken: not null, IsAsked: false };
-            transfer = transfer with { IsAsked = true, EndsAt = needsTime ? state.Now + state.Options.ElectionTimeoutMax : transfer.EndsAt };
+            TimeSpan endsAt = needsTime ? state.Now + state.Options.ElectionTimeoutMax : transfer.EndsAt;
+            transfer = transfer with { IsAsked = true, EndsAt = endsAt };
             Ask(leadership, target.Id);
         }
 
@@ -189,7 +190,8 @@ internal sealed class LeadershipTransfers(RaftState state, RoleTransitions roles
         }
 
         bool IsUpToDate(PeerProgress peer) => succession.HasWholeLog(peer) && state.IsHeard(peer);
-        PeerProgress? next = succession.Best(leadership, p => IsUpToDate(p) && p.Id != care.Target) ?? succession.Best(leadership, IsUpToDate);
+        PeerProgress? next = succession.Best(leadership, p => IsUpToDate(p) && p.Id != care.Target)
+            ?? succession.Best(leadership, IsUpToDate);
 
         // Where every state machine has stopped, operators need a full voter as leader to skip an entry or change the membership.
         if (next is null && succession.Best(leadership, state.IsHeard) is null)

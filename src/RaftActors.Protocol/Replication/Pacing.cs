@@ -7,7 +7,8 @@ namespace RaftActors.Protocol;
 internal sealed class Pacing(RaftState state)
 {
     public static bool IsOn(RaftOptions options) =>
-        options.PaceLagEntries > 0 || options.PaceLagBytes > 0 || options.PaceLagTime > TimeSpan.Zero || options.PaceApplyTime > TimeSpan.Zero;
+        options.PaceLagEntries > 0 || options.PaceLagBytes > 0
+        || options.PaceLagTime > TimeSpan.Zero || options.PaceApplyTime > TimeSpan.Zero;
 
     /// <summary>Why a leader takes in nothing now, although its log has room; null when it does.</summary>
     public ProposalRefusal? WhyTooFast(out string? reason)
@@ -16,7 +17,8 @@ internal sealed class Pacing(RaftState state)
         if (state.IsApplyQueueFull)
         {
             long behind = Math.Max(0, state.CommitIndex - state.Log.DurableIndex);
-            reason = $"the state machine has {state.CommitIndex - state.AppliedIndex} committed entries to apply, and this member's disk lacks {behind} (max-unapplied-entries, max-unapplied-bytes)";
+            reason = $"the state machine has {state.CommitIndex - state.AppliedIndex} committed entries to apply, "
+                + $"and this member's disk lacks {behind} (max-unapplied-entries, max-unapplied-bytes)";
         }
         else if (IsOn(state.Options))
         {
@@ -61,7 +63,8 @@ internal sealed class Pacing(RaftState state)
             return $"member {peer.Id} is {bytes} bytes behind (pace-lag-bytes)";
         }
 
-        if (options.PaceLagTime > TimeSpan.Zero && peer.Flow.LagTime(peer.Match, state.Log.Last.Index, state.Now) is TimeSpan time && time >= options.PaceLagTime)
+        if (options.PaceLagTime > TimeSpan.Zero
+            && peer.Flow.LagTime(peer.Match, state.Log.Last.Index, state.Now) is TimeSpan time && time >= options.PaceLagTime)
         {
             return $"member {peer.Id} has lacked entries for {time.TotalSeconds:0.0} s (pace-lag-time)";
         }

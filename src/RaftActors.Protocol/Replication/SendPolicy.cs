@@ -10,15 +10,16 @@ namespace RaftActors.Protocol;
 /// </remarks>
 internal sealed class SendPolicy(RaftState state)
 {
-    /// <summary>So many batches must fit into a portion, or little is gained by making one of them: it is a copy, and the prompt peers share one.</summary>
+    /// <summary>A deferred append must hold this many batches, or copying them costs more than it saves.</summary>
     private const int LeastBatches = 6;
 
     /// <summary>How long anything is kept back, and how long a prompt peer may take for its answer.</summary>
-    private TimeSpan SparePatience => TimeSpan.FromTicks(Math.Min(state.Options.SpareAppendsFor.Ticks, state.Options.HeartbeatInterval.Ticks));
+    private TimeSpan SparePatience =>
+        TimeSpan.FromTicks(Math.Min(state.Options.SpareAppendsFor.Ticks, state.Options.HeartbeatInterval.Ticks));
 
     /// <summary>
-    /// What the peer lacks is little, and the answer to what is under way will be here soon: then it goes as one append with what comes until then. Clients that would be served in turns, each with a write and a sync
-    /// on every disk, are served together. Where the answer is late something may be lost, and the next append would show it. One that is spared waits even when nothing is under way.
+    /// The peer lacks little, and the answer to what is in flight will come soon: what arrives until then goes as one append, with one
+    /// sync. If the answer is late, something may be lost, and the next append shows it. A spared peer waits even with nothing in flight.
     /// </summary>
     public bool WaitsForMore(Leadership leadership, PeerProgress peer, bool isUrgent) =>
         IsSpared(leadership, peer)
@@ -43,7 +44,12 @@ internal sealed class SendPolicy(RaftState state)
 
         int ownPriority = state.Membership.Find(state.Self)?.Priority ?? 0;
         PeerProgress[] leastWanted =
-            [.. leadership.Peers.ToArray().OrderByDescending(p => IsPrompt(p) ? p.InFlight.AnswerTime.Ticks * (p.Flow.IsSpared ? 2 : 1) : long.MaxValue).ThenByDescending(p => p.Flow.IsSpared).ThenByDescending(p => p.Id)];
+        [
+            .. leadership.Peers.ToArray()
+                .OrderByDescending(p => IsPrompt(p) ? p.InFlight.AnswerTime.Ticks * (p.Flow.IsSpared ? 2 : 1) : long.MaxValue)
+                .ThenByDescending(p => p.Flow.IsSpared)
+                .ThenByDescending(p => p.Id),
+        ];
         SpareNobody(leadership);
         foreach (PeerProgress peer in leastWanted)
         {
@@ -57,7 +63,8 @@ internal sealed class SendPolicy(RaftState state)
     }
 
     /// <summary>
-    /// Those that are prompt and not spared are enough to commit. The leader's own disk counts with them when clients' answers wait for it in any case: with <see cref="RaftOptions.ApplyBeforeOwnDisk"/> they do not.
+    /// The prompt peers that are not spared are enough to commit. The leader's own disk counts with them if results wait for it anyway,
+    /// which they do not with <see cref="RaftOptions.ApplyBeforeOwnDisk"/>.
     /// </summary>
     public bool IsQuorumPrompt(Leadership leadership) =>
         JointQuorum.HighestReached(state.Membership, QuorumKind.Commit, (Policy: this, leadership), static (leader, id) =>
@@ -85,7 +92,8 @@ internal sealed class SendPolicy(RaftState state)
         bool isSpared = !peer.IsLeaving
             && IsNear(peer)
             && state.Log.BytesBehind(peer.Next.Previous) < state.Options.SpareAppendsBelow
-            && state.Log.BatchAt(state.Log.Last.Index) is { } newest && newest.Encoded.Length * (long)LeastBatches <= state.Options.SpareAppendsBelow
+            && state.Log.BatchAt(state.Log.Last.Index) is { } newest
+            && newest.Encoded.Length * (long)LeastBatches <= state.Options.SpareAppendsBelow
             && MaySpare(leadership)
             && IsQuorumPrompt(leadership);
         if (!isSpared)

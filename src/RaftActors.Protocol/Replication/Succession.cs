@@ -61,7 +61,8 @@ internal sealed class Succession(RaftState state)
         return Best(leadership, state.IsHeard) is not null && JointQuorum.Count(state.Membership, votes) == QuorumOutcome.Won;
     }
 
-    public bool IsElectable(PeerProgress peer) => state.Membership.Find(peer.Id) is { Kind: MemberKind.Voter } && !peer.IsAnotherIncarnation;
+    public bool IsElectable(PeerProgress peer) =>
+        state.Membership.Find(peer.Id) is { Kind: MemberKind.Voter } && !peer.IsAnotherIncarnation;
 
     public bool HasWholeLog(PeerProgress peer) => peer.Match == state.Log.Last.Index;
 
@@ -77,7 +78,7 @@ internal sealed class Succession(RaftState state)
         return peer.Flow.LastApplied >= leadership.Applied.Before(peer.Flow.LastToken);
     }
 
-    private (bool CanServe, bool IsHeard, int Fitness, long Match, int Priority, long HeardAt) Rank(Leadership leadership, PeerProgress peer) =>
+    private (bool, bool, int, long, int, long) Rank(Leadership leadership, PeerProgress peer) =>
     (
         CanServe(leadership, peer),
         state.IsHeard(peer),

@@ -171,7 +171,7 @@ internal sealed partial class RaftState
     /// <summary>The stream went on without this member, as a member of it has said. Forgotten when a leader turns up.</summary>
     public bool WasRemoved { get; set; }
 
-    /// <summary>Learners have no vote, and a log-only member has nothing that it could serve clients with; but see <see cref="IsLogOnlyVoter"/>.</summary>
+    /// <summary>Learners have no vote, and a log-only member serves no clients; but see <see cref="IsLogOnlyVoter"/>.</summary>
     /// <remarks>
     /// Who loses that right keeps it until the entry that says so is committed: it may be the only one whose log is long enough to bring the others to it (thesis
     /// section 4.2.2, "a server that is not part of its own latest configuration should still start new elections").

@@ -279,7 +279,8 @@ public sealed class CoreCluster
     {
         OperatorRequest request = new(++_ticket);
         Requests.Add(request);
-        at.Submit(request, new RaftInput.TransferLeadership(request.Ticket, target, SimulationProfile.ElectionTimeoutMin) { IsOptional = true });
+        RaftInput.TransferLeadership transfer = new(request.Ticket, target, SimulationProfile.ElectionTimeoutMin) { IsOptional = true };
+        at.Submit(request, transfer);
     }
 
     /// <summary>An operator forces a recovery on a survivor, and has asked all of them how far they are.</summary>

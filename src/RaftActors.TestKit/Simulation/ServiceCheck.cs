@@ -57,7 +57,8 @@ internal sealed class ServiceCheck(CoreCluster cluster, SimulationSchedule sched
         }
 
         // A hanging follower stops taking entries when its apply queue is full, and is then missing from the quorum.
-        SimulatedMember[] hanging = [.. members.Where(m => m.Hangs && m.Core!.Options is not { MaxUnappliedEntries: > 999, MaxUnappliedBytes: > 9999 })];
+        SimulatedMember[] hanging =
+            [.. members.Where(m => m.Hangs && m.Core!.Options is not { MaxUnappliedEntries: > 999, MaxUnappliedBytes: > 9999 })];
         Array.ForEach(hanging, m => m.FailStateMachine());
         if (cluster.Leader is { } leader && leader != healthy && HasQuorumWithout(leader) && _random.Chance(0.6))
         {

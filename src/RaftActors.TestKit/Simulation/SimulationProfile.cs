@@ -17,7 +17,11 @@ public sealed record SimulationProfile
     /// unfit: state machines that stop or hang, storage that a leader cannot read, balancing. defaults: everything, with quiescence,
     /// coalescing and deferred appends on together, as the runtime's reference.conf has them.
     /// </remarks>
-    public static IReadOnlyList<string> Names { get; } = ["all", "calm", "network", "storage", "time", "crashes", "operators", "sessions", "quorums", "disasters", "losses", "leases", "consensus", "ahead", "strangers", "edits", "unfit", "defaults", "restores"];
+    public static IReadOnlyList<string> Names { get; } =
+    [
+        "all", "calm", "network", "storage", "time", "crashes", "operators", "sessions", "quorums", "disasters", "losses", "leases",
+        "consensus", "ahead", "strangers", "edits", "unfit", "defaults", "restores",
+    ];
 
     /// <summary>Members that vote and apply.</summary>
     public int Voters { get; init; } = 3;

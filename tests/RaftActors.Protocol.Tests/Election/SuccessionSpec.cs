@@ -150,8 +150,9 @@ public sealed class SuccessionSpec
 
     private static void Reply(CoreDriver leader, uint from, long applied, Fitness fitness = Fitness.Fit) => leader.Receive(
         from,
-        new AppendEntriesReply(leader.Core.Term, leader.LastTokenTo(from), true, leader.Core.LastEntry.Index, Applied: new LogIndex(applied))
+        new AppendEntriesReply(leader.Core.Term, leader.LastTokenTo(from), true, leader.Core.LastEntry.Index)
         {
+            Applied = new LogIndex(applied),
             Fitness = fitness,
         });
 }

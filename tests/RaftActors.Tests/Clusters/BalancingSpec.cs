@@ -28,7 +28,8 @@ public sealed class BalancingSpec
         VirtualNode crowded = cluster.Leader();
         VirtualNode target = cluster.Nodes.First(n => n != crowded);
         Dictionary<NodeId, RaftStream[]> streams = cluster.Nodes.ToDictionary(
-            n => n.Id, n => (RaftStream[])[n.Stream, .. Enumerable.Range(1, Streams - 1).Select(i => n.AddStream(new StreamId(100 + (uint)i)))]);
+            n => n.Id,
+            n => (RaftStream[])[n.Stream, .. Enumerable.Range(1, Streams - 1).Select(i => n.AddStream(new StreamId(100 + (uint)i)))]);
         for (int i = 0; i < Streams; i++)
         {
             NodeId leader = cluster.Until(() => cluster.Wait(streams[crowded.Id][i].GetStatusAsync()), s => s.IsReady).Leader;
@@ -45,7 +46,9 @@ public sealed class BalancingSpec
             ProposalAnswer[] answers = cluster.WaitAll(entrances.Select(s => s.ProposeAsync(Encoding.UTF8.GetBytes("write"))));
             Assert.All(answers, answer => Assert.IsType<ProposalCommitted>(answer));
             Assert.InRange(cluster.Local.Now - sent, TimeSpan.Zero, TimeSpan.FromMilliseconds(150));
-            cluster.Advance(cluster.Local.Now < end - TimeSpan.FromSeconds(8) ? TimeSpan.FromMilliseconds(200) : TimeSpan.FromMilliseconds(5));
+
+            // Busy from the time at which the balancer may first move a leader.
+            cluster.Advance(TimeSpan.FromMilliseconds(cluster.Local.Now < end - TimeSpan.FromSeconds(8) ? 200 : 5));
         }
 
         NodeId[] leaders = [.. streams[crowded.Id].Select(s => cluster.Wait(s.GetStatusAsync()).Leader)];

@@ -67,10 +67,11 @@ public sealed class HealthSpec
         isSecondStart = true;
         VirtualNode restarted = cluster.Restart(follower);
 
-        for (StreamStatus status; (status = restarted.Status()).Health != StreamHealth.Failed; cluster.Advance(TimeSpan.FromMilliseconds(0.1)))
+        for (StreamStatus status = restarted.Status(); status.Health != StreamHealth.Failed; status = restarted.Status())
         {
             Assert.False(status.IsReady);
             Assert.InRange(cluster.Local.Now, TimeSpan.Zero, TimeSpan.FromSeconds(10));
+            cluster.Advance(TimeSpan.FromMilliseconds(0.1));
         }
     }
 

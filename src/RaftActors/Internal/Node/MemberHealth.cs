@@ -133,5 +133,6 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
         ? $"this member has applied {applying.Applied}, and the leader had committed {_leaderHad} when it was met"
         : $"this member has applied {applying.Applied} of the {node.Core.LastEntry.Index} entries in its log since it started";
 
-    private string WithConflicts(string reason) => node.Core.DescribeConflicts(node.Now) is { } conflicts ? $"{reason}; {conflicts}" : reason;
+    private string WithConflicts(string reason) =>
+        node.Core.DescribeConflicts(node.Now) is { } conflicts ? $"{reason}; {conflicts}" : reason;
 }

@@ -13,7 +13,7 @@ internal sealed class UnreadableStorage(INode node, SnapshotSchedule snapshots)
     private TimeSpan? _repairedAt;
     private TimeSpan? _failedAt;
 
-    /// <summary>Failures that follow each other within this time are one incident. It exceeds the core's longest wait for a retry.</summary>
+    /// <summary>Failures within this time of each other are one incident. It exceeds the core's longest wait for a retry.</summary>
     private TimeSpan Incident => 16 * node.Link.Settings.ElectionTimeoutMax;
 
     public void OnSnapshotUnreadable(SnapshotUnreadable unreadable)
@@ -27,7 +27,8 @@ internal sealed class UnreadableStorage(INode node, SnapshotSchedule snapshots)
     {
         if (!IsRecent(_failedAt))
         {
-            LeadershipLogLines.StorageUnreadable(node.Log, node.Link.Id, node.Link.Self, peer, _cause?.Reason ?? "the journal cannot be read");
+            string reason = _cause?.Reason ?? "the journal cannot be read";
+            LeadershipLogLines.StorageUnreadable(node.Log, node.Link.Id, node.Link.Self, peer, reason);
         }
 
         _failedAt = node.Now;

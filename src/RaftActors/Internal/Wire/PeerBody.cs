@@ -283,7 +283,8 @@ internal static class PeerBody
     }
 
     private static long FlagsOf(AppendEntriesReply reply, bool takesUnaddressed) =>
-        (reply.Busy ? FlagBusy : 0) | (takesUnaddressed ? FlagTakesUnaddressed | FlagReadsCompressed : 0) | (reply.MayQuiesce ? FlagMayQuiesce : 0)
+        (reply.Busy ? FlagBusy : 0) | (takesUnaddressed ? FlagTakesUnaddressed | FlagReadsCompressed : 0)
+        | (reply.MayQuiesce ? FlagMayQuiesce : 0)
         | reply.Fitness switch { Fitness.Impaired => FlagImpaired, Fitness.Stopped => FlagStopped, _ => 0 };
 
     private static bool TryDecodeAppendReply(in PeerFrameHeader header, ReadOnlySpan<byte> body, [NotNullWhen(true)] out PeerMessage? message, [NotNullWhen(false)] out string? error)
