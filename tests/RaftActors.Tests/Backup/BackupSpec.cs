@@ -91,6 +91,23 @@ public sealed class BackupSpec
     }
 
     [Fact]
+    public async Task A_log_forwarder_must_get_the_entries_again_that_it_had_not_released()
+    {
+        await using BackupSite site = new();
+        Forwarder forwarder = new();
+        (ActorSystem system, RaftStream stream) = (await site.ClusterAsync(Voters(1), () => forwarder))[0];
+        forwarder.Released = (await WriteAsync(stream, "released")).Index;
+        await WriteAsync(stream, "needed");
+        await RaftBackup.WriteAsync(system, site.File);
+
+        Forwarder restored = new();
+        RaftStream member = (await site.ClusterAsync(Voters(2), () => restored, new RestoreOptions()))[0].Stream;
+
+        Assert.Equal(["needed@3"], await ReadAsync(member));
+        Assert.Equal(forwarder.Released, restored.Released);
+    }
+
+    [Fact]
     public async Task Entries_that_a_later_leader_replaced_must_be_left_out()
     {
         await using BackupSite site = new();
@@ -246,5 +263,16 @@ public sealed class BackupSpec
         BackupException refused = await Assert.ThrowsAsync<BackupException>(() => RaftBackup.WriteAsync(nodes[1].System, site.File));
 
         Assert.Contains("log-only", refused.Message, StringComparison.Ordinal);
+    }
+
+    private sealed class Forwarder() : Ledger(hasSnapshots: true), ILogForwarder
+    {
+        public LogIndex Released { get; set; }
+
+        public LogIndex SnapshotUpTo(LogIndex applied) => Released;
+
+        public void OnBeginBehind(LogIndex index) => Released = index;
+
+        Task IStateMachine.SaveSnapshotAsync(Stream destination, CancellationToken cancellationToken) => Task.CompletedTask;
     }
 }

@@ -3,7 +3,7 @@ using System.Text;
 namespace RaftActors.Tests.Backup;
 
 /// <summary>Keeps its commands as lines of text, each with the version that it was applied under. "poison" makes it fail.</summary>
-internal sealed class Ledger(bool hasSnapshots) : IStateMachine
+internal class Ledger(bool hasSnapshots) : IStateMachine
 {
     private string _text = "";
 

@@ -122,6 +122,24 @@ public sealed class RestoreSpec
         Assert.Empty(await ReadAsync(await StartAsync(system, Voters(1), () => new Ledger(true))));
     }
 
+    [Fact]
+    public async Task A_configured_stream_must_get_its_configured_kinds_and_any_other_all_nodes_as_voters()
+    {
+        await using BackupSite site = new();
+        StreamId second = await BackUpAsync(site, hasSnapshots: false);
+        ActorSystem system = site.Node(1, """
+            raft-actors.nodes { 1 = "n1:1", 2 = "n2:1" }
+            raft-actors.streams = [ { id = 7, state-machine = "RaftActors.ChainedHashStateMachine, RaftActors", members.2.kind = learner } ]
+            """);
+
+        await RaftBackup.RestoreAsync(system, [site.File]);
+
+        RaftStream other = await StartAsync(system, Voters(1), () => new Ledger(false), second);
+        Assert.Equal("voters 1,2", (await other.GetStatusAsync()).Membership.ToString());
+        await Poll.UntilAsync(
+            () => RaftStreams.Get(system).GetStatusAsync(), all => all[0].Membership.ToString() == "voters 1 learners 2");
+    }
+
     private static async Task RefusedAsync<T>(string text, Func<Task> restore)
         where T : Exception => Assert.Contains(text, (await Assert.ThrowsAsync<T>(restore)).Message, StringComparison.Ordinal);
 

@@ -1,7 +1,5 @@
-using System.ComponentModel;
 using System.IO.Pipelines;
-using System.Runtime.InteropServices;
-using RaftActors.Journal.Storage;
+using RaftActors.Disk;
 
 namespace RaftActors.Internal.Backup;
 
@@ -34,7 +32,7 @@ internal static class BackupFile
             }
 
             File.Move(temporary, path, overwrite: true);
-            await Task.Run(() => SyncFolder(folder), CancellationToken.None).ConfigureAwait(false);
+            await Task.Run(() => DiskSync.SyncFolder(folder), CancellationToken.None).ConfigureAwait(false);
             return streams;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -109,39 +107,9 @@ internal static class BackupFile
         {
             file.Flush(flushToDisk: true);
         }
-        else if (!(OperatingSystem.IsMacOS() && NativeMethods.Fcntl(file.SafeFileHandle, NativeMethods.FullFsyncMacOs) == 0)
-            && NativeMethods.Fsync(file.SafeFileHandle) != 0)
+        else
         {
-            throw LastError("fsync");
+            DiskSync.Check(DiskSync.Sync((int)file.SafeFileHandle.DangerousGetHandle()), file.Name);
         }
     }
-
-    private static void SyncFolder(string folder)
-    {
-        if (OperatingSystem.IsWindows())
-        {
-            return;
-        }
-
-        int descriptor = NativeMethods.Open(folder, flags: 0);
-        if (descriptor < 0)
-        {
-            throw LastError("opening its folder");
-        }
-
-        try
-        {
-            // Some network file systems cannot sync a folder, and say so.
-            if (NativeMethods.FsyncDescriptor(descriptor) != 0 && Marshal.GetLastPInvokeError() != NativeMethods.ErrorInvalid)
-            {
-                throw LastError("fsync of its folder");
-            }
-        }
-        finally
-        {
-            _ = NativeMethods.Close(descriptor);
-        }
-    }
-
-    private static IOException LastError(string call) => new($"{call} failed: {new Win32Exception(Marshal.GetLastPInvokeError()).Message}");
 }

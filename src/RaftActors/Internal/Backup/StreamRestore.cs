@@ -21,8 +21,6 @@ internal sealed class StreamRestore(
 {
     private const int WriteBytes = 1 << 20;
 
-    private static readonly NodeId Unfinished = new(uint.MaxValue);
-
     private readonly ulong _incarnation = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))) | 1;
     private readonly BatchJoiner _joiner = BatchJoiner.For(settings);
     private List<RaftEvent> _pending = [];
@@ -35,6 +33,8 @@ internal sealed class StreamRestore(
     public StreamBackup Backup => backup;
 
     public StreamMembership Membership => membership;
+
+    private NodeId Unfinished => new(node.Value == uint.MaxValue ? uint.MaxValue - 1 : uint.MaxValue);
 
     private string PersistenceId => LogActor.PersistenceIdOf(backup.Id, node);
 
@@ -52,7 +52,7 @@ internal sealed class StreamRestore(
     public async Task<bool> IsFreeAsync(CancellationToken cancellation)
     {
         RestoreJournal.Contents contents = await OpenAsync(cancellation).ConfigureAwait(false);
-        _mustErase = contents.Founding?.Node == Unfinished && node != Unfinished;
+        _mustErase = contents.Founding?.Node == Unfinished;
         return _mustErase || (contents.IsEmpty
             && (!HasSnapshot || await Snapshots.NewestBelowAsync(SnapshotStorage.Highest).ConfigureAwait(false) == LogIndex.Zero));
     }
