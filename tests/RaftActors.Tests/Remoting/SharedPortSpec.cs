@@ -1,5 +1,8 @@
+using System.Net;
+using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Configuration;
+using RaftActors.Internal.Wire;
 using RaftActors.Remoting;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Support;
@@ -23,6 +26,44 @@ public sealed class SharedPortSpec
         Assert.Contains($"'{port}'", refused.Message, StringComparison.Ordinal);
         Assert.Contains("in use by another process", refused.Message, StringComparison.Ordinal);
         await Task.WhenAll(first.Terminate(), second.Terminate());
+    }
+
+    [Fact]
+    public async Task Port_with_one_listener_for_each_address_must_be_accepted_while_other_sockets_open_and_close()
+    {
+        // Linux hands out its socket table in parts, and may repeat a socket at each seam. All of 127.0.0.0/8 is local there.
+        int port = FreePort.Next();
+        Config config = ConfigurationFactory.ParseString($"akka.remote.dot-netty.tcp.port = {port}");
+        TcpListener[] listeners = [.. Enumerable.Range(1, OperatingSystem.IsLinux() ? 250 : 1).Select(host => Listen(host, port))];
+        using CancellationTokenSource enough = new();
+        Task churn = Task.Factory.StartNew(
+            () =>
+            {
+                while (!enough.IsCancellationRequested)
+                {
+                    Array.ForEach([.. Enumerable.Range(0, 100).Select(_ => Listen(1, 0))], listener => listener.Dispose());
+                }
+            },
+            CancellationToken.None,
+            TaskCreationOptions.LongRunning,
+            TaskScheduler.Default);
+        try
+        {
+            Assert.All(Enumerable.Range(0, 25), _ => SharedPort.Refuse(config));
+        }
+        finally
+        {
+            await enough.CancelAsync();
+            await churn;
+            Array.ForEach(listeners, listener => listener.Dispose());
+        }
+
+        static TcpListener Listen(int host, int port)
+        {
+            TcpListener listener = new(new IPAddress([127, 0, 0, (byte)host]), port);
+            listener.Start();
+            return listener;
+        }
     }
 
     [Fact]

@@ -12,6 +12,7 @@ namespace RaftActors.Internal.Wire;
 internal static class SharedPort
 {
     private const string Key = "akka.remote.dot-netty.tcp.port";
+    private static readonly string[] LinuxTables = ["/proc/net/tcp", "/proc/net/tcp6"];
 
     /// <exception cref="RaftConfigurationException">Another socket listens at the same address.</exception>
     public static void Refuse(Config config)
@@ -30,12 +31,34 @@ internal static class SharedPort
     {
         try
         {
-            return IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners().Where(l => l.Port == port).GroupBy(l => l).Any(g => g.Count() > 1);
+            IEnumerable<string> addresses = OperatingSystem.IsLinux()
+                ? LinuxTables.Where(File.Exists).SelectMany(table => LinuxListeners(table, port))
+                : IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners().Where(l => l.Port == port).Select(l => l.ToString());
+            return addresses.CountBy(address => address, StringComparer.Ordinal).Any(count => count.Value > 1);
         }
-        catch (Exception e) when (e is NetworkInformationException or PlatformNotSupportedException)
+        catch (Exception e) when (e is NetworkInformationException or PlatformNotSupportedException or IOException
+            or UnauthorizedAccessException)
         {
             // A sandbox that does not show the sockets of the machine.
             return false;
         }
+    }
+
+    /// <summary>
+    /// The local address of each socket that listens at the port. The table is no snapshot: it can list a socket twice while others open
+    /// and close, so sockets are told apart by their inodes, which .NET does not expose.
+    /// </summary>
+    private static IEnumerable<string> LinuxListeners(string table, int port)
+    {
+        const int Address = 1;
+        const int State = 3;
+        const int Inode = 9;
+        const string Listening = "0A";
+        string suffix = string.Create(CultureInfo.InvariantCulture, $":{port:X4}");
+        return File.ReadLines(table)
+            .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+            .Where(row => row.Length > Inode && row[State] is Listening && row[Address].EndsWith(suffix, StringComparison.Ordinal))
+            .DistinctBy(row => row[Inode], StringComparer.Ordinal)
+            .Select(row => row[Address]);
     }
 }
