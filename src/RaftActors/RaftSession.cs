@@ -103,6 +103,13 @@ public sealed class RaftSession : IAsyncDisposable
 
     private void Tell(ClientRequest request)
     {
+        if (_fate is { IsOver: true, HasEnded: false } && request is SessionCommand)
+        {
+            // The actor is about to stop, and its mailbox would give another reason.
+            request.Abandon("the session is over", RefusalCode.SessionExpired);
+            return;
+        }
+
         if (!_fate.HasEnded)
         {
             _actor.Tell(request, ActorRefs.NoSender);

@@ -114,6 +114,30 @@ public sealed class ClientSessionSpec
         Assert.Equal(0, node.Status().Sessions);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Expired_session_that_is_not_disposed_must_release_its_actor(bool isUsed)
+    {
+        using VirtualCluster cluster = new("max-sessions = 1", members: 1);
+        VirtualNode node = cluster.Leader();
+        RaftSession evicted = cluster.Wait(node.Stream.OpenSessionAsync());
+        Assert.NotNull(node.Child("session-1"));
+        cluster.Wait(node.Stream.OpenSessionAsync());
+        if (isUsed)
+        {
+            Assert.Equal(RefusalCode.SessionExpired, Refusal(cluster.Wait(evicted.ProposeAsync("a"u8.ToArray()))));
+        }
+
+        cluster.Until(() => evicted.IsOver);
+        Assert.Equal(RefusalCode.SessionExpired, Refusal(cluster.Wait(evicted.ProposeAsync("b"u8.ToArray()))));
+        cluster.Advance(TimeSpan.FromSeconds(1));
+        Assert.Throws<InvalidOperationException>(() => node.Child("session-1"));
+        Assert.Equal(RefusalCode.SessionExpired, Refusal(cluster.Wait(evicted.ProposeAsync("c"u8.ToArray()))));
+        cluster.Wait(evicted.CloseAsync());
+        Assert.Equal(0, node.Status().Queues.OpenRequests);
+    }
+
     [Fact]
     public void Impossible_requests_must_be_refused_before_they_cost_anything()
     {

@@ -31,6 +31,12 @@ internal sealed partial class SessionActor
         {
             OnOpening(answer);
         }
+        else if (_fate.IsOver)
+        {
+            // Nothing is left to keep alive. Commands that are under way still get their own answers.
+            CloseWhenIdle();
+            return;
+        }
         else if (IsClosing)
         {
             // Whatever the answer: what is not closed expires.
@@ -132,6 +138,12 @@ internal sealed partial class SessionActor
     /// <summary>The session is gone. What is under way gets its own answers; what waits has none to wait for.</summary>
     private void Expire()
     {
+        if (!_fate.IsOver)
+        {
+            // Its client may never dispose it. This request queues behind the commands in the mailbox, so they learn the true reason.
+            Self.Tell(new PendingSessionClose());
+        }
+
         _fate.IsOver = true;
         _controlRetryAt = TimeSpan.Zero;
         while (_waiting.TryDequeue(out SessionCommand? command))
