@@ -7,6 +7,7 @@ using Akka.Persistence;
 using Akka.Persistence.Snapshot;
 using RaftActors.Journal.Snapshots;
 using RaftActors.Journal.Storage;
+using RaftActors.Storage;
 using SnapshotEntry = RaftActors.Journal.Snapshots.SnapshotEntry;
 
 namespace RaftActors.Journal;
@@ -123,8 +124,9 @@ public sealed class FileSnapshotStore : SnapshotStore
                 object snapshot = _system.Serialization.Deserialize(payload, header.SerializerId, header.Manifest);
                 return new SelectedSnapshot(new SnapshotMetadata(persistenceId, entry.SequenceNr, new DateTime(entry.Ticks, DateTimeKind.Utc)), snapshot);
             }
-            catch (Exception e)
+            catch (Exception e) when (!Shortages.IsAny(e))
             {
+                // A shortage says nothing about the file, so it fails the load and does not lead to an older snapshot.
                 LogLine.SnapshotUnusable(entry.Path, persistenceId, e).WriteTo(_log);
                 last = e;
             }

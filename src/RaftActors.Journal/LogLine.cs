@@ -53,6 +53,13 @@ internal sealed record LogLine(int Id, LogLevel Level, string Template, params o
     public static LogLine SnapshotFilesNotRemoved(string reason) => new(
         110, LogLevel.WarningLevel, "Temporary snapshot files could not be removed: {Reason}", reason);
 
+    public static LogLine WritePostponed(string directory, string reason) => new(
+        111, LogLevel.WarningLevel,
+        "The journal in {Directory} cannot complete a write, and refuses further writes until it can: {Reason}", directory, reason);
+
+    public static LogLine WritesAgain(string directory) => new(
+        112, LogLevel.InfoLevel, "The journal in {Directory} has completed the postponed write, and accepts writes again.", directory);
+
     public void WriteTo(ILoggingAdapter log) => log.Event(Id).Log(Level, Cause, Template, Values);
 
     public override string ToString() =>

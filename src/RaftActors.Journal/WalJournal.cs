@@ -241,7 +241,8 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
             : _opened is null
                 ? (PersistenceHealthStatus.Degraded, $"The journal in {_settings.Directory} is being opened.", null)
                 : _opened.Trouble is { } trouble
-                    ? (trouble is JournalFullException ? PersistenceHealthStatus.Degraded : PersistenceHealthStatus.Unhealthy, trouble.Message, trouble)
+                    ? (trouble is JournalFailedException ? PersistenceHealthStatus.Unhealthy : PersistenceHealthStatus.Degraded,
+                        trouble.Message, trouble)
                     : (PersistenceHealthStatus.Healthy, "Ok", (Exception?)null);
         return new PersistenceHealthCheckResult(status, text, reason, ImmutableDictionary<string, object>.Empty.Add("journal", Self.Path.Name));
     }

@@ -10,6 +10,9 @@ internal sealed class FaultyFiles : IFileSystem
 
     public bool FailSync { get; set; }
 
+    /// <summary>The system's error for <see cref="FailSync"/>, <see cref="FailDirectorySync"/> and <see cref="ShortWrite"/>.</summary>
+    public int Error { get; set; } = 5;
+
     public bool FailDirectorySync { get; set; }
 
     /// <summary>Files whose name ends so are neither renamed nor deleted.</summary>
@@ -69,7 +72,7 @@ internal sealed class FaultyFiles : IFileSystem
     {
         if (FailDirectorySync)
         {
-            throw new StorageException("Sync of the directory", path, 5);
+            throw new StorageException("Sync of the directory", path, Error);
         }
 
         _real.SyncDirectory(path);
@@ -98,7 +101,7 @@ internal sealed class FaultyFiles : IFileSystem
             if (faults.ShortWrite is { } length)
             {
                 real.Write(bytes[..Math.Min(length, bytes.Length)], offset);
-                throw new StorageException("Write", _path, 5);
+                throw new StorageException("Write", _path, faults.Error);
             }
 
             real.Write(bytes, offset);
@@ -110,7 +113,7 @@ internal sealed class FaultyFiles : IFileSystem
             faults.SyncGate.Wait();
             if (faults.FailSync)
             {
-                throw new StorageException("Sync", _path, 5);
+                throw new StorageException("Sync", _path, faults.Error);
             }
 
             real.Sync(metadata);
@@ -136,7 +139,7 @@ internal sealed class FaultyFiles : IFileSystem
             if (faults.ShortWrite is { } length)
             {
                 real.Write(blocks[..Math.Min(length & -4096, blocks.Length)], offset);
-                throw new StorageException("Write", path, 5);
+                throw new StorageException("Write", path, faults.Error);
             }
 
             if (faults.BlockError is { } error)

@@ -4,26 +4,48 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace RaftActors.Hosting.Health;
 
-/// <summary>What a load balancer or an orchestrator may act on.</summary>
+/// <summary>What a load balancer or an orchestrator may act on. docs/MONITORING.md classifies every state.</summary>
 internal static class RaftHealth
 {
-    /// <summary>The node answers: restart it when this fails for long.</summary>
+    /// <summary>Fails when only a restart of the process cures a stream.</summary>
     public static async Task<HealthCheckResult> IsLiveAsync(ActorSystem system, ActorRegistry registry, CancellationToken cancellationToken)
     {
-        IReadOnlyList<StreamStatus> all = await RaftStreams.Get(system).GetStatusAsync(cancellationToken).ConfigureAwait(false);
-        return HealthCheckResult.Healthy($"{all.Count} streams answer", DataOf(all));
+        RaftStreams streams = RaftStreams.Get(system);
+        IReadOnlyList<StreamStatus> all = await streams.GetStatusAsync(cancellationToken).ConfigureAwait(false);
+        return streams.Liveness.Faults is { Count: > 0 } faults
+            ? HealthCheckResult.Unhealthy($"restart the process: {string.Join("; ", faults)}", data: DataOf(all))
+            : HealthCheckResult.Healthy($"{all.Count} streams answer", DataOf(all));
     }
 
-    /// <summary>Every stream has a leader and this member takes part: send requests elsewhere while this fails.</summary>
-    public static async Task<HealthCheckResult> IsReadyAsync(ActorSystem system, ActorRegistry registry, CancellationToken cancellationToken)
+    /// <summary>Fails while a stream cannot serve here, and is degraded while one serves but needs an operator.</summary>
+    public static async Task<HealthCheckResult> IsReadyAsync(
+        ActorSystem system, ActorRegistry registry, CancellationToken cancellationToken)
     {
-        IReadOnlyList<StreamStatus> all = await RaftStreams.Get(system).GetStatusAsync(cancellationToken).ConfigureAwait(false);
-        StreamStatus[] waiting = [.. all.Where(s => !s.IsReady)];
-        return waiting.Length == 0
-            ? HealthCheckResult.Healthy($"{all.Count} streams are ready", DataOf(all))
-            : HealthCheckResult.Unhealthy(string.Join("; ", waiting.Select(s => $"stream {s.Name ?? s.Stream.ToString()}: {s.HealthReason ?? s.Health.ToString()}")), data: DataOf(all));
+        RaftStreams streams = RaftStreams.Get(system);
+        IReadOnlyList<StreamStatus> all = await streams.GetStatusAsync(cancellationToken).ConfigureAwait(false);
+        string[] reasons = [.. all.Where(s => !s.IsReady || s.Health != StreamHealth.Healthy).Select(Describe)];
+
+        // A stream whose actor has crashed has no status any more.
+        IReadOnlyList<string> faults = streams.Liveness.Faults;
+        HealthStatus status = faults.Count > 0 || all.Any(s => !s.IsReady) ? HealthStatus.Unhealthy
+            : reasons.Length > 0 ? HealthStatus.Degraded
+            : HealthStatus.Healthy;
+        string description = status == HealthStatus.Healthy
+            ? $"{all.Count} streams are ready"
+            : string.Join("; ", reasons.Union(faults, StringComparer.Ordinal));
+        return new HealthCheckResult(status, description, data: DataOf(all));
     }
 
+    private static string NameOf(StreamStatus status) => status.Name ?? status.Stream.ToString();
+
+    private static string Describe(StreamStatus status) =>
+        $"stream {NameOf(status)}: {status.HealthReason ?? status.FailureReason ?? status.Health.ToString()}";
+
+    // One process may run several members of a stream.
     private static Dictionary<string, object> DataOf(IEnumerable<StreamStatus> all) =>
-        all.ToDictionary(s => s.Name ?? s.Stream.ToString(), s => (object)$"{s.Role} in term {s.Term}, applied {s.AppliedIndex} of {s.CommitIndex}");
+        all.GroupBy(NameOf, StringComparer.Ordinal).ToDictionary(
+            members => members.Key,
+            members => (object)string.Join(
+                "; ", members.Select(s => $"{s.Role} in term {s.Term}, applied {s.AppliedIndex} of {s.CommitIndex}")),
+            StringComparer.Ordinal);
 }

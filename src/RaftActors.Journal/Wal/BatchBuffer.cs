@@ -76,6 +76,15 @@ internal sealed class BatchBuffer
         ForgetTexts();
     }
 
+    /// <summary>Copies the large payloads, so that the buffer stays valid after their owners have been answered.</summary>
+    public void CopyPayloads()
+    {
+        for (int i = 0; i < _outside.Count; i++)
+        {
+            _outside[i] = (_outside[i].At, _outside[i].Payload.ToArray());
+        }
+    }
+
     /// <summary>After the write: the next record begins another one.</summary>
     public void Clear()
     {

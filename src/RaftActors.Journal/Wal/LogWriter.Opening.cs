@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using RaftActors.Journal.Storage;
+using RaftActors.Storage;
 
 namespace RaftActors.Journal.Wal;
 
@@ -31,6 +32,7 @@ internal sealed partial class LogWriter
 
     private void Open()
     {
+        Dependencies.Preload();
         _files.CreateDirectory(_settings.Directory);
         _lock = TakeLock(_files, _settings.Directory, _settings.LockTimeout);
         _factory.Adopt();

@@ -12,7 +12,7 @@ internal sealed partial class LogWriter
     private void Reclaim()
     {
         _reclaimAgain = false;
-        if (!_reclaim || _failure is not null)
+        if (!_reclaim || Refusal is not null)
         {
             return;
         }
@@ -110,7 +110,7 @@ internal sealed partial class LogWriter
         }
 
         Flush();
-        return _failure is null && segment.Live == 0;
+        return Refusal is null && segment.Live == 0;
     }
 
     /// <summary>Says what only the dying segments say once more, and then that they are dead.</summary>
@@ -143,7 +143,7 @@ internal sealed partial class LogWriter
 
         _buffer.AddTrim(to);
         Flush();
-        return _failure is null;
+        return Refusal is null;
     }
 
     private void DropTrimmed()

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using RaftActors.Journal.Storage;
+using RaftActors.Storage;
 using RaftActors.Threads;
 
 namespace RaftActors.Journal.Wal;
@@ -8,6 +9,10 @@ namespace RaftActors.Journal.Wal;
 /// Writes the log: a thread of its own takes everything that waits, writes and syncs it as one, and then answers all of it.
 /// A write or sync that fails is final: nobody knows what the disk holds then, and a second sync would not tell.
 /// </summary>
+/// <remarks>
+/// The exception is a write that fails for lack of a resource, before its sync. A part of it may be in the file, so it cannot be taken
+/// back. It is postponed instead: its requests fail, and the same bytes are written again before anything else is.
+/// </remarks>
 internal sealed partial class LogWriter
 {
     private readonly WalSettings _settings;
@@ -29,6 +34,7 @@ internal sealed partial class LogWriter
     private bool _unmarked;
     private long _restsSince;
     private JournalFullException? _full;
+    private JournalException? _postponed;
     private JournalFailedException? _failure;
     private LogState _state = new();
     private Segment _active = null!;
@@ -49,6 +55,8 @@ internal sealed partial class LogWriter
 
     public long Syncs => Volatile.Read(ref _syncs);
 
+    private JournalException? Refusal => _failure ?? _postponed;
+
     private bool WantsMark => _unmarked && _failure is null && _settings.IdleMark > TimeSpan.Zero;
 
     // Deletions must go through when nothing else does: they are what makes room.
@@ -63,7 +71,7 @@ internal sealed partial class LogWriter
     }
 
     /// <summary>Why it takes no writes at the moment, or any more; null when it does.</summary>
-    public JournalException? Trouble => Volatile.Read(ref _failure) ?? (JournalException?)Volatile.Read(ref _full);
+    public JournalException? Trouble => Volatile.Read(ref _failure) ?? Volatile.Read(ref _postponed) ?? Volatile.Read(ref _full);
 
     public void Submit(Request request)
     {
@@ -93,17 +101,17 @@ internal sealed partial class LogWriter
     }
 
     /// <summary>Done when everything submitted before is answered.</summary>
-    public Task BarrierAsync()
+    public Task BarrierAsync(string persistenceId)
     {
         lock (_gate)
         {
-            if (_unanswered == 0)
+            if (_unanswered == 0 && _postponed is null)
             {
                 return Task.CompletedTask;
             }
         }
 
-        BarrierRequest barrier = new();
+        BarrierRequest barrier = new(persistenceId);
         Submit(barrier);
         return barrier.Done;
     }
@@ -214,14 +222,19 @@ internal sealed partial class LogWriter
             return;
         }
 
+        if (_postponed is not null)
+        {
+            Flush();
+        }
+
         foreach (Request request in requests)
         {
             switch (request)
             {
                 case BarrierRequest:
                     break;
-                case var _ when _failure is not null:
-                    Refuse(request, _failure);
+                case var _ when Refusal is { } refusal:
+                    Refuse(request, refusal);
                     continue;
                 case AppendRequest append when !Append(append):
                 case DeleteRequest delete when !Delete(delete):
@@ -303,16 +316,16 @@ internal sealed partial class LogWriter
             Flush();
         }
 
-        if (_failure is null && !Fits(size, useReserve))
+        if (Refusal is null && !Fits(size, useReserve))
         {
             Flush();
-            if (_failure is null && !Fits(size, useReserve))
+            if (Refusal is null && !Fits(size, useReserve))
             {
                 return Roll(sizeInNewSegment) ?? _failure;
             }
         }
 
-        return _failure;
+        return Refusal;
     }
 
     private bool Fits(long size, bool useReserve) =>
@@ -373,7 +386,7 @@ internal sealed partial class LogWriter
 
     private void Mark(RecordFlags flags)
     {
-        if (_failure is null && _unmarked && Fits(RecordFormat.MarkLength, useReserve: true))
+        if (Refusal is null && _unmarked && Fits(RecordFormat.MarkLength, useReserve: true))
         {
             _buffer.AddMark(flags);
             Flush();
@@ -396,34 +409,69 @@ internal sealed partial class LogWriter
                 Fail(e);
             }
 
-            if (_failure is null)
+            if (Refusal is null)
             {
                 TakeIn();
             }
         }
 
-        _buffer.Clear();
+        if (_postponed is null)
+        {
+            _buffer.Clear();
+        }
+
         for (int i = 0; i < _written.Count; i++)
         {
             Request request = _written[i];
-            if (_failure is null || request is BarrierRequest)
+            if (Refusal is null || (request is BarrierRequest barrier && !IsPostponed(barrier.PersistenceId)))
             {
                 request.Complete();
             }
             else
             {
-                request.Fail(_failure);
+                request.Fail(Refusal);
             }
         }
 
         _written.Clear();
     }
 
+    // An actor that recovered now would not see events that are going to be stored.
+    private bool IsPostponed(string persistenceId) =>
+        _postponed is not null && _state.Streams.TryGetValue(persistenceId, out StreamState? stream) && stream.Accepted > stream.Highest;
+
+    private void Postpone(IOException shortage)
+    {
+        if (_postponed is null)
+        {
+            _buffer.CopyPayloads();
+            _report(LogLine.WritePostponed(_settings.Directory, shortage.Message));
+        }
+
+        string message = $"The journal in {_settings.Directory} cannot complete a write, and takes no other until it can: ";
+        Volatile.Write(ref _postponed, new JournalException(message + shortage.Message, shortage));
+    }
+
     private void WriteDurably()
     {
-        if (_blocks is null || !_blocks.TryWrite(_active, _buffer.Pieces(), _buffer.Used))
+        try
         {
-            _active.File.Write(_buffer.Pieces(), _active.End);
+            _factory.FinishCreation();
+            if (_blocks is null || !_blocks.TryWrite(_active, _buffer.Pieces(), _buffer.Used))
+            {
+                _active.File.Write(_buffer.Pieces(), _active.End);
+            }
+        }
+        catch (IOException e) when (Shortages.IsAny(e))
+        {
+            Postpone(e);
+            return;
+        }
+
+        if (_postponed is not null)
+        {
+            Volatile.Write(ref _postponed, null);
+            _report(LogLine.WritesAgain(_settings.Directory));
         }
 
         Volatile.Write(ref _writes, _writes + 1);

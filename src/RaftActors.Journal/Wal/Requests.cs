@@ -50,8 +50,11 @@ internal abstract class AwaitedRequest : Request
     public override void Fail(Exception cause) => _done.TrySetException(cause);
 }
 
-/// <summary>Answered when everything before it is.</summary>
-internal sealed class BarrierRequest : AwaitedRequest;
+/// <summary>Answered when everything before it is. Fails while a postponed write holds events of the persistence id.</summary>
+internal sealed class BarrierRequest(string persistenceId) : AwaitedRequest
+{
+    public string PersistenceId { get; } = persistenceId;
+}
 
 /// <summary>Forgets the events of a persistence id up to a number.</summary>
 internal sealed class DeleteRequest(string persistenceId, long to) : AwaitedRequest

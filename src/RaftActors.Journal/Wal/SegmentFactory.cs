@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Security.Cryptography;
 using RaftActors.Journal.Storage;
+using RaftActors.Storage;
 
 namespace RaftActors.Journal.Wal;
 
@@ -30,6 +31,12 @@ internal sealed class SegmentFactory(IFileSystem files, string directory, WalSet
     private long _begun = Stopwatch.GetTimestamp();
     private long? _failedAt;
 
+    // A segment that has its name, which is not durable yet.
+    private string? _unsynced;
+
+    // Drawn ahead: the first draw loads a library, which would abort a process that has run out of file descriptors.
+    private ulong _nextSalt = NewSalt();
+
     /// <summary>Takes over the spare files that an earlier run left; wrong ones are deleted.</summary>
     public void Adopt()
     {
@@ -55,7 +62,7 @@ internal sealed class SegmentFactory(IFileSystem files, string directory, WalSet
         }
     }
 
-    /// <summary>Makes the segment durable, name and header, and opens it.</summary>
+    /// <summary>Creates and opens a segment. <see cref="FinishCreation"/> must succeed before anything is written to it.</summary>
     /// <exception cref="JournalFailedException">The segment may be there or not after a crash: nothing may be written any more, in front of it or into it.</exception>
     public Segment Create(ulong number, ulong firstLsn, ulong trimmedTo, int capacity, bool zeroed)
     {
@@ -74,7 +81,7 @@ internal sealed class SegmentFactory(IFileSystem files, string directory, WalSet
         try
         {
             file = isNew ? MakeFile(spare, capacity, zeroed) : files.Open(spare, StorageMode.ReadWrite);
-            ulong salt = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8));
+            (ulong salt, _nextSalt) = (_nextSalt, NewSalt());
             SegmentHeader header = new(number, firstLsn, salt, trimmedTo, capacity);
             file.Write(header.ToBytes(), 0);
             if (settings.Fsync != FsyncMode.Off)
@@ -85,13 +92,14 @@ internal sealed class SegmentFactory(IFileSystem files, string directory, WalSet
             string path = Path.Combine(directory, SegmentHeader.FileName(number));
             files.Rename(spare, path);
             file.MovedTo(path);
+            _unsynced = path;
             try
             {
-                SyncDirectory();
+                FinishCreation();
             }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            catch (IOException)
             {
-                throw JournalFailedException.At(directory, path, e);
+                // The segment exists, so the log must go on in it. The first write tries again.
             }
 
             Volatile.Write(ref _begun, Stopwatch.GetTimestamp());
@@ -102,6 +110,27 @@ internal sealed class SegmentFactory(IFileSystem files, string directory, WalSet
             file?.Dispose();
             TryDelete(spare);
             throw;
+        }
+    }
+
+    /// <summary>Makes the name of the newest segment durable, unless it is already.</summary>
+    /// <exception cref="IOException">There is no file descriptor to open the directory with. No sync was attempted.</exception>
+    /// <exception cref="JournalFailedException">The sync has failed.</exception>
+    public void FinishCreation()
+    {
+        if (_unsynced is not { } path)
+        {
+            return;
+        }
+
+        try
+        {
+            SyncDirectory();
+            _unsynced = null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException && !Shortages.IsOfFiles(e))
+        {
+            throw JournalFailedException.At(directory, path, e);
         }
     }
 
@@ -174,6 +203,8 @@ internal sealed class SegmentFactory(IFileSystem files, string directory, WalSet
 
         preparing?.Join();
     }
+
+    private static ulong NewSalt() => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8));
 
     private static bool IsSpare(string path)
     {

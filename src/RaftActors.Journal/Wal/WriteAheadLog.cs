@@ -75,7 +75,7 @@ internal sealed class WriteAheadLog : IAsyncDisposable
     /// <summary>The highest number, after what was handed in before.</summary>
     public async Task<long> HighestAsync(string persistenceId)
     {
-        await _writer.BarrierAsync().ConfigureAwait(false);
+        await _writer.BarrierAsync(persistenceId).ConfigureAwait(false);
         lock (_state.Sync)
         {
             return _state.Streams.TryGetValue(persistenceId, out StreamState? stream) ? stream.Highest : 0;

@@ -21,6 +21,9 @@ internal static class NodeCommand
         akka.remote.dot-netty.tcp.tcp-reuse-addr = off
         """);
 
+    // Longer than the default stop-timeout, which the streams that do run may need, and shorter than the 10 s of "docker stop".
+    private static readonly TimeSpan StopTimeoutWhileStarting = TimeSpan.FromSeconds(5);
+
     public static Command Create()
     {
         Option<string> config = new("--config") { Description = "HOCON file of the node; includes are looked up beside it.", Required = true };
@@ -111,9 +114,26 @@ internal static class NodeCommand
         int code = await end.Task.ConfigureAwait(false);
 
         // Drains the streams and hands over before the port closes; see the phases in reference.conf.
+        Task<bool> isStarting = IsStartingAsync(streams);
+        Task stopped = ShutDownAsync(system);
+
+        // Nothing interrupts a state machine that blocks while it loads a snapshot, and its stream has nothing to drain or to write.
+        if (await Task.WhenAny(stopped, Task.Delay(StopTimeoutWhileStarting)).ConfigureAwait(false) == stopped
+            || !isStarting.IsCompletedSuccessfully || !await isStarting.ConfigureAwait(false))
+        {
+            await stopped.ConfigureAwait(false);
+        }
+
+        return code;
+    }
+
+    private static async Task<bool> IsStartingAsync(RaftStreams streams) =>
+        (await streams.GetStatusAsync().ConfigureAwait(false)).Any(status => status.Health == StreamHealth.Starting);
+
+    private static async Task ShutDownAsync(ActorSystem system)
+    {
         await CoordinatedShutdown.Get(system).Run(CoordinatedShutdown.ClrExitReason.Instance).ConfigureAwait(false);
         await system.WhenTerminated.ConfigureAwait(false);
-        return code;
     }
 
     private static void EndedFromWithin(ActorSystem system, TaskCompletionSource<int> end)

@@ -92,10 +92,10 @@ internal sealed class JournalReader : UntypedActor
                 Add(batch.Slice(place.First, place.Last), stored.SequenceNr);
                 break;
             case UnreadableEvent unreadable:
-                Fail($"the event at sequence number {stored.SequenceNr} is damaged: {unreadable.Error}", null);
+                FailAsDamaged(stored.SequenceNr, $"is damaged: {unreadable.Error}");
                 break;
             default:
-                Fail($"the event at sequence number {stored.SequenceNr} is not the one that was written there", null);
+                FailAsDamaged(stored.SequenceNr, "is not the one that was written there");
                 break;
         }
     }
@@ -135,6 +135,9 @@ internal sealed class JournalReader : UntypedActor
         _receiver.Tell(new JournalRead(_read.Ticket, _batches));
         Context.Stop(Self);
     }
+
+    private void FailAsDamaged(long sequenceNr, string what) => Fail(
+        $"the event at sequence number {sequenceNr} {what}", new JournalCorruptException(_persistenceId, sequenceNr, $"the event {what}"));
 
     private void Fail(string reason, Exception? cause)
     {

@@ -3,6 +3,7 @@ using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Log;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.StateMachine;
+using RaftActors.Internal.Streams;
 using RaftActors.Internal.Wire;
 
 namespace RaftActors.Internal.Node;
@@ -27,6 +28,7 @@ internal sealed class NodeStart(
     private bool _isStateMachineReady;
     private bool _supportsSnapshots;
     private LogIndex? _restoredTo;
+    private string? _whyStateIsLost;
 
     /// <summary>The snapshot that the log begins behind.</summary>
     public LogIndex Snapshot { get; private set; }
@@ -73,6 +75,13 @@ internal sealed class NodeStart(
 
                 stateMachine.Tell(new RestoreSnapshot(storage.Value, found.Index));
                 return null;
+            case SnapshotsLost lost when _journal.Compaction!.Base.Index == LogIndex.Zero:
+                StorageLogLines.ReplaysWholeLog(node.Log, node.Link.Id, node.Link.Self, lost.Reason);
+                (IsNewestUnusable, _restoredTo) = (true, LogIndex.Zero);
+                return MakeCoreWhenReady();
+            case SnapshotsLost lost:
+                _whyStateIsLost = lost.Reason;
+                return MakeCoreWhenReady();
             case NoUsableSnapshot none:
                 node.Fail(none.Reason, none.Cause);
                 return null;
@@ -91,7 +100,7 @@ internal sealed class NodeStart(
             return null;
         }
 
-        if (_restoredTo is null && _journal.Compaction is { } compaction)
+        if (_restoredTo is null && _whyStateIsLost is null && _journal.Compaction is { } compaction)
         {
             Snapshot = compaction.Snapshot.Last.Index;
             snapshots.Tell(new FindSnapshot(compaction));
@@ -101,6 +110,11 @@ internal sealed class NodeStart(
         try
         {
             RaftCore core = new(Options(), _journal.Events, _restoredTo);
+            if (_whyStateIsLost is { } why && !TryRebuild(core, why))
+            {
+                return null;
+            }
+
             LogLines.Recovered(node.Log, node.Link.Id, node.Link.Self, _journaled, _readTime, core);
             return core;
         }
@@ -115,6 +129,22 @@ internal sealed class NodeStart(
         }
 
         return null;
+    }
+
+    /// <summary>Term, vote and log are intact, so the member votes while it copies the state from another one.</summary>
+    private bool TryRebuild(RaftCore core, string why)
+    {
+        if (!_supportsSnapshots || !core.Membership.Members.Any(m => m.Id != node.Link.Self && m.Kind == MemberKind.Voter))
+        {
+            node.Fail(SnapshotSearch.Unusable(_journal.Compaction!, why).Reason, null);
+            return false;
+        }
+
+        StorageLogLines.FetchesState(node.Log, node.Link.Id, node.Link.Self, why);
+        string reason = $"this member has no usable snapshot, and fetches the state as soon as another member leads: {why}";
+        stateMachine.Tell(new StopApplying(StreamHealth.CatchingUp, reason));
+        node.Link.Stream.Tell(new StateLost());
+        return true;
     }
 
     private RaftOptions Options()

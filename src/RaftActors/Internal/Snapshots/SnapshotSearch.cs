@@ -1,3 +1,5 @@
+using Akka.Actor;
+using RaftActors.Internal.Databases;
 using RaftActors.Persistence;
 
 namespace RaftActors.Internal.Snapshots;
@@ -5,11 +7,12 @@ namespace RaftActors.Internal.Snapshots;
 /// <summary>Finds the snapshot that a member starts from: the newest, or an older one that the log still reaches back to.</summary>
 internal static class SnapshotSearch
 {
-    /// <returns><see cref="SnapshotFound"/> or <see cref="NoUsableSnapshot"/>.</returns>
+    /// <returns><see cref="SnapshotFound"/>, <see cref="SnapshotsLost"/> or <see cref="NoUsableSnapshot"/>.</returns>
     public static async Task<object> RunAsync(Lazy<SnapshotStorage> storage, LogCompacted compaction)
     {
         LogIndex newest = compaction.Snapshot.Last.Index;
-        string? why = null;
+        List<string> reasons = [];
+        bool isForeign = false;
         try
         {
             LogIndex index = newest;
@@ -18,36 +21,42 @@ internal static class SnapshotSearch
                 try
                 {
                     StoredSnapshotHeader header = await storage.Value.VerifyAsync(index).ConfigureAwait(false);
-                    if (header.Info.Membership.Identity.IsAnotherThan(compaction.State.Identity))
+                    if (WhyForeign(header.Info, index, compaction) is not { } why)
                     {
-                        throw new SnapshotUnusableException(
-                            $"snapshot {index} is of another stream with this number (identity {header.Info.Membership.Identity}), "
-                            + $"the journal of stream {compaction.State.Identity}");
+                        return new SnapshotFound(index, header.TotalSize, reasons.Count == 0 ? null : string.Join("; ", reasons));
                     }
 
-                    if (index < newest || header.Info.Last == compaction.Snapshot.Last)
-                    {
-                        return new SnapshotFound(index, header.TotalSize, why);
-                    }
-
-                    why = $"snapshot {index} is of entry {header.Info.Last}, the journal says {compaction.Snapshot.Last}";
+                    isForeign = true;
+                    reasons.Add(why);
                 }
-                catch (SnapshotUnusableException e)
+                catch (SnapshotUnusableException e) when (e.InnerException is not AskTimeoutException && !StorageTrouble.IsShortage(e))
                 {
-                    why = why is null ? e.Message : $"{why}; {e.Message}";
+                    reasons.Add(e.Message);
                 }
 
                 index = await storage.Value.NewestBelowAsync(index).ConfigureAwait(false);
             }
 
-            return new NoUsableSnapshot(
-                $"the log begins behind {compaction.Base}, and no snapshot that covers what is missing can be used: {why}. "
-                + "Restore the journal and the snapshots from the same copy, or remove this member and add it again as a new one",
-                null);
+            // A foreign snapshot means that folders were mixed up. A repair would delete what may be another member's only copy.
+            return isForeign ? Unusable(compaction, string.Join("; ", reasons)) : new SnapshotsLost(string.Join("; ", reasons));
         }
         catch (Exception e)
         {
             return new NoUsableSnapshot($"the log begins behind {compaction.Base}, and the snapshot store cannot be read: {e.Message}", e);
         }
     }
+
+    /// <summary>The refusal of a start, with what the operator can do.</summary>
+    public static NoUsableSnapshot Unusable(LogCompacted compaction, string why) => new(
+        $"the log begins behind {compaction.Base}, and no snapshot that covers what is missing can be used: {why}. "
+        + "Restore the journal and the snapshots from the same copy, or remove this member and add it again as a new one",
+        null);
+
+    private static string? WhyForeign(SnapshotInfo found, LogIndex index, LogCompacted compaction) =>
+        found.Membership.Identity.IsAnotherThan(compaction.State.Identity)
+            ? $"snapshot {index} is of another stream with this number (identity {found.Membership.Identity}), "
+                + $"the journal of stream {compaction.State.Identity}"
+        : index == compaction.Snapshot.Last.Index && found.Last != compaction.Snapshot.Last
+            ? $"snapshot {index} is of entry {found.Last}, the journal says {compaction.Snapshot.Last}"
+        : null;
 }

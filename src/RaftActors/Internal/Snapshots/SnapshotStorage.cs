@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Persistence;
 using RaftActors.Configuration;
 using RaftActors.Internal.Compression;
+using RaftActors.Internal.Databases;
 using RaftActors.Internal.Log;
 using RaftActors.Internal.Node;
 using RaftActors.Internal.Streams;
@@ -131,7 +132,13 @@ internal sealed class SnapshotStorage(
     {
         long most = NumberOf(index, 0) - 1;
         object answer = await AskAsync(new LoadSnapshot(persistenceId, new SnapshotSelectionCriteria(most), most)).ConfigureAwait(false);
-        return answer is LoadSnapshotResult { Snapshot: { } found } ? found.Metadata.SequenceNr : 0;
+        return answer switch
+        {
+            LoadSnapshotResult { Snapshot: { } found } => found.Metadata.SequenceNr,
+            LoadSnapshotFailed { Cause: var cause } when StorageTrouble.IsShortage(cause) =>
+                throw new SnapshotUnusableException($"the snapshots cannot be listed: {cause.Message}", cause),
+            _ => 0,
+        };
     }
 
     private static long NumberOf(LogIndex snapshot, int block) => checked((snapshot.Value << BlockBits) | (long)block);

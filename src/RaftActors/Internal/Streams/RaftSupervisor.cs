@@ -9,6 +9,7 @@ using RaftActors.Internal.Peers;
 using RaftActors.Internal.Quiescence;
 using RaftActors.Internal.Wire;
 using RaftActors.Remoting;
+using RaftActors.Storage;
 
 namespace RaftActors.Internal.Streams;
 
@@ -45,6 +46,7 @@ internal sealed class RaftSupervisor : UntypedActor
 
     protected override void PreStart()
     {
+        Dependencies.Preload();
         _environment.Quiescence = Context.ActorOf(QuiescenceActor.Props(_environment), "quiescence");
         if (_environment.Settings.BalanceLeaders)
         {
@@ -91,6 +93,9 @@ internal sealed class RaftSupervisor : UntypedActor
                 }
 
                 break;
+            case RestartNeeded needed when _byActor.TryGetValue(Sender, out Entry? failed):
+                _streams.Liveness.Fail(failed.Link, needed.Reason);
+                break;
             case Terminated terminated:
                 Removed(terminated.ActorRef);
                 break;
@@ -113,6 +118,7 @@ internal sealed class RaftSupervisor : UntypedActor
             entry.Stopped();
         }
 
+        _streams.Liveness.End();
         _streams.SupervisorEnded();
     }
 
@@ -289,6 +295,7 @@ internal sealed class RaftSupervisor : UntypedActor
         }
 
         _byActor.Add(stream, entry);
+        _streams.Liveness.Forget(add.Link);
         _streams.Registered(add.Link);
     }
 
@@ -315,6 +322,15 @@ internal sealed class RaftSupervisor : UntypedActor
         Forget(id, entry);
         entry.Link.End("the stream has stopped", RefusalCode.Stopping);
         _streams.Unregistered(entry.Link);
+        if (entry.Link.IsStopping)
+        {
+            _streams.Liveness.Forget(entry.Link);
+        }
+        else
+        {
+            _streams.Liveness.Fail(entry.Link, "its actor ended unexpectedly");
+        }
+
         entry.Report(new StreamStartException(id, "it was stopped"));
         entry.Stopped();
         if (entry.Replacement is { } replacement)

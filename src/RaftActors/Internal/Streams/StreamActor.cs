@@ -10,8 +10,8 @@ using RaftActors.Internal.Sessions;
 namespace RaftActors.Internal.Streams;
 
 /// <summary>
-/// Supervises one stream: makes its node, makes it anew after a crash, with growing waits, and leaves it alone for good when going on could break a promise. Answers
-/// clients while there is no node. A full disk is no reason to give up: the stream has failed as long as it is full, and begins anew from what the journal holds.
+/// Supervises one stream: starts its node, restarts it with backoff after a crash or a shortage such as a full disk, and leaves it stopped
+/// after any other failure. Answers clients while there is no node.
 /// </summary>
 internal sealed partial class StreamActor : UntypedActor, IWithTimers
 {
@@ -30,7 +30,8 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
     private bool _restartsOnPurpose;
     private Exception? _crash;
     private bool _hasRun;
-    private bool _waitsForSpace;
+    private bool _isNodeStarting;
+    private bool _retries;
 
     public StreamActor(StreamLink link, NodeEnvironment environment)
     {
@@ -55,7 +56,12 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
         return Directive.Stop;
     });
 
-    protected override void PreStart() => MakeNode();
+    protected override void PreStart()
+    {
+        // The node may report before the supervisor has stored this reference.
+        _link.Stream = Self;
+        MakeNode();
+    }
 
     protected override void PostStop() =>
         _link.End(_failure ?? "the stream has stopped", _failure is null ? RefusalCode.Stopping : RefusalCode.StreamFailed);
@@ -98,17 +104,23 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
                 break;
             case NodeStarted:
                 _health = StreamHealth.Healthy;
-                _hasRun = true;
+                (_hasRun, _isNodeStarting) = (true, false);
                 _failure = null;
                 _startedAt = Now;
                 Context.Parent.Tell(new StreamUp(_link.Id, null));
                 Context.System.EventStream.Publish(new StreamStarted(_link.Id, _link.Self));
                 break;
             case NodeFailed failed:
-                Fail(failed.Reason, failed.Cause);
+                OnNodeFailed(failed.Reason, failed.Cause);
                 break;
             case StateMachineFailed failed:
-                Context.System.EventStream.Publish(new StreamFailed(_link.Id, _link.Self, failed.Reason, failed.Cause));
+                OnStateMachineFailed(failed);
+                break;
+            case StateLost:
+                ScheduleRebuild(_link.Settings.HeartbeatInterval);
+                break;
+            case RebuildDue:
+                Rebuild();
                 break;
             case NodeRestarts:
                 (_restartsOnPurpose, _health) = (true, StreamHealth.Starting);
@@ -134,6 +146,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
     private void MakeNode()
     {
         _startedAt = Now;
+        _isNodeStarting = true;
         _node = Context.Watch(Context.ActorOf(NodeActor.Props(_link, _environment), "node"));
     }
 
@@ -189,22 +202,46 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
         }
     }
 
-    private void Fail(string reason, Exception? cause)
+    private void OnNodeFailed(string reason, Exception? cause) => Fail(reason, cause, Remedies.ForNode(cause, _hasRun, _isNodeStarting));
+
+    private void OnStateMachineFailed(StateMachineFailed failed)
+    {
+        if (Remedies.ForStateMachine(failed.Cause) == Remedy.Retry && _failure is null && _node is not null)
+        {
+            Fail(failed.Reason, failed.Cause, Remedy.Retry);
+            Context.Stop(_node);
+        }
+        else
+        {
+            Context.System.EventStream.Publish(new StreamFailed(_link.Id, _link.Self, failed.Reason, failed.Cause));
+        }
+    }
+
+    private void Fail(string reason, Exception? cause, Remedy remedy)
     {
         _health = StreamHealth.Failed;
         _failure = reason;
-        _waitsForSpace = _hasRun && StorageTrouble.IsFull(cause);
-        if (_waitsForSpace)
+        _retries = remedy == Remedy.Retry;
+        if (!_retries)
+        {
+            LogLines.NodeFailed(_log, cause, _link.Id, _link.Self, reason);
+        }
+        else if (StorageTrouble.IsFull(cause))
         {
             LogLines.NodeWaits(_log, _link.Id, _link.Self, reason);
         }
         else
         {
-            LogLines.NodeFailed(_log, cause, _link.Id, _link.Self, reason);
+            StorageLogLines.WaitsForResources(_log, _link.Id, _link.Self, reason);
+        }
+
+        if (remedy == Remedy.Restart)
+        {
+            Context.Parent.Tell(new RestartNeeded(reason));
         }
 
         Context.Parent.Tell(new StreamUp(_link.Id, new StreamStartException(_link.Definition, reason, cause)));
-        Context.System.EventStream.Publish(new StreamFailed(_link.Id, _link.Self, reason, cause) { BeginsAnew = _waitsForSpace });
+        Context.System.EventStream.Publish(new StreamFailed(_link.Id, _link.Self, reason, cause) { BeginsAnew = _retries });
     }
 
     private void Stop()
@@ -226,20 +263,21 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
         // Usually the node has done so itself; when it could not even be made, nobody else will.
         _link.Close(_node!, "the node has ended", RefusalCode.Stopping);
         _node = null;
+        CancelRebuild();
         if (_link.IsStopping)
         {
             End();
             return;
         }
 
-        if (_failure is not null && !_waitsForSpace)
+        if (_failure is not null && !_retries)
         {
             return;
         }
 
         if (!_hasRun)
         {
-            Fail($"the node crashed while it started: {_crash?.Message ?? "it was stopped"}", _crash);
+            OnNodeFailed($"the node crashed while it started: {_crash?.Message ?? "it was stopped"}", _crash);
             return;
         }
 
@@ -251,8 +289,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
         }
 
         // Having run for long enough forgives earlier crashes.
-        bool first = _wait == TimeSpan.Zero || Now - _startedAt > _link.Settings.RestartBackoffMax * 2;
-        _wait = first ? _link.Settings.RestartBackoffMin : TimeSpan.FromTicks(Math.Min(_wait.Ticks * 2, _link.Settings.RestartBackoffMax.Ticks));
+        _wait = Longer(Now - _startedAt > _link.Settings.RestartBackoffMax * 2 ? TimeSpan.Zero : _wait);
         if (_failure is null)
         {
             _health = StreamHealth.Starting;
@@ -261,6 +298,10 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
 
         Timers.StartSingleTimer(RestartKey, RestartNode.Instance, _wait);
     }
+
+    private TimeSpan Longer(TimeSpan backoff) => backoff == TimeSpan.Zero
+        ? _link.Settings.RestartBackoffMin
+        : TimeSpan.FromTicks(Math.Min(backoff.Ticks * 2, _link.Settings.RestartBackoffMax.Ticks));
 
     private void End()
     {

@@ -21,6 +21,15 @@ internal sealed record StopStream
 /// <summary>From a stream's actor to the supervisor: it takes part now, or never will.</summary>
 internal sealed record StreamUp(StreamId Id, RaftActorsException? Failure);
 
+/// <summary>From a stream's actor to the supervisor: only a restart cures this failure.</summary>
+internal sealed record RestartNeeded(string Reason);
+
+/// <summary>From the node: it has no usable snapshot, and starts with a stopped state machine.</summary>
+internal sealed record StateLost;
+
+/// <summary>To the stream's actor itself: look after the rebuild of a lost state.</summary>
+internal sealed record RebuildDue;
+
 /// <summary>From the node: recovered, taking part.</summary>
 internal sealed record NodeStarted
 {

@@ -1,0 +1,45 @@
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Replicas;
+
+namespace RaftActors.Internal.Streams;
+
+// A node that has started without a usable snapshot is asked to rebuild its state, as an operator would ask, until it has restarted.
+internal sealed partial class StreamActor
+{
+    private static readonly object RebuildKey = new();
+
+    // Long enough for any state. A copy that makes no progress ends after snapshot-timeout, and any other at a change of leader.
+    private static readonly TimeSpan RebuildTimeout = TimeSpan.FromDays(1);
+
+    private PendingRebuild? _rebuild;
+    private TimeSpan _rebuildBackoff;
+
+    private void ScheduleRebuild(TimeSpan wait) => Timers.StartSingleTimer(RebuildKey, new RebuildDue(), wait);
+
+    private void CancelRebuild()
+    {
+        Timers.Cancel(RebuildKey);
+        (_rebuild, _rebuildBackoff) = (null, TimeSpan.Zero);
+    }
+
+    private void Rebuild()
+    {
+        if (_rebuild?.Task is { IsCompleted: true, Result: { Outcome: not RepairOutcome.Done } answer })
+        {
+            // Each attempt may cost the leader a snapshot.
+            _rebuild = null;
+            _rebuildBackoff = Longer(_rebuildBackoff);
+            StorageLogLines.RebuildRetried(_log, _link.Id, _link.Self, _rebuildBackoff, answer.Reason);
+            ScheduleRebuild(_rebuildBackoff);
+            return;
+        }
+
+        if (_rebuild is null && _link.Leader is { Leader: { IsNone: false } leader } && leader != _link.Self)
+        {
+            _rebuild = new PendingRebuild { Deadline = Now + RebuildTimeout };
+            _link.Submit(_rebuild);
+        }
+
+        ScheduleRebuild(_link.Settings.HeartbeatInterval);
+    }
+}

@@ -1,0 +1,9 @@
+using RaftActors.Internal.Streams;
+
+namespace RaftActors;
+
+// What the liveness check of RaftActors.Hosting reads.
+public sealed partial class RaftStreams
+{
+    internal Liveness Liveness { get; } = new();
+}

@@ -1,0 +1,73 @@
+using System.Globalization;
+using RaftActors.Hosting.Tests.Operations;
+
+namespace RaftActors.Hosting.Tests.Health;
+
+/// <summary>A member starts although its newest snapshot is damaged. All settings are the defaults.</summary>
+public sealed class DamagedSnapshotSpec
+{
+    // More than snapshot-reserved-entries, so that a snapshot compacts the log.
+    private const int Many = 12_000;
+
+    [Fact]
+    public async Task Member_whose_log_is_complete_must_replay_it()
+    {
+        await using SupervisedCluster cluster = new(1);
+        await (await cluster.StartAsync(1)).AddAsync(100);
+        Assert.IsType<SnapshotCompleted>(await cluster[1].Stream.TakeSnapshotAsync());
+        await cluster[1].DisposeAsync();
+
+        DamageNewest(cluster.DataOf(1));
+        Assert.Equal(101, await (await cluster.StartAsync(1)).AddAsync(1));
+    }
+
+    [Fact]
+    [Trait("Tier", "Full")]
+    public async Task Member_whose_log_is_compacted_must_vote_and_fetch_the_state_from_the_leader()
+    {
+        await using SupervisedCluster cluster = new(3);
+        await cluster.StartAllAsync();
+        long total = await AddManyAsync(cluster[1]);
+        Assert.Equal(total + 1, await cluster[3].AddAsync(1));
+        Assert.IsType<SnapshotCompleted>(await cluster[3].Stream.TakeSnapshotAsync());
+        await cluster[3].DisposeAsync();
+        Assert.Equal(total + 1, await cluster[2].AddAsync(0));
+        await Task.WhenAll(cluster[1].DisposeAsync().AsTask(), cluster[2].DisposeAsync().AsTask());
+
+        DamageNewest(cluster.DataOf(3));
+        SupervisedNode damaged = await cluster.StartAsync(3);
+        Assert.Equal("live 200 Healthy, ready 503 Unhealthy", await damaged.ProbesAtAsync(StreamHealth.CatchingUp, "is damaged"));
+
+        // Node 1 stays down, so there is no leader without the vote of node 3.
+        await cluster.StartAsync(2);
+        Assert.Equal(total + 2, await damaged.AddAsync(1));
+
+        await damaged.DisposeAsync();
+        Assert.Equal(total + 3, await (await cluster.StartAsync(3)).AddAsync(1));
+    }
+
+    private static async Task<long> AddManyAsync(SupervisedNode node)
+    {
+        await node.ReadyAsync();
+        LogIndex goal = (await node.Stream.GetStatusAsync()).AppliedIndex + Many;
+        RaftStream<Add, long> counter = node.System.GetRaftStream<Add, long>("counter");
+        await Wait.UntilAsync(async () =>
+        {
+            // An election may interrupt some of them; the total is read afterwards.
+            await Task.WhenAny(Task.WhenAll(Enumerable.Range(0, 1000).Select(async _ => await counter.ProposeAsync(new Add(1)))));
+            return (await node.Stream.GetStatusAsync()).AppliedIndex >= goal;
+        });
+        return await node.AddAsync(0);
+    }
+
+    // A file's name starts with the snapshot's index, shifted by 20 bits, plus the number of the block.
+    private static void DamageNewest(string data)
+    {
+        string file = Directory.GetFiles(Path.Combine(data, "snapshots"), "*.snap", SearchOption.AllDirectories)
+            .Order(StringComparer.Ordinal)
+            .Last(f => long.Parse(Path.GetFileName(f).Split('-')[0], CultureInfo.InvariantCulture) % (1 << 20) == 0);
+        byte[] bytes = File.ReadAllBytes(file);
+        bytes[^20] ^= 0x10;
+        File.WriteAllBytes(file, bytes);
+    }
+}
