@@ -50,6 +50,22 @@ public sealed class ExactClusterSpec
     }
 
     [Fact]
+    public void Generic_command_without_a_handler_must_not_reach_the_log()
+    {
+        using LocalCluster cluster = new(3, () => new Register());
+        NodeId leader = cluster.WaitForLeader();
+        Assert.Equal(5, cluster.Propose(leader, new Put<int>(5)));
+        foreach (NodeId member in cluster.Members)
+        {
+            ProposalFailedException e = Assert.Throws<ProposalFailedException>(() => cluster.Propose(member, new Put<long>(6)));
+            Assert.True(e.IsCertainlyNotApplied);
+            Assert.Contains("Implement IApply<Put<Int64>, Int64>", e.Message);
+        }
+
+        Assert.Equal(7, cluster.Propose(leader, new Put<int>(7)));
+    }
+
+    [Fact]
     public void Snapshot_that_does_not_read_back_must_keep_the_log_and_show_in_health()
     {
         using LocalCluster cluster = new(1, () => new MutatedKeys());
@@ -102,6 +118,15 @@ public sealed class ExactClusterSpec
         public Plan Save() => _plan;
 
         public void Load(Plan state) => _plan = state;
+    }
+
+    private abstract record RegisterCommand;
+
+    private sealed record Put<T>(T Value) : RegisterCommand, ICommand<T>;
+
+    private sealed class Register : IStateMachine<RegisterCommand>, IApply<Put<int>, int>
+    {
+        public int Apply(Put<int> command) => command.Value;
     }
 
     private sealed record Key

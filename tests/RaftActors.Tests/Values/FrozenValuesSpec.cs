@@ -17,6 +17,8 @@ public sealed class FrozenValuesSpec(Codecs codecs) : IClassFixture<Codecs>
             (new DateTime(2020, 1, 2, 3, 4, 5, DateTimeKind.Local), DateTime.UnixEpoch, TimeSpan.FromHours(25), 1.50m, new byte[] { 1 }),
             new SortedSet<string>(["b", "a"], StringComparer.Ordinal), new OrderedDictionary<int, Guid> { [1] = Guid.Empty },
             new PriorityQueue<char, int>([('a', 2), ('b', 1)]), new Uri("https://example.org"), new LogIndex(3),
+            new LinkedList<int>([1, 2]).Last!, "aba".GroupBy(c => c).First(), new Newtonsoft.Json.Linq.JObject { ["a"] = 1.10m },
+            new System.Text.Json.Nodes.JsonObject(new() { PropertyNameCaseInsensitive = true }), System.Net.IPNetwork.Parse("10.0.0.0/8"),
         ];
         string[] fields =
         [

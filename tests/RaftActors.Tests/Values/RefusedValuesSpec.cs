@@ -28,7 +28,7 @@ public sealed class RefusedValuesSpec(Codecs codecs) : IClassFixture<Codecs>
     {
         Refused(() => codecs.Encode(new Box<object>(new Cell<object>(new MemoryStream()))), "Box<Object>.Value.Value");
         Refused(() => codecs.Encode(new SortedSet<int>(Comparer<int>.Create((a, b) => b - a))), "a class of your own");
-        Refused(() => codecs.Encode<object>("ab".GroupBy(c => c).First()), "not a supported collection");
+        Refused(() => codecs.Encode<object>("ab".ToLookup(c => c)), "not a supported collection");
         Refused(() => codecs.Encode<object>(new { A = 1 }), "declare a record");
         Refused(() => codecs.Encode<object>(new Xunit.Sdk.ExecutionTimer()), "not one of the application's own types");
         Refused(() => codecs.Encode<object>(new WithKeys(new Dictionary<int, int>().Keys)), "WithKeys.Keys");

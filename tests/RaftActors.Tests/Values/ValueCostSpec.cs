@@ -16,7 +16,7 @@ public sealed class ValueCostSpec(Codecs codecs, ITestOutputHelper output) : ICl
         Purchase purchase = new(Guid.NewGuid(), 12345, 3, new string('x', 100));
         (ObjectCodec objects, MachineCodec codec) = (codecs.Objects, codecs.For<Purchase>());
         AkkaFormat akka = new(codecs.Actors);
-        Assert.InRange(Measure("record", 3000, 100, () => codec.DecodeCommand(objects.EncodeCommand(purchase, codec.Command))), 1, 1280);
+        Assert.InRange(Measure("record", 3000, 100, () => codec.DecodeCommand(objects.EncodeCommand(purchase, codec.Command))), 1, 768);
         Measure("record in the old format", 400, 20, () => akka.DecodeAsReleased(akka.Encode(purchase, AkkaFormat.LegacyKind)));
     }
 
@@ -26,7 +26,7 @@ public sealed class ValueCostSpec(Codecs codecs, ITestOutputHelper output) : ICl
         Dictionary<int, Purchase> state = Enumerable.Range(0, 50_000).ToDictionary(i => i, i => new Purchase(default, i, 3, $"{i,100}"));
         MachineCodec codec = codecs.For<Dictionary<int, Purchase>>();
         int size = codec.EncodeState(state, exact: true).Length;
-        Assert.InRange(Measure($"snapshot of {size} bytes", 3, 1, () => codec.EncodeState(state, exact: true)), size, 16L * size);
+        Assert.InRange(Measure($"snapshot of {size} bytes", 3, 1, () => codec.EncodeState(state, exact: true)), size, 10L * size);
         Measure("digest", 3, 1, () => codec.Digest(() => state));
     }
 

@@ -32,6 +32,24 @@ internal static class Handlers
         }
     }
 
+    /// <summary>True if <see cref="CheckComplete"/> cannot list the commands, because they are generic or may be of any type.</summary>
+    public static bool HasUnlistedCommands(Type machine) => ShapeAnalysis.ArgumentOf(machine, typeof(IStateMachine<>)) is { } commands
+        && (ApplicationTypes.IsFramework(commands.Assembly) || ApplicationTypes.HasGenericSubtypes(commands));
+
+    /// <summary>Null if the command has a handler.</summary>
+    public static string? WhyUnhandled(Type machine, Type command)
+    {
+        try
+        {
+            Routes.GetOrAdd((machine, command, false), Route);
+            return null;
+        }
+        catch (NotSupportedException e)
+        {
+            return e.Message;
+        }
+    }
+
     private static IEnumerable<Type> Implemented(Type machine, bool isQuery) =>
         machine.GetInterfaces().Where(i => ShapeAnalysis.Definition(i) == (isQuery ? typeof(IAnswer<,>) : typeof(IApply<,>)));
 

@@ -18,6 +18,9 @@ internal interface ITypedMachine
     /// <summary>The command in the format of release 0.2.0; throws if that would change it. Thread-safe.</summary>
     ReadOnlyMemory<byte> ToLegacy(ReadOnlyMemory<byte> command);
 
+    /// <summary>Null unless it is certain that the command has no handler, and would stop every member. Thread-safe.</summary>
+    string? WhyUnhandled(ReadOnlyMemory<byte> command);
+
     /// <summary>The command in readable form. Thread-safe.</summary>
     string Render(ReadOnlyMemory<byte> command);
 }

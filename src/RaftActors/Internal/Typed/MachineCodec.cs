@@ -1,5 +1,6 @@
 using System.Text;
 using RaftActors.Internal.Values;
+using RaftActors.Internal.Versions;
 
 namespace RaftActors.Internal.Typed;
 
@@ -9,6 +10,7 @@ internal sealed class MachineCodec
     private readonly ObjectCodec _codec;
     private readonly Shape _result;
     private readonly Shape _state;
+    private readonly Type? _withUnlistedCommands;
 
     /// <exception cref="RaftSerializationException">One of the state machine's types cannot be stored.</exception>
     public MachineCodec(ObjectCodec codec, Type machine, Type command, Type result)
@@ -22,6 +24,7 @@ internal sealed class MachineCodec
         }
 
         Handlers.CheckComplete(machine);
+        _withUnlistedCommands = Handlers.HasUnlistedCommands(machine) ? machine : null;
         _codec = codec;
         Command = Shape.Of(command);
         _result = Shape.Of(result);
@@ -35,6 +38,25 @@ internal sealed class MachineCodec
 
     /// <summary>False if a bound serializer decides what belongs to the state.</summary>
     public bool CanDigest => !_codec.IsBound(_state.Type);
+
+    /// <inheritdoc cref="ITypedMachine.WhyUnhandled"/>
+    public string? WhyUnhandled(ReadOnlyMemory<byte> command)
+    {
+        if (_withUnlistedCommands is null || CommandVersion.Unwrap(command).Span is not ([ValueFormat.Kind, ..] and var value))
+        {
+            return null;
+        }
+
+        try
+        {
+            return Handlers.WhyUnhandled(_withUnlistedCommands, ValueFormat.ShapeOf(value, Command, out _).Type);
+        }
+        catch (Exception e) when (e is NewerVersionNeededException or InvalidDataException)
+        {
+            // A newer version may know the type. Members that do not will pause at the entry and say so.
+            return null;
+        }
+    }
 
     public object DecodeCommand(ReadOnlyMemory<byte> command) => Decode(command, Command, ValueUse.Request);
 

@@ -56,6 +56,8 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
     public ReadOnlyMemory<byte> ToLegacy(ReadOnlyMemory<byte> command) =>
         _codec.ToLegacy(CommandVersion.Unwrap(command)) ?? CommandVersion.Unwrap(command);
 
+    public string? WhyUnhandled(ReadOnlyMemory<byte> command) => _codec.WhyUnhandled(command);
+
     public string Render(ReadOnlyMemory<byte> command) => ObjectCodec.Describe(CommandVersion.Unwrap(command).Span);
 
     // An answer that is serialized shares nothing with the state, which goes on changing.

@@ -40,6 +40,16 @@ internal static class ApplicationTypes
         : Assemblies(type).SelectMany(TypesOf).SelectMany(named => named)
             .Where(t => t != type && t is { IsAbstract: false, ContainsGenericParameters: false } && t.IsAssignableTo(type)).Distinct();
 
+    public static bool HasGenericSubtypes(Type type) => !type.IsSealed
+        && Assemblies(type).SelectMany(TypesOf).SelectMany(named => named)
+            .Any(t => t.IsGenericTypeDefinition && TypeNames.Derives(t, type));
+
+    /// <summary>The static classes in the assembly of one of the application's types.</summary>
+    public static IEnumerable<Type> StaticClassesBeside(Type type) => IsFramework(type.Assembly)
+        ? []
+        : TypesOf(type.Assembly).SelectMany(named => named).Where(t => t is { IsAbstract: true, IsSealed: true, IsGenericType: false })
+            .Distinct().OrderBy(t => t.FullName, StringComparer.Ordinal);
+
     private static IEnumerable<Assembly> Assemblies(Type declared) => AppDomain.CurrentDomain.GetAssemblies()
         .Where(a => Roots.GetOrAdd(a, IsRoot))
         .SelectMany(a => Closures.GetOrAdd(a, Closure))

@@ -31,46 +31,49 @@ internal sealed class MissingMembers
         _callbacks = [.. shape.Type.GetMethods(Any).Where(m => m.IsDefined(typeof(OnDeserializedAttribute)))];
     }
 
-    public void Supply(Fields fields, ValueReader reader)
+    /// <param name="instance">The object, with the members that were found.</param>
+    /// <param name="found">Those members.</param>
+    /// <param name="items">The content of the collection that the type derives from.</param>
+    /// <param name="reader">The decoding that the object is part of.</param>
+    public void Supply(object instance, FoundMembers found, object? items, ValueReader reader)
     {
         // A struct is copied into its owner at once. A class can wait until the objects that it refers to are complete.
         if (reader.References == 0 || _shape.Type.IsValueType)
         {
-            Supply(fields, reader.System);
+            Supply(instance, found, items, reader.System);
         }
         else
         {
-            reader.Defer(() => Supply(fields, reader.System));
+            reader.Defer(() => Supply(instance, found, items, reader.System));
         }
     }
 
-    private void Supply(Fields fields, ExtendedActorSystem system)
+    private void Supply(object instance, FoundMembers found, object? items, ExtendedActorSystem system)
     {
-        bool isIncomplete = fields.Count < _shape.Members.Length || _shape.HasIgnored;
+        bool isIncomplete = found.Count < _shape.Members.Length || _shape.HasIgnored;
         if (isIncomplete)
         {
-            Initialize(fields, system);
+            Initialize(instance, found, system);
         }
 
-        _shape.Collection?.Copy(fields.Items ?? _shape.Collection.Create(null), fields.Instance);
+        _shape.Collection?.Copy(items ?? _shape.Collection.Create(null), instance);
         foreach (MethodInfo callback in isIncomplete ? _callbacks : [])
         {
-            callback.Invoke(fields.Instance, BindingFlags.DoNotWrapExceptions, null, new object?[callback.GetParameters().Length], null);
+            callback.Invoke(instance, BindingFlags.DoNotWrapExceptions, null, new object?[callback.GetParameters().Length], null);
         }
     }
 
-    private void Initialize(Fields fields, ExtendedActorSystem system)
+    private void Initialize(object instance, FoundMembers found, ExtendedActorSystem system)
     {
-        object instance = fields.Instance;
         object?[] stored = [.. _shape.Members.Select(m => m.Field.GetValue(instance))];
-        object?[] arguments = [.. _parameters.Select(p => p.Member >= 0 && fields.Has(p.Member) ? stored[p.Member] : p.Default)];
+        object?[] arguments = [.. _parameters.Select(p => p.Member >= 0 && found.Has(p.Member) ? stored[p.Member] : p.Default)];
         Construct(instance, arguments);
 
         // An initializer such as Guid.NewGuid() would give each member of the stream another value. A second run reveals it.
         object? second = null;
         foreach ((int index, StoredMember member) in _shape.Members.Index())
         {
-            if (!fields.Has(index))
+            if (!found.Has(index))
             {
                 second ??= Construct(RuntimeHelpers.GetUninitializedObject(_shape.Type), arguments);
                 object? initial = member.Field.GetValue(instance);

@@ -1,17 +1,16 @@
 using System.Text.Json;
-using System.Text.Json.Serialization;
 
 namespace RaftActors.Internal.Values;
 
-/// <summary>A type that System.Text.Json's own converter stores exactly.</summary>
-internal class ScalarShape<T>() : Shape(typeof(T))
+/// <summary>A type that is stored as one JSON value.</summary>
+internal abstract class ScalarShape<T>() : Shape(typeof(T))
     where T : notnull
 {
-    private JsonConverter<T> Converter => field ??= (JsonConverter<T>)FieldContracts.Options.GetConverter(typeof(T));
+    public sealed override void Write(ValueWriter writer, object value) => WriteValue(writer, (T)value);
 
-    public override bool HasIdentity => typeof(T) == typeof(byte[]);
+    public sealed override object Read(ref Utf8JsonReader json, ValueReader reader) => ReadValue(ref json);
 
-    public override void Write(ValueWriter writer, object value) => Converter.Write(writer.Json, (T)value, FieldContracts.Options);
+    public abstract void WriteValue(ValueWriter writer, T value);
 
-    public override object Read(ref Utf8JsonReader json, ValueReader reader) => Converter.Read(ref json, Type, FieldContracts.Options)!;
+    public abstract T ReadValue(ref Utf8JsonReader json);
 }

@@ -1,20 +1,24 @@
 using System.Collections;
 using System.Globalization;
 using System.Net;
+using System.Net.Mail;
+using System.Net.NetworkInformation;
 using System.Numerics;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using System.Text.Json.Serialization.Metadata;
 using System.Text.RegularExpressions;
 using Akka.Actor;
 using Akka.Serialization;
-using Newtonsoft.Json.Linq;
 
 namespace RaftActors.Internal.Values;
 
 /// <summary>The framework types that are stored as a single JSON value.</summary>
 internal static class Scalars
 {
+    private const string IgnoreCase = "ignore-case ";
+
     private static readonly CultureInfo Invariant = CultureInfo.InvariantCulture;
 
     private static readonly JsonDocumentOptions Lenient = new()
@@ -26,11 +30,11 @@ internal static class Scalars
 
     private static readonly Dictionary<Type, Shape> Shapes = new Shape[]
     {
-        new ScalarShape<bool>(), new ScalarShape<byte>(), new ScalarShape<sbyte>(), new ScalarShape<short>(), new ScalarShape<ushort>(),
-        new ScalarShape<int>(), new ScalarShape<uint>(), new ScalarShape<long>(), new ScalarShape<ulong>(), new ScalarShape<Int128>(),
-        new ScalarShape<UInt128>(), new ScalarShape<decimal>(), new ScalarShape<Guid>(), new ScalarShape<TimeSpan>(),
-        new ScalarShape<DateTimeOffset>(), new ScalarShape<DateOnly>(), new ScalarShape<TimeOnly>(), new ScalarShape<Version>(),
-        new ScalarShape<byte[]>(), new ScalarShape<Memory<byte>>(), new ScalarShape<ReadOnlyMemory<byte>>(),
+        new BuiltInShape<bool>(), new BuiltInShape<byte>(), new BuiltInShape<sbyte>(), new BuiltInShape<short>(),
+        new BuiltInShape<ushort>(), new BuiltInShape<int>(), new BuiltInShape<uint>(), new BuiltInShape<long>(), new BuiltInShape<ulong>(),
+        new BuiltInShape<Int128>(), new BuiltInShape<UInt128>(), new BuiltInShape<Guid>(), new BuiltInShape<TimeSpan>(),
+        new BuiltInShape<DateTimeOffset>(), new BuiltInShape<DateOnly>(), new BuiltInShape<TimeOnly>(), new BuiltInShape<Version>(),
+        new BuiltInShape<byte[]>(), new BuiltInShape<Memory<byte>>(), new BuiltInShape<ReadOnlyMemory<byte>>(), new DecimalShape(),
         new FloatShape<double>(), new FloatShape<float>(), new FloatShape<Half>(), new DateTimeShape(), new ActorShape(),
         new TextShape<string>(v => v, t => t),
         new TextShape<char>(v => new string(v, 1), char.Parse),
@@ -45,7 +49,10 @@ internal static class Scalars
             t => new Uri(t.Split(' ', 2)[1], t[0] == 'a' ? UriKind.Absolute : UriKind.Relative)),
         Parsed<IPAddress>(v => v.ToString(), IPAddress.Parse),
         Parsed<IPEndPoint>(v => v.ToString(), IPEndPoint.Parse, isMutable: true),
-        Parsed<CultureInfo>(v => v.Name, CultureInfo.GetCultureInfo),
+        Parsed<IPNetwork>(v => v.ToString(), t => IPNetwork.Parse(t)),
+        Parsed<PhysicalAddress>(v => v.ToString(), t => PhysicalAddress.Parse(t)),
+        Parsed<MailAddress>(v => v.ToString(), t => new MailAddress(t)),
+        Parsed<CultureInfo>(FormatCulture, CultureInfo.GetCultureInfo),
         Parsed<TimeZoneInfo>(v => v.Id, TimeZoneInfo.FindSystemTimeZoneById),
         Parsed<Regex>(v => string.Create(Invariant, $"{(int)v.Options} {v.MatchTimeout.Ticks} {v}"), ParseRegex),
         Parsed<Address>(v => v.ToString(), Address.Parse),
@@ -55,8 +62,10 @@ internal static class Scalars
             v => v.ValueKind == JsonValueKind.Undefined ? string.Empty : v.GetRawText(),
             t => t.Length == 0 ? default : JsonElement.Parse(t, Lenient)),
         Node<JsonNode>(), Node<JsonObject>(), Node<JsonArray>(), Node<JsonValue>(),
-        Token<JToken>(), Token<JObject>(), Token<JArray>(), Token<JValue>(),
     }.ToDictionary(s => s.Type);
+
+    /// <summary>Supplies System.Text.Json's converters, also where the application has turned reflection-based serialization off.</summary>
+    public static JsonSerializerOptions Converters { get; } = new() { TypeInfoResolver = new DefaultJsonTypeInfoResolver() };
 
     public static IEnumerable<Type> Types => Shapes.Keys.Where(t => !t.IsArray && !t.IsGenericType);
 
@@ -85,17 +94,23 @@ internal static class Scalars
         parse,
         isMutable);
 
+    // ASP.NET Core binds a request's JSON to nodes that find their properties in any case.
     private static TextShape<T> Node<T>()
-        where T : JsonNode => Parsed<T>(v => v.ToJsonString(), t => (T)JsonNode.Parse(t, documentOptions: Lenient)!, isMutable: true);
+        where T : JsonNode => Parsed<T>(
+        v => (v.Options?.PropertyNameCaseInsensitive == true ? IgnoreCase : null) + v.ToJsonString(),
+        t => (T)(t.StartsWith(IgnoreCase, StringComparison.Ordinal)
+            ? JsonNode.Parse(t[IgnoreCase.Length..], new JsonNodeOptions { PropertyNameCaseInsensitive = true }, Lenient)
+            : JsonNode.Parse(t, documentOptions: Lenient))!,
+        isMutable: true);
 
-    private static TextShape<T> Token<T>()
-        where T : JToken => Parsed<T>(v => v.ToString(Newtonsoft.Json.Formatting.None, []), t => (T)ParseToken(t), isMutable: true);
-
-    private static JToken ParseToken(string text)
+    private static string FormatCulture(CultureInfo culture)
     {
-        using Newtonsoft.Json.JsonTextReader reader = new(new StringReader(text));
-        reader.DateParseHandling = Newtonsoft.Json.DateParseHandling.None;
-        return JToken.Load(reader);
+        return string.Equals(Samples(culture), Samples(CultureInfo.GetCultureInfo(culture.Name)), StringComparison.Ordinal)
+            ? culture.Name
+            : throw new NotSupportedException("the culture has formats of its own, and only its name would be stored.");
+
+        static string Samples(CultureInfo culture) =>
+            string.Format(culture, "{0:N} {0:C} {0:P} {1:F} {1:g}", -1234567.5m, DateTime.UnixEpoch.AddHours(13));
     }
 
     private static Regex ParseRegex(string text)
@@ -125,46 +140,62 @@ internal static class Scalars
     };
 
     /// <summary>JSON has no number for NaN and the infinities.</summary>
-    private sealed class FloatShape<T> : ScalarShape<T>
+    private sealed class FloatShape<T> : BuiltInShape<T>
         where T : struct, IFloatingPointIeee754<T>
     {
-        public override void Write(ValueWriter writer, object value)
+        public override void WriteValue(ValueWriter writer, T value)
         {
-            if (T.IsFinite((T)value))
+            if (T.IsFinite(value))
             {
-                base.Write(writer, value);
+                base.WriteValue(writer, value);
             }
             else
             {
-                writer.Json.WriteStringValue(((T)value).ToString(null, Invariant));
+                writer.Json.WriteStringValue(value.ToString(null, Invariant));
             }
         }
 
-        public override object Read(ref Utf8JsonReader json, ValueReader reader) =>
-            json.TokenType == JsonTokenType.String ? T.Parse(json.GetString()!, Invariant) : base.Read(ref json, reader);
+        public override T ReadValue(ref Utf8JsonReader json) =>
+            json.TokenType == JsonTokenType.String ? T.Parse(json.GetString()!, Invariant) : base.ReadValue(ref json);
+    }
+
+    /// <summary>Formatting drops the sign of a negative zero, such as <c>-5m * 0</c>.</summary>
+    private sealed class DecimalShape : BuiltInShape<decimal>
+    {
+        public override void WriteValue(ValueWriter writer, decimal value)
+        {
+            if (decimal.IsNegative(value) && value == 0)
+            {
+                writer.Json.WriteRawValue("-" + Math.Abs(value).ToString(Invariant));
+            }
+            else
+            {
+                base.WriteValue(writer, value);
+            }
+        }
     }
 
     /// <summary>A local time is stored without an offset, which a reader would convert to its own time zone.</summary>
-    private sealed class DateTimeShape : ScalarShape<DateTime>
+    private sealed class DateTimeShape : BuiltInShape<DateTime>
     {
         private const string Local = "yyyy-MM-dd'T'HH:mm:ss.fffffff' local'";
 
-        public override void Write(ValueWriter writer, object value)
+        public override void WriteValue(ValueWriter writer, DateTime value)
         {
-            if (value is DateTime { Kind: DateTimeKind.Local } local)
+            if (value.Kind == DateTimeKind.Local)
             {
                 writer.Traits |= ValueTraits.HasLocalTime;
-                writer.Json.WriteStringValue(local.ToString(Local, Invariant));
+                writer.Json.WriteStringValue(value.ToString(Local, Invariant));
             }
             else
             {
-                base.Write(writer, value);
+                base.WriteValue(writer, value);
             }
         }
 
-        public override object Read(ref Utf8JsonReader json, ValueReader reader) => json.ValueSpan.EndsWith("local"u8)
+        public override DateTime ReadValue(ref Utf8JsonReader json) => json.ValueSpan.EndsWith("local"u8)
             ? DateTime.SpecifyKind(DateTime.ParseExact(json.GetString()!, Local, Invariant), DateTimeKind.Local)
-            : base.Read(ref json, reader);
+            : base.ReadValue(ref json);
     }
 
     private sealed class ActorShape() : Shape(typeof(IActorRef))

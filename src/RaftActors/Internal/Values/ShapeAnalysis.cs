@@ -21,6 +21,7 @@ internal static class ShapeAnalysis
         typeof(ReadOnlySet<>), typeof(Complex), typeof(Vector2), typeof(Vector3), typeof(Vector4), typeof(Quaternion),
         typeof(Index), typeof(Range), typeof(Point), typeof(PointF), typeof(Size), typeof(SizeF), typeof(Rectangle), typeof(RectangleF),
         typeof(Color), typeof(Akka.Done), typeof(Akka.NotUsed), typeof(Akka.Util.Option<>),
+        typeof(Matrix3x2), typeof(Matrix4x4), typeof(Plane),
     };
 
     public static Type Definition(Type type) => type.IsGenericType ? type.GetGenericTypeDefinition() : type;
@@ -50,9 +51,14 @@ internal static class ShapeAnalysis
             return known;
         }
 
-        if (DefaultComparerShape.Find(type) is { } comparer)
+        if ((DefaultComparerShape.Find(type) ?? Surrogates.Find(type)) is { } special)
         {
-            return comparer;
+            return special;
+        }
+
+        if (Definition(type) == typeof(LinkedListNode<>))
+        {
+            return (Shape)Activator.CreateInstance(typeof(ListNodeShape<>).MakeGenericType(type.GenericTypeArguments))!;
         }
 
         if (type.IsInterface)
@@ -72,7 +78,7 @@ internal static class ShapeAnalysis
 
         return type.IsAbstract
             ? new AbstractShape(type)
-            : JsonNetShape.FindForUnstorableFields(type) ?? (Shape)Activator.CreateInstance(typeof(ObjectShape<>).MakeGenericType(type))!;
+            : JsonNetShape.FindForUnstorableFields(type) ?? (Shape)new ObjectShape(type);
     }
 
     /// <summary>Every shape that the declarations of a type lead to, with the path of members to it.</summary>
@@ -155,6 +161,7 @@ internal static class ShapeAnalysis
         _ when type.IsAssignableTo(typeof(Exception)) => "is an exception; store its message, or throw CommandRejectedException",
         _ when (ArgumentOf(type, typeof(IComparer<>)) ?? ArgumentOf(type, typeof(IEqualityComparer<>))) is not null =>
             DefaultComparerShape.WhyNotOthers,
+        _ when Definition(type) == typeof(IOrderedEnumerable<>) => "cannot be recreated for ThenBy; declare it as IEnumerable<T>",
         _ when type.IsAssignableTo(typeof(System.Collections.IEnumerable)) => "is not a supported collection; use a list or a dictionary",
         _ => "is, or derives from, a framework type that is not plain data",
     };

@@ -17,7 +17,7 @@ internal static class Tags
 
     public static ReadOnlySpan<byte> Id => "$id"u8;
 
-    /// <summary>The static member that holds this instance.</summary>
+    /// <summary>The static member that holds this instance. Inside another such instance, no value follows.</summary>
     public static ReadOnlySpan<byte> Static => "$static"u8;
 
     public static ReadOnlySpan<byte> Value => "$value"u8;

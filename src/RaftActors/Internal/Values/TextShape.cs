@@ -5,14 +5,14 @@ using System.Text.Json;
 namespace RaftActors.Internal.Values;
 
 /// <summary>A type that is stored as text. JSON cannot hold half a surrogate pair, so such text is an array of UTF-16 code units.</summary>
-internal sealed class TextShape<T>(Func<T, string> format, Func<string, T> parse, bool isMutable = false) : Shape(typeof(T))
+internal sealed class TextShape<T>(Func<T, string> format, Func<string, T> parse, bool isMutable = false) : ScalarShape<T>
     where T : notnull
 {
     public override bool HasIdentity => isMutable;
 
-    public override void Write(ValueWriter writer, object value)
+    public override void WriteValue(ValueWriter writer, T value)
     {
-        string text = format((T)value);
+        string text = format(value);
         if (IsWellFormed(text))
         {
             writer.Json.WriteStringValue(text);
@@ -28,7 +28,7 @@ internal sealed class TextShape<T>(Func<T, string> format, Func<string, T> parse
         writer.Json.WriteEndArray();
     }
 
-    public override object Read(ref Utf8JsonReader json, ValueReader reader)
+    public override T ReadValue(ref Utf8JsonReader json)
     {
         if (json.TokenType != JsonTokenType.StartArray)
         {

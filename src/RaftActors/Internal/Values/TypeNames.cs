@@ -17,13 +17,18 @@ internal sealed class TypeNames(Type declared)
     private const int MaxCached = 4096;
 
     private static readonly Dictionary<(string Name, int Arity), Type> BuiltIn = Scalars.Types
-        .Concat(CollectionShapes.Types).Concat(ShapeAnalysis.PlainTypes).Concat(DefaultComparerShape.Types).Append(typeof(Nullable<>))
+        .Concat(CollectionShapes.Types).Concat(ShapeAnalysis.PlainTypes).Concat(DefaultComparerShape.Types).Concat(Surrogates.Types)
+        .Concat([typeof(Nullable<>), typeof(LinkedListNode<>), typeof(IGrouping<,>)])
         .ToDictionary(t => (WithoutArity(t.Name), t.GetGenericArguments().Length));
 
     private readonly Type[] _mentioned = [.. ApplicationTypes.Flatten(declared).Distinct()];
     private readonly ConcurrentDictionary<Type, byte[]> _names = new(1, 3);
     private readonly ConcurrentDictionary<Type, byte[]> _resolvableNames = new(1, 3);
     private readonly ConcurrentDictionary<string, Shape> _shapes = new(1, 3, StringComparer.Ordinal);
+
+    // The first type that was written, and the first that was read: often the only ones, and found without hashing.
+    private WrittenName? _firstWritten;
+    private ReadName? _firstRead;
 
     public static string WithoutArity(string name) => name.Split('`')[0];
 
@@ -32,6 +37,11 @@ internal sealed class TypeNames(Type declared)
     /// <summary>The name as a C# programmer reads it.</summary>
     public static string Display(Type type) =>
         type.IsGenericType ? $"{WithoutArity(type.Name)}<{string.Join(", ", type.GetGenericArguments().Select(Display))}>" : type.Name;
+
+    /// <summary>Like <see cref="Type.IsAssignableTo"/>, but ignores type arguments.</summary>
+    public static bool Derives(Type? type, Type target) => type is not null && (target == typeof(object)
+        || type.GetInterfaces().Append(type).Any(t => ShapeAnalysis.Definition(t) == ShapeAnalysis.Definition(target))
+        || Derives(type.BaseType, target));
 
     public static IEnumerable<string> FormerNames(Type type)
     {
@@ -49,6 +59,11 @@ internal sealed class TypeNames(Type declared)
     /// <exception cref="NotSupportedException">The name must be resolvable, and a reader would not find this type by it.</exception>
     public byte[] NameOf(Type type, bool mustResolve)
     {
+        if (_firstWritten is { } first && first.Type == type && (first.Resolves || !mustResolve))
+        {
+            return first.Name;
+        }
+
         ConcurrentDictionary<Type, byte[]> cache = mustResolve ? _resolvableNames : _names;
         if (cache.TryGetValue(type, out byte[]? known))
         {
@@ -67,16 +82,15 @@ internal sealed class TypeNames(Type declared)
                 $"{Display(type)} is not one of the application's own types; declare the member with that type, not {Display(declared)}.");
         }
 
-        return cache[type] = Encoding.UTF8.GetBytes(name);
+        byte[] utf8 = Encoding.UTF8.GetBytes(name);
+        _firstWritten ??= new WrittenName(type, utf8, mustResolve);
+        return cache[type] = utf8;
     }
 
     public Shape Resolve(ReadOnlySpan<byte> name)
     {
-        Span<char> text = stackalloc char[Math.Min(name.Length, MaxLength)];
-        return Encoding.UTF8.TryGetChars(name, text, out int length)
-            && _shapes.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(text[..length], out Shape? shape)
-            ? shape
-            : Resolve(Encoding.UTF8.GetString(name));
+        ReadName first = _firstRead ??= new ReadName(Lookup(name), name.ToArray());
+        return name.SequenceEqual(first.Name) ? first.Shape : Lookup(name);
     }
 
     public Shape Resolve(string name)
@@ -127,10 +141,6 @@ internal sealed class TypeNames(Type declared)
 
     private static bool EndsWith(string name, string suffix) => $".{name}".EndsWith($".{suffix}", StringComparison.Ordinal);
 
-    private static bool Derives(Type? type, Type target) => type is not null && (target == typeof(object)
-        || type.GetInterfaces().Append(type).Any(t => ShapeAnalysis.Definition(t) == ShapeAnalysis.Definition(target))
-        || Derives(type.BaseType, target));
-
     private static Type FindFramework(string name, string? assembly, int arity)
     {
         if (assembly is null && BuiltIn.TryGetValue((name, arity), out Type? known))
@@ -144,6 +154,15 @@ internal sealed class TypeNames(Type declared)
             && Type.GetType($"{name}, {assembly}") is { } type && (type.IsEnum || type.IsInterface)
             ? type
             : throw UnknownName.Of($"type '{name}'", name);
+    }
+
+    private Shape Lookup(ReadOnlySpan<byte> name)
+    {
+        Span<char> text = stackalloc char[Math.Min(name.Length, MaxLength)];
+        return Encoding.UTF8.TryGetChars(name, text, out int length)
+            && _shapes.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(text[..length], out Shape? shape)
+            ? shape
+            : Resolve(Encoding.UTF8.GetString(name));
     }
 
     private bool Resolves(string name, Type type)
@@ -253,4 +272,8 @@ internal sealed class TypeNames(Type declared)
             FormerNames(type).Append(FullName(type)).Max(n => CommonSegments(n, full)),
             string.Equals(type.Assembly.GetName().Name, assembly, StringComparison.Ordinal));
     }
+
+    private sealed record WrittenName(Type Type, byte[] Name, bool Resolves);
+
+    private sealed record ReadName(Shape Shape, byte[] Name);
 }

@@ -1,3 +1,4 @@
+using System.Reflection;
 using System.Text;
 using System.Text.Json;
 using Akka.Actor;
@@ -13,13 +14,27 @@ internal static class ValueFormat
     public const byte Kind = 3;
     public const byte Separator = (byte)' ';
 
+    /// <summary>A value takes up to four levels of JSON: envelope, collection, items and pair.</summary>
+    public const int MaxJsonDepth = (4 * ValueWriter.MaxDepth) + 8;
+
     /// <exception cref="RaftSerializationException">The value would not arrive unchanged.</exception>
     public static byte[] Encode(object value, Shape declared, ValueUse use, ExtendedActorSystem system)
     {
-        byte[] bytes = Write(value, declared, use, system, out ValueTraits traits);
-        if (use == ValueUse.State || (use == ValueUse.Request && traits.HasFlag(ValueTraits.NeedsReadBack)))
+        byte[] bytes;
+        bool readsBack;
+        List<FieldInfo>? subscriptions;
+
+        // The writer's buffer is released before the value is read back, which needs one of its own.
+        using (ValueWriter writer = ValueWriter.Rent(system, use))
         {
-            ReadBack(bytes, value.GetType(), declared, system);
+            bytes = writer.WriteRoot(value, declared).ToArray();
+            readsBack = use == ValueUse.State || (use == ValueUse.Request && (writer.Traits & ValueTraits.NeedsReadBack) != 0);
+            subscriptions = use == ValueUse.State ? Subscriptions.Among(writer.Seen) : null;
+        }
+
+        if (readsBack)
+        {
+            ReadBack(bytes, value.GetType(), declared, subscriptions, system);
         }
 
         return bytes;
@@ -35,16 +50,23 @@ internal static class ValueFormat
 
     public static object Decode(ReadOnlyMemory<byte> bytes, Shape declared, ValueUse use, ExtendedActorSystem system)
     {
-        int end = bytes.Span.IndexOf(Separator);
-        return end > 1
-            ? new ValueReader(bytes[(end + 1)..], system, use == ValueUse.Reply).ReadRoot(declared.Names.Resolve(bytes.Span[1..end]))
+        Shape shape = ShapeOf(bytes.Span, declared, out int start);
+        return new ValueReader(bytes[start..], system, use == ValueUse.Reply).ReadRoot(shape);
+    }
+
+    /// <summary>The type that a value names, and where its JSON starts.</summary>
+    public static Shape ShapeOf(ReadOnlySpan<byte> bytes, Shape declared, out int start)
+    {
+        start = bytes.IndexOf(Separator) + 1;
+        return start > 2
+            ? declared.Names.Resolve(bytes[1..(start - 1)])
             : throw new InvalidDataException("A typed value does not start with the name of its type.");
     }
 
     /// <summary>A reader at the first token.</summary>
     public static Utf8JsonReader Open(ReadOnlySpan<byte> bytes)
     {
-        Utf8JsonReader json = new(bytes, new JsonReaderOptions { MaxDepth = FieldContracts.MaxJsonDepth });
+        Utf8JsonReader json = new(bytes, new JsonReaderOptions { MaxDepth = MaxJsonDepth });
         json.Read();
         return json;
     }
@@ -52,6 +74,18 @@ internal static class ValueFormat
     public static bool AreEqual(object? first, object? second, ExtendedActorSystem system) => ReferenceEquals(first, second)
         || (first is not null
             && Difference(Write(first, Shape.Any, ValueUse.Comparison, system, out _), second, Shape.Any, Likeness.Exact, system) is null);
+
+    /// <summary>Whether a value that was read is a copy of one of the <see cref="StaticInstances"/>.</summary>
+    public static bool HasContentOf(object constant, object value, ExtendedActorSystem system)
+    {
+        return Digest(constant) == Digest(value);
+
+        ulong Digest(object instance)
+        {
+            using ValueWriter writer = ValueWriter.Rent(system, ValueUse.Comparison);
+            return ValueDigest.Of(writer.WriteContent(instance), Likeness.Exact);
+        }
+    }
 
     /// <summary>Null if the value is like the encoded one; otherwise the place where they first differ.</summary>
     public static string? Difference(ReadOnlySpan<byte> expected, object? value, Shape declared, Likeness by, ExtendedActorSystem system)
@@ -77,12 +111,19 @@ internal static class ValueFormat
     public static string Excerpt(ReadOnlySpan<byte> text, int maxBytes) =>
         text.Length <= maxBytes ? Encoding.UTF8.GetString(text) : Encoding.UTF8.GetString(text[..maxBytes]) + "...";
 
-    private static void ReadBack(byte[] bytes, Type type, Shape declared, ExtendedActorSystem system)
+    private static void ReadBack(byte[] bytes, Type type, Shape declared, List<FieldInfo>? subscriptions, ExtendedActorSystem system)
     {
         string? difference;
         try
         {
-            difference = Difference(bytes, Decode(bytes, declared, ValueUse.State, system), declared, Likeness.Exact, system);
+            object copy = Decode(bytes, declared, ValueUse.State, system);
+            difference = Difference(bytes, copy, declared, Likeness.Exact, system);
+            if (difference is null && subscriptions is { Count: > 0 })
+            {
+                using ValueWriter writer = ValueWriter.Rent(system, ValueUse.Comparison);
+                writer.WriteRoot(copy, declared);
+                difference = Subscriptions.Lost(subscriptions, Subscriptions.Among(writer.Seen));
+            }
         }
         catch (InvalidDataException e)
         {

@@ -8,32 +8,25 @@ namespace RaftActors.Internal.Values;
 /// <summary>The state of one decoding: depth, shared references, and work that waits for the end of a cycle.</summary>
 internal sealed class ValueReader(ReadOnlyMemory<byte> bytes, ExtendedActorSystem system, bool isReply)
 {
-    [ThreadStatic]
-    private static ValueReader? _current;
-
     private Dictionary<int, object>? _shared;
     private List<Action>? _deferred;
-    private string? _member;
     private int _depth;
     private int _id;
-
-    /// <summary>For converters, to which System.Text.Json passes no state.</summary>
-    public static ValueReader Current => _current!;
 
     public ExtendedActorSystem System => system;
 
     public bool IsReply => isReply;
 
-    /// <summary>The object that System.Text.Json is about to populate.</summary>
-    public Fields? Target { get; set; }
+    /// <summary>The member that is being read, for error messages.</summary>
+    public string? Member { get; set; }
+
+    public InstanceMemo Memo => field ??= new InstanceMemo();
 
     /// <summary>How many references to earlier instances have been read.</summary>
     public int References { get; private set; }
 
     public object ReadRoot(Shape shape)
     {
-        ValueReader? outer = _current;
-        _current = this;
         try
         {
             Utf8JsonReader json = ValueFormat.Open(bytes.Span);
@@ -43,12 +36,8 @@ internal sealed class ValueReader(ReadOnlyMemory<byte> bytes, ExtendedActorSyste
         }
         catch (Exception e) when (e is not (NewerVersionNeededException or OutOfMemoryException))
         {
-            string where = _member is null ? string.Empty : $" at its member {_member}, whose type may have changed";
+            string where = Member is null ? string.Empty : $" at its member {Member}, whose type may have changed";
             throw new InvalidDataException($"A stored {TypeNames.Display(shape.Type)} cannot be read{where}: {e.Message}", e);
-        }
-        finally
-        {
-            _current = outer;
         }
     }
 
@@ -64,13 +53,13 @@ internal sealed class ValueReader(ReadOnlyMemory<byte> bytes, ExtendedActorSyste
             throw new JsonException($"It is nested deeper than {_depth - 1} levels.");
         }
 
-        (int outerId, string? outerMember) = (_id, _member);
-        (_id, _member) = (0, member ?? _member);
+        (int outerId, string? outerMember) = (_id, Member);
+        (_id, Member) = (0, member ?? Member);
 
         // The format has no whitespace, so the bytes show an envelope without a second reader.
         bool isEnvelope = json.TokenType == JsonTokenType.StartObject && bytes.Span[(int)json.BytesConsumed..].StartsWith("\"$"u8);
         object value = isEnvelope ? ReadEnvelope(ref json, declared) : declared.Read(ref json, this);
-        (_id, _member) = (outerId, outerMember);
+        (_id, Member) = (outerId, outerMember);
         _depth--;
         return value;
     }
@@ -117,8 +106,13 @@ internal sealed class ValueReader(ReadOnlyMemory<byte> bytes, ExtendedActorSyste
         object? constant = null;
         if (Tags.Take(ref json, Tags.Static))
         {
-            constant = (shape as ObjectShape)?.Constant(json.GetString()!);
+            string name = json.GetString()!;
+            constant = (shape as ObjectShape)?.Constants.Find(name);
             json.Read();
+            if (json.TokenType == JsonTokenType.EndObject)
+            {
+                return constant ?? throw UnknownName.Of($"static member '{name}' of {TypeNames.Display(shape.Type)}", name);
+            }
         }
 
         Tags.Expect(ref json, Tags.Value);
@@ -126,6 +120,6 @@ internal sealed class ValueReader(ReadOnlyMemory<byte> bytes, ExtendedActorSyste
         Tags.ExpectEnd(ref json);
 
         // A static member can hold something else in this process. The stored content decides.
-        return constant is not null && ValueFormat.AreEqual(constant, value, system) ? constant : value;
+        return constant is not null && ValueFormat.HasContentOf(constant, value, system) ? constant : value;
     }
 }

@@ -18,35 +18,30 @@ internal sealed class ValueWriter : IDisposable
     private const int MaxRetainedBytes = 64 << 10;
 
     [ThreadStatic]
-    private static ValueWriter? _current;
-
-    [ThreadStatic]
     private static ValueWriter? _idle;
 
     private readonly ArrayBufferWriter<byte> _buffer = new(1024);
     private readonly HashSet<object> _seen = new(ReferenceEqualityComparer.Instance);
     private readonly Dictionary<object, int> _shared = new(ReferenceEqualityComparer.Instance);
-    private readonly Dictionary<object, List<object?>> _evaluated = new(ReferenceEqualityComparer.Instance);
     private readonly Stack<string> _failedPath = new();
-    private ValueWriter? _outer;
     private Exception? _failure;
     private ValueUse _use;
     private int _depth;
+    private bool _isInConstant;
 
     private ValueWriter() =>
-        Json = new(_buffer, new JsonWriterOptions { Encoder = Encoder, SkipValidation = true, MaxDepth = FieldContracts.MaxJsonDepth });
+        Json = new(_buffer, new JsonWriterOptions { Encoder = Encoder, SkipValidation = true, MaxDepth = ValueFormat.MaxJsonDepth });
 
     /// <summary>The output is not embedded in HTML, so text needs only JSON's own escapes.</summary>
     public static JavaScriptEncoder Encoder => JavaScriptEncoder.UnsafeRelaxedJsonEscaping;
-
-    /// <summary>For converters, to which System.Text.Json passes no state.</summary>
-    public static ValueWriter Current => _current!;
 
     public Utf8JsonWriter Json { get; }
 
     public ExtendedActorSystem System { get; private set; } = null!;
 
     public ValueTraits Traits { get; set; }
+
+    public InstanceMemo Memo { get; } = new();
 
     /// <summary>The instances with identity that were written.</summary>
     public IReadOnlySet<object> Seen => _seen;
@@ -59,20 +54,19 @@ internal sealed class ValueWriter : IDisposable
     public static ValueWriter Rent(ExtendedActorSystem system, ValueUse use)
     {
         ValueWriter writer = _idle ?? new ValueWriter();
-        (writer.System, writer._use, writer._outer) = (system, use, _current);
+        (writer.System, writer._use) = (system, use);
         _idle = null;
-        return _current = writer;
+        return writer;
     }
 
     public void Dispose()
     {
-        _current = _outer;
         if (_failure is null && _buffer.Capacity <= MaxRetainedBytes)
         {
             _seen.Clear();
             _shared.Clear();
-            _evaluated.Clear();
-            (System, Ordered, Traits, _outer) = (null!, null, ValueTraits.None, null);
+            Memo.Clear();
+            (System, Ordered, Traits, _isInConstant) = (null!, null, ValueTraits.None, false);
             _idle = this;
         }
     }
@@ -106,7 +100,14 @@ internal sealed class ValueWriter : IDisposable
         throw RaftSerializationException.CannotStore(path, _failure.Message, _failure);
     }
 
-    // A failure is recorded and not thrown: System.Text.Json rethrows at every level, which overflows the stack for deep values.
+    /// <summary>Encodes an object as it would be written inside one of the <see cref="StaticInstances"/>, even if it is one.</summary>
+    public ReadOnlySpan<byte> WriteContent(object value)
+    {
+        _isInConstant = true;
+        return WriteRoot(value, Shape.Any);
+    }
+
+    // A failure is recorded and not thrown: rethrowing at every level to collect the path would overflow the stack for deep values.
     public void Write(object? value, Shape declared, string? member = null)
     {
         if (value is null || _failure is not null)
@@ -231,8 +232,9 @@ internal sealed class ValueWriter : IDisposable
         string? constant = null;
         if (shape.HasIdentity && value is not Array { Length: 0 })
         {
-            constant = (shape as ObjectShape)?.ConstantName(value);
-            if (constant is null && !_seen.Add(value))
+            // A constant is read as this process's instance, so its parts are never the same instances as anything outside it.
+            constant = _isInConstant && _depth == 1 ? null : (shape as ObjectShape)?.Constants.NameOf(value);
+            if (constant is null && !_isInConstant && !_seen.Add(value))
             {
                 _shared.TryAdd(value, _shared.Count + 1);
                 Json.WriteStartObject();
@@ -241,7 +243,7 @@ internal sealed class ValueWriter : IDisposable
                 return;
             }
 
-            _shared.TryGetValue(value, out id);
+            id = _isInConstant ? 0 : _shared.GetValueOrDefault(value);
         }
 
         // A digest must not depend on the declaration through which a shared instance is reached first.
@@ -268,19 +270,23 @@ internal sealed class ValueWriter : IDisposable
             Json.WriteString(Tags.Static, constant);
         }
 
-        Json.WritePropertyName(Tags.Value);
-        shape.Write(this, value);
+        // Constants may refer to each other in a cycle, so only the outermost is written with its content.
+        bool wasInConstant = _isInConstant;
+        if (constant is null || !wasInConstant)
+        {
+            _isInConstant |= constant is not null;
+            Json.WritePropertyName(Tags.Value);
+            shape.Write(this, value);
+            _isInConstant = wasInConstant;
+        }
+
         Json.WriteEndObject();
     }
 
     // A lazy sequence runs once, even if the value is written twice.
     private List<object?> Evaluate(IEnumerable lazy)
     {
-        if (!_evaluated.TryGetValue(lazy, out List<object?>? items))
-        {
-            _evaluated[lazy] = items = [.. lazy.Cast<object?>().Take(MaxLazyItems + 1)];
-        }
-
+        List<object?> items = Memo.Of(lazy, static l => l.Cast<object?>().Take(MaxLazyItems + 1).ToList());
         return items.Count <= MaxLazyItems ? items : throw new NotSupportedException("the lazy sequence has more than 10 million items.");
     }
 }

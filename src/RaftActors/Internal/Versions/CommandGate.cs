@@ -46,16 +46,23 @@ internal sealed class CommandGate(INode node, RuleEntries rules, VersionRaising 
         return !IsHolding;
     }
 
-    /// <summary>Why the command is too new for the log; null when it is not.</summary>
+    /// <summary>Why the command must stay out of the log; null when it need not.</summary>
     public ProposalRefused? WhyNot(PendingProposal proposal)
     {
-        int required = machine.Typed is not null && proposal.Kind == EntryKind.Normal ? CommandVersion.Of(proposal.Data.Span) : 0;
-        return required <= 0 || required <= rules.AtEnd.Version
-            ? null
-            : new ProposalRefused(
+        if (machine.Typed is not { } typed || proposal.Kind != EntryKind.Normal)
+        {
+            return null;
+        }
+
+        if (CommandVersion.Of(proposal.Data.Span) is > 0 and int required && required > rules.AtEnd.Version)
+        {
+            return new ProposalRefused(
                 RefusalCode.VersionNotEffective,
                 $"the command requires state machine version {required}, but the effective version is {rules.AtEnd.Version}. "
                 + "It rises when every voter runs the newer version");
+        }
+
+        return typed.WhyUnhandled(proposal.Data) is { } why ? new ProposalRefused(RefusalCode.Invalid, why) : null;
     }
 
     // An old leader cannot say that it is old. It shows by sending heartbeats for a while, and no poll.
