@@ -47,25 +47,15 @@ public sealed partial class RaftStream : IStreamOperator
     /// <param name="cancellationToken">Takes the proposal back while it waits in a queue; stops waiting when it has gone further.</param>
     public Task<ProposalAnswer> ProposeAsync(ReadOnlyMemory<byte> data, ProposeOptions? options = null, CancellationToken cancellationToken = default)
     {
-        options ??= ProposeOptions.Default;
         if (cancellationToken.IsCancellationRequested)
         {
             return Cancelled(cancellationToken);
         }
 
-        if (Refusal(data.Length, options) is { } refusal)
-        {
-            return Task.FromResult<ProposalAnswer>(refusal);
-        }
-
-        LocalProposal proposal = new(data, options, _link.Clients.AreOfConsensus)
-        {
-            Deadline = _clock.Now + (options.Timeout ?? _link.Settings.ClientTimeout),
-        };
-
-        // Into the mailbox of the stream's NodeActor.
-        _link.Submit(proposal);
-        return cancellationToken.CanBeCanceled ? Cancellable(proposal, cancellationToken) : proposal.Task;
+        LocalProposal proposal = new(options ?? ProposeOptions.Default, _link.Clients.AreOfConsensus);
+        return Submit(proposal, data, options) is { } refusal ? Task.FromResult<ProposalAnswer>(refusal)
+            : cancellationToken.CanBeCanceled ? Cancellable(proposal, cancellationToken)
+            : proposal.Task;
     }
 
     /// <summary>
@@ -78,17 +68,8 @@ public sealed partial class RaftStream : IStreamOperator
     [EditorBrowsable(EditorBrowsableState.Advanced)]
     public ValueTask<ProposalAnswer> ProposeValueAsync(ReadOnlyMemory<byte> data, ProposeOptions? options = null)
     {
-        options ??= ProposeOptions.Default;
-        if (Refusal(data.Length, options) is { } refusal)
-        {
-            return ValueTask.FromResult<ProposalAnswer>(refusal);
-        }
-
-        // Before anybody can answer it: from then on it belongs to the code that awaits the answer.
-        PooledProposal proposal = Begin(data, options);
-        ValueTask<ProposalAnswer> task = proposal.Task;
-        _link.Submit(proposal);
-        return task;
+        PooledProposal proposal = _link.Proposals.Take();
+        return Submit(proposal, data, options) is { } refusal ? ValueTask.FromResult<ProposalAnswer>(refusal) : proposal.Task;
     }
 
     /// <summary>
@@ -98,19 +79,8 @@ public sealed partial class RaftStream : IStreamOperator
     /// <param name="data">The bytes; copied before this method returns.</param>
     /// <param name="options">Key, expected term, forwarding, timeout; null for the defaults.</param>
     [EditorBrowsable(EditorBrowsableState.Advanced)]
-    public ValueTask<ProposalOutcome> ProposeOutcomeAsync(ReadOnlyMemory<byte> data, ProposeOptions? options = null)
-    {
-        options ??= ProposeOptions.Default;
-        if (Refusal(data.Length, options) is { } refusal)
-        {
-            return ValueTask.FromResult(new ProposalOutcome(refusal));
-        }
-
-        PooledProposal proposal = Begin(data, options);
-        ValueTask<ProposalOutcome> outcome = proposal.Outcome;
-        _link.Submit(proposal);
-        return outcome;
-    }
+    public ValueTask<ProposalOutcome> ProposeOutcomeAsync(ReadOnlyMemory<byte> data, ProposeOptions? options = null) =>
+        ProposePooledAsync(data, options, CancellationToken.None);
 
     /// <summary>Runs <see cref="IStateMachine.Query"/> here, when the state is as fresh as asked for.</summary>
     /// <param name="query">What the state machine gets; must not be changed while the task runs.</param>
@@ -291,23 +261,38 @@ public sealed partial class RaftStream : IStreamOperator
     /// <inheritdoc/>
     public override string ToString() => $"stream {Id} on node {NodeId}";
 
-    private ProposalRefused? Refusal(int length, ProposeOptions options)
+    /// <summary>The caller must pass an outcome that is not committed to <see cref="PooledProposal.ThrowIfCancelled"/>.</summary>
+    internal ValueTask<ProposalOutcome> ProposePooledAsync(ReadOnlyMemory<byte> data, ProposeOptions? options, CancellationToken token)
     {
-        ProposalRefused? refusal = ProposalCheck.Refusal(length, options.ExpectedTerm, options.Timeout, _link.Settings, options.Session);
-        if (refusal is not null)
+        if (token.IsCancellationRequested)
         {
-            RaftMeter.Failed(_link, refusal);
+            throw new ProposalCanceledException(isCertainlyNotProposed: true, token);
         }
 
-        return refusal;
+        PooledProposal proposal = _link.Proposals.Take();
+        if (Submit(proposal, data, options) is { } refusal)
+        {
+            return ValueTask.FromResult(new ProposalOutcome(refusal));
+        }
+
+        proposal.CancelOn(token);
+        return proposal.Outcome;
     }
 
-    private PooledProposal Begin(ReadOnlyMemory<byte> data, ProposeOptions options)
+    /// <summary>Shared by all ways to propose, which differ only in how they deliver the answer. Null if it was submitted.</summary>
+    internal ProposalRefused? Submit(CopiedProposal proposal, ReadOnlyMemory<byte> data, ProposeOptions? options)
     {
-        PooledProposal proposal = _link.Proposals.Take();
+        options ??= ProposeOptions.Default;
+        if (ProposalCheck.Refusal(data.Length, options.ExpectedTerm, options.Timeout, _link.Settings, options.Session) is { } refusal)
+        {
+            RaftMeter.Failed(_link, refusal);
+            return refusal;
+        }
+
         proposal.Begin(data, options);
         proposal.Deadline = _clock.Now + (options.Timeout ?? _link.Settings.ClientTimeout);
-        return proposal;
+        _link.Submit(proposal);
+        return null;
     }
 
     private static async Task<ProposalAnswer> Cancellable(LocalProposal proposal, CancellationToken cancellationToken)

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using RaftActors.Internal.Clients;
 using RaftActors.Internal.Typed;
 
 namespace RaftActors;
@@ -89,13 +90,15 @@ public class RaftStream<TCommand, TResult>
         byte[] data = _codec.EncodeCommand(command, Declared<TCommand>.Shape);
         RaftStream stream = Started
             ?? await _stream.WaitAsync(timeout ?? Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false);
-        if (cancellationToken.CanBeCanceled)
-        {
-            return TypedAnswers.ResultOf<T>(_codec, await stream.ProposeAsync(data, options, cancellationToken).ConfigureAwait(false));
-        }
 
         // The continuations of a batch run together, which costs less than a thread pool work item for each.
-        ProposalOutcome outcome = await stream.ProposeOutcomeAsync(data, options).ConfigureAwait(false);
-        return outcome.IsCommitted ? _codec.DecodeReply<T>(outcome.Result) : throw new ProposalFailedException(outcome.Answer);
+        ProposalOutcome outcome = await stream.ProposePooledAsync(data, options, cancellationToken).ConfigureAwait(false);
+        if (outcome.IsCommitted)
+        {
+            return _codec.DecodeReply<T>(outcome.Result);
+        }
+
+        PooledProposal.ThrowIfCancelled(outcome.Answer, cancellationToken);
+        throw new ProposalFailedException(outcome.Answer);
     }
 }

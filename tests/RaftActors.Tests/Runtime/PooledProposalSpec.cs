@@ -33,6 +33,45 @@ public sealed class PooledProposalSpec
     }
 
     [Fact]
+    public async Task Token_of_one_use_must_not_cancel_the_next()
+    {
+        using CancellationTokenSource first = new();
+        PooledProposal proposal = Begin();
+        proposal.CancelOn(first.Token);
+        Apply(proposal);
+        Assert.True((await proposal.Outcome).IsCommitted);
+
+        Assert.Same(proposal, Begin());
+        await first.CancelAsync();
+        Apply(proposal);
+        Assert.True((await proposal.Outcome).IsCommitted);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Cancelled_one_must_say_whether_a_log_may_have_it_and_never_be_used_again(bool isTaken)
+    {
+        using CancellationTokenSource source = new();
+        PooledProposal proposal = Begin();
+        proposal.CancelOn(source.Token);
+        if (isTaken)
+        {
+            Take(proposal);
+        }
+
+        await source.CancelAsync();
+        ProposalAnswer answer = (await proposal.Outcome).Answer;
+        ProposalCanceledException e = Assert.Throws<ProposalCanceledException>(() => PooledProposal.ThrowIfCancelled(answer, source.Token));
+        Assert.Equal((!isTaken, source.Token), (e.IsCertainlyNotProposed, e.CancellationToken));
+
+        // One that the log has stays open, and counts against the limit, until it is applied.
+        Assert.Equal((!isTaken, isTaken), (proposal.IsAnswered, proposal.TryTake()));
+        Finish(proposal);
+        Assert.Equal(0, _pool.Kept);
+    }
+
+    [Fact]
     public async Task Nothing_of_one_use_reaches_the_next()
     {
         PooledProposal proposal = Begin(new ProposeOptions { Key = 5, ExpectedTerm = new Term(3), Forward = false });

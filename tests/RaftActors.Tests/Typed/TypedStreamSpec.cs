@@ -65,6 +65,47 @@ public sealed class TypedStreamSpec : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Cancellation_at_any_moment_must_tell_the_truth_and_reach_no_other_command()
+    {
+        long[] unaccounted = await Task.WhenAll(Enumerable.Range(0, 8).Select(client => Task.Run(async () =>
+        {
+            (long least, long most) = (0, 0);
+            for (int i = 0; i < 200; i++)
+            {
+                using CancellationTokenSource source = new();
+                if (i % 4 == 0)
+                {
+                    await source.CancelAsync();
+                }
+
+                Task<long> deposit = _bank.ProposeAsync(new Deposit($"client {client}", 1), cancellationToken: source.Token);
+                if (i % 4 is 1 or 2)
+                {
+                    Thread.SpinWait(i % 4 == 1 ? 0 : i * 20);
+                    await source.CancelAsync();
+                }
+
+                try
+                {
+                    long balance = await deposit;
+                    Assert.InRange(balance, least + 1, most + 1);
+                    (least, most) = (balance, balance);
+                }
+                catch (ProposalCanceledException e) when (i % 4 != 3 && (e.IsCertainlyNotProposed || i % 4 != 0))
+                {
+                    Assert.True(deposit.IsCanceled);
+                    most += e.IsCertainlyNotProposed ? 0 : 1;
+                }
+            }
+
+            return most - await _bank.QueryAsync<long>(new BalanceOf($"client {client}"));
+        })));
+
+        Assert.All(unaccounted, difference => Assert.Equal(0, difference));
+        Assert.Equal(0, _bank.Stream.Link.OpenRequests);
+    }
+
+    [Fact]
     public async Task Typed_state_machine_must_be_startable_from_a_configuration()
     {
         using ActorSystem configured = ActorSystem.Create("configured", ConfigurationFactory.ParseString(

@@ -206,7 +206,7 @@ internal abstract class CopiedProposal() : PendingProposal(default, 0, Term.Zero
     }
 
     /// <summary>Makes it a new proposal, of a copy of these bytes.</summary>
-    protected void Copy(ReadOnlyMemory<byte> data, ProposeOptions options)
+    public void Begin(ReadOnlyMemory<byte> data, ProposeOptions options)
     {
         byte[] copy = ClientBytes.Rent(data.Length);
         data.Span.CopyTo(copy);
@@ -224,10 +224,13 @@ internal sealed class LocalProposal : CopiedProposal
     /// <param name="options">What goes along.</param>
     /// <param name="together">The client may go on together with others, on a thread of consensus.</param>
     public LocalProposal(ReadOnlyMemory<byte> data, ProposeOptions options, bool together = false)
+        : this(options, together) => Begin(data, options);
+
+    /// <summary>A proposal that has no data until <see cref="CopiedProposal.Begin"/>.</summary>
+    public LocalProposal(ProposeOptions options, bool together)
     {
         IsAwaited = together;
         _client = new ClientTask<ProposalAnswer>(together || options.ContinueInline);
-        Copy(data, options);
     }
 
     public Task<ProposalAnswer> Task => _client.Task;

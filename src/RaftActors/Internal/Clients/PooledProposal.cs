@@ -13,9 +13,14 @@ internal sealed class PooledProposal(ProposalPool pool) : CopiedProposal, IValue
     private const int ClientDone = 1;
     private const int NodeDone = 2;
 
+    private static readonly OutcomeUnknown NotAwaited = new("the client has stopped waiting");
+
     private readonly Lock _guard = new();
 
     private ManualResetValueTaskSourceCore<ProposalOutcome> _completion;
+    private CancellationTokenRegistration _cancellation;
+    private bool _hasToken;
+    private int _delivered;
     private int _done;
     private int _life;
 
@@ -29,8 +34,27 @@ internal sealed class PooledProposal(ProposalPool pool) : CopiedProposal, IValue
 
     public override int Life => Volatile.Read(ref _life);
 
-    /// <summary>A new proposal. Only for anyone who has it from the pool.</summary>
-    public void Begin(ReadOnlyMemory<byte> data, ProposeOptions options) => Copy(data, options);
+    /// <summary>Turns the answers that <see cref="CancelOn"/> causes into the exception that a client expects.</summary>
+    public static void ThrowIfCancelled(ProposalAnswer answer, CancellationToken token)
+    {
+        if (ReferenceEquals(answer, NotAwaited) || answer is ProposalRefused { Code: RefusalCode.Cancelled })
+        {
+            throw new ProposalCanceledException(isCertainlyNotProposed: answer is ProposalRefused, token);
+        }
+    }
+
+    /// <summary>
+    /// The token withdraws the proposal while it is queued. Later, it only ends the client's wait, and the proposal takes its course.
+    /// To be called after the proposal was submitted, and before its answer is awaited.
+    /// </summary>
+    public void CancelOn(CancellationToken token)
+    {
+        if (token.CanBeCanceled)
+        {
+            _hasToken = true;
+            _cancellation = token.UnsafeRegister(static state => ((PooledProposal)state!).OnCancelled(), this);
+        }
+    }
 
     /// <summary>
     /// A state machine that replies when its call is long over must not reply to the client that has this proposal by then.
@@ -52,6 +76,12 @@ internal sealed class PooledProposal(ProposalPool pool) : CopiedProposal, IValue
     {
         // Throws for a token of an earlier life, and for one whose answer is not there yet.
         ProposalOutcome outcome = _completion.GetResult(token);
+        if (_hasToken && !_cancellation.Unregister())
+        {
+            // The callback has run or is running, and the node may still deliver an answer: this instance is not used again.
+            return outcome;
+        }
+
         return Done(ClientDone) ? outcome : throw new InvalidOperationException("The answer to a proposal can be awaited once only.");
     }
 
@@ -66,10 +96,24 @@ internal sealed class PooledProposal(ProposalPool pool) : CopiedProposal, IValue
 
     protected override void DeliverCommitted(LogIndex index, Term term, ReadOnlyMemory<byte> result) => Deliver(new ProposalOutcome(index, term, result));
 
-    private void Deliver(in ProposalOutcome outcome)
+    private void OnCancelled()
     {
-        // Continuations must not run on the thread that carries consensus, but for those that were made for it.
-        bool inline = MayContinueInline;
+        if (!Cancel())
+        {
+            Complete(new ProposalOutcome(NotAwaited), inline: false);
+        }
+    }
+
+    // Continuations must not run on the thread that carries consensus, but for those that were made for it.
+    private void Deliver(in ProposalOutcome outcome) => Complete(outcome, MayContinueInline);
+
+    private void Complete(in ProposalOutcome outcome, bool inline)
+    {
+        if (Interlocked.Exchange(ref _delivered, 1) != 0)
+        {
+            return;
+        }
+
         _completion.RunContinuationsAsynchronously = !inline;
         try
         {
@@ -92,6 +136,7 @@ internal sealed class PooledProposal(ProposalPool pool) : CopiedProposal, IValue
             {
                 _life++;
                 _completion.Reset();
+                (_cancellation, _hasToken, _delivered) = (default, false, 0);
                 Forget();
                 Volatile.Write(ref _done, 0);
             }

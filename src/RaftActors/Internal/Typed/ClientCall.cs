@@ -69,6 +69,9 @@ internal sealed class CommandCall(IActorRef sender, TimeSpan deadline, ReadOnlyM
     /// <summary>Its place among those that wait.</summary>
     public long Ticket { get; set; }
 
+    /// <summary>Its entry in whichever list of the <see cref="CommandQueue"/> holds it.</summary>
+    public LinkedListNode<CommandCall> Node => field ??= new(this);
+
     /// <summary>The same each time that it is sent in a session: what makes repeating safe.</summary>
     public SessionSerial Serial { get; set; }
 

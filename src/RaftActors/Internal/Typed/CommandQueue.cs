@@ -8,20 +8,20 @@ namespace RaftActors.Internal.Typed;
 /// </summary>
 internal sealed class CommandQueue
 {
-    private readonly SortedDictionary<long, CommandCall> _waiting = [];
-    private readonly SortedDictionary<ulong, CommandCall> _underWay = [];
+    private readonly LinkedList<CommandCall> _waiting = [];
+    private readonly LinkedList<CommandCall> _underWay = [];
     private ulong _nextSerial;
     private long _nextTicket;
 
     /// <summary>Null when there is none yet, or none any more.</summary>
     public SessionGrant? Session { get; private set; }
 
-    public IReadOnlyCollection<CommandCall> Waiting => _waiting.Values;
+    public IReadOnlyCollection<CommandCall> Waiting => _waiting;
 
     public void Add(CommandCall command)
     {
         command.Ticket = _nextTicket++;
-        _waiting.Add(command.Ticket, command);
+        _waiting.AddLast(command.Node);
     }
 
     /// <summary>Goes on in a new session. What is under way in the last one takes no room in this one.</summary>
@@ -52,16 +52,16 @@ internal sealed class CommandQueue
     public bool TryTake([NotNullWhen(true)] out CommandCall? command)
     {
         command = null;
-        ulong lowest = _underWay.Count > 0 ? _underWay.First().Key : _nextSerial;
+        ulong lowest = _underWay.First?.Value.Serial.Serial ?? _nextSerial;
         if (Session is not { } session || _waiting.Count == 0 || _nextSerial - lowest >= (ulong)session.MaxResults)
         {
             return false;
         }
 
-        command = _waiting.First().Value;
-        _waiting.Remove(command.Ticket);
+        command = _waiting.First!.Value;
+        _waiting.RemoveFirst();
         command.Serial = new SessionSerial(session.SessionId, _nextSerial++);
-        _underWay.Add(command.Serial.Serial, command);
+        _underWay.AddLast(command.Node);
         return true;
     }
 
@@ -69,20 +69,25 @@ internal sealed class CommandQueue
     public void Return(CommandCall command)
     {
         Remove(command);
-        _waiting.Add(command.Ticket, command);
-    }
-
-    /// <summary>It has its answer, and needs the session no more.</summary>
-    public void Remove(CommandCall command)
-    {
-        _waiting.Remove(command.Ticket);
-        if (_underWay.GetValueOrDefault(command.Serial.Serial) == command)
+        LinkedListNode<CommandCall>? later = _waiting.First;
+        while (later is not null && later.Value.Ticket < command.Ticket)
         {
-            _underWay.Remove(command.Serial.Serial);
+            later = later.Next;
+        }
+
+        if (later is null)
+        {
+            _waiting.AddLast(command.Node);
+        }
+        else
+        {
+            _waiting.AddBefore(later, command.Node);
         }
     }
 
+    /// <summary>It has its answer, and needs the session no more.</summary>
+    public static void Remove(CommandCall command) => command.Node.List?.Remove(command.Node);
+
     /// <summary>The first that waits, when its time is up. All have the same time, so that the first is the oldest.</summary>
-    public CommandCall? Overdue(TimeSpan now) =>
-        _waiting.Count > 0 && _waiting.First().Value is var first && first.Deadline <= now ? first : null;
+    public CommandCall? Overdue(TimeSpan now) => _waiting.First?.Value is { } first && first.Deadline <= now ? first : null;
 }

@@ -11,14 +11,15 @@ internal sealed class MemberContacts
     private readonly Dictionary<Address, bool> _hasEverAnswered = [];
     private readonly ExtendedActorSystem _system;
     private readonly Address[] _members;
-    private readonly string _path;
+    private readonly StreamId _stream;
+    private Contact? _resolved;
     private int _last;
     private TimeSpan _forwardUntil;
 
     public MemberContacts(ExtendedActorSystem system, StreamClientOptions options)
     {
         _system = system;
-        _path = $"/user/raft/stream-{options.Stream}";
+        _stream = options.Stream;
         _members = [.. options.Members.Select(m => PeerAddress.Resolve(m, system.Provider.DefaultAddress))];
 
         // Clients that start together do not all ask the same one.
@@ -28,10 +29,20 @@ internal sealed class MemberContacts
 
     public Address Current { get; private set; }
 
-    public ActorSelection Selection => _system.ActorSelection($"{Current}{_path}");
+    public ActorSelection Selection => Resolved.Selection;
+
+    /// <summary>The member to ask, if it runs in this actor system.</summary>
+    public RaftStream? Local => Resolved.IsLocal && _system.TryGetExtension(out RaftStreams streams)
+        && streams.TryGetStream(_stream, out RaftStream? stream) ? stream : null;
 
     /// <summary>The leader cannot be reached from here, as behind a forwarded port, so members are asked to forward commands.</summary>
     public bool NeedsForwarding => _system.Scheduler.MonotonicClock < _forwardUntil;
+
+    // Parsing a path costs more than the rest of a command.
+    private Contact Resolved => ReferenceEquals(_resolved?.Address, Current)
+        ? _resolved
+        : _resolved = new Contact(
+            Current, _system.ActorSelection($"{Current}/user/raft/stream-{_stream}"), Current.Equals(_system.Provider.DefaultAddress));
 
     /// <summary>An attempt has ended, with an answer or without.</summary>
     public void Record(Address member, bool hasAnswered) =>
@@ -64,4 +75,6 @@ internal sealed class MemberContacts
             Current = _members[_last];
         }
     }
+
+    private sealed record Contact(Address Address, ActorSelection Selection, bool IsLocal);
 }

@@ -57,10 +57,10 @@ internal sealed class StreamClientActor : UntypedActor, IWithTimers
     {
         switch (message)
         {
-            case Answered answered when answered.Call.Attempt == answered.Attempt && IsWanted(answered.Call):
+            case ClientAttempt answered when answered.Call.Attempt == answered.Number && IsWanted(answered.Call):
                 Take(answered);
                 break;
-            case Answered:
+            case ClientAttempt:
                 break;
             case OpeningCall when _commands.Waiting.Count == 0:
                 _opening = null;
@@ -168,28 +168,40 @@ internal sealed class StreamClientActor : UntypedActor, IWithTimers
         }
 
         TimeSpan patience = call.Patience < left ? call.Patience : left;
-        int attempt = ++call.Attempt;
-        Address member = _members.Current;
+        ClientAttempt attempt = new(call, ++call.Attempt, now, _members.Current);
+        if (call is CommandCall command && _members.Local is { } stream)
+        {
+            ClientProposal proposal = new(Self, attempt, command.Span is { Recorded: true } caller ? caller.Context : default);
+            ProposeOptions options = new() { Forward = _members.NeedsForwarding, Timeout = patience, Session = command.Serial };
+            if (stream.Submit(proposal, command.Data, options) is { } refusal)
+            {
+                proposal.Answer(refusal);
+            }
 
-        if (call is CommandCall { Span: { Recorded: true } span, Serial: var serial })
+            return;
+        }
+
+        Ask(attempt, patience);
+    }
+
+    private void Ask(ClientAttempt attempt, TimeSpan patience)
+    {
+        if (attempt.Call is CommandCall { Span: { Recorded: true } span, Serial: var serial })
         {
             _members.Selection.Tell(new ClientTrace(serial, span.Context), ActorRefs.NoSender);
         }
 
-        object message = call.Message(patience);
+        object message = attempt.Call.Message(patience);
         if (message is Propose propose && _members.NeedsForwarding)
         {
             message = propose with { Forward = true };
         }
 
         // The member has an answer of its own when the time is up, which says more than silence.
-        _ = _members.Selection.Ask<object>(message, patience * 1.25).PipeTo(
-            Self,
-            success: answer => new Answered(call, attempt, now, member, answer),
-            failure: _ => new Answered(call, attempt, now, member, null));
+        _ = _members.Selection.Ask<object>(message, patience * 1.25).PipeTo(Self, success: attempt.AnsweredWith, failure: _ => attempt);
     }
 
-    private void Take(Answered answered)
+    private void Take(ClientAttempt answered)
     {
         _members.Record(answered.Member, answered.Answer is not null);
         answered.Call.AttemptTook(Now - answered.SentAt, _options.Timeout);
@@ -242,7 +254,7 @@ internal sealed class StreamClientActor : UntypedActor, IWithTimers
     private static bool MayHelpElsewhere(ProposalRefused refused) => refused.Code is RefusalCode.Stopping or RefusalCode.StreamFailed
         or RefusalCode.StateMachineFailed or RefusalCode.StreamNotFound or RefusalCode.ReadOnly;
 
-    private void Remember(Answered answered)
+    private void Remember(ClientAttempt answered)
     {
         switch (answered.Call)
         {
@@ -263,7 +275,7 @@ internal sealed class StreamClientActor : UntypedActor, IWithTimers
         }
     }
 
-    private void TryLater(Answered answered)
+    private void TryLater(ClientAttempt answered)
     {
         // Overloaded is what the leader says: another member could only send it back there.
         if (answered.Answer is not Overloaded)
@@ -299,7 +311,7 @@ internal sealed class StreamClientActor : UntypedActor, IWithTimers
         Answer(call, answer);
         if (call is CommandCall command)
         {
-            _commands.Remove(command);
+            CommandQueue.Remove(command);
             Pump();
         }
     }
@@ -336,6 +348,4 @@ internal sealed class StreamClientActor : UntypedActor, IWithTimers
             return new Status.Failure(e);
         }
     }
-
-    private sealed record Answered(ClientCall Call, int Attempt, TimeSpan SentAt, Address Member, object? Answer);
 }
