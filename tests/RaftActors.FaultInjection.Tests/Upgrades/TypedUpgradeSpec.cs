@@ -1,0 +1,80 @@
+using System.Text;
+
+namespace RaftActors.FaultInjection.Tests.Upgrades;
+
+/// <summary>The template's application as the earlier version compiled it, on that version's libraries and on today's.</summary>
+public sealed class TypedUpgradeSpec
+{
+    private static readonly byte[] CurrentFormat = "RaftApp/Change {"u8.ToArray();
+
+    private readonly Dictionary<string, int> _stock = [];
+
+    [Fact]
+    public async Task Nodes_of_both_versions_must_share_commands_and_snapshots_and_change_the_format_last()
+    {
+        (string earlier, string today) = await EarlierVersion.BuildTemplateAsync();
+        await using Shops shops = new(3);
+        Array.ForEach([1, 2, 3], node => shops.Start(node, earlier));
+        await WriteAsync(shops, 1, 2, 3);
+
+        // Each node misses more than the log keeps, so it starts from a snapshot that another node wrote.
+        foreach ((int node, string program) in new[] { (1, today), (2, today), (1, earlier), (3, today) })
+        {
+            await shops.KillAsync(node);
+            Assert.False(shops.HasStored(node, "log", CurrentFormat));
+            await WriteAsync(shops, [.. Enumerable.Range(1, 3).Except([node])]);
+            shops.Start(node, program);
+            await AssertStockAsync(shops, node);
+            await WriteAsync(shops, 1, 2, 3);
+            Assert.True(await shops.RejectsAsync(node, "item0"));
+        }
+
+        await shops.KillAsync(1);
+        shops.Start(1, today);
+        await WriteAsync(shops, 1, 2, 3);
+        await SetAsync(shops, 1, "$type", 1);
+        await WriteAsync(shops, 1, 2, 3);
+        await AssertStockAsync(shops, 2);
+        await shops.KillAsync(2);
+        Assert.True(shops.HasStored(2, "log", CurrentFormat));
+        shops.Start(2, today);
+        await Task.WhenAll(AssertStockAsync(shops, 1), AssertStockAsync(shops, 2), AssertStockAsync(shops, 3));
+    }
+
+    // The earlier version cannot start from the first of these keys, and merges the other two.
+    [Fact]
+    public async Task Snapshot_that_the_earlier_version_could_write_but_not_read_must_be_recovered()
+    {
+        (string earlier, string today) = await EarlierVersion.BuildTemplateAsync();
+        await using Shops shops = new(1);
+        shops.Start(1, earlier);
+        await SetAsync(shops, 1, "$type", 1);
+        await SetAsync(shops, 1, "caf\u00e9", 10);
+        await SetAsync(shops, 1, "cafe\u0301", 3);
+        await WriteAsync(shops, 1);
+        await WriteAsync(shops, 1);
+        await shops.KillAsync(1);
+        Assert.True(shops.HasStored(1, "snapshots", Encoding.UTF8.GetBytes("\"caf\u00e9\":")));
+
+        shops.Start(1, today);
+        await AssertStockAsync(shops, 1);
+    }
+
+    private async Task WriteAsync(Shops shops, params int[] nodes)
+    {
+        for (int i = 0; i < Shops.SnapshotEvery; i++)
+        {
+            await SetAsync(shops, nodes[i % nodes.Length], $"item{_stock.Count}", _stock.Count + 1);
+        }
+    }
+
+    private Task SetAsync(Shops shops, int node, string item, int count) => shops.SetAsync(node, item, _stock[item] = count);
+
+    private async Task AssertStockAsync(Shops shops, int node)
+    {
+        foreach ((string item, int count) in _stock)
+        {
+            Assert.Equal((node, item, count), (node, item, await shops.CountAsync(node, item)));
+        }
+    }
+}
