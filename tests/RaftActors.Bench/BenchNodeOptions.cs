@@ -52,7 +52,7 @@ internal sealed record BenchNodeOptions
     /// <summary>What clients propose.</summary>
     public BenchPayload Payload { get; init; }
 
-    /// <summary>Orders go through a serializer of the benchmark's own instead of Akka's JSON.</summary>
+    /// <summary>Orders go through a serializer of the benchmark's own instead of the default ones.</summary>
     public bool OwnSerializer { get; init; }
 
     /// <summary>Bytes that a snapshot holds besides what the benchmark needs.</summary>

@@ -65,7 +65,7 @@ internal sealed record BenchOptions
     /// <summary>What clients propose.</summary>
     public BenchPayload Payload { get; init; }
 
-    /// <summary>Orders go through a serializer of the benchmark's own instead of Akka's JSON.</summary>
+    /// <summary>Orders go through a serializer of the benchmark's own instead of the default ones.</summary>
     public bool OwnSerializer { get; init; }
 
     /// <summary>Bytes that a snapshot holds besides what the benchmark needs.</summary>
@@ -116,7 +116,7 @@ internal sealed record BenchOptions
     /// <summary>The option of both commands.</summary>
     public static Option<bool> OfOwnSerializer() => new("--own-serializer")
     {
-        Description = "Objects go through a serializer of the benchmark's own instead of Akka's JSON.",
+        Description = "Use the benchmark's own serializer, not the typed format for objects and Akka's JSON for those written by hand.",
     };
 
     /// <summary>The option of both commands.</summary>

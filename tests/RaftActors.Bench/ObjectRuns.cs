@@ -68,7 +68,7 @@ internal sealed class ObjectRuns
 
         return new ObjectResult(
             BenchRuns.SystemOf(_options, _journal),
-            $"{clients} clients, {_options.Sizes[0]} B, {(_options.OwnSerializer ? "a serializer of its own" : "Akka's JSON")}",
+            $"{clients} clients, {_options.Sizes[0]} B, {(_options.OwnSerializer ? "a serializer of its own" : "the defaults")}",
             new ObjectTimes(
                 FailoverResult.MedianOf(runs.Select(r => r.Bytes)),
                 FailoverResult.MedianOf(runs.Select(r => r.Serialization)),

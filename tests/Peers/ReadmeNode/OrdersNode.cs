@@ -1,0 +1,27 @@
+using Akka.Actor;
+using RaftActors;
+using RaftActors.Protocol;
+
+namespace Peers;
+
+/// <summary>Writes orders through the stream, or through a <see cref="StreamClient"/> if there is one.</summary>
+internal sealed class OrdersNode(RaftStream<Order> orders, IActorRef? client, bool passesToken) : IMeasuredNode
+{
+    public Task<long> EntriesAsync() => orders.QueryAsync(new Total(), ReadConsistency.Stale);
+
+    public async Task<NodeState> StateAsync()
+    {
+        StreamStatus status = await orders.Stream.GetStatusAsync();
+        bool leads = status.Role == Role.Leader && status.CommitTerm == status.Term;
+        return new NodeState(leads, status.Term.Value, status.CommitIndex.Value, status.AppliedIndex.Value);
+    }
+
+    public Func<ValueTask> Writer(int bytes)
+    {
+        Order order = new(123_456, 1_999, new string('x', Math.Max(0, bytes - (2 * sizeof(long)))));
+
+        // Kestrel, too, reuses one token source for the requests of a connection.
+        CancellationToken token = passesToken ? new CancellationTokenSource().Token : default;
+        return () => new ValueTask(client is null ? orders.ProposeAsync(order, cancellationToken: token) : client.Ask<long>(order));
+    }
+}

@@ -1,0 +1,66 @@
+using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
+
+namespace Peers;
+
+/// <summary>The control protocol that the head of braft_node.cpp describes.</summary>
+internal sealed class ControlServer(IMeasuredNode node)
+{
+    public async Task ServeAsync(int raftPort, CancellationToken stop = default)
+    {
+        using TcpListener listener = new(IPAddress.Loopback, raftPort + 1000);
+        listener.Start();
+        try
+        {
+            while (true)
+            {
+                _ = ConverseAsync(await listener.AcceptSocketAsync(stop));
+            }
+        }
+        catch (OperationCanceledException)
+        {
+            // The host stops.
+        }
+    }
+
+    private async Task ConverseAsync(Socket socket)
+    {
+        await using NetworkStream stream = new(socket, ownsSocket: true);
+        using StreamReader reader = new(stream);
+        await using StreamWriter writer = new(stream) { AutoFlush = true, NewLine = "\n" };
+        while (await reader.ReadLineAsync() is { } line)
+        {
+            await writer.WriteLineAsync(await AnswerAsync(line.Split(' ', StringSplitOptions.RemoveEmptyEntries)));
+        }
+    }
+
+    private async Task<string> AnswerAsync(string[] words)
+    {
+        switch (words)
+        {
+            case ["state"]:
+                NodeState state = await node.StateAsync();
+                return $"{(state.Leads ? 1 : 0)} {state.Term} {state.Commit} {state.Applied}";
+            case ["waitlead"]:
+                while (!(await node.StateAsync()).Leads)
+                {
+                    await Task.Delay(5);
+                }
+
+                return "ok";
+            case ["entries"]:
+                return $"{await node.EntriesAsync()}";
+            case ["load", var c, var s, var b, var m]
+                when int.TryParse(c, out int clients) && clients is > 0 and <= 100_000
+                    && double.TryParse(s, CultureInfo.InvariantCulture, out double seconds) && seconds is > 0 and <= 86_400
+                    && int.TryParse(b, out int bytes) && bytes >= 0
+                    && long.TryParse(m, out long maxOps) && maxOps >= 0:
+                return await new Load(() => node.Writer(bytes), seconds, maxOps).RunAsync(clients);
+            case ["load", ..]:
+                return "error: load CLIENTS SECONDS BYTES MAXOPS";
+            default:
+                return "error: unknown command";
+        }
+    }
+}
