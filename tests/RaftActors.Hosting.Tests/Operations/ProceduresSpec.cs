@@ -9,7 +9,7 @@ using static RaftActors.Hosting.Tests.Operations.Datacenter;
 namespace RaftActors.Hosting.Tests.Operations;
 
 /// <summary>
-/// The procedures of docs/OPERATIONS.md and docs/MEMBERSHIP.md on separate hosts. The operator and one client are behind NAT in the
+/// The procedures of OPERATIONS.md, MEMBERSHIP.md and BACKUP.md on separate hosts. The operator and one client are behind NAT in the
 /// office; from outside, they have only a port that is forwarded to node 1.
 /// </summary>
 [Trait("Tier", "Full")]
@@ -20,6 +20,7 @@ public sealed class ProceduresSpec(ITestOutputHelper output) : IAsyncLifetime
     private readonly Shop _shop = new();
     private Child[] _clients = [];
     private long _acknowledged;
+    private (long Least, long Most) _backedUp;
 
     public Task InitializeAsync() => _shop.BuildAsync();
 
@@ -37,8 +38,9 @@ public sealed class ProceduresSpec(ITestOutputHelper output) : IAsyncLifetime
         await ReadOnlyAsync();
         await WhileWritingAsync(GrowAsync, ShrinkAsync, ReplaceAsync, MoveAsync);
         _clients[0] = await _shop.StartClientAsync(Office, 4, [.. _shop.ServerOf.Keys.Select(_shop.AddressOf)]);
-        await WhileWritingAsync(RestartOneByOneAsync);
+        await WhileWritingAsync(RestartOneByOneAsync, BackUpAsync);
         await RecoverAsync();
+        await RestoreAsync();
 
         Assert.All(_shop.NodeLines, line => Assert.False(Regex.IsMatch(line, "Unsafe remoting| fail: | crit: "), line));
     }
@@ -132,6 +134,31 @@ public sealed class ProceduresSpec(ITestOutputHelper output) : IAsyncLifetime
             await _shop.StartAsync(node);
             await _shop.ReadyAsync(1, 3, 4);
         }
+    }
+
+    private async Task BackUpAsync()
+    {
+        long before = Interlocked.Read(ref _acknowledged);
+        (await _shop.ToolAsync(Outside, $"backup {Forwarded} --all-streams --out '{_shop.BackupFile}'")).MustBe(0);
+        _backedUp = (before, Interlocked.Read(ref _acknowledged) + _clients.Length);
+    }
+
+    // On other servers, and with two members in place of three.
+    private async Task RestoreAsync()
+    {
+        await Task.WhenAll(_shop.StopAsync(1), _shop.StopAsync(4));
+        _shop.ServerOf = new() { [1] = 21, [2] = 22 };
+        await Task.WhenAll(_shop.ServerOf.Keys.Select(async node =>
+        {
+            _shop.Wipe(node);
+            (await _shop.ToolAsync(node, $"restore --from '{_shop.BackupFile}' --config appsettings.json")).MustBe(0);
+            await _shop.StartAsync(node);
+        }));
+        Child client = await _shop.StartClientAsync(Office, 5, _shop.AddressOf(1), _shop.AddressOf(2));
+        await _shop.ReadyAsync(1, 2);
+
+        Assert.InRange(long.Parse(await client.AskAsync("add"), CultureInfo.InvariantCulture) - 1, _backedUp.Least, _backedUp.Most);
+        Assert.Equal("1", await _shop[2].AskAsync("total orders"));
     }
 
     private async Task RecoverAsync()

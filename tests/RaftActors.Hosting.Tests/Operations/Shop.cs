@@ -28,6 +28,8 @@ internal sealed class Shop : IAsyncDisposable
 
     public Child this[int node] => _nodes[node];
 
+    public string BackupFile => _authority.Folder.File("shop.backup");
+
     public Task BuildAsync() => _datacenter.BuildAsync();
 
     public string AddressOf(int node) => $"{Datacenter.Servers}.{ServerOf[node]}:{Datacenter.Port}";
@@ -39,12 +41,6 @@ internal sealed class Shop : IAsyncDisposable
         _nodes[node] = Start(server, Configure(node, join));
         await StatusAsync(node, ShopProgram.Orders);
     }
-
-    /// <summary>Writes the node's appsettings.json, and returns its folder.</summary>
-    public string Configure(int node, bool join = false) => Configure($"node{node}", new
-    {
-        Raft = new { NodeId = node, Nodes = Nodes(), DataPath = "data", Join = join, WaitForAllFounders = true, Tls = Tls($"node{node}") },
-    });
 
     public async Task StopAsync(int node)
     {
@@ -76,6 +72,10 @@ internal sealed class Shop : IAsyncDisposable
         string folder = Configure($"{certificate}-{network}", new { Raft = new { Nodes = Nodes(), Tls = Tls(certificate) } });
         return await ToolAsync(await HostAsync(network, 2), folder, $"{arguments} --config appsettings.json --system shop --timeout 60");
     }
+
+    /// <summary>Runs <c>raftactors</c> on a node's server, in the folder with its appsettings.json.</summary>
+    public async Task<Outcome> ToolAsync(int node, string arguments) =>
+        await ToolAsync(await HostAsync(Datacenter.Servers, ServerOf[node]), Configure(node), arguments);
 
     public async Task<JsonNode> StatusAsync(int node, string stream = ShopProgram.Stock) =>
         JsonNode.Parse(await _nodes[node].AskAsync($"status {stream}"))!;
@@ -120,6 +120,12 @@ internal sealed class Shop : IAsyncDisposable
         _hosts.GetOrAdd((network, number), new Lazy<Task<NetworkNamespace>>(() => _datacenter.AddHostAsync(network, number))).Value;
 
     private Dictionary<int, string> Nodes() => ServerOf.Keys.ToDictionary(node => node, AddressOf);
+
+    /// <summary>Writes the node's appsettings.json, and returns its folder.</summary>
+    private string Configure(int node, bool join = false) => Configure($"node{node}", new
+    {
+        Raft = new { NodeId = node, Nodes = Nodes(), DataPath = "data", Join = join, WaitForAllFounders = true, Tls = Tls($"node{node}") },
+    });
 
     private string Configure(string name, object settings)
     {
