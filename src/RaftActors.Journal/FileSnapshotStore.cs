@@ -1,5 +1,6 @@
 // The base class says nothing about null; what it expects is in the documentation of each method.
 #nullable disable
+using System.ComponentModel;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
@@ -20,6 +21,7 @@ namespace RaftActors.Journal;
 /// The base class hands over tokens that end with <c>circuit-breaker.call-timeout</c>. Nothing here listens to them: a file that is being written is finished, and who asked has been told by then that it
 /// took too long.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class FileSnapshotStore : SnapshotStore
 {
     private readonly ExtendedActorSystem _system = (ExtendedActorSystem)Context.System;

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Akka.Actor;
 using Akka.Configuration;
 
@@ -33,6 +34,7 @@ public static class RaftJournal
 /// Adds <see cref="RaftJournal.DefaultConfig"/> below the configuration of an actor system, for applications that are configured by a
 /// file alone: <c>akka.extensions = ["RaftActors.Journal.RaftJournalExtension, RaftActors.Journal"]</c>.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RaftJournalExtension : ExtensionIdProvider<RaftJournalDefaults>
 {
     /// <inheritdoc/>
@@ -45,6 +47,7 @@ public sealed class RaftJournalExtension : ExtensionIdProvider<RaftJournalDefaul
 }
 
 /// <summary>The mark that the defaults of this package are in an actor system's configuration.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RaftJournalDefaults : IExtension
 {
     internal RaftJournalDefaults()

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
@@ -16,6 +17,7 @@ namespace RaftActors.Journal;
 /// It speaks the journal protocol itself. <see cref="AsyncWriteJournal"/> sends every answer through an actor on another dispatcher, which wakes two
 /// more threads for each write.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
 {
     /// <summary>Answered with the persistence ids that have events. The runtime asks so to find out whose log this is.</summary>

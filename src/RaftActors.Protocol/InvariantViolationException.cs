@@ -1,9 +1,12 @@
+using System.ComponentModel;
+
 namespace RaftActors.Protocol;
 
 /// <summary>
 /// A rule of the protocol does not hold on this member: its journal is damaged, a peer has lost acknowledged data, or
 /// there is a defect. The core must not be stepped again; the member stops and recovers from its journal.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class InvariantViolationException : InvalidOperationException
 {
     /// <summary>Makes the exception.</summary>

@@ -1,9 +1,12 @@
+using System.ComponentModel;
+
 namespace RaftActors.Protocol;
 
 /// <summary>
 /// One member of one stream as a deterministic machine: an input goes in, effects come out as values. The same
 /// state and the same input give the same effects. Not thread-safe; its owner calls it from one place.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class RaftCore
 {
     private readonly RaftState _state;

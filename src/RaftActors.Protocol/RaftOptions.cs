@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace RaftActors.Protocol;
 
 /// <summary>What a core needs to know besides what the journal holds. Immutable.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RaftOptions
 {
     /// <summary>This member.</summary>

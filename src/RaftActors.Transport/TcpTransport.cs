@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.ComponentModel;
 using System.Net;
 using System.Net.Sockets;
 using Akka.Actor;
@@ -17,6 +18,7 @@ namespace RaftActors.Transport;
 /// by
 /// <see cref="RaftTransport.Config"/>; Akka.Remote makes it.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TcpTransport : Akka.Remote.Transport.Transport
 {
     private static readonly TimeSpan AcceptPause = TimeSpan.FromMilliseconds(100);

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.ComponentModel;
 using System.Text;
 
 namespace RaftActors;
@@ -8,6 +9,7 @@ namespace RaftActors;
 /// through callbacks, for trying out a cluster, and for telling whether two members applied the same.
 /// </summary>
 /// <remarks>The digest is a 64-bit mix over index, key and data of each entry; it finds differences, it does not withstand an attacker.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ChainedHashStateMachine : IStateMachine
 {
     private const ulong Multiplier = 0x9E37_79B9_7F4A_7C15;

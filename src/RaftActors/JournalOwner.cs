@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using RaftActors.Internal.Log;
 
 namespace RaftActors;
@@ -6,6 +7,7 @@ namespace RaftActors;
 /// Tells whose journal it is, for applications that look before they start streams. A node that is given the journal of another one finds nothing under its own name: it would begin as if it had never voted and
 /// never acknowledged an entry.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class JournalOwner
 {
     /// <summary>The node whose journal it is instead; none when it is this node's, or nobody's yet.</summary>

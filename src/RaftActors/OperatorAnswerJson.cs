@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.ComponentModel;
 using System.Text;
 using System.Text.Json;
 
@@ -9,6 +10,7 @@ namespace RaftActors;
 /// other.
 /// <c>outcome</c> is done, refused or unknown; the rest says more. Keys are only ever added.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class OperatorAnswerJson
 {
     /// <summary>It was done, and there is nothing more to say.</summary>

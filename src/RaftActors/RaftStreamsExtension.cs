@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Akka.Actor;
 
 namespace RaftActors;
@@ -6,6 +7,7 @@ namespace RaftActors;
 /// Makes <see cref="RaftStreams"/> for an actor system, also from HOCON: <c>akka.extensions = ["RaftActors.RaftStreamsExtension, RaftActors"]</c>. Then the streams
 /// of <c>raft-actors.streams</c> are started.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RaftStreamsExtension : ExtensionIdProvider<RaftStreams>
 {
     /// <inheritdoc/>

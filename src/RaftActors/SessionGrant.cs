@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.ComponentModel;
 
 namespace RaftActors;
 
@@ -11,6 +12,7 @@ namespace RaftActors;
 /// <param name="MaxResults">
 /// How many commands it remembers. Do not have more in the air, counted from the lowest serial whose answer is still wanted to the highest that was sent.
 /// </param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SessionGrant(ulong SessionId, TimeSpan Timeout, int MaxResults)
 {
     private const int Size = 16;

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace RaftActors.Protocol;
 
 /// <summary>
@@ -9,6 +11,7 @@ namespace RaftActors.Protocol;
 /// What waits for an earlier write overtakes what waits for a later one: a heartbeat's answer needs the term on disk, not
 /// the entries that are being written. Replies carry tokens, so their order does not matter.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class DurableOutbox
 {
     private readonly PriorityQueue<Held, (JournalMark Mark, long Order)> _held = new();

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace RaftActors.Protocol;
 
 /// <summary>
@@ -5,6 +7,7 @@ namespace RaftActors.Protocol;
 /// returned before the disk has confirmed (<see cref="DurableOutbox"/>): whatever <see cref="RaftCore.Step"/>
 /// returns may be done at once.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract partial record Effect
 {
     private protected Effect()
@@ -188,6 +191,7 @@ public enum PauseOutcome : byte
 }
 
 /// <summary>Why a proposal was certainly not taken.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ProposalRefusal : byte
 {
     /// <summary>This member does not lead.</summary>

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace RaftActors.Protocol;
 
 /// <summary>
@@ -8,4 +10,5 @@ namespace RaftActors.Protocol;
 /// <param name="First">The first index.</param>
 /// <param name="Last">The last index.</param>
 /// <param name="Bytes">How many bytes their batches have.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record EntriesOnDisk(Term Term, LogIndex First, LogIndex Last, long Bytes) : RaftEvent;

@@ -1,7 +1,10 @@
+using System.ComponentModel;
+
 namespace RaftActors.Protocol;
 
 /// <summary>A member whose journal named no incarnation has taken this one. Written before it says anything to anybody.</summary>
 /// <param name="Incarnation">Above 0; see <see cref="RaftOptions.Incarnation"/>.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record IncarnationTaken(ulong Incarnation) : RaftEvent
 {
     /// <summary>How the history of this incarnation began; null while that is open. The event is repeated once it is known.</summary>
@@ -16,4 +19,5 @@ public sealed record IncarnationTaken(ulong Incarnation) : RaftEvent
 /// <param name="Joined">When its tenure began (<see cref="StreamMembership.JoinedAt"/>): who is removed and added again begins
 /// another.</param>
 /// <param name="Incarnation">Above 0.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MemberMet(NodeId Member, EntryId Joined, ulong Incarnation) : RaftEvent;

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 
 namespace RaftActors.Protocol;
 
@@ -14,6 +15,7 @@ namespace RaftActors.Protocol;
 /// <param name="Base">The last entry that the log no longer holds; not behind the snapshot.</param>
 /// <param name="Last">The last entry of the log when this was written; recovery checks it.</param>
 /// <param name="State">Term and vote when this was written.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LogCompacted(SnapshotInfo Snapshot, EntryId Base, EntryId Last, TermState State) : RaftEvent
 {
     /// <summary>This member's incarnation; 0 when it has none.</summary>

@@ -1,14 +1,18 @@
+using System.ComponentModel;
+
 namespace RaftActors.Protocol;
 
 /// <summary>
 /// A fact that goes to the journal. Recovery replays the same events through the same method that live
 /// operation uses. Journal events are a public, extend-only format.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record RaftEvent;
 
 /// <summary>The durable part of an election: the current term, and whom this member voted for in it.</summary>
 /// <param name="Term">The term entered.</param>
 /// <param name="VotedFor">The vote cast in that term; <see cref="NodeId.None"/> while there is none.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record TermState(Term Term, NodeId VotedFor) : RaftEvent
 {
     /// <summary>Before the first election.</summary>
@@ -36,4 +40,5 @@ public sealed record TermState(Term Term, NodeId VotedFor) : RaftEvent
 /// delete a prefix, so the truncation of a suffix is part of this event.
 /// </summary>
 /// <param name="Batch">The entries.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record EntriesAppended(EntryBatch Batch) : RaftEvent;

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace RaftActors.Protocol;
 
 /// <summary>
@@ -6,9 +8,11 @@ namespace RaftActors.Protocol;
 /// </summary>
 /// <param name="State">The new generation, its first term, and this member's own vote.</param>
 /// <param name="Batch">The membership, behind the last entry that this member had.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RecoveryForced(TermState State, EntryBatch Batch) : RaftEvent;
 
 /// <summary>A forced recovery has gone on without this member. It never takes part again.</summary>
 /// <param name="Generation">What the others went on to.</param>
 /// <param name="By">Who said so.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MemberFenced(Generation Generation, NodeId By) : RaftEvent;

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace RaftActors.Protocol;
 
 /// <summary>Everything that can happen to a core. A core changes only by <see cref="RaftCore.Step"/>, which takes one of these.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract partial record RaftInput
 {
     /// <summary>The node starts to take part: it becomes a follower and arms its election timer.</summary>
@@ -93,6 +96,7 @@ public abstract partial record RaftInput
 }
 
 /// <summary>The core's timers. The shell runs them; the core says when.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum RaftTimer : byte
 {
     /// <summary>No leader heard of for long enough: ask for a pre-vote (Raft paper section 5.2, randomized).</summary>

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Collections;
+using System.ComponentModel;
 
 namespace RaftActors.Protocol;
 
@@ -13,6 +14,7 @@ namespace RaftActors.Protocol;
 /// [key 8 when flag 1], [session 8 and serial 8 when flag 2], data. The format is extend-only: flags and reserved bytes that are not 0 belong to a later
 /// version and are refused.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class EntryBatch : IEnumerable<LogEntry>
 {
     /// <summary>Bytes before the first entry.</summary>

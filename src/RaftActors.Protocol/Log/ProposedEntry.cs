@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace RaftActors.Protocol;
 
 /// <summary>What a client wants to have in the log, before it has a place there.</summary>
@@ -6,6 +8,7 @@ namespace RaftActors.Protocol;
 /// <param name="Key">Carried along, see <see cref="LogEntry.Key"/>.</param>
 /// <param name="SessionId">See <see cref="LogEntry.SessionId"/>.</param>
 /// <param name="SessionSerial">See <see cref="LogEntry.SessionSerial"/>.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ProposedEntry(
     EntryKind Kind,
     ReadOnlyMemory<byte> Data,

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Collections.Immutable;
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 
@@ -13,6 +14,7 @@ namespace RaftActors.Protocol;
 /// Little-endian: version 1 (1 or 2), then twice (members, outgoing members) a count 2 and for each member id 4, kind 1, priority 4, address
 /// length 2, address in UTF-8. Version 2 adds sections behind that (see <c>MembershipSections</c>) and is written only when there is something to put into one.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class MembershipCodec
 {
     private const byte Version = 1;

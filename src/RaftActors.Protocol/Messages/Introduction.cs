@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 
 namespace RaftActors.Protocol;
 
@@ -9,6 +10,7 @@ namespace RaftActors.Protocol;
 /// <param name="Context">A question's number, or the number of the question that is answered; 0 for what nobody asked.</param>
 /// <param name="Asks">True when the receiver is to answer.</param>
 /// <param name="Known">What the sender knows of the members in force, itself included.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Introduction(Term Term, ulong Context, bool Asks, ImmutableArray<MemberMet> Known) : PeerMessage(Term), IMayLeaveAtOnce
 {
     /// <summary>The sender's membership in force, or its list while it has no founding record; null from older releases.</summary>

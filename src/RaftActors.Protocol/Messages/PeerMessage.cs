@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace RaftActors.Protocol;
 
 /// <summary>
@@ -10,10 +12,12 @@ public abstract record PeerMessage(Term Term);
 /// <summary>
 /// Marks messages that claim nothing about the sender's disk and so may leave at any time.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IMayLeaveAtOnce;
 
 /// <summary>
 /// Marks messages that are promises (a vote, an acknowledgement). They leave only through the
 /// <see cref="DurableOutbox"/>, when what they promise is on disk.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IPromise;

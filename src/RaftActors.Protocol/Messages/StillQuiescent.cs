@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace RaftActors.Protocol;
 
 /// <summary>
@@ -5,4 +7,5 @@ namespace RaftActors.Protocol;
 /// of two nodes in one frame (<see cref="QuiescenceWatch"/>).
 /// </summary>
 /// <param name="Term">The term in which the sender rests.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StillQuiescent(Term Term) : PeerMessage(Term), IMayLeaveAtOnce;

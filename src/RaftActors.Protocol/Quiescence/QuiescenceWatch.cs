@@ -1,9 +1,12 @@
+using System.ComponentModel;
+
 namespace RaftActors.Protocol;
 
 /// <summary>
 /// Stands in for the heartbeats of a member that rests (<see cref="Effect.Quiesced"/>). The shell of each such member says
 /// <see cref="StillQuiescent"/> to those that it watches, for all its streams at once, and hears the same from them. Not thread-safe.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class QuiescenceWatch
 {
     private readonly NodeId[] _peers;

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace RaftActors.Protocol;
 
 /// <summary>
@@ -5,4 +7,5 @@ namespace RaftActors.Protocol;
 /// to find out which of the two runs on the wrong disk.
 /// </summary>
 /// <param name="message">What happened, and what to do.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CommittedEntryDisputedException(string message) : InvalidOperationException(message);

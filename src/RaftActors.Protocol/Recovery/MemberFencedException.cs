@@ -1,8 +1,11 @@
+using System.ComponentModel;
+
 namespace RaftActors.Protocol;
 
 /// <summary>
 /// A forced recovery has gone on without this member: its journal belongs to a history that is no longer the stream's. It never takes part again before its journal is wiped and it joins anew.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MemberFencedException : InvalidOperationException
 {
     /// <summary>Makes an exception.</summary>

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 
 namespace RaftActors.Protocol;
 
@@ -7,6 +8,7 @@ namespace RaftActors.Protocol;
 /// <param name="Since">The term of its first entry. An older history may have entries of that term too; who has one does not follow.</param>
 /// <param name="Base">The last entry that it took over; what others have behind it does not count.</param>
 /// <param name="Excluded">The members that did not survive. They may come back as new ones only, with empty disks.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RecoveryInfo(Generation Generation, Term Since, EntryId Base, ImmutableArray<Member> Excluded)
 {
     /// <inheritdoc/>

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace RaftActors.Protocol;
 
 /// <summary>How well a member could lead, best first. Followers report it with each acknowledgement.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum Fitness : byte
 {
     /// <summary>Nothing is known against it. Members of releases up to 0.2.0 always report this.</summary>

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace RaftActors.Protocol;
 
 /// <summary>What a leader knows about one peer, for status reports.</summary>
@@ -12,6 +14,7 @@ namespace RaftActors.Protocol;
 /// <param name="IsBusy">It has more to apply than it may, and gets no entries until it says otherwise.</param>
 /// <param name="IsPaused">An operator has stopped its replication for a while.</param>
 /// <param name="IsWaitedFor">With <see cref="RaftOptions.FullConsensus"/>: nothing is committed that it does not have, while it answers and if it is a voter.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct PeerStatus(
     NodeId Id,
     PeerState State,

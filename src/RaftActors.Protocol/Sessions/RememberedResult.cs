@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace RaftActors.Protocol;
 
 /// <summary>A command of a session that was applied, and what came of it.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RememberedResult
 {
     internal RememberedResult(ClientSession session, ulong serial, EntryId id)

@@ -1,9 +1,12 @@
+using System.ComponentModel;
+
 namespace RaftActors.Protocol;
 
 /// <summary>
 /// The time of a log as one member reads it (thesis section 6.3, LogCabin's cluster time): what the log says, and while this member leads, what has passed by its own monotonic clock since.
 /// No calendar is asked, and between two leaders no time passes. So a session can only live longer than its timeout.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SessionClock
 {
     private TimeSpan _known;

@@ -1,9 +1,11 @@
 using System.Buffers.Binary;
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 
 namespace RaftActors.Protocol;
 
 /// <summary>What an entry of kind <see cref="EntryKind.Session"/> does.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum SessionOperation : byte
 {
     /// <summary>Opens a session; its id is the index of the entry.</summary>
@@ -27,6 +29,7 @@ public enum SessionOperation : byte
 /// <param name="LogTime">The leader's reading of the log's time; whole milliseconds.</param>
 /// <param name="SessionId">The session; 0 for open and clock.</param>
 /// <param name="Limits">For open; otherwise null.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SessionControl(SessionOperation Operation, TimeSpan LogTime, ulong SessionId, SessionLimits? Limits)
 {
     private const int Prefix = 12;

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace RaftActors.Protocol;
 
 /// <summary>
@@ -7,6 +9,7 @@ namespace RaftActors.Protocol;
 /// <param name="MaxSessions">Sessions of the stream, this one included, above 0. While there are more, the one that was not used for longest goes.</param>
 /// <param name="MaxResults">Commands that the session remembers, above 0: the highest serials. What is below and not among them is refused.</param>
 /// <param name="MaxResultBytes">Bytes of their results, together, 0 or above. Beyond that the results of the lowest serials are forgotten; that they were applied is not.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SessionLimits(TimeSpan Timeout, int MaxSessions, int MaxResults, int MaxResultBytes)
 {
     /// <summary>The longest possible timeout.</summary>

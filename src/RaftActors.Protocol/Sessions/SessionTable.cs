@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace RaftActors.Protocol;
 
 /// <summary>
@@ -9,6 +11,7 @@ namespace RaftActors.Protocol;
 /// been applied before. So a client must not have more commands in the air, counted from the lowest whose answer it still wants, than the session remembers. Commands of one session may
 /// arrive in any order. Time is what leaders have written into the log; a session that was not used for its timeout is gone.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class SessionTable
 {
     private readonly SortedDictionary<ulong, ClientSession> _sessions = [];

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace RaftActors.Protocol;
 
 /// <summary>What is to be done with an entry that has to do with a session.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum SessionDecision : byte
 {
     /// <summary>Apply it, and give what comes of it to <see cref="SessionTable.Complete"/>.</summary>
@@ -22,4 +25,5 @@ public enum SessionDecision : byte
 /// <summary>The decision about one entry, the same on every member.</summary>
 /// <param name="Decision">What to do.</param>
 /// <param name="Result">For <see cref="SessionDecision.Apply"/> what is to be completed, for <see cref="SessionDecision.Duplicate"/> the first result.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct SessionVerdict(SessionDecision Decision, RememberedResult? Result = null);

@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
 
 /// <summary>What a client knows about one of its submissions.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum WriteState
 {
     /// <summary>Submitted, not yet in a log.</summary>
@@ -22,6 +24,7 @@ public enum WriteState
 }
 
 /// <summary>One submission of a client: entries with values that nobody else writes.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ClientWrite(long ticket, ulong firstValue, int count)
 {
     /// <summary>Its number, unique in the run.</summary>
@@ -65,6 +68,7 @@ public sealed class ClientWrite(long ticket, ulong firstValue, int count)
 }
 
 /// <summary>An operator's request: a change of the membership, or a transfer.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class OperatorRequest(long ticket)
 {
     /// <summary>Its number, unique in the run.</summary>
@@ -78,6 +82,7 @@ public sealed class OperatorRequest(long ticket)
 }
 
 /// <summary>One linearizable read of a client.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ClientRead(long ticket, SimulatedMember member, LogIndex mustSee)
 {
     private readonly TimeSpan _stoodStill = member.StoodStill;

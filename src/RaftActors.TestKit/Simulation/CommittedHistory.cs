@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
@@ -6,6 +7,7 @@ namespace RaftActors.TestKit.Simulation;
 /// Remembers for the whole run what any member took for committed. Two members, or one member before and after a crash, must
 /// never disagree (State Machine Safety, Raft paper section 5.4.3).
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CommittedHistory : IClusterInvariant
 {
     private readonly List<Term> _terms = [];

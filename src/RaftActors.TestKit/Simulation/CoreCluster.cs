@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
@@ -6,6 +7,7 @@ namespace RaftActors.TestKit.Simulation;
 /// A whole stream in one thread: cores, a network, disks and clients, driven by virtual time and one seed. Faults are
 /// method calls. Everything that members do is shown to the invariants.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CoreCluster
 {
     private readonly IClusterInvariant[] _invariants;

@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using System.Globalization;
 
 namespace RaftActors.TestKit.Simulation;
 
 /// <summary>What there is to know about a failing seed: the smallest run that shows it, its trace, its picture.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class FailureReport
 {
     private FailureReport(SimulationResult original, SimulationResult minimal, SimulationTrace trace)

@@ -1,7 +1,10 @@
+using System.ComponentModel;
+
 namespace RaftActors.TestKit.Simulation;
 
 /// <summary>What <see cref="RandomFaults"/> may do to a cluster.</summary>
 [Flags]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum FaultKinds
 {
     /// <summary>Nothing.</summary>

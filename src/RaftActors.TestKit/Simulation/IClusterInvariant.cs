@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
@@ -6,6 +7,7 @@ namespace RaftActors.TestKit.Simulation;
 /// Something that must hold in every run. One class for each, told about everything that members do; throws
 /// <see cref="InvariantBrokenException"/> when it does not hold. The name is printed with the seed.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IClusterInvariant
 {
     /// <summary>A member returned an effect, which is about to be carried out.</summary>

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace RaftActors.TestKit.Simulation;
 
 /// <summary>Writes and reads at random, mostly at members that lead, sometimes at those that do not.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RandomClients(CoreCluster cluster, SimulationSchedule schedule)
 {
     private readonly SimulationRandom _times = new SimulationRandom(schedule.Seed).Fork(3);

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
@@ -6,6 +7,7 @@ namespace RaftActors.TestKit.Simulation;
 /// The worst day of an operator: a majority is gone, some for good, some only cut off and alive; what is left is brought back by force, with the survivor that is furthest; and in the end those
 /// that were gone come back with their old disks.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RandomDisasters(CoreCluster cluster, SimulationSchedule schedule)
 {
     private readonly SimulationRandom _random = new SimulationRandom(schedule.Seed).Fork(32);

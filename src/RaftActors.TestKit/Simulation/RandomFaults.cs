@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
@@ -6,6 +7,7 @@ namespace RaftActors.TestKit.Simulation;
 /// Picks on the cluster with the kinds of faults that the profile allows. Every fault has its own randomness, so that a schedule
 /// can leave some out without changing the others.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RandomFaults(CoreCluster cluster, SimulationSchedule schedule)
 {
     private readonly SimulationRandom _times = new SimulationRandom(schedule.Seed).Fork(1);

@@ -1,7 +1,9 @@
+using System.ComponentModel;
 
 namespace RaftActors.TestKit.Simulation;
 
 /// <summary>State machines that become slow and fast again, and operators who stop the replication of a peer for a while.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RandomFlow(CoreCluster cluster, SimulationSchedule schedule)
 {
     private readonly SimulationRandom _random = new SimulationRandom(schedule.Seed).Fork(0xF2);

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
@@ -6,6 +7,7 @@ namespace RaftActors.TestKit.Simulation;
 /// Disks that are replaced by empty ones under members that belong to the stream, and are started as if nothing had happened. Later an operator does what the documents say: removes such a
 /// member and adds it again. Until then the stream has to go on as if it were dead.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RandomLosses(CoreCluster cluster, SimulationSchedule schedule)
 {
     private static readonly TimeSpan Again = TimeSpan.FromMilliseconds(50);

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
@@ -6,6 +7,7 @@ namespace RaftActors.TestKit.Simulation;
 /// <summary>
 /// Operators who cannot leave well alone: they change the membership, hand leadership over, ask for elections and replace disks.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RandomOperators(CoreCluster cluster)
 {
     /// <summary>Asks for something.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
@@ -6,6 +7,7 @@ namespace RaftActors.TestKit.Simulation;
 /// Disks of a minority lose or change something that was on them already. The journal notices when it is read, so the member refuses to start; it may not make do with what is left, or it
 /// would have forgotten votes and acknowledgements. The operator removes it from the stream, gives it an empty disk and adds it again (PROTOCOL.md, "A member that lost its journal").
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RandomRot(CoreCluster cluster, SimulationSchedule schedule)
 {
     private static readonly TimeSpan Attention = TimeSpan.FromMilliseconds(50);

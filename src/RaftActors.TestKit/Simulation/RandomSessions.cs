@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
@@ -6,6 +7,7 @@ namespace RaftActors.TestKit.Simulation;
 /// Clients with sessions, small ones in every respect: they propose, repeat after unknown outcomes, repeat before there is an outcome, repeat what was answered long ago, through any member; they keep, close and
 /// lose their sessions. What must never come of it is in <see cref="SessionsAreExactlyOnce"/>.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RandomSessions(CoreCluster cluster, SimulationSchedule schedule)
 {
     private readonly SimulationRandom _times = new SimulationRandom(schedule.Seed).Fork(40);

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
@@ -6,6 +7,7 @@ namespace RaftActors.TestKit.Simulation;
 /// Members of another cluster that took over addresses and ids of this one, or the other way round: leaders with higher terms and other
 /// entries, candidates, and voters that grant and acknowledge everything. Nothing of it may have any effect.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RandomStrangers(CoreCluster cluster, SimulationSchedule schedule)
 {
     private static readonly NodeId Nobody = new(900);

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
@@ -7,6 +8,7 @@ namespace RaftActors.TestKit.Simulation;
 /// Makes a failing schedule small: less time, fewer members, a friendlier world, fewer faults, fewer requests, as long as the same
 /// invariant breaks. What is left is not the smallest there is, but nothing in it can be left out alone.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ScheduleShrinker
 {
     private readonly int _budget;

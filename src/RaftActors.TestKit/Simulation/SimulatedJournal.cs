@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
@@ -6,6 +7,7 @@ namespace RaftActors.TestKit.Simulation;
 /// A disk that confirms late, several writes at once, in order. A crash loses what is not confirmed, except that a part
 /// of it may have reached the disk all the same.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SimulatedJournal
 {
     private readonly List<RaftEvent> _durable = [];

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
@@ -7,6 +8,7 @@ namespace RaftActors.TestKit.Simulation;
 /// One member with everything a shell does around a core: journal, timers, vote rounds, waiting clients, a state machine. All
 /// of it but the journal is lost in a crash.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class SimulatedMember
 {
     private readonly CoreCluster _cluster;

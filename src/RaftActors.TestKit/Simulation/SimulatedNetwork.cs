@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
 
 /// <summary>Loses, repeats, delays and so reorders messages. Cuts are one-way; a partition is made of them.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SimulatedNetwork
 {
     private readonly VirtualTime _time;

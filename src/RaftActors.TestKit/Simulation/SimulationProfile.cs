@@ -1,9 +1,11 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
 
 /// <summary>How large a simulated stream is and how unfriendly its world. Durations are virtual.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SimulationProfile
 {
     /// <summary>The names that <see cref="Named"/> knows.</summary>

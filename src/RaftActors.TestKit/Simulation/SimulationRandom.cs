@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
 
 /// <summary>The one source of chance in a simulation: the same seed gives the same run, on every machine.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SimulationRandom
 {
     private readonly SeededRandom _random;

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace RaftActors.TestKit.Simulation;
 
 /// <summary>What went wrong in a run.</summary>
@@ -5,6 +7,7 @@ namespace RaftActors.TestKit.Simulation;
 /// <param name="Message">The same in words.</param>
 /// <param name="At">When, in virtual time.</param>
 /// <param name="Cause">What was thrown.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SimulationFailure(string Invariant, string Message, TimeSpan At, Exception Cause);
 
 /// <summary>How a run ended.</summary>
@@ -13,6 +16,7 @@ public sealed record SimulationFailure(string Invariant, string Message, TimeSpa
 /// <param name="Faults">How many faults came up.</param>
 /// <param name="Requests">How many requests of clients came up.</param>
 /// <param name="Failure">What went wrong; null when nothing did.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SimulationResult(SimulationSchedule Schedule, CoreCluster Cluster, int Faults, int Requests, SimulationFailure? Failure)
 {
     /// <summary>How many disks have rotted.</summary>

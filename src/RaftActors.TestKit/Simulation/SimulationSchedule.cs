@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using System.Globalization;
 
 namespace RaftActors.TestKit.Simulation;
@@ -6,6 +7,7 @@ namespace RaftActors.TestKit.Simulation;
 /// <summary>Everything that decides a run: the same schedule gives the same run, event for event.</summary>
 /// <param name="Seed">Decides chance.</param>
 /// <param name="Profile">The size of the cluster and how unfriendly its world is.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SimulationSchedule(ulong Seed, SimulationProfile Profile)
 {
     /// <summary>How long there are faults. What follows is peace, in which the cluster must recover.</summary>

@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
 
 /// <summary>Runs schedules: a time of faults, in which nothing may go wrong, then a time of peace, in which everything must go right.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class Simulator
 {
     private static readonly TimeSpan PeacefulTime = TimeSpan.FromSeconds(6);

@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
 
 /// <summary>What kind of thing happened.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum TraceKind
 {
     /// <summary>Something worth a line that is none of the others.</summary>
@@ -47,6 +49,7 @@ public enum TraceKind
 /// <param name="Peer">The other end of a message.</param>
 /// <param name="What">The message, input, effect or words.</param>
 /// <param name="Cause">The number of the event that sent what arrived here; -1 for none.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct TraceEvent(int Number, TimeSpan At, TraceKind Kind, NodeId Member, NodeId Peer, object What, int Cause)
 {
     /// <inheritdoc/>

@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
 
 /// <summary>Puts what happened into few words.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class TraceText
 {
     /// <summary>One event without its time.</summary>

@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
 
 /// <summary>What will happen, in order of virtual time; at the same time, in the order it was arranged.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class VirtualTime
 {
     private readonly PriorityQueue<Action, (TimeSpan At, long Order)> _agenda = new();

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Collections.Immutable;
+using System.ComponentModel;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
@@ -9,6 +10,7 @@ using RaftActors.Internal.Node;
 namespace RaftActors;
 
 /// <summary>A <see cref="StreamStatus"/> as one JSON object on one line: what <c>raftactors status</c> prints and other tools read. Keys are only ever added.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class StreamStatusJson
 {
     /// <summary>Writes <paramref name="status"/> with the memory of this process.</summary>

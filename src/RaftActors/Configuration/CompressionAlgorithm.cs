@@ -1,8 +1,11 @@
+using System.ComponentModel;
+
 namespace RaftActors.Configuration;
 
 /// <summary>
 /// How entries, snapshots and messages between members are compressed. The numbers stand in journals and on the wire, and never change.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum CompressionAlgorithm : byte
 {
     /// <summary>Not at all.</summary>

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using System.Globalization;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
@@ -8,6 +9,7 @@ using RaftActors.Remoting;
 namespace RaftActors.Configuration;
 
 /// <summary>The section <c>raft-actors</c> of an actor system's configuration, checked. The text of reference.conf says what each setting trades.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RaftSettings
 {
     internal const string Root = "raft-actors";
@@ -251,4 +253,5 @@ public sealed class RaftSettings
 /// <param name="Settings">Its overrides of <c>stream-defaults</c>; null for none.</param>
 /// <param name="Section">The whole element.</param>
 /// <param name="Path">Where it stands, for messages.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ConfiguredStream(StreamId Id, string? Name, string StateMachine, Config? Settings, Config Section, string Path);

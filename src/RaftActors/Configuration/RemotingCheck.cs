@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 using Akka.Actor;
 using Akka.Configuration;
@@ -8,6 +9,7 @@ namespace RaftActors.Configuration;
 /// Looks at the settings of Akka.Remote before an actor system is made with them. What is wrong there would otherwise be an exception
 /// from deep inside, or a node that waits for its peers for ever.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class RemotingCheck
 {
     private const string Section = "akka.remote.dot-netty.tcp";

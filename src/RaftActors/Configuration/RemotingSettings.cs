@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using Akka.Configuration;
 
 namespace RaftActors.Configuration;
 
 /// <summary>The section <c>raft-actors.remoting</c>, checked. The text of reference.conf says what each setting trades.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RemotingSettings
 {
     // A fragment must carry something besides its headers.

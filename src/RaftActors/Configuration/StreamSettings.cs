@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Akka.Configuration;
 
 namespace RaftActors.Configuration;
@@ -6,6 +7,7 @@ namespace RaftActors.Configuration;
 /// The settings of one stream: <c>raft-actors.stream-defaults</c> and the definition's overrides, checked. What each trades is said in
 /// reference.conf.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamSettings
 {
     private const int MostCompressionLevel = 22;

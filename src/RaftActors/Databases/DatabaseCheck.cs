@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Akka.Configuration;
 using RaftActors.Configuration;
 using RaftActors.Internal.Databases;
@@ -7,6 +8,7 @@ namespace RaftActors.Databases;
 /// <summary>
 /// Looks at the databases in which streams will keep journal and snapshots, for a program that wants to say what is wrong before it starts an actor system. Streams look by themselves too, when the first one starts.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class DatabaseCheck
 {
     /// <summary>Changes nothing. Does nothing where journal and snapshots are in no SQLite or PostgreSQL database.</summary>

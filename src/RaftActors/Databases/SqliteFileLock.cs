@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using RaftActors.Internal.Databases;
 
 namespace RaftActors.Databases;
@@ -6,6 +7,7 @@ namespace RaftActors.Databases;
 /// Says that a SQLite journal belongs to this process: a lock on a file beside it, <c>journal.db.lock</c>. The operating system releases it when the process ends, however it ends. Streams take it by
 /// themselves; an application that looks at the file before may take it too. Within one process it is shared.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SqliteFileLock : IDisposable
 {
     private static readonly Dictionary<string, (FileStream File, int Users)> Held = new(StringComparer.Ordinal);

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Akka.Configuration;
 using Akka.Dispatch;
 using RaftActors.Internal.Dispatch;
@@ -12,6 +13,7 @@ namespace RaftActors.Dispatch;
 /// A dispatcher names it by <c>executor = "RaftActors.Dispatch.ConsensusExecutor, RaftActors"</c>. Its threads are its own, at most <c>max-threads</c> of the dispatcher's section (0: as many as
 /// there are processors), started when there is work for them. Nothing that runs on it may block.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ConsensusExecutor : ExecutorServiceConfigurator
 {
     internal const int MostThreads = 64;

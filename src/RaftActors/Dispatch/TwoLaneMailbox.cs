@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.ComponentModel;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Dispatch;
@@ -13,6 +14,7 @@ namespace RaftActors.Dispatch;
 /// A mailbox with two lanes, each in order of arrival: everything else overtakes clients' requests, so votes, acknowledgements, timers and journal confirmations never
 /// wait behind data. Requests that are still in it when the actor ends are answered.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TwoLaneMailbox : MailboxType, IProducesMessageQueue<TwoLaneMailbox.TwoLaneQueue>
 {
     /// <summary>Made by the actor system from <c>raft-actors.mailboxes.two-lanes</c>.</summary>

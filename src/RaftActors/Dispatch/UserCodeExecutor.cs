@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Akka.Configuration;
 using Akka.Dispatch;
 using RaftActors.Internal.Dispatch;
@@ -9,6 +10,7 @@ namespace RaftActors.Dispatch;
 /// What each of them takes is measured all the time.
 /// </summary>
 /// <remarks>A dispatcher names it by <c>executor = "RaftActors.Dispatch.UserCodeExecutor, RaftActors"</c>.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class UserCodeExecutor : ExecutorServiceConfigurator
 {
     private const string Threads = "dedicated-thread-pool.thread-count";

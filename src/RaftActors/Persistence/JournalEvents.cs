@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace RaftActors.Persistence;
 
 /// <summary>What stands in a journal: one event of the protocol. Its byte form is <see cref="JournalSerializer"/>'s.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract class JournaledEvent
 {
     private protected JournaledEvent()
@@ -22,6 +25,7 @@ public abstract class JournaledEvent
 }
 
 /// <summary>A term and the vote cast in it.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class JournaledTermState : JournaledEvent
 {
     internal JournaledTermState(TermState state) => State = state;
@@ -34,6 +38,7 @@ public sealed class JournaledTermState : JournaledEvent
 }
 
 /// <summary>A batch of entries; what the log held from its first index on is gone.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class JournaledEntries : JournaledEvent
 {
     internal JournaledEntries(EntriesAppended entries) => Entries = entries;
@@ -48,6 +53,7 @@ public sealed class JournaledEntries : JournaledEvent
 }
 
 /// <summary>A forced recovery: begun by this member, or gone on without it.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class JournaledRecovery : JournaledEvent
 {
     internal JournaledRecovery(RaftEvent recovery) => Event = recovery;
@@ -62,6 +68,7 @@ public sealed class JournaledRecovery : JournaledEvent
 }
 
 /// <summary>An incarnation: this member's own, or that of another one.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class JournaledIncarnation : JournaledEvent
 {
     internal JournaledIncarnation(RaftEvent fact) => Event = fact;

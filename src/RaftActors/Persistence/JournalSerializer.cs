@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.ComponentModel;
 using Akka.Actor;
 using Akka.Serialization;
 using RaftActors.Internal.Compression;
@@ -13,6 +14,7 @@ namespace RaftActors.Persistence;
 /// version 1, identity of the stream 3 (0: not said), term 8, voted for 4, CRC32C 4 over the bytes before it; little-endian. T2, written once a recovery was forced or a committed entry was
 /// disputed, has generation 8, its first term 8 and what is committed 8 in front of the CRC. S1 to S3 belong to snapshots and are described at <c>SnapshotRecords</c>, R1 and R2 to recoveries, see <c>RecoveryRecords</c>.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class JournalSerializer : SerializerWithStringManifest, IMemorySerializer
 {
     internal const int Id = 4712;

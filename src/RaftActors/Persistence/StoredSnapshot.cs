@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace RaftActors.Persistence;
 
 /// <summary>A block of a snapshot's content, as it stands in the snapshot store.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class StoredSnapshotBlock
 {
     internal StoredSnapshotBlock(ReadOnlyMemory<byte> data, uint checksum)
@@ -20,6 +23,7 @@ public sealed class StoredSnapshotBlock
 }
 
 /// <summary>What a snapshot stands for and of which blocks it is made. Written last: a snapshot without it does not exist.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class StoredSnapshotHeader
 {
     internal StoredSnapshotHeader(SnapshotInfo info, uint checksum, IReadOnlyList<int> blocks)
@@ -47,6 +51,7 @@ public sealed class StoredSnapshotHeader
 }
 
 /// <summary>The log forgets what a snapshot covers, see <see cref="LogCompacted"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class JournaledCompaction : JournaledEvent
 {
     internal JournaledCompaction(LogCompacted compaction) => Compaction = compaction;

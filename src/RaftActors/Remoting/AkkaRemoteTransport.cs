@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.ComponentModel;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Remote;
@@ -10,6 +11,7 @@ using RaftActors.Internal.Wire;
 namespace RaftActors.Remoting;
 
 /// <summary>Peers talk over Akka.Remote, to the one well-known path <c>/user/raft</c> of each node, whatever the stream.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AkkaRemoteTransport : IPeerTransport
 {
     // Akka.Remote wraps a message into an envelope with the paths of sender and recipient, serializer id and manifest.

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.ComponentModel;
 using System.Diagnostics;
 using System.Runtime.Serialization;
 using Akka.Actor;
@@ -14,6 +15,7 @@ namespace RaftActors.Remoting;
 /// milliseconds 8 (-1 for none), wait milliseconds 8 (-1 for none). S2 and S3, keep and close one: session 8, wait milliseconds 8. C1, a cancellation: cancellation id 8.
 /// T1, the span that a command of a session belongs to: session 8, serial 8, trace id 16, span id 8, as W3C's Trace Context has them. Q1: consistency 1, timeout 8, request. A1: a proposal's answer (kind 1 and its fields). R1: applied index 8, result. R2: leader 4, can retry 1, reason.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ClientMessageSerializer : SerializerWithStringManifest
 {
     internal const int Id = 4713;

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Net;
 using Akka.Actor;
 using Akka.Actor.Setup;
@@ -13,6 +14,7 @@ namespace RaftActors.Remoting;
 /// handshake, and no setting turns this off: one bad certificate would stop every healthy member. So it gets a small actor system of its own, whose coordinated shutdown does nothing; the failed
 /// connection is reported as any other, and tried again. Without TLS the transport is used as it is.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class GuardedTcpTransport : Transport
 {
     private const string InnerClass = "Akka.Remote.Transport.DotNetty.TcpTransport, Akka.Remote";

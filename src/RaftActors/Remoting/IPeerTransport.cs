@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Akka.Actor;
 
 namespace RaftActors.Remoting;
@@ -6,6 +7,7 @@ namespace RaftActors.Remoting;
 /// How the members of streams talk. Named by <c>raft-actors.remoting.transport</c>; made once per actor system, with a constructor that takes
 /// an <see cref="ExtendedActorSystem"/>. A transport may lose, repeat and reorder frames; it must not change them and need not report anything.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IPeerTransport
 {
     /// <summary>The largest frame that fits into one message of the transport.</summary>
@@ -32,6 +34,7 @@ public interface IPeerTransport
 }
 
 /// <summary>The way to one peer. Used by one actor.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IPeerConnection
 {
     /// <summary>Sends a frame, or loses it.</summary>
@@ -59,6 +62,7 @@ public interface IPeerConnection
 }
 
 /// <summary>What happened to the way to a peer.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum PeerConnectionChange
 {
     /// <summary>Nothing that concerns this peer.</summary>

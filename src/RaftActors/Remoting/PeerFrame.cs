@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using Akka.Event;
 
 namespace RaftActors.Remoting;
 
 /// <summary>One frame between members, encoded. What travels over Akka.Remote, with a serializer of its own. Frames to a member that is away are no news to the dead letters' log.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PeerFrame : IDeadLetterSuppression
 {
     /// <summary>Wraps encoded bytes; they are not copied and not yet checked.</summary>

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 
 namespace RaftActors.Remoting;
@@ -17,6 +18,7 @@ namespace RaftActors.Remoting;
 /// <param name="Accepted">For replies: yes or no.</param>
 /// <param name="Stream">Which stream.</param>
 /// <param name="Identity">Which incarnation of the source speaks; all 0 when the frame does not say.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct PeerFrameHeader(
     PeerFrameType Type,
     NodeId Source,

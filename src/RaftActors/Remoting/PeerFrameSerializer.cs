@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Runtime.InteropServices;
 using System.Runtime.Serialization;
 using Akka.Actor;
@@ -6,6 +7,7 @@ using Akka.Serialization;
 namespace RaftActors.Remoting;
 
 /// <summary>Carries <see cref="PeerFrame"/> over Akka.Remote: a fixed manifest, no type names from the wire, no copies.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PeerFrameSerializer : SerializerWithStringManifest
 {
     internal const int Id = 4711;

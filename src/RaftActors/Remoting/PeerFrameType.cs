@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace RaftActors.Remoting;
 
 /// <summary>What a peer frame carries. The numbers are part of the wire format and never change.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum PeerFrameType : byte
 {
     /// <summary>Asks for a vote or pre-vote.</summary>

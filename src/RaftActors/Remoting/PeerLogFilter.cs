@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.ComponentModel;
 using Akka.Actor;
 using Akka.Event;
 using RaftActors.Internal.Wire;
@@ -9,6 +10,7 @@ namespace RaftActors.Remoting;
 /// Takes out of the log what Akka.Remote writes at every failed attempt to reach a member, several lines each: <see cref="MemberWatch"/> writes one when a member goes and one when it
 /// returns. Lines about other addresses, and other lines about members, stay. Part of <see cref="MemberSystem.Setup"/>; for systems made otherwise, put it into a <see cref="LogFilterSetup"/>.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PeerLogFilter : LogFilterBase
 {
     // How the lines about a lost connection and a failed attempt begin in Akka.Remote; a test notices when they change.

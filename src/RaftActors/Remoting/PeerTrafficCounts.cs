@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace RaftActors.Remoting;
 
 /// <summary>What went between a node and its peers since the extension was made, over all streams.</summary>
@@ -7,6 +9,7 @@ namespace RaftActors.Remoting;
 /// <param name="BytesReceived">Bytes in them.</param>
 /// <param name="BadFrames">Frames that were dropped because they could not be believed.</param>
 /// <param name="UnknownStreams">Frames for streams or members that this node does not run.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PeerTrafficCounts(
     long FramesSent,
     long BytesSent,

@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using System.Globalization;
 
 namespace RaftActors.TestKit.Simulation;
 
 /// <summary>What there is to know about a seed of the real actors that failed: the smallest run found, its trace, its picture.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ActorFailureReport
 {
     private readonly SimulationTrace _recorded = new();

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using System.Globalization;
 using Akka.Configuration;
 
@@ -8,6 +9,7 @@ namespace RaftActors.TestKit.Simulation;
 /// <param name="Seed">Decides chance.</param>
 /// <param name="Faults">One of <see cref="SimulationProfile.Names"/>.</param>
 /// <param name="Profile">How large the cluster is and how unfriendly its world. Clocks do not drift: all members see the cluster's.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ActorSchedule(ulong Seed, string Faults, SimulationProfile Profile)
 {
     /// <summary>How long a client waits for an answer before the runtime gives one itself.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using RaftActors.TestKit.Linearizability;
 
 namespace RaftActors.TestKit.Simulation;
@@ -11,6 +12,7 @@ namespace RaftActors.TestKit.Simulation;
 /// <param name="Trace">What happened.</param>
 /// <param name="Members">Every node there was.</param>
 /// <param name="Failure">What went wrong; null when nothing did.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ActorSimulationResult(
     ActorSchedule Schedule,
     int Faults,

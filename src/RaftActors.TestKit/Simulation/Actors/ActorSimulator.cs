@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using RaftActors.TestKit.Linearizability;
 
 namespace RaftActors.TestKit.Simulation;
@@ -5,6 +6,7 @@ namespace RaftActors.TestKit.Simulation;
 /// <summary>
 /// Runs schedules with the real actors (<see cref="LocalCluster"/>): a time of faults, in which nothing may go wrong, then a time of peace, in which everything must go right.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ActorSimulator
 {
     private static readonly TimeSpan PeacefulTime = TimeSpan.FromSeconds(8);

@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
 
 /// <summary>What a client was told is committed is in every state machine in the end: at its index, once, whole.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AcknowledgedWritesSurvive : IClusterInvariant
 {
     private readonly List<ClientWrite> _acknowledged = [];

@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
 
 /// <summary>An append is acknowledged only when everything up to the index is in the member's journal (Raft paper, figure 2; thesis section 10.2.1).</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AcknowledgementsAreDurable : IClusterInvariant
 {
     /// <inheritdoc/>

@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
 
 /// <summary>Every invariant there is.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class AllInvariants
 {
     /// <summary>One of each.</summary>

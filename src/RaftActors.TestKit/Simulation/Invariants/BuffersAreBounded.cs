@@ -1,9 +1,11 @@
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
 
 /// <summary>What a core keeps for others has the bounds that its options say.</summary>
 /// <param name="largestBatch">More bytes than any batch of the clients takes.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class BuffersAreBounded(int largestBatch = 1000) : IClusterInvariant
 {
     /// <inheritdoc/>

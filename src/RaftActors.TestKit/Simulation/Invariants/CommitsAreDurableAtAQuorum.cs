@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
@@ -6,6 +7,7 @@ namespace RaftActors.TestKit.Simulation;
 /// Whatever a leader takes for committed is on the disks of a commit quorum at that moment, in each required group too, and the newest committed entry of a
 /// leader is of its own term (Raft paper sections 5.3 and 5.4.2).
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CommitsAreDurableAtAQuorum : IClusterInvariant
 {
     private readonly Dictionary<NodeId, (int Run, LogIndex Commit)> _seen = [];

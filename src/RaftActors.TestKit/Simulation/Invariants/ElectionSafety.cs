@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
 
 /// <summary>"At most one leader can be elected in a given term" (Raft paper, figure 3).</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ElectionSafety : IClusterInvariant
 {
     private readonly Dictionary<(Generation, Term), NodeId> _leaders = [];

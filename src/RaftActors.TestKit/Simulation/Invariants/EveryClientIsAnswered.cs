@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
@@ -6,6 +7,7 @@ namespace RaftActors.TestKit.Simulation;
 /// Every write and every read is answered; a read within two election timeouts by the clock of the member that was asked, whatever
 /// happens. A process that stands still answers when it goes on.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class EveryClientIsAnswered : IClusterInvariant
 {
     private TimeSpan? _patience;

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
@@ -6,6 +7,7 @@ namespace RaftActors.TestKit.Simulation;
 /// With full consensus, whatever a leader commits is at that moment on the disk of every voter that it waits for: that answered within an election timeout and has not been found slow, paused, unreachable
 /// or in need of a snapshot.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class FullConsensusIsKept : IClusterInvariant
 {
     private readonly Dictionary<NodeId, (int Run, LogIndex Commit)> _seen = [];

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
@@ -5,6 +6,7 @@ namespace RaftActors.TestKit.Simulation;
 /// <summary>
 /// A member never goes back to an older generation, over crashes neither; what it says of a generation is on its disk; and who is fenced says, commits and acknowledges nothing any more.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class GenerationsDoNotMix : IClusterInvariant
 {
     private readonly Dictionary<(NodeId, int Incarnation), Generation> _seen = [];

@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
 
 /// <summary>"A leader never overwrites or deletes entries in its log; it only appends" (Raft paper, figure 3).</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LeaderAppendOnly : IClusterInvariant
 {
     private readonly Dictionary<NodeId, (int Run, LogIndex Last)> _last = [];

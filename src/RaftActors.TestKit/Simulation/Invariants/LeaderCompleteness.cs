@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
@@ -6,6 +7,7 @@ namespace RaftActors.TestKit.Simulation;
 /// "If a log entry is committed in a given term, then that entry will be present in the logs of the leaders for all
 /// higher-numbered terms" (Raft paper, figure 3).
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LeaderCompleteness(CommittedHistory history) : IClusterInvariant
 {
     /// <inheritdoc/>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
@@ -6,6 +7,7 @@ namespace RaftActors.TestKit.Simulation;
 /// "If two logs contain an entry with the same index and term, then the logs are identical in all entries up through the
 /// given index" (Raft paper, figure 3). Checked by induction: an entry always has the same content and the same predecessor.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LogMatching : IClusterInvariant
 {
     private readonly Dictionary<EntryId, (Term Previous, uint Content)> _entries = [];

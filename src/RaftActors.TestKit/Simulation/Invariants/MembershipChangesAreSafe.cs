@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
@@ -6,6 +7,7 @@ namespace RaftActors.TestKit.Simulation;
 /// A leader changes one vote at a time or goes through a joint membership (thesis sections 4.1 and 4.3), begins only when the membership before is committed and an entry of
 /// its own term too, and who may not lead does not lead in the end (section 4.2.2).
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MembershipChangesAreSafe : IClusterInvariant
 {
     /// <inheritdoc/>

@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
 
 /// <summary>A read sees everything that was committed anywhere before it was asked for (thesis section 6.4).</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ReadsAreLinearizable : IClusterInvariant
 {
     private readonly Dictionary<long, ClientRead> _reads = [];

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
@@ -7,6 +8,7 @@ namespace RaftActors.TestKit.Simulation;
 /// A command of a session is applied once at the most, a repetition gets the result of that one time, and all members decide alike about every entry (thesis section 6.3) - over crashes, snapshots and
 /// restarts of every kind.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SessionsAreExactlyOnce : IClusterInvariant
 {
     private readonly Dictionary<LogIndex, (EntryId Id, SessionDecision Decision)> _decisions = [];

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
@@ -6,6 +7,7 @@ namespace RaftActors.TestKit.Simulation;
 /// Base ≤ snapshot ≤ commit, all taken from what is committed; the base of a log and its newest snapshot only grow, over crashes too (Raft
 /// paper section 7). Anyone who takes one has the log up to it on disk.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SnapshotsAreOrdered(CommittedHistory history) : IClusterInvariant
 {
     private readonly Dictionary<NodeId, (int Run, LogIndex Base, LogIndex Snapshot)> _seen = [];

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
@@ -6,6 +7,7 @@ namespace RaftActors.TestKit.Simulation;
 /// "If a server has applied a log entry at a given index to its state machine, no other server will ever apply a different
 /// log entry for the same index" (Raft paper, figure 3); and every server applies every index, in order, from its own disk, unless it leads and is told to answer before its disk has what others have.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class StateMachineSafety : IClusterInvariant
 {
     private readonly Dictionary<LogIndex, EntryId> _applied = [];

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
@@ -6,6 +7,7 @@ namespace RaftActors.TestKit.Simulation;
 /// A vote leaves a member only when its journal holds it, and a member votes for one candidate in a term, crashes or not (Raft
 /// paper section 5.2; "updated on stable storage before responding", figure 2). Asking for votes is a vote for oneself.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class VotesAreDurableAndUnique : IClusterInvariant
 {
     private readonly Dictionary<(NodeId Voter, int Incarnation, Generation Generation, Term Term), NodeId> _votes = [];
