@@ -1,0 +1,50 @@
+using System.ComponentModel;
+using System.Reflection;
+using RaftActors.Hosting;
+using RaftActors.Journal;
+using RaftActors.Protocol;
+using RaftActors.TestKit;
+using RaftActors.Transport;
+using Xunit;
+
+namespace RaftActors.Node.Tests.Documents;
+
+/// <summary>What code completion offers to users. Types that are public only for Akka or for our other assemblies are hidden.</summary>
+public sealed class VisibleTypesSpec
+{
+    private const string List = "tests/RaftActors.Node.Tests/Documents/VisibleTypes.txt";
+
+    private static readonly Type[] OneOfEachPackage =
+    [
+        typeof(RaftStream), typeof(RaftCore), typeof(RaftNodeOptions), typeof(RaftJournal), typeof(RaftTransport), typeof(LocalCluster),
+        typeof(Dcf.Dcf),
+    ];
+
+    [Fact]
+    public void Every_public_type_must_be_listed_or_hidden()
+    {
+        string[] listed = Manual.Text(List).Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        string[] visible =
+        [
+            .. from type in OneOfEachPackage.SelectMany(type => type.Assembly.GetExportedTypes())
+               where !type.IsNested && type.GetCustomAttribute<EditorBrowsableAttribute>(false)?.State != EditorBrowsableState.Never
+               select type.FullName!,
+        ];
+
+        string[] unlisted = [.. visible.Except(listed)];
+        Assert.True(
+            unlisted.Length == 0,
+            $"Add these to {List} if applications use them, or mark them EditorBrowsableState.Never:\n{string.Join('\n', unlisted)}");
+        Assert.Empty(listed.Except(visible));
+    }
+
+    [Fact]
+    public void Start_page_of_the_API_reference_must_name_only_visible_types()
+    {
+        string[] listed = Manual.Text(List).Split('\n');
+        string[] named = [.. Manual.Text("docs/api/index.md").Split("<xref:").Skip(1).Select(link => link.Split('>')[0])];
+
+        Assert.NotEmpty(named);
+        Assert.All(named, type => Assert.Contains(Uri.UnescapeDataString(type), listed));
+    }
+}
