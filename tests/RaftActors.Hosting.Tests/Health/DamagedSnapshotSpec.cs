@@ -30,15 +30,15 @@ public sealed class DamagedSnapshotSpec
         long total = await AddManyAsync(cluster[1]);
         Assert.Equal(total + 1, await cluster[3].AddAsync(1));
         Assert.IsType<SnapshotCompleted>(await cluster[3].Stream.TakeSnapshotAsync());
-        await cluster[3].DisposeAsync();
-        Assert.Equal(total + 1, await cluster[2].AddAsync(0));
-        await Task.WhenAll(cluster[1].DisposeAsync().AsTask(), cluster[2].DisposeAsync().AsTask());
+        await cluster[2].DisposeAsync();
+        Assert.Equal(total + 1, await cluster[3].AddAsync(0));
+        await Task.WhenAll(cluster[1].DisposeAsync().AsTask(), cluster[3].DisposeAsync().AsTask());
 
         DamageNewest(cluster.DataOf(3));
         SupervisedNode damaged = await cluster.StartAsync(3);
         Assert.Equal("live 200 Healthy, ready 503 Unhealthy", await damaged.ProbesAtAsync(StreamHealth.CatchingUp, "is damaged"));
 
-        // Node 1 stays down, so there is no leader without the vote of node 3.
+        // Node 1 stays down, and node 3 has the longer log: it must lead until node 2 has caught up.
         await cluster.StartAsync(2);
         Assert.Equal(total + 2, await damaged.AddAsync(1));
 

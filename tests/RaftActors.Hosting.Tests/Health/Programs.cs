@@ -9,7 +9,11 @@ internal static class Programs
 {
     public static Child Start(string folder, string program, params string[] arguments) => new(
         folder,
-        ["dotnet", "exec", "--depsfile", Beside("RaftActors.Hosting.Tests.deps.json"), Beside(program), .. arguments]);
+        [
+            // .NET aborts a process whose thread pool wants to grow while no file can be opened.
+            "env", "DOTNET_ThreadPool_ForceMaxWorkerThreads=2", "DOTNET_ThreadPool_ThreadsToKeepAlive=-1",
+            "dotnet", "exec", "--depsfile", Beside("RaftActors.Hosting.Tests.deps.json"), Beside(program), .. arguments,
+        ]);
 
     /// <summary>The README's counter as a single node.</summary>
     public static Child StartCounter(string folder, int peerPort, int webPort, string hocon)

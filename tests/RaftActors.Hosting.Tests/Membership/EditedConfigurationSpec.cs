@@ -69,6 +69,8 @@ public sealed class EditedConfigurationSpec : IAsyncLifetime
         Assert.Equal(7, await _nodes.AddAsync(2, 7));
         _nodes.Start(1, Three);
         await Task.WhenAll(Three.Select(node => _nodes.LoggedAsync(node, "a separately founded history")));
+        await Task.WhenAll(Three.Select(node => _nodes.AnswersAsync(node, "health/ready", "Degraded")));
+        await Task.WhenAll(Three.Select(node => _nodes.AnswersAsync(node, "health/live", "Healthy")));
         Assert.Equal("100, 7, 7", await TotalsAsync());
     }
 

@@ -70,7 +70,15 @@ internal abstract class WorkerThreads(string id) : ExecutorService(id)
             return;
         }
 
-        new Thread(Work) { IsBackground = true, Name = $"{Id}-{number}" }.UnsafeStart();
+        try
+        {
+            new Thread(Work) { IsBackground = true, Name = $"{Id}-{number}" }.UnsafeStart();
+        }
+        catch (OutOfMemoryException) when (number > 1)
+        {
+            // Starting a thread needs file descriptors. The running threads take the work, and a later call tries again.
+            Interlocked.Decrement(ref _started);
+        }
     }
 
     private void Work()
