@@ -1,8 +1,6 @@
-using System.Diagnostics;
 using Akka.Actor;
 using Akka.Event;
 using RaftActors.Configuration;
-using RaftActors.Internal.Clients;
 using RaftActors.Internal.Compression;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
@@ -33,7 +31,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     private readonly PeerMemory _memory;
     private readonly PeerAbilities _can = new();
     private readonly OutgoingFrames _frames;
-    private readonly PeersProposals _proposals;
+    private readonly ProposalForwarder _forwarder;
     private readonly RateLimitedLog _badFrames;
     private readonly RateLimitedLog _lacking;
     private readonly ILoggingAdapter _log;
@@ -57,7 +55,8 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         _settings = environment.Settings.Remoting;
         _connection = environment.Transport.Connect(peer.Address);
         _frames = new OutgoingFrames(environment.MaxFrameBytes, _settings.FragmentsInFlight, Split, Transmit);
-        _proposals = new PeersProposals(_memory.Proposals, link.Settings.MaxBatchBytes, _settings.MaxMessageBytes);
+        PeersProposals proposals = new(_memory.Proposals, link.Settings.MaxBatchBytes, _settings.MaxMessageBytes);
+        _forwarder = new ProposalForwarder(link, peer.Id, proposals, Self, Context.Parent, frame => Send(frame, FrameLane.Forward));
         _assembler = new FragmentAssembler(_settings.MaxMessageBytes, _settings.MaxUnfinishedMessages);
         _badFrames = new RateLimitedLog(_settings.LogInterval);
         _lacking = new RateLimitedLog(_settings.LogInterval);
@@ -84,12 +83,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
 
     protected override void PreRestart(Exception reason, object message)
     {
-        // The mailbox survives, and the answers that were gathered must not be lost to the peer's clients.
-        foreach ((ulong token, ProposalAnswer answer) in _proposals.Answers)
-        {
-            Self.Tell(new ForwardedAnswer(token, answer));
-        }
-
+        _forwarder.RequeueAnswers();
         _frames.Clear();
         base.PreRestart(reason, message);
     }
@@ -126,26 +120,20 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 SendTraces(traced.Entries, areEntries: true, traced.Term);
                 break;
             case ForwardToPeer forward:
-                SendTraces(forward);
-                Send(ForwardBody.Encode(forward.Proposals, forward.Term, _link.Id, _link.Self, _peer, forward.Sessions, _link.Identity.OfStream), FrameLane.Forward);
+                SendTraces(ProposalForwarder.TracesOf(forward), areEntries: false, forward.Term);
+                _forwarder.Forward(forward);
                 break;
             case ForwardedAnswer answer:
-                if (_proposals.Answers.Count == 0)
-                {
-                    // Behind the answers that are in the mailbox already: they share a frame.
-                    Self.Tell(FlushRequests.Instance);
-                }
-
-                _proposals.Answer(answer.Token, answer.Answer);
+                _forwarder.OnAnswer(answer);
                 break;
             case AskAboutForwarded ask:
-                Send(ForwardBody.EncodeInquiry(ask.Tokens, ask.Inquiry, _link.Id, _link.Self, _peer, _link.Identity.OfStream), FrameLane.Forward);
+                _forwarder.Inquire(ask);
                 break;
             case SendUserMessage user:
                 Send(UserMessageBody.Encode(_nextToken++, user.Data, _link.Id, _link.Self, _peer, _link.Identity.OfStream), FrameLane.Free, user);
                 break;
             case FlushRequests:
-                SendAnswers();
+                _forwarder.SendAnswers();
                 break;
             default:
                 if (ReferenceEquals(message, FragmentsAreLost))
@@ -194,26 +182,9 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         }
     }
 
-    private void SendTraces(ForwardToPeer forward)
+    private void SendTraces(IReadOnlyList<TracedWrite>? writes, bool areEntries, Term term)
     {
-        List<TracedWrite>? traced = null;
-        foreach (ForwardedProposal proposal in forward.Proposals)
-        {
-            if (proposal.Trace != default)
-            {
-                (traced ??= []).Add(new TracedWrite(proposal.Token, proposal.Trace));
-            }
-        }
-
-        if (traced is not null)
-        {
-            SendTraces(traced, areEntries: false, forward.Term);
-        }
-    }
-
-    private void SendTraces(IReadOnlyList<TracedWrite> writes, bool areEntries, Term term)
-    {
-        if (_can.TakesTraces && Now >= _pausedUntil)
+        if (writes is not null && _can.TakesTraces && Now >= _pausedUntil)
         {
             PeerFrame frame = TraceBody.Encode(writes, areEntries, term, _link.Id, _link.Self, _peer, _link.Identity.OfStream);
             Send(frame, areEntries ? FrameLane.Free : FrameLane.Forward);
@@ -255,15 +226,6 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     {
         _environment.Traffic.Sent(frame.Bytes.Length);
         _connection.Send(frame);
-    }
-
-    private void SendAnswers()
-    {
-        while (_proposals.NextFrame() is { } answers)
-        {
-            Send(ForwardBody.Encode(answers, Term.Zero, _link.Id, _link.Self, _peer, identity: _link.Identity.OfStream), FrameLane.Forward);
-            _proposals.Sent(answers.Count);
-        }
     }
 
     private void Take(PeerFrame frame, bool whole)
@@ -309,17 +271,10 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
             case PeerFrameType.Traces:
                 TakeTraces(header, body.Span);
                 break;
-            case PeerFrameType.ForwardPropose or PeerFrameType.ForwardSessionPropose:
-                TakeForwarded(body, header.Type == PeerFrameType.ForwardSessionPropose);
-                break;
-            case PeerFrameType.ForwardReply:
-                if (ForwardBody.TryDecode(body, out (ulong, ProposalAnswer)[]? answers, out error))
+            case var type when ProposalForwarder.Handles(type):
+                if (_forwarder.Take(header, body, Now) is { } wrong)
                 {
-                    Context.Parent.Tell(new ForwardedAnswers(_peer, answers, header.Accepted ? header.Index.Value : null));
-                }
-                else
-                {
-                    Refuse(error);
+                    Refuse(wrong);
                 }
 
                 break;
@@ -328,9 +283,6 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 break;
             case PeerFrameType.UserMessage:
                 TakeUserMessage(body);
-                break;
-            case PeerFrameType.ForwardInquiry:
-                TakeInquiry(body, header.Index.Value);
                 break;
             case PeerFrameType.Fragment when !whole:
                 TakeFragment(body);
@@ -374,8 +326,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     }
 
     private static bool IsOfApplication(PeerFrameType type) =>
-        type is PeerFrameType.ForwardPropose or PeerFrameType.ForwardSessionPropose or PeerFrameType.ForwardReply
-            or PeerFrameType.ForwardInquiry or PeerFrameType.UserMessage or PeerFrameType.Traces or PeerFrameType.Replica;
+        ProposalForwarder.Handles(type) || type is PeerFrameType.UserMessage or PeerFrameType.Traces or PeerFrameType.Replica;
 
     private void TakeFragment(ReadOnlyMemory<byte> body)
     {
@@ -405,39 +356,6 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         }
     }
 
-    private void TakeForwarded(ReadOnlyMemory<byte> body, bool sessions)
-    {
-        if (!ForwardBody.TryDecode(body, sessions, out ForwardedProposal[]? proposals, out string? error))
-        {
-            Refuse(error);
-            return;
-        }
-
-        TimeSpan now = Now;
-        foreach (ForwardedProposal proposal in proposals)
-        {
-            if (!_proposals.TryTake(proposal.Token, out ActivityContext trace))
-            {
-                continue;
-            }
-
-            PeerProposal pending = new(proposal.Data, proposal.Key, proposal.ExpectedTerm, proposal.Token, Self, trace)
-            {
-                Kind = proposal.Kind,
-                Session = proposal.Session,
-                Deadline = now + proposal.Remaining,
-            };
-            if (ProposalCheck.Refusal(proposal.Data.Length, proposal.ExpectedTerm, null, _link.Settings, proposal.Session) is { } refusal)
-            {
-                pending.Answer(refusal);
-            }
-            else
-            {
-                _link.Submit(pending);
-            }
-        }
-    }
-
     private void TakeTraces(in PeerFrameHeader header, ReadOnlySpan<byte> body)
     {
         if (!TraceBody.TryDecode(body, out TracedWrite[]? writes, out string? error))
@@ -450,7 +368,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         }
         else
         {
-            _proposals.Expect(writes);
+            _forwarder.Expect(writes);
         }
     }
 
@@ -472,22 +390,6 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 _environment.Traffic.DroppedUserMessage();
             }
         }
-    }
-
-    /// <summary>Tells which of the peer's proposals nobody here is at: they came never, or were answered before, or an earlier life of this actor had them.</summary>
-    private void TakeInquiry(ReadOnlyMemory<byte> body, long inquiry)
-    {
-        if (!ForwardBody.TryDecodeInquiry(body, out ulong[]? tokens, out string? error))
-        {
-            Refuse(error);
-            return;
-        }
-
-        // Answers that wait for their frame go first. No unknown ones: then the frame says only that this member is there.
-        SendAnswers();
-        PeerFrame answer = ForwardBody.Encode(
-            _proposals.Lost(tokens), Term.Zero, _link.Id, _link.Self, _peer, inquiry, _link.Identity.OfStream);
-        Send(answer, FrameLane.Forward);
     }
 
     private void Refuse(string error)

@@ -1,0 +1,146 @@
+using System.Diagnostics;
+using Akka.Actor;
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.Node;
+using RaftActors.Internal.Streams;
+using RaftActors.Internal.Wire;
+using RaftActors.Remoting;
+
+namespace RaftActors.Internal.Peers;
+
+/// <summary>
+/// Proposal forwarding between this member and one peer, in both directions: proposals to a peer that leads, and a peer's proposals to this
+/// member, each with their answers and inquiries. It runs inside the peer's <see cref="ReplicatorActor"/>, which only carries the frames.
+/// </summary>
+/// <param name="link">The stream.</param>
+/// <param name="peer">The other member.</param>
+/// <param name="proposals">The peer's proposals that are open here.</param>
+/// <param name="self">The replicator, which receives the answers to those.</param>
+/// <param name="node">The node, which receives the answers to its own.</param>
+/// <param name="send">Sends a frame to the peer.</param>
+internal sealed class ProposalForwarder(
+    StreamLink link, NodeId peer, PeersProposals proposals, IActorRef self, IActorRef node, Action<PeerFrame> send)
+{
+    public static bool Handles(PeerFrameType type) => type is PeerFrameType.ForwardPropose or PeerFrameType.ForwardSessionPropose
+        or PeerFrameType.ForwardReply or PeerFrameType.ForwardInquiry;
+
+    /// <summary>The trace contexts that have to reach the peer ahead of these proposals; null when there is none.</summary>
+    public static List<TracedWrite>? TracesOf(ForwardToPeer forward)
+    {
+        List<TracedWrite>? traced = null;
+        foreach (ForwardedProposal proposal in forward.Proposals)
+        {
+            if (proposal.Trace != default)
+            {
+                (traced ??= []).Add(new TracedWrite(proposal.Token, proposal.Trace));
+            }
+        }
+
+        return traced;
+    }
+
+    public void Forward(ForwardToPeer forward) =>
+        send(ForwardBody.Encode(forward.Proposals, forward.Term, link.Id, link.Self, peer, forward.Sessions, link.Identity.OfStream));
+
+    public void Inquire(AskAboutForwarded ask) =>
+        send(ForwardBody.EncodeInquiry(ask.Tokens, ask.Inquiry, link.Id, link.Self, peer, link.Identity.OfStream));
+
+    /// <summary>The peer's next proposals belong to these traces.</summary>
+    public void Expect(IEnumerable<TracedWrite> traces) => proposals.Expect(traces);
+
+    public void OnAnswer(ForwardedAnswer answer)
+    {
+        if (proposals.Answers.Count == 0)
+        {
+            // After the answers that are in the mailbox already, so that they share a frame.
+            self.Tell(FlushRequests.Instance);
+        }
+
+        proposals.Answer(answer.Token, answer.Answer);
+    }
+
+    public void SendAnswers()
+    {
+        while (proposals.NextFrame() is { } answers)
+        {
+            send(ForwardBody.Encode(answers, Term.Zero, link.Id, link.Self, peer, identity: link.Identity.OfStream));
+            proposals.Sent(answers.Count);
+        }
+    }
+
+    /// <summary>The replicator restarts. Its mailbox survives, so unsent answers go back there.</summary>
+    public void RequeueAnswers()
+    {
+        foreach ((ulong token, ProposalAnswer answer) in proposals.Answers)
+        {
+            self.Tell(new ForwardedAnswer(token, answer));
+        }
+    }
+
+    /// <summary>Takes a frame of a type that it <see cref="Handles"/>.</summary>
+    /// <returns>What is wrong with the frame; null when nothing is.</returns>
+    public string? Take(in PeerFrameHeader header, ReadOnlyMemory<byte> body, TimeSpan now) => header.Type switch
+    {
+        PeerFrameType.ForwardReply => TakeAnswers(body, header.Accepted ? header.Index.Value : null),
+        PeerFrameType.ForwardInquiry => TakeInquiry(body, header.Index.Value),
+        _ => TakeProposals(body, header.Type == PeerFrameType.ForwardSessionPropose, now),
+    };
+
+    private string? TakeAnswers(ReadOnlyMemory<byte> body, long? inquiry)
+    {
+        if (!ForwardBody.TryDecode(body, out (ulong, ProposalAnswer)[]? answers, out string? error))
+        {
+            return error;
+        }
+
+        node.Tell(new ForwardedAnswers(peer, answers, inquiry));
+        return null;
+    }
+
+    private string? TakeProposals(ReadOnlyMemory<byte> body, bool sessions, TimeSpan now)
+    {
+        if (!ForwardBody.TryDecode(body, sessions, out ForwardedProposal[]? forwarded, out string? error))
+        {
+            return error;
+        }
+
+        foreach (ForwardedProposal proposal in forwarded)
+        {
+            if (!proposals.TryTake(proposal.Token, out ActivityContext trace))
+            {
+                continue;
+            }
+
+            PeerProposal pending = new(proposal.Data, proposal.Key, proposal.ExpectedTerm, proposal.Token, self, trace)
+            {
+                Kind = proposal.Kind,
+                Session = proposal.Session,
+                Deadline = now + proposal.Remaining,
+            };
+            if (ProposalCheck.Refusal(proposal.Data.Length, proposal.ExpectedTerm, null, link.Settings, proposal.Session) is { } refusal)
+            {
+                pending.Answer(refusal);
+            }
+            else
+            {
+                link.Submit(pending);
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Names the peer's proposals that are not open here: they never came, are answered, or were lost in a restart.</summary>
+    private string? TakeInquiry(ReadOnlyMemory<byte> body, long inquiry)
+    {
+        if (!ForwardBody.TryDecodeInquiry(body, out ulong[]? tokens, out string? error))
+        {
+            return error;
+        }
+
+        // Answers that wait for their frame go first. If none is lost, the frame only says that this member is there.
+        SendAnswers();
+        send(ForwardBody.Encode(proposals.Lost(tokens), Term.Zero, link.Id, link.Self, peer, inquiry, link.Identity.OfStream));
+        return null;
+    }
+}
