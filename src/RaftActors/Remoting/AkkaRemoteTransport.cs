@@ -23,7 +23,6 @@ public sealed class AkkaRemoteTransport : IPeerTransport
     private readonly PeerLogFilter? _logFilter;
     private readonly ConcurrentDictionary<Address, Connection> _connections = new();
     private readonly int _maxBundleBytes;
-    private IActorRef _bundling = ActorRefs.Nobody;
     private IActorRef _receiver = ActorRefs.Nobody;
     private IActorRef _reachability = ActorRefs.Nobody;
 
@@ -63,8 +62,7 @@ public sealed class AkkaRemoteTransport : IPeerTransport
             adapter.Receiver = new FrameReceiver(receiver, _system.Provider.DefaultAddress);
         }
 
-        _reachability = _system.SystemActorOf(Props.Create<MemberWatch>(), "raft-member-watch");
-        _bundling = _system.SystemActorOf(Props.Create<BundlingActor>(), BundlingActor.Name);
+        _reachability = _system.SystemActorOf(Props.Create<MemberWatch>(), BundleNegotiation.ActorName);
     }
 
     /// <inheritdoc/>
@@ -79,7 +77,6 @@ public sealed class AkkaRemoteTransport : IPeerTransport
 
     private Connection Open(Address peer)
     {
-        _reachability.Tell(new MemberWatch.Watch(peer));
         _logFilter?.Add(peer);
 
         // A reference without the incarnation of the actor behind it: it goes on working when the peer comes back as a new process.
@@ -88,6 +85,7 @@ public sealed class AkkaRemoteTransport : IPeerTransport
             ? adapter.Associations.AddRoute(Endpoint.Of(peer), new MemberRoute(supervisor, self)).Send
             : frame => supervisor.Tell(frame, _receiver);
         FrameBundler bundler = new(_maxBundleBytes, send, ConsensusThreads.TryDefer);
+        _reachability.Tell(new MemberWatch.Watch(peer, peer == _system.Provider.DefaultAddress ? null : bundler));
         return new Connection(this, peer, bundler);
     }
 
@@ -100,26 +98,12 @@ public sealed class AkkaRemoteTransport : IPeerTransport
         public bool IsPeer(IActorRef sender) =>
             sender.Path.Address == address || (sender.Path.Address.HasLocalScope && address == transport._system.Provider.DefaultAddress);
 
-        public void Subscribe(IActorRef subscriber)
-        {
+        public void Subscribe(IActorRef subscriber) =>
             transport._reachability.Tell(new MemberWatch.Subscribe(address, subscriber), subscriber);
-            CountChannels(1);
-        }
 
-        public void Unsubscribe(IActorRef subscriber)
-        {
+        public void Unsubscribe(IActorRef subscriber) =>
             transport._reachability.Tell(new MemberWatch.Unsubscribe(address, subscriber), subscriber);
-            CountChannels(-1);
-        }
 
         public PeerConnectionChange Interpret(object message) => RemotingEvents.Interpret(message, address);
-
-        private void CountChannels(int change)
-        {
-            if (address != transport._system.Provider.DefaultAddress)
-            {
-                transport._bundling.Tell(new BundlingActor.ChannelsChanged(address, bundler, change), ActorRefs.NoSender);
-            }
-        }
     }
 }

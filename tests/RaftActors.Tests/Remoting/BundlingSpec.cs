@@ -30,7 +30,7 @@ public sealed class BundlingSpec
             ChannelReader<PeerFrame> frames = Listen(peer);
             await AssertAloneAsync(frames, late.Token);
 
-            ((ExtendedActorSystem)peer).SystemActorOf(Props.Create<BundlingActor>(), BundlingActor.Name);
+            ((ExtendedActorSystem)peer).SystemActorOf(Props.Create<MemberWatch>(), BundleNegotiation.ActorName);
             int streamsInOneMessage;
             do
             {

@@ -2,9 +2,6 @@ using RaftActors.Internal.Streams;
 
 namespace RaftActors.Internal.Balance;
 
-/// <summary>Who leads a stream, as one of its members knows.</summary>
-internal sealed record KnownLeader(NodeId Leader, TimeSpan Since, StreamMembership Membership);
-
 /// <summary>
 /// Decides which streams a node hands over because it leads more than its share of those that the same voters hold. Each node looks only at
 /// what it leads itself, and gives only to those that lead less than their share: so the nodes need not agree, and nothing goes to and fro.

@@ -37,10 +37,9 @@ internal sealed class ElectionActor(ElectionState state, StreamSettings settings
         // At the first start there is nothing. A restart has lost the scheduled ticks only.
         foreach (ProtocolTimer timer in state.Timers)
         {
-            timer.Armed = null;
             if (timer.Deadline is { } deadline)
             {
-                Arm(timer, TimeSpan.FromTicks(Math.Max(1, (deadline - Now).Ticks)));
+                Timers.StartSingleTimer(timer.Timer, timer, TimeSpan.FromTicks(Math.Max(1, (deadline - Now).Ticks)));
             }
         }
 
@@ -62,6 +61,7 @@ internal sealed class ElectionActor(ElectionState state, StreamSettings settings
                 break;
             case Effect.StopTimer stop:
                 state.Timers[(int)stop.Timer].Deadline = null;
+                Timers.Cancel(stop.Timer);
                 break;
             case Effect.BeginVoteRound round:
                 state.Round = round;
@@ -100,38 +100,16 @@ internal sealed class ElectionActor(ElectionState state, StreamSettings settings
         ProtocolTimer timer = state.Timers[(int)start.Timer];
         timer.Deadline = Now + start.After;
         timer.Generation = start.Generation;
-
-        // A follower's election timer is put off by every append. The tick that is already scheduled finds out and waits for the rest:
-        // no scheduler work per append.
-        if (timer.Armed is not { } armed || armed > timer.Deadline)
-        {
-            Arm(timer, start.After);
-        }
+        Timers.StartSingleTimer(timer.Timer, timer, start.After);
     }
 
     private void Tick(ProtocolTimer timer)
     {
-        timer.Armed = null;
-        if (timer.Deadline is not { } deadline)
+        if (timer.Deadline is { } deadline)
         {
-            return;
+            timer.Deadline = null;
+            Context.Parent.Tell(new TimerTick(new RaftInput.TimerElapsed(timer.Timer, timer.Generation), deadline));
         }
-
-        TimeSpan rest = deadline - Now;
-        if (rest > TimeSpan.Zero)
-        {
-            Arm(timer, rest);
-            return;
-        }
-
-        timer.Deadline = null;
-        Context.Parent.Tell(new TimerTick(new RaftInput.TimerElapsed(timer.Timer, timer.Generation), deadline));
-    }
-
-    private void Arm(ProtocolTimer timer, TimeSpan after)
-    {
-        timer.Armed = Now + after;
-        Timers.StartSingleTimer(timer.Timer, timer, after);
     }
 
     private void AskUntilAnswered()

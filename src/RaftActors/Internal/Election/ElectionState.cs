@@ -21,7 +21,4 @@ internal sealed class ProtocolTimer(RaftTimer timer)
 
     /// <summary>When it elapses; null while it is stopped.</summary>
     public TimeSpan? Deadline { get; set; }
-
-    /// <summary>When the scheduler ticks, which may be before the deadline; null when no tick is scheduled.</summary>
-    public TimeSpan? Armed { get; set; }
 }

@@ -1,5 +1,4 @@
 using Akka.Actor;
-using RaftActors.Internal.Balance;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Peers;
 using RaftActors.Internal.Quiescence;
@@ -12,8 +11,8 @@ namespace RaftActors.Internal.Node;
 // What changes around the log: who leads, who belongs to the stream and can be reached, what has ended.
 internal sealed partial class NodeActor
 {
+    // Only to tell what has changed. The core knows who leads, and the link publishes it for other threads.
     private Effect.RoleChanged? _lastRole;
-    private (NodeId Leader, Term Term, DateTimeOffset Since) _leadership;
 
     private void Rest(Effect.Quiesced quiesced)
     {
@@ -38,11 +37,15 @@ internal sealed partial class NodeActor
     {
         bool lostTerm = _lastRole is { Role: Role.Leader } last && (change.Role != Role.Leader || change.Term != last.Term);
         bool isNewLeader = change.Leader != (_lastRole?.Leader ?? NodeId.None);
-        _lastRole = change;
-        if (!change.Leader.IsNone && (change.Leader, change.Term) != (_leadership.Leader, _leadership.Term))
+        if ((change.Role, change.Term, change.Leader) != (_lastRole?.Role, _lastRole?.Term, _lastRole?.Leader))
         {
-            _leadership = (change.Leader, change.Term, _environment.Clock.Date);
-            _link.Leader = new KnownLeader(change.Leader, _environment.Clock.Now, _core.Membership);
+            _replicas.OnRoleChanged();
+        }
+
+        _lastRole = change;
+        if (!change.Leader.IsNone && (change.Leader, change.Term) != (_link.Leader?.Leader, _link.Leader?.Term))
+        {
+            _link.Leader = new KnownLeader(change.Leader, Now, _core.Membership) { Term = change.Term, Date = _environment.Clock.Date };
         }
 
         _sessionTime.OnRoleChanged(change.Role);

@@ -152,7 +152,7 @@ internal sealed partial class NodeActor
             Term = _core.Term,
             VotedFor = _core.VotedFor,
             Leader = _core.Leader,
-            LeaderSince = _core.Leader.IsNone ? null : _leadership.Since,
+            LeaderSince = _core.Leader.IsNone ? null : _link.Leader?.Date,
             CommitIndex = _core.CommitIndex,
             CommitTerm = _core.TermAt(_core.CommitIndex) ?? Term.Zero,
             Generation = _core.Generation,

@@ -403,7 +403,6 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
                 _snapshots.Restore(restore.Snapshot);
                 break;
             case Effect.RoleChanged change:
-                _replicas.OnRoleChanged(change);
                 OnRoleChanged(change);
                 break;
             case Effect.MembershipChanged change:

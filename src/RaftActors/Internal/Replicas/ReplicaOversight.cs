@@ -30,7 +30,6 @@ internal sealed class ReplicaOversight
     private readonly RebuildSource _source;
     private StateRebuild? _rebuild;
     private NodeId _hashFor;
-    private (Role, Term, NodeId) _role;
 
     public ReplicaOversight(
         INode node,
@@ -95,18 +94,14 @@ internal sealed class ReplicaOversight
         }
     }
 
-    public void OnRoleChanged(Effect.RoleChanged change)
+    public void OnRoleChanged()
     {
-        if (_role != (change.Role, change.Term, change.Leader))
-        {
-            _role = (change.Role, change.Term, change.Leader);
-            _peers.Forget();
-            _versions.OnRoleChanged();
-            _skipRequests.OnRoleChanged();
-            _comparison.OnRoleChanged();
-            Gate.OnRoleChanged();
-            OnMembershipChanged();
-        }
+        _peers.Forget();
+        _versions.OnRoleChanged();
+        _skipRequests.OnRoleChanged();
+        _comparison.OnRoleChanged();
+        Gate.OnRoleChanged();
+        OnMembershipChanged();
     }
 
     public void OnMembershipChanged()

@@ -7,21 +7,22 @@ using RaftActors.Remoting;
 namespace RaftActors.Internal.Wire;
 
 /// <summary>
-/// Hears of Akka.Remote's connections for all channels of this node, and tells those to the member that an event is about. Says in the log
-/// when a member cannot be reached any more and when it can again, once each, with a reminder now and then.
+/// Follows Akka.Remote's connections to the members' nodes. It passes each event to the channels that it concerns, renegotiates bundles,
+/// and logs once when a node becomes unreachable and once when it returns, with a reminder now and then.
 /// </summary>
 /// <remarks>
 /// The event stream looks through all its subscribers for each new one, and tells each of them everything: thousands of channels would
 /// keep it busy for minutes.
 /// </remarks>
-internal sealed class MemberWatch : UntypedActor
+internal sealed class MemberWatch : UntypedActor, IWithTimers
 {
     /// <summary>Between two lines about a member that stays away.</summary>
     public static readonly TimeSpan ReminderInterval = TimeSpan.FromMinutes(10);
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private readonly Dictionary<Address, HashSet<IActorRef>> _channels = [];
-    private readonly Dictionary<Address, Absence> _absent = [];
+    private readonly Dictionary<Address, Neighbour> _neighbours = [];
+
+    public ITimerScheduler Timers { get; set; } = null!;
 
     protected override void PreStart() => RemotingEvents.Subscribe(Context.System, Self);
 
@@ -30,93 +31,123 @@ internal sealed class MemberWatch : UntypedActor
         switch (message)
         {
             case Watch watch:
-                ChannelsTo(watch.Member);
+                NeighbourAt(watch.Member).Bundles =
+                    watch.Bundler is { } bundler ? new BundleNegotiation(watch.Member, bundler, Context, Timers) : null;
                 break;
             case Subscribe subscribe:
-                ChannelsTo(subscribe.Member).Add(subscribe.Channel);
+                NeighbourAt(subscribe.Member).Add(subscribe.Channel);
                 break;
             case Unsubscribe unsubscribe:
-                ChannelsTo(unsubscribe.Member).Remove(unsubscribe.Channel);
+                NeighbourAt(unsubscribe.Member).Remove(unsubscribe.Channel);
                 break;
             case RemotingLifecycleEvent change:
                 OnChange(change);
                 break;
+            case BundleNegotiation due:
+                due.Ask();
+                break;
+            case ActorIdentity { Subject: { } actor, MessageId: long question }:
+                _neighbours.GetValueOrDefault(actor.Path.Address)?.Bundles?.OnAnswer(question);
+                break;
         }
     }
 
-    private HashSet<IActorRef> ChannelsTo(Address member)
+    private Neighbour NeighbourAt(Address member)
     {
-        if (!_channels.TryGetValue(member, out HashSet<IActorRef>? channels))
+        if (!_neighbours.TryGetValue(member, out Neighbour? neighbour))
         {
-            _channels[member] = channels = [];
+            _neighbours[member] = neighbour = new Neighbour();
         }
 
-        return channels;
+        return neighbour;
     }
 
     private void OnChange(RemotingLifecycleEvent change)
     {
-        if (RemotingEvents.AddressOf(change) is not { } address || !_channels.TryGetValue(address, out HashSet<IActorRef>? channels))
+        if (RemotingEvents.AddressOf(change) is not { } address || !_neighbours.TryGetValue(address, out Neighbour? neighbour)
+            || RemotingEvents.Interpret(change, address) == PeerConnectionChange.None)
         {
             return;
         }
 
-        if (RemotingEvents.Interpret(change, address) != PeerConnectionChange.None)
+        foreach (IActorRef channel in neighbour.Channels)
         {
-            foreach (IActorRef channel in channels)
-            {
-                channel.Tell(change);
-            }
+            channel.Tell(change);
         }
 
-        // Only a connection that could not be made says that a member is away: two nodes that connect to each other at once give one of the two connections up.
+        // Only a failed outbound connection shows that a node is away: two nodes that connect to each other at once give one connection up.
         if (change is AssociatedEvent)
         {
-            Returned(address);
+            Returned(address, neighbour);
         }
         else if (change is AssociationErrorEvent { IsInbound: false } error)
         {
-            Missed(address, error.Cause);
+            Missed(address, neighbour, error.Cause);
         }
+
+        neighbour.Renegotiate();
     }
 
-    private void Missed(Address member, Exception? cause)
+    private void Missed(Address member, Neighbour neighbour, Exception? cause)
     {
         string reason = cause?.GetBaseException().Message.TrimEnd('.') ?? "no reason given";
         TimeSpan now = Context.System.Scheduler.MonotonicClock;
-        if (!_absent.TryGetValue(member, out Absence? absence))
+        if (neighbour.Absence is not { } absence)
         {
-            _absent.Add(member, new Absence(now) { LastLine = now });
+            neighbour.Absence = (now, now);
             LogLines.PeerUnreachable(_log, member, reason, ReminderInterval);
         }
         else if (now - absence.LastLine >= ReminderInterval)
         {
-            absence.LastLine = now;
+            neighbour.Absence = (absence.Since, now);
             LogLines.PeerStillUnreachable(_log, member, now - absence.Since, reason);
         }
     }
 
-    private void Returned(Address member)
+    private void Returned(Address member, Neighbour neighbour)
     {
-        if (_absent.Remove(member, out Absence? absence))
+        if (neighbour.Absence is { } absence)
         {
+            neighbour.Absence = null;
             LogLines.PeerReachable(_log, member, Context.System.Scheduler.MonotonicClock - absence.Since);
         }
     }
 
-    /// <summary>A member that this node talks to.</summary>
-    public sealed record Watch(Address Member);
+    /// <summary>A node that this one talks to, with the bundler of its frames; none for this node itself.</summary>
+    public sealed record Watch(Address Member, FrameBundler? Bundler);
 
     /// <summary>A channel wants to hear of the connections to its member.</summary>
     public sealed record Subscribe(Address Member, IActorRef Channel);
 
     /// <summary>It does not any more.</summary>
-    public sealed record Unsubscribe(Address Member, IActorRef Channel);
+    public sealed record Unsubscribe(Address Member, IActorRef Channel) : IDeadLetterSuppression;
 
-    private sealed class Absence(TimeSpan since)
+    private sealed class Neighbour
     {
-        public TimeSpan Since { get; } = since;
+        public HashSet<IActorRef> Channels { get; } = [];
 
-        public TimeSpan LastLine { get; set; }
+        public BundleNegotiation? Bundles { get; set; }
+
+        /// <summary>Null while the node is not known to be away.</summary>
+        public (TimeSpan Since, TimeSpan LastLine)? Absence { get; set; }
+
+        public void Add(IActorRef channel)
+        {
+            if (Channels.Add(channel) && Channels.Count == 2)
+            {
+                Renegotiate();
+            }
+        }
+
+        public void Remove(IActorRef channel)
+        {
+            if (Channels.Remove(channel) && Channels.Count == 1)
+            {
+                Renegotiate();
+            }
+        }
+
+        /// <summary>A single stream has nobody to wait for, and an absent node is asked when it returns.</summary>
+        public void Renegotiate() => Bundles?.Restart(isWanted: Channels.Count > 1 && Absence is null);
     }
 }
