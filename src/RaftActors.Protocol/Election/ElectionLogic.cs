@@ -215,7 +215,8 @@ internal sealed class ElectionLogic
         bool hasLostTurn = _state.Term > voter.Term && StandsByItself;
         if (verdict == VoteVerdict.LogIsBehind && !voter.LeaderIsAlive && (MayStandInstead || (hasLostTurn && IsMyTurn())))
         {
-            _turnsWaited = 0;
+            // Long rounds are for members that hear nobody. Two that split this vote must get to part before the candidate tries again.
+            (_turnsWaited, _silentRounds) = (0, 0);
             Campaign($"member {from} stands for election with a log that is behind");
         }
     }
@@ -368,7 +369,8 @@ internal sealed class ElectionLogic
     /// preferred to waits for its turn all the same, unless it cannot serve and so will transfer leadership anyway.
     /// </summary>
     private bool MayStandInstead =>
-        _state.Role == Role.Follower && MayStand && !_state.Options.ManualElection && (Preferred() == 0 || !CanServe);
+        _state.Role == Role.Follower && MayStand && !_state.Options.ManualElection && !_state.IsImpaired
+        && (Preferred() == 0 || !CanServe);
 
     /// <summary>
     /// A voter that cannot serve may hold entries that the others lack (<see cref="RaftState.IsLogOnlyVoter"/>). It votes and is elected by
@@ -411,9 +413,11 @@ internal sealed class ElectionLogic
     /// passes lowers the bar, so a wanted member that is gone keeps nobody from leading for long (braft, NuRaft: priority decay).
     /// </summary>
     /// <remarks>
-    /// A state machine that is still busy an election timeout after the leader fell silent is far behind. Its member goes last.
+    /// A state machine that is still busy an election timeout after the leader fell silent is far behind. Its member goes last, as does one
+    /// that could not read its storage.
     /// </remarks>
-    private bool IsMyTurn() => _turnsWaited++ >= Math.Min(_state.HasBacklog ? PrioritiesAbove(int.MinValue) : Preferred(), MostTurnsWaited);
+    private bool IsMyTurn() =>
+        _turnsWaited++ >= Math.Min(_state.HasBacklog || _state.IsImpaired ? PrioritiesAbove(int.MinValue) : Preferred(), MostTurnsWaited);
 
     /// <summary>How many priorities there are above this member's.</summary>
     private int Preferred()

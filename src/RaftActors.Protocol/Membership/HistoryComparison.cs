@@ -7,6 +7,11 @@ internal readonly struct HistoryComparison(RaftState state, RaftInput.Received r
     public bool IsPeerReplaced =>
         Current.Find(received.From) is not null && Contradicts(new(received.From, Current.JoinedAt(received.From), received.Incarnation));
 
+    /// <summary>The two have worked together on these disks, whatever an uncommitted membership in the peer's log says.</summary>
+    private bool HasMetPeer =>
+        state.Log.Last != EntryId.Zero
+        && state.Incarnations.Find(received.From, state.Membership.JoinedAt(received.From))?.Incarnation == received.Incarnation;
+
     private StreamMembership Current => peer.Membership!;
 
     /// <summary>The evidence that the two were founded apart; null when there is none.</summary>
@@ -34,7 +39,8 @@ internal readonly struct HistoryComparison(RaftState state, RaftInput.Received r
             ? isReplaced || IsPeerReplaced || (knownAs == 0 && peer.Known.Any(Contradicts))
             : hasLog && !own.IsGiven && peer.LogIdentity.IsGiven && isReplaced;
         return haveOtherDisks ? OtherDisks
-            : !state.Identity.IsGiven && IsFounderUnknown(mine, theirs) ? $"its members are {Current}; here they are {state.Membership}"
+            : !state.Identity.IsGiven && !HasMetPeer && IsFounderUnknown(mine, theirs)
+                ? $"its members are {Current}; here they are {state.Membership}"
             : null;
     }
 

@@ -6,6 +6,8 @@ namespace RaftActors.Protocol;
 /// </summary>
 internal sealed class LeaderReview(RaftState state, Succession succession, LeadershipTransfers transfers)
 {
+    private const string Unreadable = "it cannot read what a follower needs";
+
     private Leadership? _reviewed;
     private NodeId _preferred;
     private TimeSpan _preferredSince;
@@ -21,7 +23,11 @@ internal sealed class LeaderReview(RaftState state, Succession succession, Leade
             (_reviewed, _preferred, _outrun) = (leadership, NodeId.None, null);
         }
 
-        if (!YieldIfUnfit(leadership) && !state.Options.ManualElection && !YieldIfOutrun(leadership))
+        if (IsStarvingAllSuccessors(leadership))
+        {
+            transfers.HandOver(Unreadable);
+        }
+        else if (!YieldIfUnfit(leadership) && !state.Options.ManualElection && !YieldIfOutrun(leadership))
         {
             WatchPriorities(leadership);
         }
@@ -35,10 +41,16 @@ internal sealed class LeaderReview(RaftState state, Succession succession, Leade
         return own != Fitness.Fit && leadership.Transfer is null && YieldToFitter(leadership, own);
     }
 
+    /// <summary>No successor can be brought up to date. The others hold every committed entry and do better without this leader.</summary>
+    private bool IsStarvingAllSuccessors(Leadership leadership) =>
+        state.IsImpaired
+        && succession.Best(leadership, peer => state.IsHeard(peer) && peer.Flow.TimesUnreadable == 0) is null
+        && succession.IsReplaceable(leadership);
+
     private bool YieldToFitter(Leadership leadership, Fitness own) => own == Fitness.Stopped
         ? Yield(leadership, "its state machine has failed", peer =>
             peer.State == PeerState.Replicating && state.IsHeard(peer) && peer.Match >= state.CommitIndex)
-        : Yield(leadership, "it cannot read what a follower needs", peer => succession.IsFit(leadership, peer));
+        : Yield(leadership, Unreadable, peer => succession.IsFit(leadership, peer));
 
     /// <summary>
     /// A leader whose state machine hangs or is far behind makes every client wait. It transfers when it has still not applied what

@@ -58,6 +58,9 @@ public sealed class SimulationSpec(ITestOutputHelper output)
     [InlineData(1797575062165, "all")]
     [InlineData(597899200921, "all")]
     [InlineData(7713501, "all")]
+    [InlineData(202612267246, "all")]
+    [InlineData(202612284598, "all")]
+    [InlineData(202612297051, "all")]
     public void Seeds_that_failed_stay_good(ulong seed, string faults) => Run(seed, 1, faults);
 
     [Fact]
