@@ -75,9 +75,14 @@ internal sealed class FoundingSurvey(RaftState state)
 
         // A founder that starts late takes the stored membership, whatever its own list says by now.
         StreamMembership founders = theirs.IsExact ? theirs.Membership : current;
-        return founders.Find(state.Self) is not null && founders.JoinedAt(state.Self) == EntryId.Zero
-            ? new Founding(state.Self, founders, theirs.IsExact, Joins: false)
-            : Joining(theirs);
+        if (founders.Find(state.Self) is null || founders.JoinedAt(state.Self) != EntryId.Zero)
+        {
+            return Joining(theirs);
+        }
+
+        // The current membership may be uncommitted. If it is rolled back, both nodes must fall back on the same one.
+        StreamMembership initial = theirs.Membership.Find(state.Self) is null ? founders : theirs.Membership;
+        return new Founding(state.Self, initial, theirs.IsExact, Joins: false);
     }
 
     /// <summary>The same for a member that was told to join: it belongs to the first stream whose membership names it.</summary>

@@ -61,6 +61,8 @@ public sealed class SimulationSpec(ITestOutputHelper output)
     [InlineData(202612267246, "all")]
     [InlineData(202612284598, "all")]
     [InlineData(202612297051, "all")]
+    [InlineData(202612328947, "all")]
+    [InlineData(202612329312, "all")]
     public void Seeds_that_failed_stay_good(ulong seed, string faults) => Run(seed, 1, faults);
 
     [Fact]
