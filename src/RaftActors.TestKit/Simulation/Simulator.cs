@@ -183,7 +183,7 @@ public static class Simulator
             // A returning member learns the stream's identity only from members that it knows, and 0.1.0 cannot tell it. So an operator
             // whose change fails goes on with the rolling upgrade.
             if (request.Answer is Effect.ChangeRefused { Refusal: ChangeRefusal.DidNotCatchUp }
-                && cluster.Participants.FirstOrDefault(m => m.Core is { Options.Identifies: false }) is { } old)
+                && cluster.Members.FirstOrDefault(m => m.Core is { Options.Identifies: false }) is { } old)
             {
                 cluster.Crash(old);
                 cluster.Restart(old);
