@@ -61,7 +61,8 @@ public static class RaftHostingExtensions
             IServiceProvider services = ((ServiceProviderDependencyResolver)DependencyResolver.For(system).Resolver).ServiceProvider;
             RaftStreams streams = RaftStreams.Get(system);
             Func<IStateMachine> machine = TypedStreams.StateMachineOf(system, () => ActivatorUtilities.CreateInstance<TStateMachine>(services));
-            started.TrySetResult(await streams.StartStreamAsync(options.Define(name, streams.Settings, machine)).ConfigureAwait(false));
+            StreamDefinition definition = options.Define(name, streams.Settings, machine);
+            started.TrySetResult(await InterruptedStart.StartAsync(streams, definition, services).ConfigureAwait(false));
         });
     }
 

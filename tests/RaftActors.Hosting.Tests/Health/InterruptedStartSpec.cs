@@ -31,6 +31,15 @@ public sealed class InterruptedStartSpec : IDisposable
         await MustExitAsync(() => Programs.Start(_folder.Path, "RaftActors.Node.dll", "node", "--config", "node.conf"));
     }
 
+    [Fact]
+    public Task Hosted_application_must_exit_with_0() => MustExitAsync(() => Programs.Start(
+        _folder.Path,
+        "RaftActors.Hosting.Tests.dll",
+        "--urls=http://127.0.0.1:0",
+        "--Raft:NodeId=1",
+        $"--Raft:Nodes:1=127.0.0.1:{_port}",
+        $"--Raft:Hocon={SnapshotAtOnce}"));
+
     private static async Task MustExitAsync(Func<Child> start)
     {
         using (Child first = start())
