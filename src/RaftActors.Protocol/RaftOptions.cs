@@ -6,6 +6,8 @@ namespace RaftActors.Protocol;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RaftOptions
 {
+    internal const int DefaultReservedEntries = 10_000;
+
     /// <summary>This member.</summary>
     public required NodeId Self { get; init; }
 
@@ -157,7 +159,7 @@ public sealed record RaftOptions
     public int MaxPendingReads { get; init; } = 10_000;
 
     /// <summary>Entries that a snapshot covers and that the log keeps all the same, so that a peer a little behind does not need the whole snapshot.</summary>
-    public int ReservedEntries { get; init; } = 10_000;
+    public int ReservedEntries { get; init; } = DefaultReservedEntries;
 
     /// <summary>
     /// Bytes of those entries, unless the snapshot itself is larger: a peer gets what is less to send. Batches are not cut, so the oldest one may exceed it.

@@ -35,10 +35,20 @@ internal sealed class SnapshotTransfer
             $"{snapshot} was taken, but this member has applied {_state.AppliedIndex}, and has {_state.Log.DurableIndex} on its disk.");
         LogIndex byCount = new(Math.Max(0, snapshot.Last.Index.Value - _state.Options.ReservedEntries));
         LogIndex byBytes = _state.Log.FirstWithin(snapshot.Last.Index, Math.Max(bytes, _state.Options.ReservedBytes));
-        LogIndex target = NeededByPeers(LogIndex.Max(byCount, byBytes));
+        LogIndex target = NeededAsFallback(NeededByPeers(LogIndex.Max(byCount, byBytes)));
         EntryId newBase = _state.Log.IdAt(LogIndex.Max(_state.Log.BoundaryUpTo(target), _state.Log.Base.Index));
         _state.Persist(_state.Compaction(snapshot, newBase, _state.Log.Last));
     }
+
+    /// <summary>
+    /// The only voter cannot fetch its state from another if the new snapshot gets damaged, so it keeps the log after the previous one.
+    /// A reserve below the default asks for a small log instead.
+    /// </summary>
+    private LogIndex NeededAsFallback(LogIndex target) =>
+        _state.Options.ReservedEntries >= RaftOptions.DefaultReservedEntries
+        && !_state.Membership.Members.Any(m => m.Id != _state.Self && m.Kind == MemberKind.Voter)
+            ? LogIndex.Min(target, _state.Snapshot?.Last.Index ?? LogIndex.Zero)
+            : target;
 
     /// <summary>
     /// A snapshot takes time to send, and the log goes on. If the log were then compacted to where the reserve ends, a member could be behind it each time that it has installed a snapshot, and get the next

@@ -22,6 +22,24 @@ public sealed class DamagedSnapshotSpec
     }
 
     [Fact]
+    public async Task Only_voter_must_fall_back_to_the_previous_snapshot()
+    {
+        await using SupervisedCluster cluster = new(1);
+        SupervisedNode node = await cluster.StartAsync(1);
+        long total = 0;
+        for (int snapshots = 0; snapshots < 3; snapshots++)
+        {
+            total = await AddManyAsync(node);
+            Assert.IsType<SnapshotCompleted>(await node.Stream.TakeSnapshotAsync());
+        }
+
+        Assert.IsType<CommittedEntryUnavailable>(await node.Stream.ReadCommittedAsync(new LogIndex(Many)));
+        await node.DisposeAsync();
+        DamageNewest(cluster.DataOf(1));
+        Assert.Equal(total + 1, await (await cluster.StartAsync(1)).AddAsync(1));
+    }
+
+    [Fact]
     [Trait("Tier", "Full")]
     public async Task Member_whose_log_is_compacted_must_vote_and_fetch_the_state_from_the_leader()
     {
