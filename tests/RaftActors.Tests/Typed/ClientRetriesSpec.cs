@@ -48,6 +48,31 @@ public sealed class ClientRetriesSpec : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
+    public void Dead_addresses_must_not_lengthen_the_wait_unless_all_members_are_silent()
+    {
+        OpeningCall call = new();
+        bool[] answers = [false, false, true, false, false, false, false];
+        Assert.Equal([false, false, true, false, false, true, true], answers.Select(answered => call.MayNeedMoreTime(answered, 3)));
+    }
+
+    [Fact]
+    public void Leader_at_an_address_that_was_not_configured_must_take_its_turn_later()
+    {
+        const string Moved = "akka.tcp://shop@moved:1";
+        MemberContacts contacts = Contacts(Members[0]);
+        contacts.Follow(Moved, contacts.Current);
+        contacts.Record(contacts.Current, hasAnswered: true);
+        List<string> asked = [];
+        for (int i = 0; i < 2; i++)
+        {
+            contacts.Leave(contacts.Current);
+            asked.Add(contacts.Current.ToString());
+        }
+
+        Assert.Equal([Members[0], Moved], asked);
+    }
+
+    [Fact]
     public void Only_member_must_be_asked_again()
     {
         MemberContacts contacts = Contacts(Members[0]);

@@ -7,6 +7,8 @@ namespace RaftActors.Internal.Typed;
 /// <summary>Something that a <see cref="StreamClientActor"/> asks a member until it has an answer or its time is up.</summary>
 internal abstract class ClientCall(IActorRef sender, TimeSpan deadline)
 {
+    private int _silences;
+
     public IActorRef Sender => sender;
 
     public TimeSpan Deadline => deadline;
@@ -21,6 +23,13 @@ internal abstract class ClientCall(IActorRef sender, TimeSpan deadline)
 
     /// <summary>How often it was sent from one member to another since it last waited: two may take each other for the leader.</summary>
     public int Redirects { get; set; }
+
+    /// <summary>Silence may come from a dead address. It counts as a slow network only when all members were silent in turn.</summary>
+    public bool MayNeedMoreTime(bool wasAnswered, int members)
+    {
+        _silences = wasAnswered ? 0 : _silences + 1;
+        return wasAnswered || _silences >= members;
+    }
 
     /// <summary>Sets the patience for the next attempt.</summary>
     public void AttemptTook(TimeSpan time, TimeSpan mostPatience)

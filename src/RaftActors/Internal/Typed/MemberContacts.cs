@@ -6,11 +6,14 @@ namespace RaftActors.Internal.Typed;
 /// <summary>Which member a client asks: the leader as far as it is known, otherwise one after the other.</summary>
 internal sealed class MemberContacts
 {
+    private const int MaxLearned = 8;
+
     private static readonly TimeSpan ForwardFor = TimeSpan.FromMinutes(1);
 
     private readonly Dictionary<Address, bool> _hasEverAnswered = [];
     private readonly ExtendedActorSystem _system;
-    private readonly Address[] _members;
+    private readonly List<Address> _members;
+    private readonly int _configured;
     private readonly StreamId _stream;
     private Contact? _resolved;
     private int _last;
@@ -21,13 +24,17 @@ internal sealed class MemberContacts
         _system = system;
         _stream = options.Stream;
         _members = [.. options.Members.Select(m => PeerAddress.Resolve(m, system.Provider.DefaultAddress))];
+        _configured = _members.Count;
 
         // Clients that start together do not all ask the same one.
-        _last = Random.Shared.Next(_members.Length);
+        _last = Random.Shared.Next(_members.Count);
         Current = _members[_last];
     }
 
     public Address Current { get; private set; }
+
+    /// <summary>How many addresses take turns.</summary>
+    public int Count => _members.Count;
 
     public ActorSelection Selection => Resolved.Selection;
 
@@ -45,8 +52,23 @@ internal sealed class MemberContacts
             Current, _system.ActorSelection($"{Current}/user/raft/stream-{_stream}"), Current.Equals(_system.Provider.DefaultAddress));
 
     /// <summary>An attempt has ended, with an answer or without.</summary>
-    public void Record(Address member, bool hasAnswered) =>
-        _hasEverAnswered[member] = hasAnswered || _hasEverAnswered.GetValueOrDefault(member);
+    public void Record(Address member, bool hasAnswered)
+    {
+        bool hadAnswered = _hasEverAnswered.GetValueOrDefault(member);
+        _hasEverAnswered[member] = hasAnswered || hadAnswered;
+
+        // Members move and are replaced while a client runs, so the leaders that it was sent to take turns too.
+        if (hasAnswered && !hadAnswered && !_members.Contains(member))
+        {
+            if (_members.Count == _configured + MaxLearned)
+            {
+                _hasEverAnswered.Remove(_members[_configured]);
+                _members.RemoveAt(_configured);
+            }
+
+            _members.Add(member);
+        }
+    }
 
     /// <summary>A member says that the leader is there. True when that is news.</summary>
     public bool Follow(string leader, Address member)
@@ -69,9 +91,9 @@ internal sealed class MemberContacts
     public void Leave(Address member)
     {
         // A leader is asked out of turn, so the next in turn may be that very member.
-        for (int tried = 0; tried < _members.Length && member.Equals(Current); tried++)
+        for (int tried = 0; tried < _members.Count && member.Equals(Current); tried++)
         {
-            _last = (_last + 1) % _members.Length;
+            _last = (_last + 1) % _members.Count;
             Current = _members[_last];
         }
     }

@@ -204,7 +204,11 @@ internal sealed class StreamClientActor : UntypedActor, IWithTimers
     private void Take(ClientAttempt answered)
     {
         _members.Record(answered.Member, answered.Answer is not null);
-        answered.Call.AttemptTook(Now - answered.SentAt, _options.Timeout);
+        if (answered.Call.MayNeedMoreTime(answered.Answer is not null, _members.Count))
+        {
+            answered.Call.AttemptTook(Now - answered.SentAt, _options.Timeout);
+        }
+
         switch (answered.Call, answered.Answer)
         {
             case (CommandCall command, ProposalCommitted committed):
