@@ -1,5 +1,5 @@
 using System.Collections;
-using RaftActors.Internal.StateMachine;
+using RaftActors.Internal.Clients;
 
 namespace RaftActors;
 

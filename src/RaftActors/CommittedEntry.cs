@@ -1,4 +1,4 @@
-using RaftActors.Internal.StateMachine;
+using RaftActors.Internal.Clients;
 
 namespace RaftActors;
 

@@ -1,5 +1,5 @@
 using System.ComponentModel;
-using RaftActors.Internal.Log;
+using RaftActors.Internal.Common;
 
 namespace RaftActors;
 
@@ -17,7 +17,7 @@ public static class JournalOwner
     {
         ArgumentNullException.ThrowIfNull(persistenceIds);
         NodeId other = NodeId.None;
-        foreach (NodeId writer in persistenceIds.Select(LogActor.NodeOf).Where(n => !n.IsNone))
+        foreach (NodeId writer in persistenceIds.Select(PersistenceIds.NodeOf).Where(n => !n.IsNone))
         {
             if (writer == node)
             {

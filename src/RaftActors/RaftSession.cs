@@ -2,7 +2,6 @@ using Akka.Actor;
 using RaftActors.Configuration;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Sessions;
-using RaftActors.Internal.Streams;
 
 namespace RaftActors;
 
@@ -63,7 +62,7 @@ public sealed class RaftSession : IAsyncDisposable
         {
             command.Cancel(cancellationToken);
         }
-        else if (_link.TryCount(command))
+        else if (_link.Gate.TryCount(command))
         {
             Tell(command);
         }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Actor;
+using RaftActors.Internal.Common;
 using RaftActors.Internal.Peers;
 
 namespace RaftActors;
@@ -16,7 +17,7 @@ public sealed partial class RaftStream
     /// <param name="data">The bytes, at most <c>max-user-message-size</c>; copied before this method returns.</param>
     public MessageResult SendMessage(NodeId to, ReadOnlyMemory<byte> data)
     {
-        if (_link.Channels is not { } channels)
+        if (_link.Gate.Channels is not { } channels)
         {
             return MessageResult.NotRunning;
         }
@@ -34,7 +35,7 @@ public sealed partial class RaftStream
     /// <returns>What became of each; empty when the stream does not run here, or has no other members.</returns>
     public ImmutableSortedDictionary<NodeId, MessageResult> BroadcastMessage(ReadOnlyMemory<byte> data)
     {
-        if (_link.Channels is not { } channels)
+        if (_link.Gate.Channels is not { } channels)
         {
             return ImmutableSortedDictionary<NodeId, MessageResult>.Empty;
         }
@@ -46,7 +47,7 @@ public sealed partial class RaftStream
 
     private MessageResult Send(NodeId to, IActorRef channel, byte[] data)
     {
-        ByteBudget room = _link.Peer(to).Outgoing;
+        ByteBudget room = _link.Status.Peer(to).Outgoing;
         if (!room.TryReserve(data.Length))
         {
             return MessageResult.QueueFull;

@@ -24,8 +24,8 @@ public sealed partial class RaftStream
     private Task SetReadOnlyAsync(bool isReadOnly, CancellationToken cancellationToken)
     {
         // The switch comes first: then it holds whatever becomes of the node. The request shows when the node has seen it; not counted, because an operator may need this most when too much is open.
-        PendingReadOnlyMode request = new(isReadOnly, _link.SetReadOnly(isReadOnly));
-        _link.Hand(request);
+        PendingReadOnlyMode request = new(isReadOnly, _link.Status.SetReadOnly(isReadOnly));
+        _link.Gate.Hand(request);
         return request.Task.WaitAsync(cancellationToken);
     }
 }

@@ -47,12 +47,12 @@ public sealed partial class RaftStream
             return Task.FromResult<ProposalAnswer>(refusal);
         }
 
-        LocalProposal proposal = new(request.ToControl(_link.Settings).Encode(), ProposeOptions.Default, _link.Clients.AreOfConsensus)
+        LocalProposal proposal = new(request.ToControl(_link.Settings).Encode(), ProposeOptions.Default, _link.Gate.Clients.AreOfConsensus)
         {
             Kind = EntryKind.Session,
             Deadline = _clock.Now + (request.Wait ?? _link.Settings.ClientTimeout),
         };
-        _link.Submit(proposal);
+        _link.Gate.Submit(proposal);
         return cancellationToken.CanBeCanceled ? Cancellable(proposal, cancellationToken) : proposal.Task;
     }
 
@@ -66,7 +66,7 @@ public sealed partial class RaftStream
         }
 
         PendingSession session = new(Id, options, resume, nextSerial) { Deadline = _clock.Now + (options.OpenTimeout ?? _link.Settings.ClientTimeout) };
-        _link.HandToStream(session);
+        _link.Gate.HandToStream(session);
         return cancellationToken.CanBeCanceled ? Cancellable(session, cancellationToken) : session.Task;
     }
 

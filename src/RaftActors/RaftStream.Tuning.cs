@@ -6,7 +6,7 @@ namespace RaftActors;
 public sealed partial class RaftStream
 {
     /// <summary>What <see cref="TuneAsync"/> has changed so far; what is null there is as the settings say.</summary>
-    public RaftTuning Tuning => _link.Tuning;
+    public RaftTuning Tuning => _link.Status.Tuning;
 
     /// <summary>
     /// Changes settings of this member while it runs; when the task has completed, they are in force. They belong to this member, so tell every member. They are not written down: they survive changes of role and
@@ -21,9 +21,9 @@ public sealed partial class RaftStream
         tuning.ApplyTo(_link.Settings.ToOptions(NodeId, _link.Definition.InitialMembership, seed: 0));
 
         // As with the read-only mode: the switch comes first, and the request shows when the node has seen it.
-        _link.Tune(tuning);
+        _link.Status.Tune(tuning);
         PendingTuning request = new();
-        _link.Hand(request);
+        _link.Gate.Hand(request);
         return request.Task.WaitAsync(cancellationToken);
     }
 

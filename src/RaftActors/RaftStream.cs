@@ -4,7 +4,6 @@ using Akka.Actor;
 using RaftActors.Configuration;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.Streams;
 
 namespace RaftActors;
 
@@ -34,7 +33,7 @@ public sealed partial class RaftStream : IStreamOperator
     public StreamDefinition Definition => _link.Definition;
 
     /// <summary>Takes <see cref="Propose"/> and <see cref="Query"/> from any actor, also a remote one, and answers to the sender.</summary>
-    public IActorRef Ref => _link.Stream;
+    public IActorRef Ref => _link.Gate.Stream;
 
     internal StreamLink Link => _link;
 
@@ -52,7 +51,7 @@ public sealed partial class RaftStream : IStreamOperator
             return Cancelled(cancellationToken);
         }
 
-        LocalProposal proposal = new(options ?? ProposeOptions.Default, _link.Clients.AreOfConsensus);
+        LocalProposal proposal = new(options ?? ProposeOptions.Default, _link.Gate.Clients.AreOfConsensus);
         return Submit(proposal, data, options) is { } refusal ? Task.FromResult<ProposalAnswer>(refusal)
             : cancellationToken.CanBeCanceled ? Cancellable(proposal, cancellationToken)
             : proposal.Task;
@@ -68,7 +67,7 @@ public sealed partial class RaftStream : IStreamOperator
     [EditorBrowsable(EditorBrowsableState.Advanced)]
     public ValueTask<ProposalAnswer> ProposeValueAsync(ReadOnlyMemory<byte> data, ProposeOptions? options = null)
     {
-        PooledProposal proposal = _link.Proposals.Take();
+        PooledProposal proposal = _link.Gate.Proposals.Take();
         return Submit(proposal, data, options) is { } refusal ? ValueTask.FromResult<ProposalAnswer>(refusal) : proposal.Task;
     }
 
@@ -87,7 +86,7 @@ public sealed partial class RaftStream : IStreamOperator
     /// <param name="consistency">How fresh the state has to be.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
     public Task<ReadAnswer> QueryAsync(ReadOnlyMemory<byte> query, ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellationToken = default) =>
-        ReadAsync(new LocalRead(query, isBarrier: false, consistency, _link.Clients.AreOfConsensus), cancellationToken);
+        ReadAsync(new LocalRead(query, isBarrier: false, consistency, _link.Gate.Clients.AreOfConsensus), cancellationToken);
 
     /// <summary>
     /// Waits until the state machine here is as fresh as asked for; then the application may read its own state.
@@ -95,7 +94,7 @@ public sealed partial class RaftStream : IStreamOperator
     /// <param name="consistency">How fresh the state has to be.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
     public Task<ReadAnswer> ReadBarrierAsync(ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellationToken = default) =>
-        ReadAsync(new LocalRead(default, isBarrier: true, consistency, _link.Clients.AreOfConsensus), cancellationToken);
+        ReadAsync(new LocalRead(default, isBarrier: true, consistency, _link.Gate.Clients.AreOfConsensus), cancellationToken);
 
     /// <summary>How the stream is here. Answered also when it has failed or been stopped.</summary>
     /// <param name="cancellationToken">Stops waiting.</param>
@@ -104,7 +103,7 @@ public sealed partial class RaftStream : IStreamOperator
         PendingStatus request = new(_link) { Deadline = _clock.Now + StatusTimeout };
 
         // Not counted among the open requests: an overloaded stream can still be looked at.
-        _link.Hand(request);
+        _link.Gate.Hand(request);
         return request.Task.WaitAsync(cancellationToken);
     }
 
@@ -235,7 +234,7 @@ public sealed partial class RaftStream : IStreamOperator
     public Task TriggerElectionAsync(CancellationToken cancellationToken = default)
     {
         PendingElection request = new() { Deadline = _clock.Now + _link.Settings.ClientTimeout };
-        _link.Submit(request);
+        _link.Gate.Submit(request);
         return request.Task.WaitAsync(cancellationToken);
     }
 
@@ -247,7 +246,7 @@ public sealed partial class RaftStream : IStreamOperator
     public Task StepDownAsync(CancellationToken cancellationToken = default)
     {
         PendingStepDown request = new() { Deadline = _clock.Now + _link.Settings.ClientTimeout };
-        _link.Submit(request);
+        _link.Gate.Submit(request);
         return request.Task.WaitAsync(cancellationToken);
     }
 
@@ -269,7 +268,7 @@ public sealed partial class RaftStream : IStreamOperator
             throw new ProposalCanceledException(isCertainlyNotProposed: true, token);
         }
 
-        PooledProposal proposal = _link.Proposals.Take();
+        PooledProposal proposal = _link.Gate.Proposals.Take();
         if (Submit(proposal, data, options) is { } refusal)
         {
             return ValueTask.FromResult(new ProposalOutcome(refusal));
@@ -291,7 +290,7 @@ public sealed partial class RaftStream : IStreamOperator
 
         proposal.Begin(data, options);
         proposal.Deadline = _clock.Now + (options.Timeout ?? _link.Settings.ClientTimeout);
-        _link.Submit(proposal);
+        _link.Gate.Submit(proposal);
         return null;
     }
 
@@ -329,14 +328,14 @@ public sealed partial class RaftStream : IStreamOperator
     private Task<TAnswer> AskAsync<TAnswer>(PendingRequest<TAnswer> request, TimeSpan patience, CancellationToken cancellationToken)
     {
         request.Deadline = _clock.Now + patience;
-        _link.Submit(request);
+        _link.Gate.Submit(request);
         return request.Task.WaitAsync(cancellationToken);
     }
 
     private Task<ReadAnswer> ReadAsync(LocalRead read, CancellationToken cancellationToken)
     {
         read.Deadline = _clock.Now + _link.Settings.ClientTimeout;
-        _link.Submit(read);
+        _link.Gate.Submit(read);
         return cancellationToken.CanBeCanceled ? read.Task.WaitAsync(cancellationToken) : read.Task;
     }
 }

@@ -1,5 +1,5 @@
 using Akka.Actor;
-using RaftActors.Internal.Log;
+using RaftActors.Internal.Common;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.Streams;
 
@@ -27,7 +27,7 @@ public sealed partial class RaftStreams
         }
 
         await _databases.PrepareAsync(cancellationToken).ConfigureAwait(false);
-        string persistenceId = LogActor.PersistenceIdOf(id, node);
+        string persistenceId = PersistenceIds.Of(id, node);
         TaskCompletionSource done = new(TaskCreationOptions.RunContinuationsAsynchronously);
         _system.ActorOf(Props.Create(() => new StreamEraser(persistenceId, Environment.JournalPlugin, done)));
         await done.Task.WaitAsync(cancellationToken).ConfigureAwait(false);

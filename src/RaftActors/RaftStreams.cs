@@ -6,10 +6,10 @@ using Akka.Event;
 using RaftActors.Administration;
 using RaftActors.Configuration;
 using RaftActors.Databases;
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.Common;
 using RaftActors.Internal.Databases;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.Node;
-using RaftActors.Internal.Peers;
 using RaftActors.Internal.Streams;
 using RaftActors.Remoting;
 

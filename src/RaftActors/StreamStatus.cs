@@ -1,6 +1,4 @@
 using System.Collections.Immutable;
-using RaftActors.Internal.Clients;
-using RaftActors.Internal.Node;
 
 namespace RaftActors;
 

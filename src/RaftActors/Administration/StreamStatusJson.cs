@@ -4,8 +4,6 @@ using System.ComponentModel;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
-using RaftActors.Internal.Clients;
-using RaftActors.Internal.Node;
 
 namespace RaftActors;
 

@@ -6,7 +6,6 @@ using Akka.Dispatch;
 using Akka.Dispatch.MessageQueues;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Dispatch;
-using RaftActors.Internal.Streams;
 
 namespace RaftActors.Dispatch;
 
@@ -58,10 +57,10 @@ public sealed class TwoLaneMailbox : MailboxType, IProducesMessageQueue<TwoLaneM
                         request.AbandonUnserved();
                         break;
                     case Propose or SessionRequest:
-                        envelope.Sender.Tell(new ProposalRefused(StreamLink.Closed.Code, StreamLink.Closed.Reason), owner);
+                        envelope.Sender.Tell(new ProposalRefused(RequestGate.Closed.Code, RequestGate.Closed.Reason), owner);
                         break;
                     case Query:
-                        envelope.Sender.Tell(new ReadFailed(StreamLink.Closed.Reason, NodeId.None, CanRetry: true), owner);
+                        envelope.Sender.Tell(new ReadFailed(RequestGate.Closed.Reason, NodeId.None, CanRetry: true), owner);
                         break;
                     default:
                         deadletters.Enqueue(owner, envelope);

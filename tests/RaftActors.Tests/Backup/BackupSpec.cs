@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Akka.Actor;
 using RaftActors.Administration;
 using RaftActors.Internal.Backup;
+using RaftActors.Internal.Common;
 using RaftActors.Internal.Log;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Tests.Shared;
@@ -119,7 +120,7 @@ public sealed class BackupSpec
         await journal.Ask<RestoreJournal.Contents>(new RestoreJournal.Inspect());
         await journal.Ask<Akka.Done>(new RestoreJournal.Write(events));
 
-        string id = LogActor.PersistenceIdOf(BackupSite.Stream, new NodeId(1));
+        string id = PersistenceIds.Of(BackupSite.Stream, new NodeId(1));
         using CommittedLog log = new(system, streams.Environment.JournalPlugin, id, new LogIndex(1), new LogIndex(5));
         await BackupFile.SaveAsync(site.File, async (to, token) =>
         {

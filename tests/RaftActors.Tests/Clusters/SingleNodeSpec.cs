@@ -5,7 +5,6 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
 using RaftActors.Internal.Snapshots;
-using RaftActors.Internal.Streams;
 using RaftActors.Tests.Support;
 
 namespace RaftActors.Tests.Clusters;

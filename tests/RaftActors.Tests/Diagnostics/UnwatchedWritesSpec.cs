@@ -3,7 +3,6 @@ using System.Diagnostics.Metrics;
 using RaftActors.Configuration;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.Streams;
 using Xunit;
 
 namespace RaftActors.Tests.Diagnostics;
@@ -66,10 +65,10 @@ public sealed class UnwatchedWritesSpec : IDisposable
         long before = GC.GetAllocatedBytesForCurrentThread();
         for (int i = 1; i <= times; i++)
         {
-            PooledProposal proposal = _link.Proposals.Take();
+            PooledProposal proposal = _link.Gate.Proposals.Take();
             proposal.Begin(_data, ProposeOptions.Default);
             ValueTask<ProposalOutcome> outcome = proposal.Outcome;
-            Assert.True(_link.TryCount(proposal) && proposal.TryTake());
+            Assert.True(_link.Gate.TryCount(proposal) && proposal.TryTake());
             long began = RaftMeter.BeginJournalWrite();
             RaftMeter.JournalWritten(_link, began);
             proposal.ReleaseData();

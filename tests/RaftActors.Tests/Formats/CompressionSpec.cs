@@ -3,7 +3,6 @@ using Akka.Actor;
 using Akka.Configuration;
 using RaftActors.Configuration;
 using RaftActors.Internal.Compression;
-using RaftActors.Internal.Log;
 using RaftActors.Internal.Wire;
 using RaftActors.Persistence;
 using RaftActors.Remoting;

@@ -3,7 +3,6 @@ using Akka.Actor;
 using Akka.Serialization;
 using RaftActors.Administration;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.Replicas;
 using RaftActors.Internal.Wire;
 using RaftActors.Remoting;
 

@@ -1,4 +1,3 @@
-using RaftActors.Internal.Replicas;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.Versions;
 using RaftActors.Internal.Wire;

@@ -1,12 +1,12 @@
-using RaftActors.Internal.Log;
+using RaftActors.Internal.Common;
 
 namespace RaftActors.Tests.Persistence;
 
 /// <summary>Whose journal it is, by who has written into it.</summary>
 public sealed class JournalOwnerSpec
 {
-    private static readonly string Ours = LogActor.PersistenceIdOf(new StreamId(1), new NodeId(11));
-    private static readonly string Others = LogActor.PersistenceIdOf(new StreamId(4294967295), new NodeId(1));
+    private static readonly string Ours = PersistenceIds.Of(new StreamId(1), new NodeId(11));
+    private static readonly string Others = PersistenceIds.Of(new StreamId(4294967295), new NodeId(1));
 
     [Fact]
     public void A_journal_must_be_that_of_whoever_has_written_into_it()

@@ -1,7 +1,8 @@
 using Akka.Configuration;
 using RaftActors.Configuration;
 using RaftActors.Internal.Balance;
-using RaftActors.Internal.Streams;
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.Common;
 using RaftActors.Tests.Support;
 using Xunit;
 
@@ -90,7 +91,7 @@ public sealed class LeaderBalanceSpec
                 Members = [.. Nodes.Select(n => new Member(n, MemberKind.Voter, $"host-{n}:1"))],
                 StateMachine = static () => new RecordingStateMachine(),
             });
-            return new StreamLink(definition, all) { Leader = new KnownLeader(leader, _now, definition.InitialMembership) };
+            return new StreamLink(definition, all) { Status = { Leader = new KnownLeader(leader, _now, definition.InitialMembership) } };
         }
     }
 
@@ -109,7 +110,7 @@ public sealed class LeaderBalanceSpec
                     moves++;
                     foreach (StreamLink member in world.Values.Select(links => links.Single(l => l.Id == stream.Id)))
                     {
-                        member.Leader = member.Leader! with { Leader = to, Since = _now };
+                        member.Status.Leader = member.Status.Leader! with { Leader = to, Since = _now };
                     }
                 }
             }
@@ -127,10 +128,10 @@ public sealed class LeaderBalanceSpec
     {
         foreach ((StreamLink link, NodeId peer) in world.Values.SelectMany(links => links).SelectMany(l => Nodes.Where(n => n != away).Select(n => (l, n))))
         {
-            link.Peer(peer).HeardAt = _now;
+            link.Status.Peer(peer).HeardAt = _now;
         }
     }
 
     private static int[] LeadsOf(Dictionary<NodeId, StreamLink[]> world) =>
-        [.. Nodes.Select(node => world[node].Count(link => link.Leader!.Leader == node))];
+        [.. Nodes.Select(node => world[node].Count(link => link.Status.Leader!.Leader == node))];
 }

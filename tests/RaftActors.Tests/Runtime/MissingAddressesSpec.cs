@@ -1,4 +1,4 @@
-using RaftActors.Internal.Node;
+using RaftActors.Internal.Common;
 using Xunit;
 
 namespace RaftActors.Tests.Runtime;

@@ -1,3 +1,4 @@
+using RaftActors.Internal.Common;
 using RaftActors.Internal.Peers;
 using RaftActors.Remoting;
 using Xunit;

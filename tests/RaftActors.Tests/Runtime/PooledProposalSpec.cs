@@ -258,7 +258,7 @@ public sealed class PooledProposalSpec
         Assert.Equal(Clients * Each, indexes.SelectMany(i => i).Distinct().Count());
         Assert.All(indexes, mine => Assert.Equal(mine.Order(), mine));
         await leader.Until(s => s.Queues.OpenRequests == 0);
-        Assert.InRange(leader.Stream.Link.Proposals.Kept, 1, ProposalPool.MaxKept);
+        Assert.InRange(leader.Stream.Link.Gate.Proposals.Kept, 1, ProposalPool.MaxKept);
     }
 
     [Fact]

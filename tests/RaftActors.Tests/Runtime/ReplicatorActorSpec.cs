@@ -3,10 +3,9 @@ using Akka.Configuration;
 using Akka.TestKit;
 using RaftActors.Configuration;
 using RaftActors.Internal.Clients;
+using RaftActors.Internal.Common;
 using RaftActors.Internal.Compression;
-using RaftActors.Internal.Node;
 using RaftActors.Internal.Peers;
-using RaftActors.Internal.Streams;
 using RaftActors.Internal.Wire;
 using RaftActors.Remoting;
 
@@ -37,7 +36,8 @@ public sealed class ReplicatorActorSpec : Akka.TestKit.Xunit2.TestKit
             Members = [new Member(Me, MemberKind.Voter, "me:1"), peer],
             StateMachine = () => throw new InvalidOperationException(),
         };
-        _link = new StreamLink(definition, settings.StreamDefaults with { Compression = CompressionAlgorithm.Lz4 }) { Stream = TestActor };
+        _link = new StreamLink(definition, settings.StreamDefaults with { Compression = CompressionAlgorithm.Lz4 });
+        _link.Gate.Stream = TestActor;
         NodeEnvironment environment = new(settings, _wire, _traffic, new RaftClock(Sys.Scheduler, calendar: false), MaxFrame, string.Empty, string.Empty);
 
         // On the calling thread: when a tell returns, everything that follows from it has happened.
@@ -95,7 +95,7 @@ public sealed class ReplicatorActorSpec : Akka.TestKit.Xunit2.TestKit
         AppendEntriesReply reply = new(new Term(1), 9, Accepted: true, new LogIndex(4));
         In(PeerBody.Encode(reply, new StreamId(5), Peer, Me));
         Assert.Equal(new RaftInput.Received(Peer, reply), ExpectMsg<RaftInput.Received>());
-        ExpectMsg(new Internal.Replicas.PeerSeen(Peer, IsOld: true));
+        ExpectMsg(new PeerSeen(Peer, IsOld: true));
 
         PeerFrame large = PeerBody.Encode(Append(1, 50_000), new StreamId(5), Peer, Me);
         foreach (PeerFrame fragment in Fragments.Split(large, MaxFrame, 77, new StreamId(5), Peer, Me))
@@ -149,7 +149,7 @@ public sealed class ReplicatorActorSpec : Akka.TestKit.Xunit2.TestKit
         AppendEntriesReply yes = new(new Term(1), 9, Accepted: true, new LogIndex(4));
         PeerFrame frame = new(new byte[] { 1, 2, 3 });
         AppendToAll append = new(Append(1, 10), frame);
-        byte[] addressed = PeerBody.Encode(append.Append, new StreamId(5), Me, Peer, _link.Identity).Bytes.ToArray();
+        byte[] addressed = PeerBody.Encode(append.Append, new StreamId(5), Me, Peer, _link.Status.Identity).Bytes.ToArray();
 
         // It has not said that it takes it; then it has; a later answer without it is one of an older version.
         Check(taken: false);
@@ -189,7 +189,7 @@ public sealed class ReplicatorActorSpec : Akka.TestKit.Xunit2.TestKit
         byte[] state = new byte[8000];
         SnapshotInfo info = new(new EntryId(new Term(1), new LogIndex(9)), new StreamMembership([new Member(Me, MemberKind.Voter, "me:1")]));
         InstallSnapshot block = new(new Term(1), 7, info, 1, 0, state.Length, state, Crc32C.Compute(state));
-        PeerFrame shared = PeerBody.Encode(append, new StreamId(5), Me, NodeId.None, _link.Identity, compressed: true);
+        PeerFrame shared = PeerBody.Encode(append, new StreamId(5), Me, NodeId.None, _link.Status.Identity, compressed: true);
         PeerFrame own = FramePacking.Pack(PeerBody.Encode(block, new StreamId(5), Peer, Me), _link.Settings, new StreamId(5), Peer, Me);
 
         // A peer of version 0.1.0 never says so.

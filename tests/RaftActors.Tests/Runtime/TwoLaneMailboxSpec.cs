@@ -2,7 +2,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using RaftActors.Configuration;
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.Node;
+using RaftActors.Internal.Common;
 using RaftActors.Tests.Support;
 
 namespace RaftActors.Tests.Runtime;

@@ -2,8 +2,8 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
 using RaftActors.Configuration;
-using RaftActors.Internal.Node;
-using RaftActors.Internal.Streams;
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.NodeParts;
 
 namespace RaftActors.Tests.Support;
 

@@ -102,7 +102,7 @@ public sealed class TypedStreamSpec : IAsyncLifetime
         })));
 
         Assert.All(unaccounted, difference => Assert.Equal(0, difference));
-        Assert.Equal(0, _bank.Stream.Link.OpenRequests);
+        Assert.Equal(0, _bank.Stream.Link.Gate.OpenRequests);
     }
 
     [Fact]

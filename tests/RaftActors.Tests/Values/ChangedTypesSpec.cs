@@ -1,5 +1,6 @@
 using System.Text;
 using RaftActors.Internal.Typed;
+using RaftActors.Internal.Values;
 
 namespace RaftActors.Tests.Values;
 

@@ -10,7 +10,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Newtonsoft.Json.Linq;
-using RaftActors.Internal.Typed;
+using RaftActors.Internal.Values;
 
 namespace RaftActors.Tests.Values;
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using RaftActors.Internal.Typed;
+using RaftActors.Internal.Values;
 using RaftActors.Tests.Typed;
 
 namespace RaftActors.Tests.Values;

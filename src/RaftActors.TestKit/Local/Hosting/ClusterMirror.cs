@@ -1,4 +1,4 @@
-using RaftActors.Internal.Node;
+using RaftActors.Internal.Common;
 using RaftActors.Persistence;
 using RaftActors.TestKit.Simulation;
 

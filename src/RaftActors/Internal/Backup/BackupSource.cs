@@ -1,8 +1,7 @@
 using System.IO.Pipelines;
 using Akka.Actor;
+using RaftActors.Internal.Common;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.Log;
-using RaftActors.Internal.Node;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Persistence;
 
@@ -54,7 +53,7 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
         DateTimeOffset takenAt = DateTimeOffset.UtcNow;
         LogIndex needed = await ReadIndexAsync(stream, cancellation).ConfigureAwait(false);
         Lazy<SnapshotStorage> storage = SnapshotStorage.Of(stream.Link, environment, system);
-        using IDisposable pin = pins.Hold(SnapshotStorage.IdOf(LogActor.PersistenceIdOf(stream.Id, stream.NodeId)));
+        using IDisposable pin = pins.Hold(SnapshotStorage.IdOf(PersistenceIds.Of(stream.Id, stream.NodeId)));
         using Contents contents = await TryReuseSnapshotAsync(stream, storage, needed, cancellation).ConfigureAwait(false)
             ?? await WithNewSnapshotAsync(stream, storage, needed, cancellation).ConfigureAwait(false);
         (StreamStatus status, StoredSnapshotHeader? snapshot, CommittedLog log) = contents;
@@ -146,7 +145,7 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
         return new Contents(
             status,
             snapshot == LogIndex.Zero ? null : await storage.Value.LoadHeaderAsync(snapshot).ConfigureAwait(false),
-            new CommittedLog(system, environment.JournalPlugin, LogActor.PersistenceIdOf(stream.Id, stream.NodeId), snapshot.Next, last));
+            new CommittedLog(system, environment.JournalPlugin, PersistenceIds.Of(stream.Id, stream.NodeId), snapshot.Next, last));
     }
 
     private static async Task CopyAsync(SnapshotStorage storage, StoredSnapshotHeader snapshot, BackupWriter writer)

@@ -1,11 +1,10 @@
 using Akka.Actor;
 using Akka.Event;
 using RaftActors.Configuration;
+using RaftActors.Internal.Common;
 using RaftActors.Internal.Databases;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
-using RaftActors.Internal.Log;
-using RaftActors.Internal.Node;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.Streams;
 
@@ -90,9 +89,9 @@ internal static class NodeRestore
         JournalInventory? inventory = JournalInventory.Of(system, settings);
         foreach (string id in inventory is null ? [] : await inventory.ReadAsync().WaitAsync(token).ConfigureAwait(false))
         {
-            if (LogActor.NodeOf(id) is { IsNone: false } owner && (owner != node || !streams.ContainsKey(LogActor.StreamOf(id))))
+            if (PersistenceIds.NodeOf(id) is { IsNone: false } owner && (owner != node || !streams.ContainsKey(PersistenceIds.StreamOf(id))))
             {
-                throw NotEmpty($"stream {LogActor.StreamOf(id)} of node {owner}");
+                throw NotEmpty($"stream {PersistenceIds.StreamOf(id)} of node {owner}");
             }
         }
 

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using RaftActors.Internal.Common;
 using RaftActors.Internal.Log;
 using RaftActors.Internal.Node;
 

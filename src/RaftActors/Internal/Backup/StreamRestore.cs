@@ -2,9 +2,9 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using Akka.Actor;
 using RaftActors.Configuration;
+using RaftActors.Internal.Common;
 using RaftActors.Internal.Databases;
 using RaftActors.Internal.Log;
-using RaftActors.Internal.Node;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.Streams;
 
@@ -36,7 +36,7 @@ internal sealed class StreamRestore(
 
     private NodeId Unfinished => new(node.Value == uint.MaxValue ? uint.MaxValue - 1 : uint.MaxValue);
 
-    private string PersistenceId => LogActor.PersistenceIdOf(backup.Id, node);
+    private string PersistenceId => PersistenceIds.Of(backup.Id, node);
 
     private TermState State => new(backup.Term, NodeId.None) { Identity = membership.Identity };
 

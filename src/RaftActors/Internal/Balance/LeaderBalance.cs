@@ -1,4 +1,5 @@
-using RaftActors.Internal.Streams;
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.Common;
 
 namespace RaftActors.Internal.Balance;
 
@@ -24,9 +25,9 @@ internal static class LeaderBalance
     {
         List<(StreamLink, NodeId)> plan = [];
         IEnumerable<IGrouping<string, Led>> groups = links
-            .Where(link => !link.Ended && link.Leader is { Leader.IsNone: false } known
+            .Where(link => !link.Gate.Ended && link.Status.Leader is { Leader.IsNone: false } known
                 && known.Membership.Find(link.Self) is { Kind: MemberKind.Voter })
-            .Select(link => new Led(link, link.Leader!))
+            .Select(link => new Led(link, link.Status.Leader!))
             .GroupBy(led => led.Voters, StringComparer.Ordinal);
         foreach (IGrouping<string, Led> group in groups)
         {
@@ -91,7 +92,7 @@ internal static class LeaderBalance
         public string Voters { get; } =
             string.Join(' ', known.Membership.Members.Where(m => m.Kind == MemberKind.Voter).Select(m => m.Address).Order(StringComparer.Ordinal));
 
-        public bool Hears(NodeId member, TimeSpan now) => member == link.Self || now - link.Peer(member).HeardAt < link.Settings.ElectionTimeoutMin;
+        public bool Hears(NodeId member, TimeSpan now) => member == link.Self || now - link.Status.Peer(member).HeardAt < link.Settings.ElectionTimeoutMin;
 
         // Where somebody has said who is to lead, it is not for us to choose.
         public bool MayMove(TimeSpan now) =>

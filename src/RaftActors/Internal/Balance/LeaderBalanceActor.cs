@@ -1,10 +1,9 @@
 using Akka.Actor;
 using Akka.Event;
 using RaftActors.Internal.Clients;
+using RaftActors.Internal.Common;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
-using RaftActors.Internal.Node;
-using RaftActors.Internal.Streams;
 
 namespace RaftActors.Internal.Balance;
 
@@ -64,7 +63,7 @@ internal sealed class LeaderBalanceActor(RaftStreams streams, NodeEnvironment en
         IActorRef self = Self;
         foreach ((StreamLink stream, NodeId to) in plan)
         {
-            stream.Submit(new PendingTransferRequest(to, stream.Settings.ElectionTimeoutMin)
+            stream.Gate.Submit(new PendingTransferRequest(to, stream.Settings.ElectionTimeoutMin)
             {
                 IsOptional = true,
                 Deadline = environment.Clock.Now + stream.Settings.ElectionTimeoutMin + stream.Settings.LongestSilence,

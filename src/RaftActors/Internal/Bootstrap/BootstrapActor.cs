@@ -1,5 +1,6 @@
 using Akka.Actor;
 using RaftActors.Configuration;
+using RaftActors.Internal.Common;
 using RaftActors.Internal.Databases;
 using RaftActors.Internal.Log;
 using RaftActors.Internal.Node;
@@ -111,7 +112,7 @@ internal sealed class BootstrapActor : UntypedActor
     private async Task SaveAsync()
     {
         IActorRef store = Akka.Persistence.Persistence.Instance.Apply(Context.System).SnapshotStoreFor(_databases.SnapshotPlugin);
-        SnapshotStorage storage = new(store, $"{LogActor.PersistenceIdOf(_options.Id, _options.NodeId)}-snapshots", _stream.SnapshotTimeout);
+        SnapshotStorage storage = new(store, $"{PersistenceIds.Of(_options.Id, _options.NodeId)}-snapshots", _stream.SnapshotTimeout);
         if (await storage.NewestBelowAsync(SnapshotStorage.Highest).ConfigureAwait(false) is var present && present > LogIndex.Zero)
         {
             throw new SnapshotUnusableException($"its snapshot store is not empty: it holds something of a snapshot of index {present}");

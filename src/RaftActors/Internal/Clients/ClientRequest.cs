@@ -1,5 +1,3 @@
-using RaftActors.Internal.Streams;
-
 namespace RaftActors.Internal.Clients;
 
 /// <summary>
@@ -9,7 +7,7 @@ namespace RaftActors.Internal.Clients;
 internal abstract class ClientRequest
 {
     private int _answered;
-    private StreamLink? _counted;
+    private RequestGate? _counted;
 
     /// <summary>When the client stops waiting, on the scheduler's clock.</summary>
     public TimeSpan Deadline { get; set; }
@@ -57,12 +55,12 @@ internal abstract class ClientRequest
     {
     }
 
-    internal virtual void CountedBy(StreamLink link) => _counted = link;
+    internal virtual void CountedBy(RequestGate gate) => _counted = gate;
 
     /// <summary>Answers that the node whose mailbox this request was in has ended, and why it did as far as known.</summary>
     internal void AbandonUnserved()
     {
-        (string reason, RefusalCode code) = _counted?.WhyClosed ?? StreamLink.Closed;
+        (string reason, RefusalCode code) = _counted?.WhyClosed ?? RequestGate.Closed;
         Abandon(reason, code);
     }
 

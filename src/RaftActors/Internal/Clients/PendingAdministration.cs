@@ -1,5 +1,3 @@
-using RaftActors.Internal.Streams;
-
 namespace RaftActors.Internal.Clients;
 
 /// <summary>Asks for the status of a stream. Always answered with one: a tool that watches must not need to catch.</summary>
@@ -17,14 +15,14 @@ internal sealed class PendingStatus(StreamLink link) : PendingRequest<StreamStat
         Membership = link.Definition.Join ? StreamMembership.Empty : link.Definition.InitialMembership,
         Health = health,
         FailureReason = failure,
-        IsReadOnly = link.IsReadOnly,
-        LastPeerActivity = link.LastPeerActivity,
+        IsReadOnly = link.Status.IsReadOnly,
+        LastPeerActivity = link.Status.LastPeerActivity,
     });
 
     public override void Abandon(string reason, RefusalCode code)
     {
         bool failed = code == RefusalCode.StreamFailed;
-        Answer(failed ? StreamHealth.Failed : link.Ended ? StreamHealth.Stopped : StreamHealth.Starting, failed ? reason : null);
+        Answer(failed ? StreamHealth.Failed : link.Gate.Ended ? StreamHealth.Stopped : StreamHealth.Starting, failed ? reason : null);
     }
 
     public override void TimeOut()

@@ -1,9 +1,6 @@
 using System.Diagnostics;
 using Akka.Actor;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.Peers;
-using RaftActors.Internal.StateMachine;
-using RaftActors.Internal.Streams;
 
 namespace RaftActors.Internal.Clients;
 
@@ -154,10 +151,10 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
     public override void Overload(string reason) => Answer(new Overloaded(reason));
 
     // What a peer forwards is measured there, where its client is.
-    internal override void CountedBy(StreamLink link)
+    internal override void CountedBy(RequestGate gate)
     {
-        base.CountedBy(link);
-        _measure = this is PeerProposal ? null : ProposalMeasure.Begin(link, Caller);
+        base.CountedBy(gate);
+        _measure = this is PeerProposal ? null : ProposalMeasure.Begin(gate.Context, Caller);
     }
 
     protected abstract void Deliver(ProposalAnswer answer);

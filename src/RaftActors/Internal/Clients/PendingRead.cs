@@ -1,5 +1,4 @@
 using Akka.Actor;
-using RaftActors.Internal.Streams;
 
 namespace RaftActors.Internal.Clients;
 

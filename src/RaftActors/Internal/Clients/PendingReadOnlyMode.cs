@@ -1,9 +1,9 @@
-using RaftActors.Internal.Streams;
+using RaftActors.Internal.Common;
 
 namespace RaftActors.Internal.Clients;
 
 /// <summary>
-/// Follows the switch of the mode (<see cref="StreamLink.IsReadOnly"/>) through the node's mailbox: what comes behind it finds the mode as
+/// Follows the switch of the mode (<see cref="PublishedStatus.IsReadOnly"/>) through the node's mailbox: what comes behind it finds the mode as
 /// it is now. Anyone who ends it early does no harm, because a node that is gone takes nothing in, and the next one knows the mode.
 /// </summary>
 internal sealed class PendingReadOnlyMode(bool isReadOnly, bool isChange) : PendingAcknowledgement

@@ -1,9 +1,9 @@
-using RaftActors.Internal.Streams;
+using RaftActors.Internal.Common;
 
 namespace RaftActors.Internal.Clients;
 
 /// <summary>
-/// Follows changed settings (<see cref="StreamLink.Tuning"/>) through the node's mailbox. Anyone who ends it early does no harm: the next
+/// Follows changed settings (<see cref="PublishedStatus.Tuning"/>) through the node's mailbox. Anyone who ends it early does no harm: the next
 /// node begins with them.
 /// </summary>
 internal sealed class PendingTuning : PendingAcknowledgement;

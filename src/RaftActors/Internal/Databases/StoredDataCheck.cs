@@ -3,8 +3,8 @@ using Akka.Actor;
 using Akka.Event;
 using RaftActors.Configuration;
 using RaftActors.Databases;
+using RaftActors.Internal.Common;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.Log;
 
 namespace RaftActors.Internal.Databases;
 
@@ -66,7 +66,7 @@ internal sealed class StoredDataCheck(ActorSystem system, RaftSettings settings)
     private async ValueTask<ILookup<StreamId, NodeId>> ReadAsync(CancellationToken cancellationToken)
     {
         string[] ids = _inventory is null ? [] : await _inventory.ReadAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
-        return ids.Where(id => !LogActor.NodeOf(id).IsNone).ToLookup(LogActor.StreamOf, LogActor.NodeOf);
+        return ids.Where(id => !PersistenceIds.NodeOf(id).IsNone).ToLookup(PersistenceIds.StreamOf, PersistenceIds.NodeOf);
     }
 
     // Code may run several members, or give each stream another node id. A configured node id holds for the whole journal.

@@ -1,7 +1,5 @@
 using Akka.Actor;
 using Akka.Event;
-using RaftActors.Internal.Snapshots;
-using RaftActors.Internal.Streams;
 
 namespace RaftActors.Internal.Diagnostics;
 

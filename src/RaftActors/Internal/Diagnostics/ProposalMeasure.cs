@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Text;
-using RaftActors.Internal.Streams;
+using RaftActors.Internal.Common;
 
 namespace RaftActors.Internal.Diagnostics;
 
@@ -9,24 +9,24 @@ namespace RaftActors.Internal.Diagnostics;
 /// </summary>
 internal sealed class ProposalMeasure
 {
-    private readonly StreamLink _link;
+    private readonly StreamContext _member;
     private readonly long _began = Stopwatch.GetTimestamp();
     private readonly Activity? _span;
 
-    private ProposalMeasure(StreamLink link, ActivityContext caller)
+    private ProposalMeasure(StreamContext member, ActivityContext caller)
     {
-        _link = link;
-        _span = RaftTrace.Begin(link, caller);
+        _member = member;
+        _span = RaftTrace.Begin(member, caller);
     }
 
     /// <summary>What other members make their spans part of; nothing when this one is not recorded.</summary>
     public ActivityContext Trace => _span is { Recorded: true } ? _span.Context : default;
 
     /// <summary>To be called on the client's thread; null when nobody listens.</summary>
-    /// <param name="link">The stream.</param>
+    /// <param name="member">The stream.</param>
     /// <param name="caller">What the proposal is a part of, when that is not this thread's current activity.</param>
-    public static ProposalMeasure? Begin(StreamLink link, ActivityContext caller) =>
-        RaftMeter.MeasuresProposals || RaftTrace.IsOn ? new ProposalMeasure(link, caller) : null;
+    public static ProposalMeasure? Begin(StreamContext member, ActivityContext caller) =>
+        RaftMeter.MeasuresProposals || RaftTrace.IsOn ? new ProposalMeasure(member, caller) : null;
 
     public static string ErrorOf(ProposalAnswer answer) => Snake(answer is ProposalRefused refused ? refused.Code.ToString() : answer.GetType().Name);
 
@@ -46,7 +46,7 @@ internal sealed class ProposalMeasure
 
     public void Committed()
     {
-        RaftMeter.Committed(_link, Stopwatch.GetElapsedTime(_began));
+        RaftMeter.Committed(_member, Stopwatch.GetElapsedTime(_began));
         RaftTrace.End(_span, null);
     }
 
@@ -59,7 +59,7 @@ internal sealed class ProposalMeasure
         }
 
         string error = ErrorOf(answer);
-        RaftMeter.Failed(_link, error);
+        RaftMeter.Failed(_member, error);
         RaftTrace.End(_span, error);
     }
 }

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
-using RaftActors.Internal.Clients;
-using RaftActors.Internal.Streams;
+using RaftActors.Internal.Common;
 
 namespace RaftActors.Internal.Diagnostics;
 
@@ -11,8 +10,6 @@ namespace RaftActors.Internal.Diagnostics;
 internal static class RaftMeter
 {
     public const string Name = "RaftActors";
-    private const string NodeTag = "raftactors.node.id";
-    private const string StreamTag = "raftactors.stream.name";
     private const string ErrorTag = "error.type";
 
     private static readonly InstrumentAdvice<double> Seconds = new()
@@ -68,51 +65,52 @@ internal static class RaftMeter
 
     public static bool MeasuresProposals => ProposalDuration.Enabled || ProposalErrors.Enabled;
 
-    public static KeyValuePair<string, object?>[] TagsOf(StreamDefinition stream) =>
-        [new(StreamTag, stream.Name ?? stream.Id.ToString()), new(NodeTag, (long)stream.NodeId.Value)];
+    public static void Committed(StreamContext member, TimeSpan duration) => ProposalDuration.Record(duration.TotalSeconds, member.Tags);
 
-    public static void Committed(StreamLink link, TimeSpan duration) => ProposalDuration.Record(duration.TotalSeconds, link.Tags);
-
-    public static void Failed(StreamLink link, string error)
+    public static void Failed(StreamContext member, string error)
     {
         if (ProposalErrors.Enabled)
         {
-            ProposalErrors.Add(1, [.. link.Tags, new(ErrorTag, error)]);
+            ProposalErrors.Add(1, [.. member.Tags, new(ErrorTag, error)]);
         }
     }
 
-    public static void Failed(StreamLink link, ProposalAnswer answer)
+    public static void Failed(StreamContext member, ProposalAnswer answer)
     {
         if (ProposalErrors.Enabled)
         {
-            Failed(link, ProposalMeasure.ErrorOf(answer));
+            Failed(member, ProposalMeasure.ErrorOf(answer));
         }
     }
 
     /// <summary>The scheduler's clock is too coarse for a fast disk. 0 when nobody listens.</summary>
     public static long BeginJournalWrite() => JournalWriteDuration.Enabled ? Stopwatch.GetTimestamp() : 0;
 
-    public static void JournalWritten(StreamLink link, long began)
+    public static void JournalWritten(StreamContext member, long began)
     {
         if (began != 0)
         {
-            JournalWriteDuration.Record(Stopwatch.GetElapsedTime(began).TotalSeconds, link.Tags);
+            JournalWriteDuration.Record(Stopwatch.GetElapsedTime(began).TotalSeconds, member.Tags);
         }
     }
 
-    public static void SnapshotTaken(StreamLink link, TimeSpan duration, long bytes)
+    public static void SnapshotTaken(StreamContext member, TimeSpan duration, long bytes)
     {
-        SnapshotDuration.Record(duration.TotalSeconds, link.Tags);
-        SnapshotSize.Record(bytes, link.Tags);
+        SnapshotDuration.Record(duration.TotalSeconds, member.Tags);
+        SnapshotSize.Record(bytes, member.Tags);
     }
 
-    public static void LeaderChanged(StreamLink link) => LeaderChanges.Add(1, link.Tags);
+    public static void LeaderChanged(StreamContext member) => LeaderChanges.Add(1, member.Tags);
 
     private static ObservableGauge<long> Gauge(string name, string unit, string description, Func<StreamStatus, IEnumerable<Measurement<long>>> read) =>
         Meter.CreateObservableGauge(name, () => StatusWatch.Latest().SelectMany(read), unit, description);
 
     private static Measurement<long> Of(StreamStatus status, long value, params ReadOnlySpan<KeyValuePair<string, object?>> more) =>
-        new(value, [new(StreamTag, status.Name ?? status.Stream.ToString()), new(NodeTag, (long)status.Node.Value), .. more]);
+        new(value, [
+            new(StreamContext.StreamTag, status.Name ?? status.Stream.ToString()),
+            new(StreamContext.NodeTag, (long)status.Node.Value),
+            .. more,
+        ]);
 
     private static IEnumerable<Measurement<long>> Roles(StreamStatus status) =>
         Enum.GetValues<Role>().Select(r => Of(status, r == status.Role ? 1 : 0, new KeyValuePair<string, object?>("raftactors.role", ProposalMeasure.Snake(r.ToString()))));

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using RaftActors.Internal.Streams;
+using RaftActors.Internal.Common;
 
 namespace RaftActors.Internal.Diagnostics;
 
@@ -15,13 +15,13 @@ internal static class RaftTrace
     public static bool IsOn => Source.HasListeners();
 
     /// <summary>Begins the span of a proposal; null when nobody wants it.</summary>
-    /// <param name="link">The stream.</param>
+    /// <param name="member">The stream.</param>
     /// <param name="caller">What it is a part of; by default the current activity of this thread.</param>
-    public static Activity? Begin(StreamLink link, ActivityContext caller)
+    public static Activity? Begin(StreamContext member, ActivityContext caller)
     {
         // The client's own activity stays the current one: what it does meanwhile is no part of the write.
         Activity? current = Activity.Current;
-        Activity? span = Source.StartActivity("raftactors.propose", ActivityKind.Internal, caller, link.Tags);
+        Activity? span = Source.StartActivity("raftactors.propose", ActivityKind.Internal, caller, member.Tags);
         Activity.Current = current;
         return span;
     }
@@ -64,12 +64,12 @@ internal static class RaftTrace
     }
 
     /// <summary>This member has brought an entry to its disk.</summary>
-    /// <param name="link">The stream.</param>
+    /// <param name="member">The stream.</param>
     /// <param name="proposal">The span of the proposal that the entry was.</param>
     /// <param name="duration">How long the write took.</param>
-    public static void Appended(StreamLink link, ActivityContext proposal, TimeSpan duration)
+    public static void Appended(StreamContext member, ActivityContext proposal, TimeSpan duration)
     {
         DateTimeOffset end = DateTimeOffset.UtcNow;
-        Source.StartActivity("raftactors.append", ActivityKind.Internal, proposal, link.Tags, null, end - duration)?.Dispose();
+        Source.StartActivity("raftactors.append", ActivityKind.Internal, proposal, member.Tags, null, end - duration)?.Dispose();
     }
 }

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence;
+using RaftActors.Internal.Common;
 using RaftActors.Internal.Databases;
 using RaftActors.Persistence;
 

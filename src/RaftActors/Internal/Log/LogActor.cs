@@ -1,12 +1,10 @@
-using System.Globalization;
 using Akka.Actor;
 using Akka.Persistence;
 using RaftActors.Configuration;
+using RaftActors.Internal.Common;
 using RaftActors.Internal.Databases;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
-using RaftActors.Internal.Node;
-using RaftActors.Internal.Snapshots;
 using RaftActors.Persistence;
 
 namespace RaftActors.Internal.Log;
@@ -37,7 +35,7 @@ internal sealed partial class LogActor : UntypedPersistentActor
         _settings = settings;
         _joiner = BatchJoiner.For(settings);
         _onWritten = OnWritten;
-        PersistenceId = PersistenceIdOf(stream, node);
+        PersistenceId = PersistenceIds.Of(stream, node);
         JournalPluginId = journalPlugin;
 
         // Without a plugin of its own this actor takes no snapshots, and the default store would make a folder for nothing.
@@ -49,18 +47,6 @@ internal sealed partial class LogActor : UntypedPersistentActor
 
     // Only the highest number: the events are read page by page, see LogActor.Recovery.cs.
     public override Recovery Recovery => new(SnapshotSelectionCriteria.None, 0);
-
-    public static string PersistenceIdOf(StreamId stream, NodeId node) => $"raft-stream-{stream}-node-{node}";
-
-    /// <summary>The node in a persistence id; none when it is not one of these.</summary>
-    public static NodeId NodeOf(string persistenceId) =>
-        persistenceId.Split('-') is ["raft", "stream", var stream, "node", var node] && uint.TryParse(stream, NumberStyles.None, CultureInfo.InvariantCulture, out _)
-            && uint.TryParse(node, NumberStyles.None, CultureInfo.InvariantCulture, out uint id)
-            ? new NodeId(id)
-            : NodeId.None;
-
-    /// <summary>The stream in a persistence id for which <see cref="NodeOf"/> finds a node.</summary>
-    public static StreamId StreamOf(string persistenceId) => new(uint.Parse(persistenceId.Split('-')[2], CultureInfo.InvariantCulture));
 
     public static Props Props(StreamId stream, NodeId node, NodeEnvironment environment, StreamSettings settings) =>
         ActorProps.Of(() => new LogActor(stream, node, environment.JournalPlugin, environment.SnapshotPlugin, settings, environment.ReplayTurns))

@@ -1,3 +1,5 @@
+using RaftActors.Internal.Common;
+
 namespace RaftActors.Internal.Log;
 
 /// <summary>To the journal's actor: read entries back. Answered by <see cref="JournalRead"/> or <see cref="JournalReadFailed"/>.</summary>
@@ -18,3 +20,6 @@ internal sealed record RecoveryFinished(long Events);
 
 /// <summary>From the journal's actor: a read, write or event failed. It takes nothing more.</summary>
 internal sealed record JournalFailed(string Reason, Exception? Cause);
+
+/// <summary>From the journal's actor: the log's new beginning is on disk, and the prefix is being deleted.</summary>
+internal sealed record CompactionOnDisk(LogCompacted Compaction) : ISnapshotReport;

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using RaftActors.Internal.NodeParts;
 
 namespace RaftActors.Internal.Node;
 

@@ -2,6 +2,7 @@ using Akka.Actor;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Log;
+using RaftActors.Internal.NodeParts;
 
 namespace RaftActors.Internal.Node;
 

@@ -1,4 +1,5 @@
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.NodeParts;
 
 namespace RaftActors.Internal.Node;
 
@@ -16,7 +17,7 @@ internal sealed class MemberIdentity(INode node, MemberChannels channels)
     public void Start()
     {
         RaftCore core = node.Core;
-        node.Link.Identity = node.Link.Identity with
+        node.Link.Status.Identity = node.Link.Status.Identity with
         {
             Incarnation = core.Incarnation,
             Stream = core.Identity,
@@ -31,7 +32,7 @@ internal sealed class MemberIdentity(INode node, MemberChannels channels)
         switch (effect)
         {
             case Effect.StreamIdentified identified:
-                node.Link.Identity = node.Link.Identity with { Stream = node.Core.Identity };
+                node.Link.Status.Identity = node.Link.Status.Identity with { Stream = node.Core.Identity };
                 LogLines.StreamIdentified(node.Log, Id, Me, identified.Identity);
                 return true;
             case Effect.StrangerRefused refused:
@@ -116,7 +117,7 @@ internal sealed class MemberIdentity(INode node, MemberChannels channels)
 
     private void BeginGeneration(NodeId origin)
     {
-        node.Link.Identity = node.Link.Identity with { Generation = node.Core.Generation };
+        node.Link.Status.Identity = node.Link.Status.Identity with { Generation = node.Core.Generation };
         node.Publish(new StreamRecoveryForced(Id, Me, node.Core.Generation, origin));
     }
 }

@@ -1,5 +1,8 @@
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.Common;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.Streams;
+using RaftActors.Internal.NodeParts;
+using RaftActors.Internal.Peers;
 using RaftActors.Remoting;
 
 namespace RaftActors.Internal.Node;
@@ -73,7 +76,7 @@ internal sealed class MissingMembers(INode node, MemberChannels channels, NodeEn
     /// <summary>True when the channel leads to another address now.</summary>
     private bool Look(Member member, MemberChannels.Channel channel)
     {
-        TimeSpan heardAt = Link.Peer(member.Id).HeardAt;
+        TimeSpan heardAt = Link.Status.Peer(member.Id).HeardAt;
         if (node.Now - (heardAt > channel.Since ? heardAt : channel.Since) < MissingAfter)
         {
             if (heardAt > channel.Since)
@@ -105,6 +108,3 @@ internal sealed record LookForMembers
 {
     public static LookForMembers Instance { get; } = new();
 }
-
-/// <summary>A frame of this stream names a member as its source and came from somewhere else.</summary>
-internal sealed record SpeaksFromElsewhere(NodeId Peer, string Address, ulong Incarnation, bool NamesStream);

@@ -1,10 +1,10 @@
 using Akka.Actor;
+using RaftActors.Internal.Common;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Peers;
 using RaftActors.Internal.Quiescence;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.StateMachine;
-using RaftActors.Internal.Streams;
 
 namespace RaftActors.Internal.Node;
 
@@ -43,9 +43,9 @@ internal sealed partial class NodeActor
         }
 
         _lastRole = change;
-        if (!change.Leader.IsNone && (change.Leader, change.Term) != (_link.Leader?.Leader, _link.Leader?.Term))
+        if (!change.Leader.IsNone && (change.Leader, change.Term) != (_link.Status.Leader?.Leader, _link.Status.Leader?.Term))
         {
-            _link.Leader = new KnownLeader(change.Leader, Now, _core.Membership) { Term = change.Term, Date = _environment.Clock.Date };
+            _link.Status.Leader = new KnownLeader(change.Leader, Now, _core.Membership) { Term = change.Term, Date = _environment.Clock.Date };
         }
 
         _sessionTime.OnRoleChanged(change.Role);
@@ -139,10 +139,10 @@ internal sealed partial class NodeActor
         // What was in its mailbox is gone: nobody else answers it, or tells that its room is free.
         foreach (NodeId peer in _channels.Actors.Keys)
         {
-            _link.Peer(peer).RenewIncoming();
+            _link.Status.Peer(peer).RenewIncoming();
         }
 
         AbandonWhatNeedsState(cause.Message);
-        OnApplyFailed(new ApplyFailed(cause.Message, cause, _applying.Applied));
+        OnApplyFailed(new ApplyFailed(cause.Message, cause, _core.AppliedIndex));
     }
 }

@@ -1,11 +1,10 @@
 using Akka.Actor;
 using RaftActors.Internal.Clients;
+using RaftActors.Internal.Common;
 using RaftActors.Internal.Log;
+using RaftActors.Internal.NodeParts;
 using RaftActors.Internal.Peers;
-using RaftActors.Internal.Replicas;
-using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.StateMachine;
-using RaftActors.Internal.Streams;
 
 namespace RaftActors.Internal.Node;
 
@@ -85,12 +84,11 @@ internal sealed partial class NodeActor
         _core = core;
         _start = null;
         _identity.Start();
-        _applying.StartAt(start.RestoredTo);
         _channels.Adopt(core.Membership);
         _snapshots.Start(start);
         _environment.Watcher?.OnStarted(core);
         Step(new RaftInput.Start());
-        _link.Open(Self, _channels.Actors);
+        _link.Gate.Open(Self, _channels.Actors);
         _missing.Start();
         Context.Parent.Tell(NodeStarted.Instance);
     }
@@ -160,7 +158,7 @@ internal sealed partial class NodeActor
     {
         _isEnding = true;
         _inputs.Clear();
-        _link.Close(Self, reason, code);
+        _link.Gate.Close(Self, reason, code);
         AbandonOpen(reason, code);
         Timers.Cancel(SweepKey);
         _missing.Stop();

@@ -1,7 +1,6 @@
 using Akka.Actor;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.StateMachine;
-using RaftActors.Internal.Streams;
 
 namespace RaftActors.Internal.Node;
 

@@ -2,17 +2,18 @@ using System.Collections.Frozen;
 using Akka.Actor;
 using Akka.Event;
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Common;
 using RaftActors.Internal.Compression;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.Election;
 using RaftActors.Internal.Log;
+using RaftActors.Internal.NodeParts;
 using RaftActors.Internal.Peers;
 using RaftActors.Internal.Quiescence;
 using RaftActors.Internal.Replicas;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.StateMachine;
-using RaftActors.Internal.Streams;
 using RaftActors.Remoting;
 
 namespace RaftActors.Internal.Node;
@@ -72,7 +73,7 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
         _environment = environment;
         foreach (Member peer in link.Definition.Members)
         {
-            link.Peer(peer.Id).RenewIncoming();
+            link.Status.Peer(peer.Id).RenewIncoming();
         }
 
         Lazy<SnapshotStorage> storage = SnapshotStorage.Of(link, environment, Context.System);
@@ -168,7 +169,7 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
         _election.Tell(new ChannelsChanged(channels));
         if (!_isEnding)
         {
-            _link.Open(Self, channels);
+            _link.Gate.Open(Self, channels);
         }
     }
 
@@ -176,8 +177,8 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
 
     protected override void PostStop()
     {
-        (string reason, RefusalCode code) = StreamLink.Closed;
-        _link.Close(Self, reason, code);
+        (string reason, RefusalCode code) = RequestGate.Closed;
+        _link.Gate.Close(Self, reason, code);
         _environment.Quiescence.Tell(new MemberResumes(_link, Self));
         AbandonOpen(reason, code);
     }

@@ -9,12 +9,6 @@ internal sealed record StopNode
     public static StopNode Instance { get; } = new();
 }
 
-/// <summary>To a node itself, behind the requests that wait in its mailbox: what has gathered becomes a batch.</summary>
-internal sealed record FlushRequests : IBehindClients
-{
-    public static FlushRequests Instance { get; } = new();
-}
-
 /// <summary>To a node itself, behind the requests that clients have made upon their answers.</summary>
 internal sealed record CommitsTellable : IBehindClients
 {
@@ -38,9 +32,3 @@ internal sealed record ClockDue
 {
     public static ClockDue Instance { get; } = new();
 }
-
-/// <summary>To a node: a frame of its stream from somebody for whom it has no channel. A member that is behind may not know the leader or a candidate yet.</summary>
-internal sealed record StrangerFrame(NodeId From, string Address, PeerFrame Frame);
-
-/// <summary>To a node itself: anyone who is behind this channel had time enough to learn that it is not a member any more.</summary>
-internal sealed record RetireChannel(NodeId Peer);

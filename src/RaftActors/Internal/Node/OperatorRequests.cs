@@ -1,5 +1,6 @@
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.NodeParts;
 
 namespace RaftActors.Internal.Node;
 
@@ -50,8 +51,8 @@ internal sealed class OperatorRequests(INode node, MemberChannels channels, Snap
                 mode.Done();
                 break;
             case PendingTuning tuning:
-                node.Step(new RaftInput.Tune(node.Link.Tuning));
-                LogLines.Tuned(node.Log, Id, Me, node.Link.Tuning);
+                node.Step(new RaftInput.Tune(node.Link.Status.Tuning));
+                LogLines.Tuned(node.Log, Id, Me, node.Link.Status.Tuning);
                 tuning.Done();
                 break;
             case PendingTruncation truncation:

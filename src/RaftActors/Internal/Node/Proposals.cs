@@ -1,7 +1,8 @@
 using Akka.Actor;
 using RaftActors.Internal.Clients;
+using RaftActors.Internal.NodeParts;
 using RaftActors.Internal.Peers;
-using RaftActors.Internal.Versions;
+using RaftActors.Internal.Replicas;
 
 namespace RaftActors.Internal.Node;
 
@@ -209,7 +210,7 @@ internal sealed class Proposals(
     /// <summary>Why a leader does not take it; null when it does.</summary>
     private ProposalRefused? WhyNot(PendingProposal proposal) =>
         applying.Failure is { } failure ? new ProposalRefused(RefusalCode.StateMachineFailed, failure)
-        : node.Link.IsReadOnly && !IsAllowedReadOnly(proposal) ? ReadOnlyAnswer
+        : node.Link.Status.IsReadOnly && !IsAllowedReadOnly(proposal) ? ReadOnlyAnswer
         : Gate?.WhyNot(proposal);
 
     /// <summary>Sessions that are open may be kept and closed: the mode must not cost a client what it has.</summary>

@@ -1,4 +1,5 @@
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.NodeParts;
 using RaftActors.Internal.Snapshots;
 
 namespace RaftActors.Internal.Node;

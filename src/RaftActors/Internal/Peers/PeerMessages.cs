@@ -1,3 +1,4 @@
+using RaftActors.Internal.Common;
 using RaftActors.Internal.Wire;
 using RaftActors.Remoting;
 
@@ -21,9 +22,6 @@ internal sealed record SendUserMessage(byte[] Data, ByteBudget Room);
 /// <summary>To a replicator: ask the peer whether it knows these proposals that were forwarded to it.</summary>
 internal sealed record AskAboutForwarded(IReadOnlyList<ulong> Tokens, long Inquiry);
 
-/// <summary>To a replicator: the outcome of a proposal that the peer had forwarded.</summary>
-internal sealed record ForwardedAnswer(ulong Token, ProposalAnswer Answer);
-
 /// <summary>From a replicator: the peer's answers to what this member forwarded. With the number of an inquiry: everything else that it named is in the peer's hands.</summary>
 internal sealed record ForwardedAnswers(NodeId From, IReadOnlyList<(ulong Token, ProposalAnswer Answer)> Answers, long? Inquiry = null);
 
@@ -32,3 +30,9 @@ internal sealed record InboundFrame(PeerFrame Frame);
 
 /// <summary>From a replicator: the way to its peer is open or broken.</summary>
 internal sealed record PeerReachability(NodeId Peer, bool Reachable);
+
+/// <summary>A frame of this stream names a member as its source and came from somewhere else.</summary>
+internal sealed record SpeaksFromElsewhere(NodeId Peer, string Address, ulong Incarnation, bool NamesStream);
+
+/// <summary>From a replicator: the peer's first acknowledgement in this term, or since it restarted. Old means 0.2.0 or earlier.</summary>
+internal sealed record PeerSeen(NodeId Peer, bool IsOld) : IReplicaEvent;

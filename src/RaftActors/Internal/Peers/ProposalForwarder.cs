@@ -1,8 +1,7 @@
 using System.Diagnostics;
 using Akka.Actor;
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.Node;
-using RaftActors.Internal.Streams;
+using RaftActors.Internal.Common;
 using RaftActors.Internal.Wire;
 using RaftActors.Remoting;
 
@@ -40,10 +39,10 @@ internal sealed class ProposalForwarder(
     }
 
     public void Forward(ForwardToPeer forward) =>
-        send(ForwardBody.Encode(forward.Proposals, forward.Term, link.Id, link.Self, peer, forward.Sessions, link.Identity.OfStream));
+        send(ForwardBody.Encode(forward.Proposals, forward.Term, link.Id, link.Self, peer, forward.Sessions, link.Status.Identity.OfStream));
 
     public void Inquire(AskAboutForwarded ask) =>
-        send(ForwardBody.EncodeInquiry(ask.Tokens, ask.Inquiry, link.Id, link.Self, peer, link.Identity.OfStream));
+        send(ForwardBody.EncodeInquiry(ask.Tokens, ask.Inquiry, link.Id, link.Self, peer, link.Status.Identity.OfStream));
 
     /// <summary>The peer's next proposals belong to these traces.</summary>
     public void Expect(IEnumerable<TracedWrite> traces) => proposals.Expect(traces);
@@ -63,7 +62,7 @@ internal sealed class ProposalForwarder(
     {
         while (proposals.NextFrame() is { } answers)
         {
-            send(ForwardBody.Encode(answers, Term.Zero, link.Id, link.Self, peer, identity: link.Identity.OfStream));
+            send(ForwardBody.Encode(answers, Term.Zero, link.Id, link.Self, peer, identity: link.Status.Identity.OfStream));
             proposals.Sent(answers.Count);
         }
     }
@@ -123,7 +122,7 @@ internal sealed class ProposalForwarder(
             }
             else
             {
-                link.Submit(pending);
+                link.Gate.Submit(pending);
             }
         }
 
@@ -140,7 +139,7 @@ internal sealed class ProposalForwarder(
 
         // Answers that wait for their frame go first. If none is lost, the frame only says that this member is there.
         SendAnswers();
-        send(ForwardBody.Encode(proposals.Lost(tokens), Term.Zero, link.Id, link.Self, peer, inquiry, link.Identity.OfStream));
+        send(ForwardBody.Encode(proposals.Lost(tokens), Term.Zero, link.Id, link.Self, peer, inquiry, link.Status.Identity.OfStream));
         return null;
     }
 }

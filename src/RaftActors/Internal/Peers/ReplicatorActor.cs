@@ -1,13 +1,12 @@
 using Akka.Actor;
 using Akka.Event;
 using RaftActors.Configuration;
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.Common;
 using RaftActors.Internal.Compression;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
-using RaftActors.Internal.Node;
-using RaftActors.Internal.Replicas;
 using RaftActors.Internal.StateMachine;
-using RaftActors.Internal.Streams;
 using RaftActors.Internal.Wire;
 using RaftActors.Remoting;
 
@@ -51,7 +50,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         _nextMessage = environment.Randomness.Next();
         _nextToken = environment.Randomness.Next();
         _run = (int)(_nextToken >> 33) | 1;
-        _memory = link.Peer(peer.Id);
+        _memory = link.Status.Peer(peer.Id);
         _settings = environment.Settings.Remoting;
         _connection = environment.Transport.Connect(peer.Address);
         _frames = new OutgoingFrames(environment.MaxFrameBytes, _settings.FragmentsInFlight, Split, Transmit);
@@ -108,13 +107,13 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 Send(append.Append, (append.IsCompressed ? _can.ReadsCompressed : _can.TakesUnaddressed) ? append.Frame : null);
                 break;
             case AppendEntriesReply reply:
-                Send(PeerBody.EncodeTakesUnaddressed(reply, _link.Id, _link.Self, _peer, _link.Identity, _run), FrameLane.Free);
+                Send(PeerBody.EncodeTakesUnaddressed(reply, _link.Id, _link.Self, _peer, _link.Status.Identity, _run), FrameLane.Free);
                 break;
             case ReplicaEnvelope envelope:
-                Send(ReplicaBody.Encode(envelope, _link.Id, _peer, _link.Identity.OfStream), FrameLane.Free);
+                Send(ReplicaBody.Encode(envelope, _link.Id, _peer, _link.Status.Identity.OfStream), FrameLane.Free);
                 break;
             case PeerMessage peerMessage:
-                Send(PeerBody.Encode(peerMessage, _link.Id, _link.Self, _peer, _link.Identity), FrameLane.Free);
+                Send(PeerBody.Encode(peerMessage, _link.Id, _link.Self, _peer, _link.Status.Identity), FrameLane.Free);
                 break;
             case TracedEntries traced:
                 SendTraces(traced.Entries, areEntries: true, traced.Term);
@@ -130,7 +129,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 _forwarder.Inquire(ask);
                 break;
             case SendUserMessage user:
-                Send(UserMessageBody.Encode(_nextToken++, user.Data, _link.Id, _link.Self, _peer, _link.Identity.OfStream), FrameLane.Free, user);
+                Send(UserMessageBody.Encode(_nextToken++, user.Data, _link.Id, _link.Self, _peer, _link.Status.Identity.OfStream), FrameLane.Free, user);
                 break;
             case FlushRequests:
                 _forwarder.SendAnswers();
@@ -178,7 +177,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     {
         if (Now >= _pausedUntil)
         {
-            Send(shared ?? PeerBody.Encode(append, _link.Id, _link.Self, _peer, _link.Identity, _can.ReadsCompressed), FrameLane.Append);
+            Send(shared ?? PeerBody.Encode(append, _link.Id, _link.Self, _peer, _link.Status.Identity, _can.ReadsCompressed), FrameLane.Append);
         }
     }
 
@@ -186,7 +185,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     {
         if (writes is not null && _can.TakesTraces && Now >= _pausedUntil)
         {
-            PeerFrame frame = TraceBody.Encode(writes, areEntries, term, _link.Id, _link.Self, _peer, _link.Identity.OfStream);
+            PeerFrame frame = TraceBody.Encode(writes, areEntries, term, _link.Id, _link.Self, _peer, _link.Status.Identity.OfStream);
             Send(frame, areEntries ? FrameLane.Free : FrameLane.Forward);
         }
     }
@@ -244,10 +243,10 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
 
         if (!whole && !_connection.IsPeer(Sender))
         {
-            if (header.Identity is { Incarnation: not 0, Stream: var stream } identity && !stream.IsAnotherThan(_link.Identity.Stream)
+            if (header.Identity is { Incarnation: not 0, Stream: var stream } identity && !stream.IsAnotherThan(_link.Status.Identity.Stream)
                 && _environment.Transport.AddressOf(Sender) is { } address)
             {
-                bool namesStream = stream.IsGiven && stream == _link.Identity.Stream;
+                bool namesStream = stream.IsGiven && stream == _link.Status.Identity.Stream;
                 Context.Parent.Tell(new SpeaksFromElsewhere(_peer, address, identity.Incarnation, namesStream));
             }
 
@@ -255,10 +254,10 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
             return;
         }
 
-        if (IsOfApplication(header.Type) && header.Identity.Stream.IsAnotherThan(_link.Identity.Stream))
+        if (IsOfApplication(header.Type) && header.Identity.Stream.IsAnotherThan(_link.Status.Identity.Stream))
         {
             // The core judges, and says, what the members themselves say to each other.
-            Refuse($"it belongs to another stream with this number, identity {header.Identity.Stream}; this one is {_link.Identity.Stream}");
+            Refuse($"it belongs to another stream with this number, identity {header.Identity.Stream}; this one is {_link.Status.Identity.Stream}");
             return;
         }
 

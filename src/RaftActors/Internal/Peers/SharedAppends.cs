@@ -1,5 +1,5 @@
+using RaftActors.Internal.Clients;
 using RaftActors.Internal.Compression;
-using RaftActors.Internal.Streams;
 using RaftActors.Internal.Wire;
 using RaftActors.Remoting;
 
@@ -36,8 +36,8 @@ internal sealed class SharedAppends(StreamLink link)
     {
         bool isCompressed = BatchPacking.IsPacked(append.Batches[0]);
         PeerFrame? frame = isCompressed
-            ? PeerBody.Encode(append, link.Id, link.Self, NodeId.None, link.Identity, compressed: true)
-            : PeerBody.EncodeInPlace(append, link.Id, link.Self, link.Identity);
+            ? PeerBody.Encode(append, link.Id, link.Self, NodeId.None, link.Status.Identity, compressed: true)
+            : PeerBody.EncodeInPlace(append, link.Id, link.Self, link.Status.Identity);
         return frame is null ? null : new AppendToAll(append, frame, isCompressed);
     }
 }

@@ -1,9 +1,9 @@
 using Akka.Actor;
 using Akka.Event;
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.Common;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
-using RaftActors.Internal.Node;
-using RaftActors.Internal.Streams;
 using RaftActors.Internal.Wire;
 using RaftActors.Remoting;
 
@@ -125,7 +125,7 @@ internal sealed class QuiescenceActor(NodeEnvironment environment) : UntypedActo
             for (int i = 0; i < resting.Neighbours.Length; i++)
             {
                 resting.Neighbours[i].ToSay.Add(
-                    new QuiescentMember(link.Id, link.Self, resting.Watch.Peers[i], link.Identity.Stream, resting.Watch.Term));
+                    new QuiescentMember(link.Id, link.Self, resting.Watch.Peers[i], link.Status.Identity.Stream, resting.Watch.Term));
             }
 
             NodeId silent = resting.Watch.FindSilent(now, link.Settings.ElectionTimeoutMin);
@@ -174,12 +174,12 @@ internal sealed class QuiescenceActor(NodeEnvironment environment) : UntypedActo
         {
             // Another cluster may have the same numbers, and another node may have had this address before.
             if (_resting.TryGetValue((member.Stream, member.To), out Resting? resting)
-                && resting.Link.Identity.Stream == member.Identity
+                && resting.Link.Status.Identity.Stream == member.Identity
                 && resting.IsAtHome(member.From, sender)
                 && resting.Watch.Heard(member.From, member.Term, now))
             {
-                resting.Link.Peer(member.From).HeardAt = now;
-                resting.Link.Touch(date);
+                resting.Link.Status.Peer(member.From).HeardAt = now;
+                resting.Link.Status.Touch(date);
             }
         }
     }

@@ -1,3 +1,5 @@
+using RaftActors.Internal.Wire;
+
 namespace RaftActors.Internal.Replicas;
 
 /// <summary>Decides what the state hashes of one index prove.</summary>

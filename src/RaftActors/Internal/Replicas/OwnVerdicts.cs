@@ -1,7 +1,8 @@
 using Akka.Actor;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.Node;
+using RaftActors.Internal.NodeParts;
 using RaftActors.Internal.StateMachine;
+using RaftActors.Internal.Wire;
 
 namespace RaftActors.Internal.Replicas;
 
@@ -17,7 +18,7 @@ internal sealed class OwnVerdicts(INode node, Applying applying, IActorRef state
     public void OnHashed(HashReport report)
     {
         _reported.Enqueue(report);
-        if (_reported.Count > StateComparison.MaxOpenRounds)
+        if (_reported.Count > HashPoll.MaxOpenRounds)
         {
             _reported.Dequeue();
         }

@@ -1,7 +1,8 @@
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.Node;
+using RaftActors.Internal.NodeParts;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.Versions;
+using RaftActors.Internal.Wire;
 using RaftActors.Persistence;
 
 namespace RaftActors.Internal.Replicas;
@@ -29,7 +30,7 @@ internal sealed class RebuildSource(
         {
             peers.Send(member, new StateOffered(snapshot.Last.Index));
         }
-        else if (applying.Applied > wanted.After)
+        else if (node.Core.AppliedIndex > wanted.After)
         {
             _taking = new PendingSnapshot();
             snapshots.Take(_taking);

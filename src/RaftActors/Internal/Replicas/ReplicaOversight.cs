@@ -1,10 +1,13 @@
 using Akka.Actor;
+using RaftActors.Internal.Common;
 using RaftActors.Internal.Log;
-using RaftActors.Internal.Node;
+using RaftActors.Internal.NodeParts;
+using RaftActors.Internal.Peers;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.StateMachine;
 using RaftActors.Internal.Typed;
 using RaftActors.Internal.Versions;
+using RaftActors.Internal.Wire;
 
 namespace RaftActors.Internal.Replicas;
 
@@ -50,7 +53,7 @@ internal sealed class ReplicaOversight
         _verdicts = new OwnVerdicts(node, applying, stateMachine);
         _source = new RebuildSource(node, _peers, _rules, applying, snapshots, storage);
         Gate = new CommandGate(node, _rules, _versions, applying, _machine);
-        applying.Skips = _skipped;
+        applying.Admit = _skipped.Admit;
     }
 
     public CommandGate Gate { get; }

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using RaftActors.Internal.Node;
+using RaftActors.Internal.NodeParts;
+using RaftActors.Internal.Peers;
+using RaftActors.Internal.Wire;
 
 namespace RaftActors.Internal.Replicas;
 

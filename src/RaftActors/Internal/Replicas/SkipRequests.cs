@@ -1,6 +1,7 @@
-using RaftActors.Internal.Node;
+using RaftActors.Internal.NodeParts;
 using RaftActors.Internal.StateMachine;
 using RaftActors.Internal.Versions;
+using RaftActors.Internal.Wire;
 
 namespace RaftActors.Internal.Replicas;
 
@@ -48,7 +49,7 @@ internal sealed class SkipRequests(INode node, ReplicaPeers peers, RuleEntries r
             return new SkipReport(poll.Poll, HasStopped: true, machine.Render(entry.Data));
         }
 
-        string objection = poll.Entry <= applying.Applied || poll.Entry < applying.Suspects?.From ? "has applied it"
+        string objection = poll.Entry <= node.Core.AppliedIndex || poll.Entry < applying.Suspects?.From ? "has applied it"
             : applying.Failure is { } failure ? $"has stopped for another reason ({failure})"
             : "has not reached it";
         return new SkipReport(poll.Poll, HasStopped: false, objection);

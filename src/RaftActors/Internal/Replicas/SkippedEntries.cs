@@ -1,4 +1,5 @@
-using RaftActors.Internal.Node;
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.NodeParts;
 using RaftActors.Internal.Versions;
 
 namespace RaftActors.Internal.Replicas;

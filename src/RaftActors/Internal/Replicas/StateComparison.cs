@@ -1,7 +1,8 @@
 using Akka.Actor;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.Node;
+using RaftActors.Internal.NodeParts;
 using RaftActors.Internal.StateMachine;
+using RaftActors.Internal.Wire;
 
 namespace RaftActors.Internal.Replicas;
 
@@ -12,9 +13,6 @@ namespace RaftActors.Internal.Replicas;
 /// </remarks>
 internal sealed class StateComparison(INode node, ReplicaPeers peers, MachineTraits machine, IActorRef stateMachine)
 {
-    /// <summary>A member that lags by fewer comparisons than this is still judged.</summary>
-    public const int MaxOpenRounds = 8;
-
     // Hashing may take one part in this many of a state machine's time.
     private const int CostFactor = 200;
 
@@ -112,7 +110,7 @@ internal sealed class StateComparison(INode node, ReplicaPeers peers, MachineTra
         _attemptsLeft = Math.Max(0, _attemptsLeft - 1);
         _rounds.RemoveAll(r => r.Index == round.Index);
         _rounds.Add(round);
-        if (_rounds.Count > MaxOpenRounds)
+        if (_rounds.Count > HashPoll.MaxOpenRounds)
         {
             _rounds.RemoveAt(0);
         }

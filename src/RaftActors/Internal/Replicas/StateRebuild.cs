@@ -1,8 +1,9 @@
 using Akka.Actor;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.Node;
+using RaftActors.Internal.NodeParts;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.StateMachine;
+using RaftActors.Internal.Wire;
 
 namespace RaftActors.Internal.Replicas;
 

@@ -21,7 +21,7 @@ internal sealed partial class SessionActor
         _controlRetryAt = TimeSpan.Zero;
         _controlSentAt = now;
         _control = new SessionAttempt(control.Encode(), 0, null, Self) { Kind = EntryKind.Session, Deadline = deadline };
-        _link.Hand(_control);
+        _link.Gate.Hand(_control);
     }
 
     private void OnControlEnded(ProposalAnswer answer)

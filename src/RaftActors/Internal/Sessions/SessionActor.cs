@@ -1,8 +1,9 @@
 using Akka.Actor;
 using RaftActors.Configuration;
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.Common;
 using RaftActors.Internal.Dispatch;
-using RaftActors.Internal.Node;
-using RaftActors.Internal.Streams;
+using RaftActors.Internal.Typed;
 
 namespace RaftActors.Internal.Sessions;
 
@@ -59,7 +60,7 @@ internal sealed partial class SessionActor : UntypedActor, IWithTimers
 
     protected override void PostStop()
     {
-        (string reason, RefusalCode code) = _fate.IsOver ? ("the session is over", RefusalCode.SessionExpired) : _link.WhyClosed;
+        (string reason, RefusalCode code) = _fate.IsOver ? ("the session is over", RefusalCode.SessionExpired) : _link.Gate.WhyClosed;
         _fate.End(reason, code);
         _opening.Abandon(reason, code);
         foreach (SessionCommand command in _underWay.Values.Concat(_waiting))
@@ -158,7 +159,7 @@ internal sealed partial class SessionActor : UntypedActor, IWithTimers
             Session = new SessionSerial(_grant!.SessionId, command.Serial),
             Deadline = latest < command.Deadline ? latest : command.Deadline,
         };
-        _link.Hand(command.Attempt);
+        _link.Gate.Hand(command.Attempt);
     }
 
     private void OnEnded(SessionCommand command, AttemptEnded ended)
@@ -197,8 +198,8 @@ internal sealed partial class SessionActor : UntypedActor, IWithTimers
     private bool IsFinal(ProposalRefused refused) => refused.Code switch
     {
         // Another member may be asked, or this one again when it has started.
-        RefusalCode.Stopping or RefusalCode.StateMachineFailed => _link.IsStopping || _link.Ended,
-        RefusalCode.StreamFailed => _link.Ended || _link.Node is null,
+        RefusalCode.Stopping or RefusalCode.StateMachineFailed => _link.Gate.IsStopping || _link.Gate.Ended,
+        RefusalCode.StreamFailed => _link.Gate.Ended || _link.Gate.Node is null,
         _ => true,
     };
 

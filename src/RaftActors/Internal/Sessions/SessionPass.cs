@@ -1,5 +1,5 @@
-using RaftActors.Internal.Node;
-using RaftActors.Internal.StateMachine;
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.Common;
 
 namespace RaftActors.Internal.Sessions;
 

@@ -2,11 +2,10 @@ using System.Data.Common;
 using Akka.Actor;
 using Akka.Event;
 using RaftActors.Configuration;
+using RaftActors.Internal.Common;
 using RaftActors.Internal.Databases;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
-using RaftActors.Internal.Node;
-using RaftActors.Internal.Streams;
 using RaftActors.Persistence;
 
 namespace RaftActors.Internal.Snapshots;
@@ -19,7 +18,7 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
 {
     private const int MaxTries = 5;
 
-    private readonly StreamLink _link;
+    private readonly StreamContext _member;
     private readonly Lazy<SnapshotStorage> _storage;
     private readonly RaftClock _clock;
     private readonly StreamSettings _settings;
@@ -28,13 +27,13 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
     private IncomingSnapshot? _incoming;
     private bool _deleting;
 
-    public SnapshotActor(StreamLink link, RaftClock clock, Lazy<SnapshotStorage> storage)
+    public SnapshotActor(StreamContext member, RaftClock clock, Lazy<SnapshotStorage> storage)
     {
         _clock = clock;
-        _link = link;
-        _log = StreamLog.Of(Context, link.Definition);
+        _member = member;
+        _log = StreamLog.Of(Context, member.Definition);
         _storage = storage;
-        _settings = link.Settings;
+        _settings = member.Settings;
         _outgoing = new OutgoingSnapshots(_settings.MaxSnapshotTransfers, _settings.SnapshotBytesPerSecond);
     }
 
@@ -42,8 +41,8 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
 
     private TimeSpan Now => _clock.Now;
 
-    public static Props Props(StreamLink link, RaftClock clock, Lazy<SnapshotStorage> storage) =>
-        ActorProps.Of(() => new SnapshotActor(link, clock, storage)).WithDispatcher(NodeEnvironment.Consensus);
+    public static Props Props(StreamContext member, RaftClock clock, Lazy<SnapshotStorage> storage) =>
+        ActorProps.Of(() => new SnapshotActor(member, clock, storage)).WithDispatcher(NodeEnvironment.Consensus);
 
     protected override void PostRestart(Exception reason)
     {
@@ -144,7 +143,7 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
             catch (Exception e)
             {
                 // They only take up room; the next start tries again.
-                LogLines.PruneFailed(_log, _link.Id, _link.Self, e.Message);
+                LogLines.PruneFailed(_log, _member.Id, _member.Self, e.Message);
             }
 
             return UnfinishedSnapshotsDeleted.Instance;
@@ -161,7 +160,7 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
         }
         catch (Exception e)
         {
-            LogLines.PruneFailed(_log, _link.Id, _link.Self, e.Message);
+            LogLines.PruneFailed(_log, _member.Id, _member.Self, e.Message);
         }
     }
 
@@ -179,7 +178,7 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
             catch (SnapshotUnusableException e)
             {
                 // They only take up room; the next compaction tries again.
-                LogLines.PruneFailed(_log, _link.Id, _link.Self, e.Message);
+                LogLines.PruneFailed(_log, _member.Id, _member.Self, e.Message);
             }
         }
 
@@ -194,7 +193,7 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
             return;
         }
 
-        LogLines.SendingSnapshot(_log, _link.Id, _link.Self, send.Peer, send.Snapshot);
+        LogLines.SendingSnapshot(_log, _member.Id, _member.Self, send.Peer, send.Snapshot);
         async Task<HeaderRead> ReadAsync()
         {
             try
@@ -332,7 +331,7 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
 
     private void Fail(NodeId peer, string reason)
     {
-        LogLines.SnapshotNotSent(_log, _link.Id, _link.Self, peer, reason);
+        LogLines.SnapshotNotSent(_log, _member.Id, _member.Self, peer, reason);
         End(peer);
         Context.Parent.Tell(new RaftInput.SnapshotSendFailed(peer));
     }
@@ -442,7 +441,7 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
         if (!stored.Ok)
         {
             // From the beginning: what is on disk is not known.
-            LogLines.SnapshotNotReceived(_log, _link.Id, _link.Self, stored.Store.From, stored.Error!);
+            LogLines.SnapshotNotReceived(_log, _member.Id, _member.Self, stored.Store.From, stored.Error!);
             _incoming = null;
             Context.Parent.Tell(new RaftInput.SnapshotBlockStored(stored.Store.From, block, Accepted: false, 0));
             return;

@@ -1,7 +1,6 @@
-namespace RaftActors.Internal.Snapshots;
+using RaftActors.Internal.Common;
 
-/// <summary>What a node is told about snapshots, running or not.</summary>
-internal interface ISnapshotReport;
+namespace RaftActors.Internal.Snapshots;
 
 /// <summary>To the state machine's actor: begin to write a snapshot of the state as it is when this arrives. The newest one that there is stands for the entries up to <paramref name="Newest"/>.</summary>
 internal sealed record CaptureSnapshot(LogIndex Newest, Func<LogIndex, SnapshotWriteStream> Open);
@@ -17,9 +16,6 @@ internal sealed record SnapshotOnDisk(SnapshotInfo Info, long Bytes) : ISnapshot
 
 /// <summary>A snapshot was not taken. The log stays as it is. Without a cause there was nothing to save, which is no fault.</summary>
 internal sealed record SnapshotNotTaken(string Reason, Exception? Cause, bool Never) : ISnapshotReport;
-
-/// <summary>From the journal's actor: the log's new beginning is on disk, and the prefix is being deleted.</summary>
-internal sealed record CompactionOnDisk(LogCompacted Compaction) : ISnapshotReport;
 
 /// <summary>To the snapshot actor: which snapshot is to be loaded, the newest that is whole.</summary>
 internal sealed record FindSnapshot(LogCompacted Compaction);

@@ -1,11 +1,9 @@
 using Akka.Actor;
 using Akka.Persistence;
 using RaftActors.Configuration;
+using RaftActors.Internal.Common;
 using RaftActors.Internal.Compression;
 using RaftActors.Internal.Databases;
-using RaftActors.Internal.Log;
-using RaftActors.Internal.Node;
-using RaftActors.Internal.Streams;
 using RaftActors.Persistence;
 
 namespace RaftActors.Internal.Snapshots;
@@ -35,11 +33,11 @@ internal sealed class SnapshotStorage(
     private const int HeaderNumber = (1 << BlockBits) - 1;
 
     /// <summary>The snapshots of a member. The store is looked up when it is needed: a stream without snapshots needs none.</summary>
-    public static Lazy<SnapshotStorage> Of(StreamLink link, NodeEnvironment environment, ActorSystem system) => new(() =>
+    public static Lazy<SnapshotStorage> Of(StreamContext member, NodeEnvironment environment, ActorSystem system) => new(() =>
     {
         IActorRef store = Akka.Persistence.Persistence.Instance.Apply(system).SnapshotStoreFor(environment.SnapshotPlugin);
-        string id = IdOf(LogActor.PersistenceIdOf(link.Id, link.Self));
-        return new SnapshotStorage(store, id, link.Settings.SnapshotTimeout, environment.AskSnapshotStore, link.Settings);
+        string id = IdOf(PersistenceIds.Of(member.Id, member.Self));
+        return new SnapshotStorage(store, id, member.Settings.SnapshotTimeout, environment.AskSnapshotStore, member.Settings);
     });
 
     /// <summary>Under which name the snapshots of a member are stored.</summary>

@@ -1,3 +1,5 @@
+using RaftActors.Internal.Common;
+
 namespace RaftActors.Internal.Snapshots;
 
 /// <summary>From the snapshot actor: the store works, but every snapshot that the log reaches back to is damaged or missing.</summary>

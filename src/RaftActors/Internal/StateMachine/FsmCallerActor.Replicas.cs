@@ -1,9 +1,10 @@
 using Akka.Actor;
+using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.Node;
-using RaftActors.Internal.Replicas;
 using RaftActors.Internal.Typed;
+using RaftActors.Internal.Values;
 using RaftActors.Internal.Versions;
+using RaftActors.Internal.Wire;
 
 namespace RaftActors.Internal.StateMachine;
 
@@ -96,7 +97,7 @@ internal sealed partial class FsmCallerActor
 
     private void OnHashPoll(HashPoll poll)
     {
-        if (_isComparable && _hashAt.Count < StateComparison.MaxOpenRounds)
+        if (_isComparable && _hashAt.Count < HashPoll.MaxOpenRounds)
         {
             _hashAt.Add(poll.Index);
             HashWhenDue();

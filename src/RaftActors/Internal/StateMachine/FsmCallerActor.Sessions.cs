@@ -1,5 +1,5 @@
 using Akka.Actor;
-using RaftActors.Internal.Node;
+using RaftActors.Internal.Clients;
 using RaftActors.Internal.Sessions;
 
 namespace RaftActors.Internal.StateMachine;

@@ -2,14 +2,13 @@ using Akka.Actor;
 using Akka.Event;
 using RaftActors.Configuration;
 using RaftActors.Internal.Clients;
+using RaftActors.Internal.Common;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
-using RaftActors.Internal.Node;
-using RaftActors.Internal.Replicas;
 using RaftActors.Internal.Sessions;
 using RaftActors.Internal.Snapshots;
-using RaftActors.Internal.Streams;
-using RaftActors.Internal.Typed;
+using RaftActors.Internal.Values;
+using RaftActors.Internal.Wire;
 
 namespace RaftActors.Internal.StateMachine;
 
@@ -41,7 +40,7 @@ internal sealed partial class FsmCallerActor : UntypedActor
         _watcher = environment.Watcher;
         _definition = definition;
         _log = StreamLog.Of(Context, definition);
-        _clients = link.Clients;
+        _clients = link.Gate.Clients;
         _publishCommits = environment.Settings.PublishCommits;
         _clock = environment.Clock;
         _callbacks = new CallbackWatch(link, environment.Clock);

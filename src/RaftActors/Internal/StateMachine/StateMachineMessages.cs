@@ -1,8 +1,9 @@
 using RaftActors.Internal.Clients;
+using RaftActors.Internal.Common;
 using RaftActors.Internal.Dispatch;
-using RaftActors.Internal.Node;
-using RaftActors.Internal.Peers;
 using RaftActors.Internal.Typed;
+using RaftActors.Internal.Versions;
+using RaftActors.Internal.Wire;
 
 namespace RaftActors.Internal.StateMachine;
 
@@ -44,3 +45,9 @@ internal sealed record UserMessageReceived(NodeId From, ReadOnlyMemory<byte> Dat
 
 /// <summary>To the state machine's actor: the observer is to hear this, in order with everything else.</summary>
 internal sealed record TellObserver(Action<IStreamObserver> Call);
+
+/// <summary>From the state machine's actor: the rules in force at this index.</summary>
+internal sealed record RulesApplied(LogIndex Index, LogRules Rules) : IReplicaEvent;
+
+/// <summary>From the state machine's actor: the answer to a <see cref="HashPoll"/>.</summary>
+internal sealed record StateHashed(HashReport Report) : IReplicaEvent;

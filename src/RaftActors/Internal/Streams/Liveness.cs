@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using RaftActors.Internal.Common;
 
 namespace RaftActors.Internal.Streams;
 
@@ -12,10 +13,10 @@ internal sealed class Liveness
     public IReadOnlyList<string> Faults =>
         _hasEnded ? ["the actor of all streams has ended"] : [.. _faults.Values.Order(StringComparer.Ordinal)];
 
-    public void Fail(StreamLink link, string reason) => _faults[(link.Id, link.Self)] = $"stream {link.Definition.Label}: {reason}";
+    public void Fail(StreamContext member, string reason) => _faults[(member.Id, member.Self)] = $"stream {member.Definition.Label}: {reason}";
 
     /// <summary>The member was stopped or started again on purpose.</summary>
-    public void Forget(StreamLink link) => _faults.TryRemove((link.Id, link.Self), out _);
+    public void Forget(StreamContext member) => _faults.TryRemove((member.Id, member.Self), out _);
 
     public void End() => _hasEnded = true;
 }

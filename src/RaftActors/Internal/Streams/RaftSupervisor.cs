@@ -2,9 +2,11 @@ using Akka.Actor;
 using Akka.Event;
 using RaftActors.Administration;
 using RaftActors.Internal.Balance;
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.Common;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
-using RaftActors.Internal.Node;
+using RaftActors.Internal.NodeParts;
 using RaftActors.Internal.Peers;
 using RaftActors.Internal.Quiescence;
 using RaftActors.Internal.Wire;
@@ -112,7 +114,7 @@ internal sealed class RaftSupervisor : UntypedActor
     {
         foreach (Entry entry in _byActor.Values)
         {
-            entry.Link.End("the node is shutting down", RefusalCode.Stopping);
+            entry.Link.Gate.End("the node is shutting down", RefusalCode.Stopping);
             entry.Report(new StreamStartException(entry.Link.Id, "the node is shutting down"));
             entry.Replacement?.Started.TrySetException(new StreamStartException(entry.Link.Id, "the node is shutting down"));
             entry.Stopped();
@@ -194,8 +196,8 @@ internal sealed class RaftSupervisor : UntypedActor
 
     private void Deliver(PeerFrame frame, in PeerFrameHeader header, Entry entry)
     {
-        entry.Link.Touch(_environment.Clock.Date);
-        if (entry.Link.Channels is not { } channels)
+        entry.Link.Status.Touch(_environment.Clock.Date);
+        if (entry.Link.Gate.Channels is not { } channels)
         {
             // Recovering, or failed: as good as lost, and the protocol lives with loss.
             return;
@@ -205,7 +207,7 @@ internal sealed class RaftSupervisor : UntypedActor
         {
             channel.Tell(new InboundFrame(frame), Sender);
         }
-        else if (header.Source != entry.Link.Self && entry.Link.Node is { } node && MayComeFromStrangers(header.Type) && _environment.Transport.AddressOf(Sender) is { } address)
+        else if (header.Source != entry.Link.Self && entry.Link.Gate.Node is { } node && MayComeFromStrangers(header.Type) && _environment.Transport.AddressOf(Sender) is { } address)
         {
             node.Tell(new StrangerFrame(header.Source, address, frame), Sender);
         }
@@ -263,7 +265,7 @@ internal sealed class RaftSupervisor : UntypedActor
     {
         if (Find(add.Link.Id, add.Link.Self) is { } present)
         {
-            if (!(present.Failed || present.Link.HasFailed) || present.Replacement is not null)
+            if (!(present.Failed || present.Link.Gate.HasFailed) || present.Replacement is not null)
             {
                 add.Started.TrySetException(new StreamStartException(add.Link.Id, "it runs already"));
                 return;
@@ -271,7 +273,7 @@ internal sealed class RaftSupervisor : UntypedActor
 
             // Starting a failed stream again is how an operator brings it back.
             present.Replacement = add;
-            present.Link.Stream.Tell(StopStream.Instance);
+            present.Link.Gate.Stream.Tell(StopStream.Instance);
             return;
         }
 
@@ -284,7 +286,7 @@ internal sealed class RaftSupervisor : UntypedActor
         string name = _entries.TryGetValue(add.Link.Id, out Entry? first) ? $"stream-{add.Link.Id}-{add.Link.Self}" : $"stream-{add.Link.Id}";
         IActorRef stream = Context.ActorOf(StreamActor.Props(add.Link, _environment), name);
         Context.Watch(stream);
-        add.Link.Stream = stream;
+        add.Link.Gate.Stream = stream;
         if (first is null)
         {
             _entries.Add(add.Link.Id, entry);
@@ -308,7 +310,7 @@ internal sealed class RaftSupervisor : UntypedActor
         }
 
         entry.WaitForStop(remove.Stopped);
-        entry.Link.Stream.Tell(StopStream.Instance);
+        entry.Link.Gate.Stream.Tell(StopStream.Instance);
     }
 
     private void Removed(IActorRef actor)
@@ -320,9 +322,9 @@ internal sealed class RaftSupervisor : UntypedActor
 
         StreamId id = entry.Link.Id;
         Forget(id, entry);
-        entry.Link.End("the stream has stopped", RefusalCode.Stopping);
+        entry.Link.Gate.End("the stream has stopped", RefusalCode.Stopping);
         _streams.Unregistered(entry.Link);
-        if (entry.Link.IsStopping)
+        if (entry.Link.Gate.IsStopping)
         {
             _streams.Liveness.Forget(entry.Link);
         }

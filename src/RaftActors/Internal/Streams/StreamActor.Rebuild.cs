@@ -34,10 +34,10 @@ internal sealed partial class StreamActor
             return;
         }
 
-        if (_rebuild is null && _link.Leader is { Leader: { IsNone: false } leader } && leader != _link.Self)
+        if (_rebuild is null && _link.Status.Leader is { Leader: { IsNone: false } leader } && leader != _link.Self)
         {
             _rebuild = new PendingRebuild { Deadline = Now + RebuildTimeout };
-            _link.Submit(_rebuild);
+            _link.Gate.Submit(_rebuild);
         }
 
         ScheduleRebuild(_link.Settings.HeartbeatInterval);

@@ -11,7 +11,7 @@ internal sealed partial class StreamActor
 
     private void Open(PendingSession session)
     {
-        if (_failure is not null || _link.IsStopping)
+        if (_failure is not null || _link.Gate.IsStopping)
         {
             Answer(session);
             return;
@@ -28,7 +28,7 @@ internal sealed partial class StreamActor
             return;
         }
 
-        _link.Submit(new ActorProposal(new Propose(request.ToControl(_link.Settings).Encode()), Sender, Self)
+        _link.Gate.Submit(new ActorProposal(new Propose(request.ToControl(_link.Settings).Encode()), Sender, Self)
         {
             Kind = EntryKind.Session,
             Deadline = Now + (request.Wait ?? _link.Settings.ClientTimeout),

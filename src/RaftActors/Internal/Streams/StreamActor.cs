@@ -1,10 +1,12 @@
 using Akka.Actor;
 using Akka.Event;
 using RaftActors.Internal.Clients;
+using RaftActors.Internal.Common;
 using RaftActors.Internal.Databases;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.Node;
+using RaftActors.Internal.NodeParts;
 using RaftActors.Internal.Sessions;
 
 namespace RaftActors.Internal.Streams;
@@ -59,12 +61,12 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
     protected override void PreStart()
     {
         // The node may report before the supervisor has stored this reference.
-        _link.Stream = Self;
+        _link.Gate.Stream = Self;
         MakeNode();
     }
 
     protected override void PostStop() =>
-        _link.End(_failure ?? "the stream has stopped", _failure is null ? RefusalCode.Stopping : RefusalCode.StreamFailed);
+        _link.Gate.End(_failure ?? "the stream has stopped", _failure is null ? RefusalCode.Stopping : RefusalCode.StreamFailed);
 
     protected override void OnReceive(object message)
     {
@@ -74,7 +76,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
                 Take(propose);
                 break;
             case Query query:
-                _link.Submit(new ActorRead(query, Sender, Self) { Deadline = Now + (query.Timeout ?? _link.Settings.ClientTimeout) });
+                _link.Gate.Submit(new ActorRead(query, Sender, Self) { Deadline = Now + (query.Timeout ?? _link.Settings.ClientTimeout) });
                 break;
             case PendingSession session:
                 Open(session);
@@ -126,7 +128,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
                 (_restartsOnPurpose, _health) = (true, StreamHealth.Starting);
                 break;
             case NodeDrained:
-                _link.IsStopping = true;
+                _link.Gate.IsStopping = true;
                 break;
             case StopStream:
                 Stop();
@@ -170,7 +172,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
             _cancellable[(Sender, propose.CancellationId)] = proposal;
         }
 
-        _link.Submit(proposal);
+        _link.Gate.Submit(proposal);
     }
 
     private void Answer(ClientRequest request)
@@ -191,7 +193,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
             case PendingTuning tuning:
                 tuning.Done();
                 break;
-            case PendingProposal proposal when _failure is null && !_link.IsStopping:
+            case PendingProposal proposal when _failure is null && !_link.Gate.IsStopping:
                 proposal.Answer(new NotLeader(NodeId.None, null));
                 break;
             default:
@@ -246,7 +248,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
 
     private void Stop()
     {
-        _link.IsStopping = true;
+        _link.Gate.IsStopping = true;
         Timers.Cancel(RestartKey);
         if (_node is null)
         {
@@ -261,10 +263,10 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
     private void NodeEnded()
     {
         // Usually the node has done so itself; when it could not even be made, nobody else will.
-        _link.Close(_node!, "the node has ended", RefusalCode.Stopping);
+        _link.Gate.Close(_node!, "the node has ended", RefusalCode.Stopping);
         _node = null;
         CancelRebuild();
-        if (_link.IsStopping)
+        if (_link.Gate.IsStopping)
         {
             End();
             return;

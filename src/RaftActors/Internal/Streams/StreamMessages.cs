@@ -24,38 +24,11 @@ internal sealed record StreamUp(StreamId Id, RaftActorsException? Failure);
 /// <summary>From a stream's actor to the supervisor: only a restart cures this failure.</summary>
 internal sealed record RestartNeeded(string Reason);
 
-/// <summary>From the node: it has no usable snapshot, and starts with a stopped state machine.</summary>
-internal sealed record StateLost;
-
 /// <summary>To the stream's actor itself: look after the rebuild of a lost state.</summary>
 internal sealed record RebuildDue;
-
-/// <summary>From the node: recovered, taking part.</summary>
-internal sealed record NodeStarted
-{
-    public static NodeStarted Instance { get; } = new();
-}
-
-/// <summary>From the node: it stops for good, because going on could break a promise.</summary>
-internal sealed record NodeFailed(string Reason, Exception? Cause);
-
-/// <summary>From the node: it ends on purpose, to start again at once with a new state machine.</summary>
-internal sealed record NodeRestarts;
-
-/// <summary>From the node: as asked, it has drained and ends.</summary>
-internal sealed record NodeDrained
-{
-    public static NodeDrained Instance { get; } = new();
-}
-
-/// <summary>From the node: the state machine is in its error state; consensus goes on.</summary>
-internal sealed record StateMachineFailed(string Reason, Exception Cause);
 
 /// <summary>To the stream's actor itself: the wait after a crash is over.</summary>
 internal sealed record RestartNode
 {
     public static RestartNode Instance { get; } = new();
 }
-
-/// <summary>To a stream's actor: a proposal that could have been cancelled is answered.</summary>
-internal sealed record ProposalDone(ActorProposal Proposal);

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Akka.Actor;
-using RaftActors.Internal.Sessions;
 
 namespace RaftActors.Internal.Typed;
 
@@ -90,7 +89,8 @@ internal sealed class CommandCall(IActorRef sender, TimeSpan deadline, ReadOnlyM
     /// <summary>An earlier attempt may have been applied.</summary>
     public bool IsUncertain { get; set; }
 
-    public ProposalAnswer LastAnswer { get; set; } = new NotLeader(NodeId.None, null);
+    public ProposalAnswer LastAnswer { get; set; } =
+        new NotLeader(NodeId.None, null) { Reason = "no member has answered. Check the addresses, the actor system's name and TLS" };
 
     // Not forwarded: the answer of a member that does not lead says who does, and the next command goes there at once.
     public override object Message(TimeSpan patience) => new Propose(Data, Forward: false, Timeout: patience) { Session = Serial };

@@ -1,7 +1,6 @@
 using Akka;
 using Akka.Actor;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.Sessions;
 
 namespace RaftActors.Internal.Typed;
 

@@ -1,6 +1,6 @@
 using System.Reflection;
 using Akka.Actor;
-using RaftActors.Internal.StateMachine;
+using RaftActors.Internal.Values;
 using RaftActors.Internal.Versions;
 
 namespace RaftActors.Internal.Typed;

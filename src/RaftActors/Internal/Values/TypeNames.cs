@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Reflection;
 using System.Text;
-using RaftActors.Internal.Typed;
 
 namespace RaftActors.Internal.Values;
 

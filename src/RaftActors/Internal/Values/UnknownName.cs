@@ -1,5 +1,3 @@
-using RaftActors.Internal.Typed;
-
 namespace RaftActors.Internal.Values;
 
 /// <summary>The errors for a stored name that the application does not have. Each names the declaration that resolves it.</summary>

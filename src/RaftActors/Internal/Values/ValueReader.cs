@@ -1,7 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using Akka.Actor;
-using RaftActors.Internal.Typed;
 
 namespace RaftActors.Internal.Values;
 

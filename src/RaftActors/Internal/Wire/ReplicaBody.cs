@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
-using RaftActors.Internal.Replicas;
 using RaftActors.Remoting;
 
 namespace RaftActors.Internal.Wire;

@@ -1,0 +1,155 @@
+using System.Collections.Frozen;
+using Akka.Actor;
+using RaftActors.Internal.Common;
+using RaftActors.Internal.Diagnostics;
+
+namespace RaftActors.Internal.Clients;
+
+/// <summary>
+/// The way of clients' requests to a member's actors. It bounds how many are open, and sees to it that each is answered even if its actor
+/// has just ended. Thread-safe.
+/// </summary>
+internal sealed class RequestGate(StreamContext context)
+{
+    private volatile NodeRun? _run;
+    private volatile StreamEnd? _end;
+    private volatile bool _isStopping;
+    private int _open;
+
+    public StreamContext Context => context;
+
+    /// <summary>The stream's own actor, for what arrives while there is no node.</summary>
+    public IActorRef Stream { get; set; } = ActorRefs.Nobody;
+
+    /// <summary>Proposals that are used again. Here and not in the node: a client may take its answer when the node is gone.</summary>
+    public ProposalPool Proposals { get; } = new();
+
+    /// <summary>Where its clients go on.</summary>
+    public ClientThreads Clients { get; } = new();
+
+    public int OpenRequests => Volatile.Read(ref _open);
+
+    /// <summary>Where a peer's frames go; null while there is no node.</summary>
+    public FrozenDictionary<NodeId, IActorRef>? Channels => _run is { Closed: false } run ? run.Channels : null;
+
+    /// <summary>What is known when a node has ended and has not said why.</summary>
+    public static (string Reason, RefusalCode Code) Closed { get; } = ("the stream's node has stopped", RefusalCode.Stopping);
+
+    /// <summary>Why the node that ran last takes nothing more.</summary>
+    public (string Reason, RefusalCode Code) WhyClosed => _run is { Closed: true } run ? (run.Reason, run.Code) : Closed;
+
+    /// <summary>The node that ran last has failed for good.</summary>
+    public bool HasFailed => WhyClosed.Code == RefusalCode.StreamFailed;
+
+    /// <summary>No node will run again. The actors may stay for long: they end only when the state machine has returned.</summary>
+    public bool IsStopping
+    {
+        get => _isStopping;
+        set => _isStopping = value;
+    }
+
+    /// <summary>The stream's actors are gone.</summary>
+    public bool Ended => _end is not null;
+
+    /// <summary>The node, while there is one that takes part.</summary>
+    public IActorRef? Node => _run is { Closed: false } run ? run.Node : null;
+
+    /// <summary>From now on requests go straight to this node.</summary>
+    public void Open(IActorRef node, FrozenDictionary<NodeId, IActorRef> channels) => _run = new NodeRun(node, channels);
+
+    /// <summary>
+    /// That node takes nothing more. Called by the node when it ends, before its mailbox is emptied: anyone who put a request into it sees
+    /// either this or has the request answered by the mailbox. The first reason stands: a node that has failed also stops.
+    /// </summary>
+    public void Close(IActorRef node, string reason, RefusalCode code)
+    {
+        if (_run is { Closed: false } run && run.Node.Equals(node))
+        {
+            run.Code = code;
+            run.Reason = reason;
+            run.Closed = true;
+        }
+    }
+
+    /// <summary>The stream's own actor ends: nobody will answer any more.</summary>
+    public void End(string reason, RefusalCode code) => _end = new StreamEnd(reason, code);
+
+    /// <summary>Hands a request to the actors, or answers it here when there is nobody to hand it to.</summary>
+    public void Submit(ClientRequest request)
+    {
+        if (TryCount(request))
+        {
+            Hand(request);
+        }
+    }
+
+    /// <summary>False when too much is open; then the request is answered.</summary>
+    public bool TryCount(ClientRequest request)
+    {
+        if (Interlocked.Increment(ref _open) > context.Settings.MaxOpenRequests)
+        {
+            Leave();
+            if (request is PendingProposal and not PeerProposal)
+            {
+                RaftMeter.Failed(context, "overloaded");
+            }
+
+            request.Overload($"more than {context.Settings.MaxOpenRequests} requests are open (max-open-requests)");
+            return false;
+        }
+
+        CallbackWatch.OnRequest(context, request);
+        request.CountedBy(this);
+        return true;
+    }
+
+    /// <summary>Hands a request to the stream's own actor, whether there is a node or not.</summary>
+    public void HandToStream(ClientRequest request)
+    {
+        Stream.Tell(request, ActorRefs.NoSender);
+        if (_end is { } end)
+        {
+            request.Abandon(end.Reason, end.Code);
+        }
+    }
+
+    /// <summary>The same for requests that are not counted.</summary>
+    public void Hand(ClientRequest request)
+    {
+        if (_run is { Closed: false } run)
+        {
+            run.Node.Tell(request, ActorRefs.NoSender);
+            if (run.Closed)
+            {
+                request.Abandon(run.Reason, run.Code);
+            }
+
+            return;
+        }
+
+        HandToStream(request);
+    }
+
+    internal void Leave() => Interlocked.Decrement(ref _open);
+
+    private sealed class NodeRun(IActorRef node, FrozenDictionary<NodeId, IActorRef> channels)
+    {
+        private volatile bool _closed;
+
+        public IActorRef Node { get; } = node;
+
+        public FrozenDictionary<NodeId, IActorRef> Channels { get; } = channels;
+
+        public string Reason { get; set; } = RequestGate.Closed.Reason;
+
+        public RefusalCode Code { get; set; } = RequestGate.Closed.Code;
+
+        public bool Closed
+        {
+            get => _closed;
+            set => _closed = value;
+        }
+    }
+
+    private sealed record StreamEnd(string Reason, RefusalCode Code);
+}

@@ -1,0 +1,22 @@
+namespace RaftActors.Internal.Node;
+
+/// <summary>From the node: recovered, taking part.</summary>
+internal sealed record NodeStarted
+{
+    public static NodeStarted Instance { get; } = new();
+}
+
+/// <summary>From the node: it stops for good, because going on could break a promise.</summary>
+internal sealed record NodeFailed(string Reason, Exception? Cause);
+
+/// <summary>From the node: it ends on purpose, to start again at once with a new state machine.</summary>
+internal sealed record NodeRestarts;
+
+/// <summary>From the node: as asked, it has drained and ends.</summary>
+internal sealed record NodeDrained
+{
+    public static NodeDrained Instance { get; } = new();
+}
+
+/// <summary>From the node: the state machine is in its error state; consensus goes on.</summary>
+internal sealed record StateMachineFailed(string Reason, Exception Cause);

@@ -1,0 +1,39 @@
+using RaftActors.Internal.Clients;
+
+namespace RaftActors.Internal.NodeParts;
+
+/// <summary>What operators read about a member's place in its stream.</summary>
+internal static class MembershipText
+{
+    /// <summary>Everything that configuration and storage can disagree about, sorted so that texts can be compared.</summary>
+    public static string Describe(StreamMembership membership)
+    {
+        StreamMembership sorted = new([.. membership.Members.OrderBy(m => m.Id)], default, membership.Quorum);
+        IEnumerable<string> details = sorted.Members.Where(m => m.Priority != 0 || m.Group != 0)
+            .Select(m => $", node {m.Id} with priority {m.Priority} in group {m.Group}");
+        return sorted + string.Concat(details);
+    }
+
+    /// <summary>Why a member knows no leader.</summary>
+    public static string WhyNoLeader(RaftCore core, StreamLink link) =>
+        core.WhyNotFounded ?? WhyNotAdded(core, link)
+        ?? (core.IsJoining ? "this member waits to be added to the stream" : "no leader is known");
+
+    /// <summary>How a node gets into the stream that it waits for; null when it does not wait.</summary>
+    public static string? WhyNotAdded(RaftCore core, StreamLink link)
+    {
+        if (!core.Membership.Members.IsEmpty || !core.Leader.IsNone)
+        {
+            return null;
+        }
+
+        StreamDefinition definition = link.Definition;
+        string founded = core.Founding is { IsExact: true } founding ? $", which was founded by {founding.Membership}" : string.Empty;
+        string own = definition.Members.FirstOrDefault(m => m.Id == link.Self)?.Address ?? "HOST:PORT";
+        string member = definition.Members
+            .FirstOrDefault(m => m.Id != link.Self && core.Founding?.Membership.Find(m.Id) is not null)?.Address ?? "MEMBER";
+        return $"this member waits to be added to the stream{founded}. "
+            + $"Run: raftactors members add --node {member} --system {link.Gate.Stream.Path.Address.System} --all-streams "
+            + $"--id {link.Self} --address {own}";
+    }
+}

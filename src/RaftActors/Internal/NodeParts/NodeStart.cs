@@ -1,0 +1,162 @@
+using Akka.Actor;
+using RaftActors.Internal.Common;
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Log;
+using RaftActors.Internal.Snapshots;
+using RaftActors.Internal.StateMachine;
+using RaftActors.Internal.Wire;
+
+namespace RaftActors.Internal.NodeParts;
+
+/// <summary>
+/// How a node starts: it reads the journal, lets the state machine load the snapshot that the log begins behind, if it does, and makes the
+/// core of both.
+/// </summary>
+internal sealed class NodeStart(
+    INode node, NodeEnvironment environment, IActorRef stateMachine, IActorRef snapshots, Lazy<SnapshotStorage> storage)
+{
+    private const long TailBytes = 16 << 20;
+
+    // Enough that a short journal need not be read twice. Of a longer one the state machine and peers get the rest from the journal.
+    private readonly RecoveredJournal _journal =
+        new(Math.Min(node.Link.Settings.InMemoryTailBytes, TailBytes), node.Link.Settings.InMemoryTailEntries);
+
+    private readonly TimeSpan _begin = node.Now;
+    private long _journaled;
+    private TimeSpan _readTime;
+    private bool _isJournalRead;
+    private bool _isStateMachineReady;
+    private bool _supportsSnapshots;
+    private LogIndex? _restoredTo;
+    private string? _whyStateIsLost;
+
+    /// <summary>The snapshot that the log begins behind.</summary>
+    public LogIndex Snapshot { get; private set; }
+
+    public long SnapshotBytes { get; private set; }
+
+    /// <summary>An older snapshot had to be loaded.</summary>
+    public bool IsNewestUnusable { get; private set; }
+
+    public bool MayHaveUnfinishedSnapshots => _supportsSnapshots && _journal.Count > 0;
+
+    /// <summary>Takes what the actors below report while the node starts.</summary>
+    /// <returns>The core, when that was the last thing to wait for.</returns>
+    public RaftCore? Take(object message)
+    {
+        switch (message)
+        {
+            case RecoveredEvents events:
+                foreach (RaftEvent fact in events.Events)
+                {
+                    _journal.Add(fact);
+                }
+
+                return null;
+            case RecoveryFinished finished:
+                _journaled = finished.Events;
+                _readTime = node.Now - _begin;
+                _isJournalRead = true;
+                return MakeCoreWhenReady();
+            case StateMachineReady ready:
+                _isStateMachineReady = true;
+                _supportsSnapshots = ready.SupportsSnapshots;
+                return MakeCoreWhenReady();
+            case SnapshotFound found:
+                SnapshotBytes = found.Bytes;
+                if (found.WhyNotNewest is { } why)
+                {
+                    IsNewestUnusable = true;
+                    LogLines.OlderSnapshot(node.Log, node.Link.Id, node.Link.Self, found.Index, why);
+                }
+
+                stateMachine.Tell(new RestoreSnapshot(storage.Value, found.Index));
+                return null;
+            case SnapshotsLost lost when _journal.Compaction!.Base.Index == LogIndex.Zero:
+                StorageLogLines.ReplaysWholeLog(node.Log, node.Link.Id, node.Link.Self, lost.Reason);
+                (IsNewestUnusable, _restoredTo) = (true, LogIndex.Zero);
+                return MakeCoreWhenReady();
+            case SnapshotsLost lost:
+                _whyStateIsLost = lost.Reason;
+                return MakeCoreWhenReady();
+            case NoUsableSnapshot none:
+                node.Fail(none.Reason, none.Cause);
+                return null;
+            case StateRestored restored:
+                _restoredTo = restored.Index;
+                return MakeCoreWhenReady();
+            default:
+                return null;
+        }
+    }
+
+    private RaftCore? MakeCoreWhenReady()
+    {
+        if (!_isJournalRead || !_isStateMachineReady)
+        {
+            return null;
+        }
+
+        if (_restoredTo is null && _whyStateIsLost is null && _journal.Compaction is { } compaction)
+        {
+            Snapshot = compaction.Snapshot.Last.Index;
+            snapshots.Tell(new FindSnapshot(compaction));
+            return null;
+        }
+
+        try
+        {
+            RaftCore core = new(Options(), _journal.Events, _restoredTo);
+            if (_whyStateIsLost is { } why && !TryRebuild(core, why))
+            {
+                return null;
+            }
+
+            LogLines.Recovered(node.Log, node.Link.Id, node.Link.Self, _journaled, _readTime, core);
+            return core;
+        }
+        catch (Exception e) when (e is MemberFencedException or ArgumentException)
+        {
+            node.Fail(e.Message, e);
+        }
+        catch (InvalidOperationException e)
+        {
+            string id = PersistenceIds.Of(node.Link.Id, node.Link.Self);
+            node.Fail($"the journal of '{id}' contradicts itself: {e.Message}", e);
+        }
+
+        return null;
+    }
+
+    /// <summary>Term, vote and log are intact, so the member votes while it copies the state from another one.</summary>
+    private bool TryRebuild(RaftCore core, string why)
+    {
+        if (!_supportsSnapshots || !core.Membership.Members.Any(m => m.Id != node.Link.Self && m.Kind == MemberKind.Voter))
+        {
+            node.Fail(SnapshotSearch.Unusable(_journal.Compaction!, why).Reason, null);
+            return false;
+        }
+
+        StorageLogLines.FetchesState(node.Log, node.Link.Id, node.Link.Self, why);
+        string reason = $"this member has no usable snapshot, and fetches the state as soon as another member leads: {why}";
+        stateMachine.Tell(new StopApplying(StreamHealth.CatchingUp, reason));
+        node.Link.Gate.Stream.Tell(new StateLost());
+        return true;
+    }
+
+    private RaftOptions Options()
+    {
+        StreamDefinition definition = node.Link.Definition;
+        StreamMembership initial = definition.Join ? StreamMembership.Empty : definition.InitialMembership;
+        RaftOptions options = node.Link.Settings.ToOptions(node.Link.Self, initial, environment.Randomness.Next()) with
+        {
+            Incarnation = environment.Randomness.Next() | 1,
+            Identifies = true,
+            StoresFounding = true,
+            BatchRoom = PeerBody.RoomOfAppend,
+            FirstLeader = definition.FirstLeader,
+            ElectionOrder = node.Link.Id.Value + 1UL,
+        };
+        return node.Link.Status.Tuning.ApplyTo(options);
+    }
+}

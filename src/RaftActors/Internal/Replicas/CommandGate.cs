@@ -1,0 +1,104 @@
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.NodeParts;
+using RaftActors.Internal.StateMachine;
+using RaftActors.Internal.Typed;
+using RaftActors.Internal.Versions;
+
+namespace RaftActors.Internal.Replicas;
+
+/// <summary>
+/// Keeps commands that some member could not apply out of the log. Clients always encode the current typed format; while the stream has a
+/// member of release 0.2.0, commands are converted here.
+/// </summary>
+internal sealed class CommandGate(INode node, RuleEntries rules, VersionRaising raising, Applying applying, MachineTraits machine)
+{
+    private TimeSpan _leaderKnownAt;
+    private Term _polledIn;
+
+    /// <summary>Proposals are waiting for a decision.</summary>
+    public bool IsHolding { get; private set; }
+
+    public void OnRoleChanged() => _leaderKnownAt = node.Now;
+
+    /// <summary>A leader that polls has a gate of its own.</summary>
+    public void OnPolled(Term term) => _polledIn = term > _polledIn ? term : _polledIn;
+
+    /// <summary>Prepares the proposals that have arrived. False when they have to stay queued, in order, for a moment.</summary>
+    public bool Admit(OpenProposals open)
+    {
+        IsHolding = false;
+        if (!machine.NeedsRules || rules.Applied.Format > 0 || open.Arrived == 0 || node.Core.Leader.IsNone)
+        {
+            return true;
+        }
+
+        bool leads = node.Core.Role == Role.Leader;
+        IsHolding = leads && raising.IsFounding;
+        if (!IsHolding && machine.Typed is { } typed && rules.AtEnd.Format == 0 && (leads || _polledIn != node.Core.Term))
+        {
+            bool isLoading = applying.Failure is null && node.Core.AppliedIndex < node.Core.LogBase.Index;
+            IsHolding = isLoading || (!leads && rules.IsBlank && !IsLeaderOld());
+            if (!IsHolding)
+            {
+                Convert(open, typed);
+            }
+        }
+
+        return !IsHolding;
+    }
+
+    /// <summary>Why the command must stay out of the log; null when it need not.</summary>
+    public ProposalRefused? WhyNot(PendingProposal proposal)
+    {
+        if (machine.Typed is not { } typed || proposal.Kind != EntryKind.Normal)
+        {
+            return null;
+        }
+
+        if (CommandVersion.Of(proposal.Data.Span) is > 0 and int required && required > rules.AtEnd.Version)
+        {
+            return new ProposalRefused(
+                RefusalCode.VersionNotEffective,
+                $"the command requires state machine version {required}, but the effective version is {rules.AtEnd.Version}. "
+                + "It rises when every voter runs the newer version");
+        }
+
+        return typed.WhyUnhandled(proposal.Data) is { } why ? new ProposalRefused(RefusalCode.Invalid, why) : null;
+    }
+
+    // An old leader cannot say that it is old. It shows by sending heartbeats for a while, and no poll.
+    private bool IsLeaderOld() =>
+        node.Core.IsQuiescent || node.Link.Status.Peer(node.Core.Leader).HeardAt - _leaderKnownAt >= node.Link.Settings.ElectionTimeoutMin;
+
+    private void Convert(OpenProposals open, ITypedMachine typed)
+    {
+        for (int left = open.Arrived; left > 0; left--)
+        {
+            PendingProposal proposal = open.TakeArrived();
+            if (!proposal.IsAnswered && proposal.Kind == EntryKind.Normal && (WhyNot(proposal) ?? Convert(proposal, typed)) is { } refusal)
+            {
+                proposal.Answer(refusal);
+            }
+            else
+            {
+                open.Add(proposal);
+            }
+        }
+    }
+
+    private ProposalRefused? Convert(PendingProposal proposal, ITypedMachine typed)
+    {
+        try
+        {
+            proposal.Data = typed.ToLegacy(proposal.Data);
+            return ProposalCheck.Refusal(proposal.Data.Length, Term.Zero, null, node.Link.Settings);
+        }
+        catch (Exception e)
+        {
+            // Serializers run the application's constructors and properties, which may throw anything.
+            return new ProposalRefused(
+                RefusalCode.VersionNotEffective,
+                $"the command cannot be written until every member runs a release after RaftActors 0.2.0: {e.Message}");
+        }
+    }
+}

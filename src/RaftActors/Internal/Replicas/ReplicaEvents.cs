@@ -1,0 +1,24 @@
+using RaftActors.Internal.Common;
+using RaftActors.Internal.NodeParts;
+
+namespace RaftActors.Internal.Replicas;
+
+/// <summary>A write to the snapshot store has ended.</summary>
+internal sealed record RebuildWritten(Exception? Failure) : IReplicaEvent;
+
+/// <summary>From the node to itself: it leads, and its role or the membership has just changed.</summary>
+internal sealed record LeaderViewChanged : IReplicaEvent;
+
+/// <summary>A timer's key and its message.</summary>
+internal sealed record ReplicaTimer(string Name) : IReplicaEvent
+{
+    public static ReplicaTimer Versions { get; } = new(nameof(Versions));
+
+    public static ReplicaTimer Comparison { get; } = new(nameof(Comparison));
+
+    public static ReplicaTimer Skips { get; } = new(nameof(Skips));
+
+    public static ReplicaTimer Rebuild { get; } = new(nameof(Rebuild));
+
+    public void Start(INode node, TimeSpan delay) => node.Timers.StartSingleTimer(this, this, delay);
+}

@@ -1,0 +1,56 @@
+using RaftActors.Internal.NodeParts;
+using RaftActors.Internal.Versions;
+
+namespace RaftActors.Internal.Replicas;
+
+/// <summary>
+/// The <see cref="LogRules"/> in this member's log, applied or not. They are collected as entries are recovered and appended, because the
+/// decision to skip an entry comes after that entry in the log.
+/// </summary>
+internal sealed class RuleEntries(INode node)
+{
+    private readonly List<(EntryId Id, LogRules Rules)> _entries = [];
+    private bool _hasCommands;
+
+    /// <summary>What the state machine has applied, or loaded from a snapshot.</summary>
+    public LogRules Applied { get; private set; } = LogRules.None;
+
+    /// <summary>What holds for an entry that is appended now: if that entry commits, so does everything before it.</summary>
+    public LogRules AtEnd => _entries.Count == 0 ? Applied : Unapplied.Aggregate(Applied, static (all, e) => all.Merge(e.Rules));
+
+    /// <summary>The stream has no commands, no snapshot and no rules yet.</summary>
+    public bool IsBlank => !_hasCommands && node.Core.Snapshot is null && AtEnd.IsNone;
+
+    public bool MayHaveUnapplied => _entries.Count > 0;
+
+    /// <summary>Without entries that another leader or a snapshot has replaced.</summary>
+    public IEnumerable<(EntryId Id, LogRules Rules)> Unapplied => _entries.Where(e => node.Core.TermAt(e.Id.Index) == e.Id.Term);
+
+    /// <summary>Returns the rules that the batch adds, if any.</summary>
+    public LogRules? OnAppended(EntryBatch batch)
+    {
+        _hasCommands = _hasCommands || batch.Any(static e => e.Kind == EntryKind.Normal);
+        LogRules? rules = LogRules.Of(batch);
+        if (rules is not null)
+        {
+            _entries.Add((batch.LastId, rules));
+        }
+
+        return rules;
+    }
+
+    public void OnApplied(LogIndex index, LogRules rules)
+    {
+        Applied = rules;
+        _entries.RemoveAll(e => e.Id.Index <= index);
+    }
+
+    /// <summary>Appends rules on the leader. Not to be called from within an effect.</summary>
+    /// <returns>The new entry; null when the core takes none now.</returns>
+    public EntryId? Append(LogRules rules)
+    {
+        LogIndex before = node.Core.LastEntry.Index;
+        node.Step(new RaftInput.Propose(0, [rules.ToEntry()]));
+        return _entries is [.., var last] && last.Id.Index > before && last.Id.Term == node.Core.Term ? last.Id : null;
+    }
+}

@@ -1,0 +1,45 @@
+using System.Text.RegularExpressions;
+using RaftActors.Tests.Shared;
+using Xunit;
+
+namespace RaftActors.Node.Tests.Documents;
+
+/// <summary>The runtime's folders depend on each other only in the order that docs/ARCHITECTURE.md draws.</summary>
+public sealed class FolderOrderSpec
+{
+    private static readonly string Internal = Path.Combine(Repository.Root, "src", "RaftActors", "Internal");
+
+    private readonly List<string> _order = ReadOrder();
+
+    [Fact]
+    public void The_diagram_must_name_every_folder_once() =>
+        Assert.Equal(Directory.GetDirectories(Internal).Select(Path.GetFileName).Order(), _order.Order());
+
+    [Fact]
+    public void A_folder_must_use_only_the_folders_before_it()
+    {
+        // A sibling namespace can be named without a using directive, as in "Typed.ObjectCodec".
+        Dictionary<string, HashSet<string>> types = typeof(RaftStream).Assembly.GetTypes()
+            .Where(type => type.Namespace?.StartsWith("RaftActors.Internal.", StringComparison.Ordinal) == true)
+            .GroupBy(type => type.Namespace!.Split('.')[2])
+            .ToDictionary(folder => folder.Key, folder => folder.Select(type => type.Name.Split('`')[0]).ToHashSet());
+
+        IEnumerable<string> upward =
+            from folder in _order
+            from file in Directory.GetFiles(Path.Combine(Internal, folder), "*.cs", SearchOption.AllDirectories)
+            let code = File.ReadAllText(file)
+            from later in _order.Skip(_order.IndexOf(folder) + 1)
+            where Regex.IsMatch(code, $@"\bInternal\.{later}\b")
+                || Regex.Matches(code, $@"(?<![\w.]){later}\.(\w+)").Any(use => types[later].Contains(use.Groups[1].Value))
+            select $"{folder}/{Path.GetFileName(file)} uses {later}";
+
+        Assert.Empty(upward);
+    }
+
+    private static List<string> ReadOrder()
+    {
+        string page = File.ReadAllText(Path.Combine(Repository.Root, "docs", "ARCHITECTURE.md"));
+        string diagram = page.Split("## Folders of the runtime")[1].Split("```")[1];
+        return [.. Regex.Matches(diagram, "\"(.*)\"").SelectMany(layer => layer.Groups[1].Value.Split(", "))];
+    }
+}
