@@ -89,7 +89,8 @@ internal static class NodeRestore
         JournalInventory? inventory = JournalInventory.Of(system, settings);
         foreach (string id in inventory is null ? [] : await inventory.ReadAsync().WaitAsync(token).ConfigureAwait(false))
         {
-            if (PersistenceIds.NodeOf(id) is { IsNone: false } owner && (owner != node || !streams.ContainsKey(PersistenceIds.StreamOf(id))))
+            if (PersistenceIds.NodeOf(id) is { IsNone: false } owner
+                && (owner != node || !streams.ContainsKey(PersistenceIds.StreamOf(id))))
             {
                 throw NotEmpty($"stream {PersistenceIds.StreamOf(id)} of node {owner}");
             }

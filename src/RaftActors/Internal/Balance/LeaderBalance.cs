@@ -92,7 +92,8 @@ internal static class LeaderBalance
         public string Voters { get; } =
             string.Join(' ', known.Membership.Members.Where(m => m.Kind == MemberKind.Voter).Select(m => m.Address).Order(StringComparer.Ordinal));
 
-        public bool Hears(NodeId member, TimeSpan now) => member == link.Self || now - link.Status.Peer(member).HeardAt < link.Settings.ElectionTimeoutMin;
+        public bool Hears(NodeId member, TimeSpan now) =>
+            member == link.Self || now - link.Status.Peer(member).HeardAt < link.Settings.ElectionTimeoutMin;
 
         // Where somebody has said who is to lead, it is not for us to choose.
         public bool MayMove(TimeSpan now) =>

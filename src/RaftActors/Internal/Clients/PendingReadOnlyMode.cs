@@ -3,8 +3,8 @@ using RaftActors.Internal.Common;
 namespace RaftActors.Internal.Clients;
 
 /// <summary>
-/// Follows the switch of the mode (<see cref="PublishedStatus.IsReadOnly"/>) through the node's mailbox: what comes behind it finds the mode as
-/// it is now. Anyone who ends it early does no harm, because a node that is gone takes nothing in, and the next one knows the mode.
+/// Follows the switch of the mode (<see cref="PublishedStatus.IsReadOnly"/>) through the node's mailbox: what comes after it finds the
+/// mode as it is now. Anyone who ends it early does no harm, because a node that is gone takes nothing in, and the next one knows the mode.
 /// </summary>
 internal sealed class PendingReadOnlyMode(bool isReadOnly, bool isChange) : PendingAcknowledgement
 {

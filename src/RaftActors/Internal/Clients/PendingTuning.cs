@@ -3,8 +3,8 @@ using RaftActors.Internal.Common;
 namespace RaftActors.Internal.Clients;
 
 /// <summary>
-/// Follows changed settings (<see cref="PublishedStatus.Tuning"/>) through the node's mailbox. Anyone who ends it early does no harm: the next
-/// node begins with them.
+/// Follows changed settings (<see cref="PublishedStatus.Tuning"/>) through the node's mailbox. Anyone who ends it early does no
+/// harm: the next node begins with them.
 /// </summary>
 internal sealed class PendingTuning : PendingAcknowledgement;
 

@@ -45,7 +45,8 @@ internal sealed partial class NodeActor
         _lastRole = change;
         if (!change.Leader.IsNone && (change.Leader, change.Term) != (_link.Status.Leader?.Leader, _link.Status.Leader?.Term))
         {
-            _link.Status.Leader = new KnownLeader(change.Leader, Now, _core.Membership) { Term = change.Term, Date = _environment.Clock.Date };
+            _link.Status.Leader =
+                new KnownLeader(change.Leader, Now, _core.Membership) { Term = change.Term, Date = _environment.Clock.Date };
         }
 
         _sessionTime.OnRoleChanged(change.Role);

@@ -126,7 +126,8 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
     {
         RaftCore core = node.Core;
         _hasCaughtUp = _hasCaughtUp
-            || ((core.Role == Role.Leader || (_leaderMet && node.Core.AppliedIndex >= _leaderHad)) && core.TermAt(node.Core.AppliedIndex) == core.Term);
+            || ((core.Role == Role.Leader || (_leaderMet && core.AppliedIndex >= _leaderHad))
+                && core.TermAt(core.AppliedIndex) == core.Term);
     }
 
     private string WhyBehind() => _leaderHad > node.Core.AppliedIndex

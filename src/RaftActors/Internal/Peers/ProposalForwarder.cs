@@ -20,6 +20,8 @@ namespace RaftActors.Internal.Peers;
 internal sealed class ProposalForwarder(
     StreamLink link, NodeId peer, PeersProposals proposals, IActorRef self, IActorRef node, Action<PeerFrame> send)
 {
+    private FrameIdentity Identity => link.Status.Identity.OfStream;
+
     public static bool Handles(PeerFrameType type) => type is PeerFrameType.ForwardPropose or PeerFrameType.ForwardSessionPropose
         or PeerFrameType.ForwardReply or PeerFrameType.ForwardInquiry;
 
@@ -39,10 +41,10 @@ internal sealed class ProposalForwarder(
     }
 
     public void Forward(ForwardToPeer forward) =>
-        send(ForwardBody.Encode(forward.Proposals, forward.Term, link.Id, link.Self, peer, forward.Sessions, link.Status.Identity.OfStream));
+        send(ForwardBody.Encode(forward.Proposals, forward.Term, link.Id, link.Self, peer, forward.Sessions, Identity));
 
     public void Inquire(AskAboutForwarded ask) =>
-        send(ForwardBody.EncodeInquiry(ask.Tokens, ask.Inquiry, link.Id, link.Self, peer, link.Status.Identity.OfStream));
+        send(ForwardBody.EncodeInquiry(ask.Tokens, ask.Inquiry, link.Id, link.Self, peer, Identity));
 
     /// <summary>The peer's next proposals belong to these traces.</summary>
     public void Expect(IEnumerable<TracedWrite> traces) => proposals.Expect(traces);
@@ -62,7 +64,7 @@ internal sealed class ProposalForwarder(
     {
         while (proposals.NextFrame() is { } answers)
         {
-            send(ForwardBody.Encode(answers, Term.Zero, link.Id, link.Self, peer, identity: link.Status.Identity.OfStream));
+            send(ForwardBody.Encode(answers, Term.Zero, link.Id, link.Self, peer, identity: Identity));
             proposals.Sent(answers.Count);
         }
     }
@@ -139,7 +141,7 @@ internal sealed class ProposalForwarder(
 
         // Answers that wait for their frame go first. If none is lost, the frame only says that this member is there.
         SendAnswers();
-        send(ForwardBody.Encode(proposals.Lost(tokens), Term.Zero, link.Id, link.Self, peer, inquiry, link.Status.Identity.OfStream));
+        send(ForwardBody.Encode(proposals.Lost(tokens), Term.Zero, link.Id, link.Self, peer, inquiry, Identity));
         return null;
     }
 }

@@ -63,6 +63,8 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
+    private FrameIdentity Identity => _link.Status.Identity;
+
     private TimeSpan Now => _environment.Clock.Now;
 
     /// <summary>What a peer may make this member hold, compressed or not.</summary>
@@ -107,13 +109,13 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 Send(append.Append, (append.IsCompressed ? _can.ReadsCompressed : _can.TakesUnaddressed) ? append.Frame : null);
                 break;
             case AppendEntriesReply reply:
-                Send(PeerBody.EncodeTakesUnaddressed(reply, _link.Id, _link.Self, _peer, _link.Status.Identity, _run), FrameLane.Free);
+                Send(PeerBody.EncodeTakesUnaddressed(reply, _link.Id, _link.Self, _peer, Identity, _run), FrameLane.Free);
                 break;
             case ReplicaEnvelope envelope:
-                Send(ReplicaBody.Encode(envelope, _link.Id, _peer, _link.Status.Identity.OfStream), FrameLane.Free);
+                Send(ReplicaBody.Encode(envelope, _link.Id, _peer, Identity.OfStream), FrameLane.Free);
                 break;
             case PeerMessage peerMessage:
-                Send(PeerBody.Encode(peerMessage, _link.Id, _link.Self, _peer, _link.Status.Identity), FrameLane.Free);
+                Send(PeerBody.Encode(peerMessage, _link.Id, _link.Self, _peer, Identity), FrameLane.Free);
                 break;
             case TracedEntries traced:
                 SendTraces(traced.Entries, areEntries: true, traced.Term);
@@ -129,7 +131,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 _forwarder.Inquire(ask);
                 break;
             case SendUserMessage user:
-                Send(UserMessageBody.Encode(_nextToken++, user.Data, _link.Id, _link.Self, _peer, _link.Status.Identity.OfStream), FrameLane.Free, user);
+                Send(UserMessageBody.Encode(_nextToken++, user.Data, _link.Id, _link.Self, _peer, Identity.OfStream), FrameLane.Free, user);
                 break;
             case FlushRequests:
                 _forwarder.SendAnswers();
@@ -177,7 +179,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     {
         if (Now >= _pausedUntil)
         {
-            Send(shared ?? PeerBody.Encode(append, _link.Id, _link.Self, _peer, _link.Status.Identity, _can.ReadsCompressed), FrameLane.Append);
+            Send(shared ?? PeerBody.Encode(append, _link.Id, _link.Self, _peer, Identity, _can.ReadsCompressed), FrameLane.Append);
         }
     }
 
@@ -185,7 +187,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     {
         if (writes is not null && _can.TakesTraces && Now >= _pausedUntil)
         {
-            PeerFrame frame = TraceBody.Encode(writes, areEntries, term, _link.Id, _link.Self, _peer, _link.Status.Identity.OfStream);
+            PeerFrame frame = TraceBody.Encode(writes, areEntries, term, _link.Id, _link.Self, _peer, Identity.OfStream);
             Send(frame, areEntries ? FrameLane.Free : FrameLane.Forward);
         }
     }
@@ -243,10 +245,10 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
 
         if (!whole && !_connection.IsPeer(Sender))
         {
-            if (header.Identity is { Incarnation: not 0, Stream: var stream } identity && !stream.IsAnotherThan(_link.Status.Identity.Stream)
+            if (header.Identity is { Incarnation: not 0, Stream: var stream } identity && !stream.IsAnotherThan(Identity.Stream)
                 && _environment.Transport.AddressOf(Sender) is { } address)
             {
-                bool namesStream = stream.IsGiven && stream == _link.Status.Identity.Stream;
+                bool namesStream = stream.IsGiven && stream == Identity.Stream;
                 Context.Parent.Tell(new SpeaksFromElsewhere(_peer, address, identity.Incarnation, namesStream));
             }
 
@@ -254,10 +256,10 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
             return;
         }
 
-        if (IsOfApplication(header.Type) && header.Identity.Stream.IsAnotherThan(_link.Status.Identity.Stream))
+        if (IsOfApplication(header.Type) && header.Identity.Stream.IsAnotherThan(Identity.Stream))
         {
             // The core judges, and says, what the members themselves say to each other.
-            Refuse($"it belongs to another stream with this number, identity {header.Identity.Stream}; this one is {_link.Status.Identity.Stream}");
+            Refuse($"it belongs to another stream with this number, identity {header.Identity.Stream}; this one is {Identity.Stream}");
             return;
         }
 

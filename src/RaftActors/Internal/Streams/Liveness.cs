@@ -13,7 +13,8 @@ internal sealed class Liveness
     public IReadOnlyList<string> Faults =>
         _hasEnded ? ["the actor of all streams has ended"] : [.. _faults.Values.Order(StringComparer.Ordinal)];
 
-    public void Fail(StreamContext member, string reason) => _faults[(member.Id, member.Self)] = $"stream {member.Definition.Label}: {reason}";
+    public void Fail(StreamContext member, string reason) =>
+        _faults[(member.Id, member.Self)] = $"stream {member.Definition.Label}: {reason}";
 
     /// <summary>The member was stopped or started again on purpose.</summary>
     public void Forget(StreamContext member) => _faults.TryRemove((member.Id, member.Self), out _);

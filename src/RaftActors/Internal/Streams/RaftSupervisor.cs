@@ -207,7 +207,8 @@ internal sealed class RaftSupervisor : UntypedActor
         {
             channel.Tell(new InboundFrame(frame), Sender);
         }
-        else if (header.Source != entry.Link.Self && entry.Link.Gate.Node is { } node && MayComeFromStrangers(header.Type) && _environment.Transport.AddressOf(Sender) is { } address)
+        else if (header.Source != entry.Link.Self && entry.Link.Gate.Node is { } node && MayComeFromStrangers(header.Type)
+            && _environment.Transport.AddressOf(Sender) is { } address)
         {
             node.Tell(new StrangerFrame(header.Source, address, frame), Sender);
         }
