@@ -3,7 +3,7 @@ using RaftActors.Hosting.Tests.Operations;
 
 namespace RaftActors.Hosting.Tests.Health;
 
-/// <summary>A member starts although its newest snapshot is damaged. All settings are the defaults.</summary>
+/// <summary>A member starts, and a leader feeds its followers, although its newest snapshot is damaged. With the defaults.</summary>
 public sealed class DamagedSnapshotSpec
 {
     // More than snapshot-reserved-entries, so that a snapshot compacts the log.
@@ -62,6 +62,24 @@ public sealed class DamagedSnapshotSpec
 
         await damaged.DisposeAsync();
         Assert.Equal(total + 3, await (await cluster.StartAsync(3)).AddAsync(1));
+    }
+
+    [Fact]
+    [Trait("Tier", "Full")]
+    public async Task Leader_must_replace_the_damaged_snapshot_that_a_returning_follower_needs()
+    {
+        await using SupervisedCluster cluster = new(3);
+        await cluster.StartAllAsync();
+        await cluster[3].DisposeAsync();
+        long total = await AddManyAsync(cluster[1]);
+
+        // With the other follower stopped, nothing more is committed until node 3 has the snapshot.
+        int leader = (int)(await cluster[1].Stream.GetStatusAsync()).Leader.Value;
+        await cluster[3 - leader].DisposeAsync();
+        Assert.IsType<SnapshotCompleted>(await cluster[leader].Stream.TakeSnapshotAsync());
+        DamageNewest(cluster.DataOf(leader));
+
+        Assert.Equal(total + 1, await (await cluster.StartAsync(3)).AddAsync(1));
     }
 
     private static async Task<long> AddManyAsync(SupervisedNode node)
