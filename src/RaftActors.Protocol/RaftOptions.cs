@@ -7,6 +7,7 @@ namespace RaftActors.Protocol;
 public sealed record RaftOptions
 {
     internal const int DefaultReservedEntries = 10_000;
+    internal const long DefaultReservedBytes = 16 << 20;
 
     /// <summary>This member.</summary>
     public required NodeId Self { get; init; }
@@ -164,7 +165,7 @@ public sealed record RaftOptions
     /// <summary>
     /// Bytes of those entries, unless the snapshot itself is larger: a peer gets what is less to send. Batches are not cut, so the oldest one may exceed it.
     /// </summary>
-    public long ReservedBytes { get; init; } = 16 << 20;
+    public long ReservedBytes { get; init; } = DefaultReservedBytes;
 
     /// <summary>How many bytes of its log a leader keeps at the most, beyond <see cref="ReservedEntries"/>, for members that get a snapshot or catch up behind one.</summary>
     public long ReservedBytesForPeers { get; init; } = 1L << 30;

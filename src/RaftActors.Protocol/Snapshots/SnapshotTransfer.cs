@@ -45,7 +45,7 @@ internal sealed class SnapshotTransfer
     /// A reserve below the default asks for a small log instead.
     /// </summary>
     private LogIndex NeededAsFallback(LogIndex target) =>
-        _state.Options.ReservedEntries >= RaftOptions.DefaultReservedEntries
+        _state.Options is { ReservedEntries: >= RaftOptions.DefaultReservedEntries, ReservedBytes: >= RaftOptions.DefaultReservedBytes }
         && !_state.Membership.Members.Any(m => m.Id != _state.Self && m.Kind == MemberKind.Voter)
             ? LogIndex.Min(target, _state.Snapshot?.Last.Index ?? LogIndex.Zero)
             : target;
