@@ -35,6 +35,7 @@ public sealed class InterruptedStartSpec : IDisposable
     public Task Hosted_application_must_exit_with_0() => MustExitAsync(() => Programs.Start(
         _folder.Path,
         "RaftActors.Hosting.Tests.dll",
+        nameof(StalledApplication),
         "--urls=http://127.0.0.1:0",
         "--Raft:NodeId=1",
         $"--Raft:Nodes:1=127.0.0.1:{_port}",

@@ -17,9 +17,9 @@ internal static class ShopProgram
     public const string Stock = "stock";
     public const string Orders = "orders";
 
-    public static string[] Command { get; } = ["dotnet", typeof(ShopProgram).Assembly.Location];
+    public static string[] Command { get; } = ["dotnet", typeof(ShopProgram).Assembly.Location, nameof(ShopProgram)];
 
-    public static async Task Main()
+    public static async Task RunAsync()
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         IConfigurationRoot settings = new ConfigurationBuilder().AddJsonFile(Path.GetFullPath("appsettings.json")).Build();

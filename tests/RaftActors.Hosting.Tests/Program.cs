@@ -1,0 +1,15 @@
+using RaftActors.Hosting.Tests.Health;
+using RaftActors.Hosting.Tests.Operations;
+
+namespace RaftActors.Hosting.Tests;
+
+/// <summary>The applications that tests run as processes of their own. The first argument chooses one.</summary>
+internal static class Program
+{
+    public static Task Main(string[] args) => args switch
+    {
+        [nameof(ShopProgram)] => ShopProgram.RunAsync(),
+        [nameof(StalledApplication), .. var rest] => StalledApplication.RunAsync(rest),
+        _ => throw new ArgumentException($"Name {nameof(ShopProgram)} or {nameof(StalledApplication)}.", nameof(args)),
+    };
+}
