@@ -108,11 +108,19 @@ public sealed class LocalClusterSnapshotSpec
             cluster.RotSnapshot(victim);
         }
 
+        cluster.Isolate(victim);
         cluster.Restart(victim);
         cluster.Advance(TimeSpan.FromSeconds(1));
         StreamStatus status = cluster.Status(victim);
-        Assert.Equal(StreamHealth.Failed, status.Health);
-        Assert.Contains("snapshot", status.FailureReason, StringComparison.Ordinal);
+        Assert.Equal((StreamHealth.CatchingUp, false), (status.Health, status.IsReady));
+        Assert.Contains("snapshot", status.HealthReason, StringComparison.Ordinal);
+        Assert.Equal(0, cluster.StateMachine<SumStateMachine>(victim).Loads);
+
+        // It gets the state from the leader instead.
+        cluster.HealNetwork();
+        cluster.Advance(TimeSpan.FromSeconds(5));
+        Assert.True(cluster.Status(victim).IsReady);
+        Assert.Equal(100, cluster.StateMachine<SumStateMachine>(victim).Sum);
         Assert.Equal(0, cluster.ForeignWork);
     }
 
