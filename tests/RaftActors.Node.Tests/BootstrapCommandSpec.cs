@@ -22,7 +22,7 @@ public sealed class BootstrapCommandSpec : IDisposable
         string state = State(applied: 41, hash: 0x1234_5678_9abc_def0);
         (int code, string output, string errors) = await Run.ToEndAsync("bootstrap", "--config", config, "--stream", "1", "--state", state, "--last-index", "100");
         Assert.True(code == ExitCode.Ok, output + errors);
-        Assert.Contains("stream 1 is prepared on node 1: the log begins behind entry 100", output, StringComparison.Ordinal);
+        Assert.Contains("stream 1 is prepared on node 1: the log starts after entry 100", output, StringComparison.Ordinal);
 
         (code, _, errors) = await Run.ToEndAsync("bootstrap", "--config", config, "--stream", "1", "--state", state, "--last-index", "100");
         Assert.Equal(ExitCode.Storage, code);

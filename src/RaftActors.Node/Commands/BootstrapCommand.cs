@@ -16,7 +16,7 @@ internal static class BootstrapCommand
         Option<string> system = new("--system") { Description = "Name of the ActorSystem, as for raftactors node.", DefaultValueFactory = _ => "raftactors" };
         Option<string> stream = StreamOption.Create(description: "The name or id of a stream in raft-actors.streams.");
         Option<string?> state = new("--state") { Description = "A file with the state to begin with: what the stream's state machine saves in a snapshot." };
-        Option<long> lastIndex = new("--last-index") { Description = "How many entries that state stands for; the log begins behind them. The same for all members." };
+        Option<long> lastIndex = new("--last-index") { Description = "How many entries that state stands for; the log starts after them. The same for all members." };
         Command command = new("bootstrap", "Prepare the empty storage of a node that does not run: the stream begins with a given state and membership. To be done for every member, or for one that begins alone.")
         {
             config, nodeId, system, stream, state, lastIndex,
@@ -63,7 +63,7 @@ internal static class BootstrapCommand
 
             string begins = state is null
                 ? "the log begins with its membership"
-                : string.Create(CultureInfo.InvariantCulture, $"the log begins behind entry {last}, with the state of {state.Name} ({state.Length} bytes)");
+                : string.Create(CultureInfo.InvariantCulture, $"the log starts after entry {last}, with the state of {state.Name} ({state.Length} bytes)");
             await Console.Out.WriteLineAsync($"stream {stream} is prepared on node {config.GetString("raft-actors.node-id")}: {begins}.").ConfigureAwait(false);
             await Console.Out.WriteLineAsync("Prepare every other member with the same options before any of them starts; a member that is started empty could be elected, and the state would be lost.").ConfigureAwait(false);
             return ExitCode.Ok;

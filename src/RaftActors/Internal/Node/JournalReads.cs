@@ -38,7 +38,7 @@ internal sealed class JournalReads(INode node, IActorRef journal)
         else if (request.Index <= core.LogBase.Index)
         {
             request.Answer(new CommittedEntryUnavailable(
-                $"entry {request.Index} is compacted: the log begins behind {core.LogBase.Index}"));
+                $"entry {request.Index} is compacted: the log starts after {core.LogBase.Index}"));
         }
         else if (core.BatchAt(request.Index) is { } batch)
         {

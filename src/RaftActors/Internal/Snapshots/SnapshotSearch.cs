@@ -42,13 +42,13 @@ internal static class SnapshotSearch
         }
         catch (Exception e)
         {
-            return new NoUsableSnapshot($"the log begins behind {compaction.Base}, and the snapshot store cannot be read: {e.Message}", e);
+            return new NoUsableSnapshot($"the log starts after {compaction.Base}, and the snapshot store cannot be read: {e.Message}", e);
         }
     }
 
     /// <summary>The refusal of a start, with what the operator can do.</summary>
     public static NoUsableSnapshot Unusable(LogCompacted compaction, string why) => new(
-        $"the log begins behind {compaction.Base}, and no snapshot that covers what is missing can be used: {why}. "
+        $"the log starts after {compaction.Base}, and no snapshot that covers what is missing can be used: {why}. "
         + "Restore the journal and the snapshots from the same copy, or remove this member and add it again as a new one",
         null);
 
