@@ -33,6 +33,15 @@ public sealed class LeadershipSpec
     }
 
     [Fact]
+    public void Election_that_is_requested_before_the_first_write_is_durable_takes_place()
+    {
+        using VirtualCluster cluster = new("manual-election = on", members: 1);
+        VirtualNode node = cluster.Nodes.Single();
+        cluster.Wait(node.Stream.TriggerElectionAsync());
+        node.Until(s => s is { Role: Role.Leader, IsReady: true });
+    }
+
+    [Fact]
     public void Elections_calm_down_when_no_voter_can_serve()
     {
         using VirtualCluster cluster = new(prepare: machine => machine.FailOn = "fatal");

@@ -49,6 +49,12 @@ internal sealed partial class NodeActor
                 new KnownLeader(change.Leader, Now, _core.Membership) { Term = change.Term, Date = _environment.Clock.Date };
         }
 
+        if (_isElectionRequested)
+        {
+            _isElectionRequested = false;
+            Step(new RaftInput.Campaign());
+        }
+
         _sessionTime.OnRoleChanged(change.Role);
         LogLines.RoleChanged(_log, _link.Id, Me, change);
         bool takesCare = change.Role == Role.Leader && _core.IsCaretaker;

@@ -16,6 +16,7 @@ internal sealed partial class NodeActor
     private readonly TimerLag _timerLag = new();
     private readonly TimeSpan _sweepEvery;
     private bool _isSweepDue;
+    private bool _isElectionRequested;
 
     private void Serve(ClientRequest request)
     {
@@ -39,6 +40,11 @@ internal sealed partial class NodeActor
                 break;
             case PendingEntryRead entry:
                 _journalReads.Take(entry);
+                break;
+            case PendingElection election when _lastRole is null:
+                // The core ignores it until its incarnation is on disk, which is when it announces its first role.
+                _isElectionRequested = true;
+                election.Done();
                 break;
             case PendingSnapshot snapshot:
                 _snapshots.Take(snapshot);
