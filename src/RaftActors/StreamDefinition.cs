@@ -50,6 +50,9 @@ public sealed record StreamDefinition
     /// <summary>What messages call the stream.</summary>
     internal string Label => string.IsNullOrEmpty(Name) ? Id.ToString() : Name;
 
+    /// <summary>The catalog that placed this replica here; null for a stream that the application starts itself.</summary>
+    internal string? Catalog { get; init; }
+
     /// <summary>Overrides of <c>raft-actors.stream-defaults</c> for this stream; null for none.</summary>
     public Config? Settings { get; init; }
 

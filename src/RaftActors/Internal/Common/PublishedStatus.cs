@@ -19,6 +19,9 @@ internal sealed class PublishedStatus(StreamContext stream)
         set => _leader = value;
     }
 
+    /// <summary>The term in which this member leads and serves.</summary>
+    public LeaderTerm Leading { get; } = new(stream);
+
     /// <summary>What the frames of this member say about itself. Set by the node before it sends anything.</summary>
     public FrameIdentity Identity { get; set; }
 

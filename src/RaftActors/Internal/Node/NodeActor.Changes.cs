@@ -43,6 +43,7 @@ internal sealed partial class NodeActor
         }
 
         _lastRole = change;
+        _link.Status.Leading.SetElected(change.Role == Role.Leader ? change.Term : Term.Zero, Context.System.EventStream);
         if (!change.Leader.IsNone && (change.Leader, change.Term) != (_link.Status.Leader?.Leader, _link.Status.Leader?.Term))
         {
             _link.Status.Leader =

@@ -158,6 +158,7 @@ internal sealed partial class NodeActor
     {
         _isEnding = true;
         _inputs.Clear();
+        _link.Status.Leading.SetElected(Term.Zero, Context.System.EventStream);
         _link.Gate.Close(Self, reason, code);
         AbandonOpen(reason, code);
         Timers.Cancel(SweepKey);

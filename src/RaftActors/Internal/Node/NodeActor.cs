@@ -179,6 +179,7 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
     {
         (string reason, RefusalCode code) = RequestGate.Closed;
         _link.Gate.Close(Self, reason, code);
+        _link.Status.Leading.SetElected(Term.Zero, Context.System.EventStream);
         _environment.Quiescence.Tell(new MemberResumes(_link, Self));
         AbandonOpen(reason, code);
     }

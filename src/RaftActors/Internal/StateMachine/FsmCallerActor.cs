@@ -45,7 +45,7 @@ internal sealed partial class FsmCallerActor : UntypedActor
         _clock = environment.Clock;
         _callbacks = new CallbackWatch(link, environment.Clock);
         _observer = new ObserverCalls(definition, _log, Context.System.Scheduler);
-        _leadership = new LeadershipCalls(definition.NodeId, _observer);
+        _leadership = new LeadershipCalls(definition.NodeId, _observer, link.Status.Leading, Context.System.EventStream);
     }
 
     public static Props Props(StreamLink link, NodeEnvironment environment) =>

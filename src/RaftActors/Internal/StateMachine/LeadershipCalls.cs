@@ -1,9 +1,12 @@
+using Akka.Event;
+using RaftActors.Internal.Common;
+
 namespace RaftActors.Internal.StateMachine;
 
 /// <summary>
 /// Tells the state machine and the observer who leads. What the state machine was told to begin, leading or following, it is told to end.
 /// </summary>
-internal sealed class LeadershipCalls(NodeId self, ObserverCalls observer)
+internal sealed class LeadershipCalls(NodeId self, ObserverCalls observer, LeaderTerm published, EventStream events)
 {
     private Term? _leading;
     private (NodeId Leader, Term Term)? _following;
@@ -41,6 +44,7 @@ internal sealed class LeadershipCalls(NodeId self, ObserverCalls observer)
             _leading = term;
             machine.OnLeaderStart(term);
             observer.Call(o => o.OnLeaderStart(term));
+            published.SetApplied(term, events);
         }
     }
 
@@ -52,6 +56,7 @@ internal sealed class LeadershipCalls(NodeId self, ObserverCalls observer)
         if (_leading is { } led)
         {
             _leading = null;
+            published.SetApplied(Term.Zero, events);
             observer.Call(o => o.OnLeaderStop(led));
             lastCall(machine => machine.OnLeaderStop(led, reason));
         }
@@ -68,6 +73,7 @@ internal sealed class LeadershipCalls(NodeId self, ObserverCalls observer)
         if (_leading is { } led && (Now.Role != Role.Leader || Now.Term != led))
         {
             _leading = null;
+            published.SetApplied(Term.Zero, events);
             observer.Call(o => o.OnLeaderStop(led));
             machine.OnLeaderStop(led, Now.Reason);
         }

@@ -1,0 +1,34 @@
+using Akka.Actor;
+
+namespace RaftActors.Hosting;
+
+/// <summary>What an <see cref="ILeaderService"/> leads.</summary>
+public sealed class LeaderContext
+{
+    private readonly ActorSystem _system;
+
+    internal LeaderContext(ActorSystem system, RaftStream stream, Term term)
+    {
+        _system = system;
+        Stream = stream;
+        Term = term;
+        Name = stream.Definition.Catalog is { } catalog ? stream.Definition.Label[(catalog.Length + 1)..] : stream.Definition.Label;
+    }
+
+    /// <summary>The stream's name; for a stream of a catalog, its name in the catalog.</summary>
+    public string Name { get; }
+
+    /// <summary>
+    /// The fencing token. Every later leader of the stream has a higher one. A former leader may not know yet that it was replaced, so
+    /// an outside resource must refuse a term below the highest that it has seen.
+    /// </summary>
+    public Term Term { get; }
+
+    /// <summary>This node's member of the stream.</summary>
+    public RaftStream Stream { get; }
+
+    /// <summary>The same member with typed commands and queries.</summary>
+    /// <typeparam name="TCommand">The base type of all commands.</typeparam>
+    public RaftStream<TCommand> Typed<TCommand>()
+        where TCommand : notnull => Stream.Typed<TCommand>(_system);
+}

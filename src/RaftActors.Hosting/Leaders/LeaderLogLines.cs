@@ -1,0 +1,24 @@
+using Akka.Event;
+
+namespace RaftActors.Hosting.Leaders;
+
+/// <summary>The log lines about leader-only services.</summary>
+internal static class LeaderLogLines
+{
+    public static void NoSuchStream(ILoggingAdapter log, string service, string name) =>
+        log.Event(630).Warning(
+            "The leader service {Service} waits for a stream or catalog named '{StreamName}', which this node does not run.",
+            service, name);
+
+    public static void Failed(ILoggingAdapter log, Exception cause, string service, LeaderContext leader, TimeSpan backoff) =>
+        log.Event(631).Error(
+            cause,
+            "Stream {StreamName}: the leader service {Service} failed in term {Term}. If this node still leads, it restarts in {Backoff}.",
+            leader.Stream.Definition.Label, service, leader.Term, backoff);
+
+    public static void IgnoresCancellation(ILoggingAdapter log, string service, LeaderContext leader, TimeSpan time) =>
+        log.Event(632).Warning(
+            "Stream {StreamName}: the leader service {Service} of term {Term} still runs {Time} after it was cancelled. "
+            + "It must observe its cancellation token; it is not started again on this node until it has ended.",
+            leader.Stream.Definition.Label, service, leader.Term, time);
+}
