@@ -325,7 +325,7 @@ public sealed partial class RaftCore
                 break;
 
             case RaftInput.SnapshotTaken taken:
-                _snapshots.OnTaken(taken.Snapshot, taken.Bytes);
+                _snapshots.OnTaken(taken);
                 _leader.Feed.OnSnapshotTaken();
                 break;
 

@@ -100,4 +100,7 @@ public enum RefusalCode : byte
 
     /// <summary>The command needs a version that not every member runs yet. It can be proposed again after the upgrade.</summary>
     VersionNotEffective = 12,
+
+    /// <summary>The idempotency key was already used with another command. This command was not applied.</summary>
+    IdempotencyKeyReused = 13,
 }

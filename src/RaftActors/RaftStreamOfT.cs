@@ -7,7 +7,7 @@ namespace RaftActors;
 /// <summary>A stream of typed commands on this node, for clients. Thread-safe and cheap. Made by <see cref="TypedStreams"/>.</summary>
 /// <typeparam name="TCommand">The base type of all commands.</typeparam>
 /// <typeparam name="TResult">What a command answers.</typeparam>
-public class RaftStream<TCommand, TResult>
+public partial class RaftStream<TCommand, TResult>
     where TCommand : notnull
 {
     private readonly ObjectCodec _codec;

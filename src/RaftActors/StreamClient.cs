@@ -9,7 +9,8 @@ namespace RaftActors;
 /// repeats what got no answer through a session, so that each command is applied once.
 /// </summary>
 /// <remarks>
-/// Tell it a command, or a <see cref="StreamQuery"/>. The sender gets the result (<see cref="Akka.Done"/> for null), or a
+/// Tell it a command, an <see cref="IdempotentCommand"/> or a <see cref="StreamQuery"/>. The sender gets the result
+/// (<see cref="Akka.Done"/> for null), or a
 /// <see cref="Status.Failure"/> with a <see cref="CommandRejectedException"/>, <see cref="ProposalFailedException"/> or
 /// <see cref="QueryFailedException"/>, which <c>Ask</c> throws. Who waits for each answer before the next command has them applied in that
 /// order; commands that are under way together may overtake each other.

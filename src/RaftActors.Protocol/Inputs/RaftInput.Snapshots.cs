@@ -11,6 +11,12 @@ public abstract partial record RaftInput
     {
         /// <summary>Its size; 0 when that is not known.</summary>
         public long Bytes { get; init; }
+
+        /// <summary>The log is kept after each of these indexes, unless that is more than <see cref="MaxReaderLag"/>.</summary>
+        public IReadOnlyList<LogIndex>? Readers { get; init; }
+
+        /// <summary>How many bytes of log may be kept for a reader.</summary>
+        public long MaxReaderLag { get; init; }
     }
 
     /// <summary>

@@ -20,10 +20,9 @@ internal sealed class SnapshotTransfer
     }
 
     /// <summary>A snapshot of this member's state machine is on disk. The log keeps a reserve behind it, for peers that are a little slow.</summary>
-    /// <param name="snapshot">What it stands for.</param>
-    /// <param name="bytes">Its size; 0 when that is not known.</param>
-    public void OnTaken(SnapshotInfo snapshot, long bytes)
+    public void OnTaken(RaftInput.SnapshotTaken taken)
     {
+        (SnapshotInfo snapshot, long bytes) = (taken.Snapshot, taken.Bytes);
         bool isNew = snapshot.Last.Index > (_state.Snapshot?.Last.Index ?? LogIndex.Zero) && snapshot.Last.Index > _state.Log.Base.Index;
         if (!isNew)
         {
@@ -36,6 +35,14 @@ internal sealed class SnapshotTransfer
         LogIndex byCount = new(Math.Max(0, snapshot.Last.Index.Value - _state.Options.ReservedEntries));
         LogIndex byBytes = _state.Log.FirstWithin(snapshot.Last.Index, Math.Max(bytes, _state.Options.ReservedBytes));
         LogIndex target = NeededAsFallback(NeededByPeers(LogIndex.Max(byCount, byBytes)));
+        foreach (LogIndex reader in taken.Readers ?? [])
+        {
+            if (reader < target && reader >= _state.Log.Base.Index && _state.Log.BytesBehind(reader) <= taken.MaxReaderLag)
+            {
+                target = reader;
+            }
+        }
+
         EntryId newBase = _state.Log.IdAt(LogIndex.Max(_state.Log.BoundaryUpTo(target), _state.Log.Base.Index));
         _state.Persist(_state.Compaction(snapshot, newBase, _state.Log.Last));
     }

@@ -1,3 +1,4 @@
+using RaftActors.Internal.Versions;
 using RaftActors.TestKit.Local;
 
 namespace RaftActors.TestKit;
@@ -138,7 +139,8 @@ public sealed partial class LocalCluster
     internal void OnApplied(MemberRun run, in CommittedEntry entry)
     {
         LocalMember member = run.Member;
-        ulong digest = Digest(entry.Data.Span);
+        bool isStamped = _options.TypedStateMachine is not null && CommandEnvelope.IsPresent(entry.Data.Span);
+        ulong digest = Digest(isStamped ? CommandEnvelope.WithoutStamp(entry.Data.Span) : entry.Data.Span);
         Note(member.Id, $"applied {entry.Index} of term {entry.Term}");
         if (entry.Index <= member.LastApplied)
         {

@@ -21,6 +21,18 @@ public sealed partial class LocalCluster
     /// </summary>
     public long ForeignWork => Volatile.Read(ref _foreign);
 
+    /// <summary>The date on a correct clock: the start of the year 2000 in UTC, plus <see cref="Now"/>.</summary>
+    public DateTimeOffset Date => new DateTimeOffset(2000, 1, 1, 0, 0, 0, TimeSpan.Zero) + Now;
+
+    /// <summary>Sets a member's clock wrong, or right again, also for its later starts. Its timeouts are not affected.</summary>
+    /// <param name="member">The member.</param>
+    /// <param name="offset">How far its date is ahead of <see cref="Date"/> from now on; negative for behind.</param>
+    public void SetClockOffset(NodeId member, TimeSpan offset)
+    {
+        MemberOf(member).ClockOffset = offset;
+        Note(member, $"clock offset {offset}");
+    }
+
     /// <summary>Lets time pass.</summary>
     /// <param name="time">How much.</param>
     public void Advance(TimeSpan time)

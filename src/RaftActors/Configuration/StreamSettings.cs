@@ -303,6 +303,22 @@ public sealed record StreamSettings
     [Setting(IsSize = true, Least = 0, Most = 1 << 30)]
     public required int MaxSessionResultBytes { get; init; }
 
+    /// <summary><c>idempotency-key-retention</c>.</summary>
+    [Setting]
+    public TimeSpan IdempotencyKeyRetention { get; init; }
+
+    /// <summary><c>max-idempotency-bytes</c>.</summary>
+    [Setting(IsSize = true, Most = 1 << 29)]
+    public long MaxIdempotencyBytes { get; init; }
+
+    /// <summary><c>max-timer-bytes</c>.</summary>
+    [Setting(IsSize = true, Most = 1 << 29)]
+    public long MaxTimerBytes { get; init; }
+
+    /// <summary><c>snapshot-reserved-for-readers</c>.</summary>
+    [Setting(IsSize = true, Least = 0)]
+    public long SnapshotReservedForReaders { get; init; }
+
     /// <summary>
     /// The longest that a client's request stays unanswered when there is nobody who could serve it: two elections in a row may fail.
     /// </summary>

@@ -11,6 +11,9 @@ internal sealed class LocalMember(NodeId id, LocalJournalStore store)
 
     public bool Paused { get; set; }
 
+    /// <summary>How far its date is ahead of the cluster's.</summary>
+    public TimeSpan ClockOffset { get; set; }
+
     public Role Role { get; set; }
 
     public Term Term { get; set; }

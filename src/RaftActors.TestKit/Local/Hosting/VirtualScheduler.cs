@@ -8,7 +8,6 @@ namespace RaftActors.TestKit.Local;
 /// <summary>Named as <c>akka.scheduler.implementation</c>: the members' time is the cluster's, which moves only when a test moves it.</summary>
 internal sealed class VirtualScheduler : SchedulerBase, IDateTimeOffsetNowTimeProvider
 {
-    private static readonly DateTimeOffset Epoch = new(2000, 1, 1, 0, 0, 0, TimeSpan.Zero);
     private readonly MemberRun _run;
     private readonly Timeline _timeline;
 
@@ -23,7 +22,7 @@ internal sealed class VirtualScheduler : SchedulerBase, IDateTimeOffsetNowTimePr
 
     public override TimeSpan HighResMonotonicClock => _timeline.Now;
 
-    protected override DateTimeOffset TimeNow => Epoch + _timeline.Now;
+    protected override DateTimeOffset TimeNow => _run.Cluster.Date + _run.Member.ClockOffset;
 
     protected override void InternalScheduleTellOnce(TimeSpan delay, ICanTell receiver, object message, IActorRef sender, ICancelable? cancelable) =>
         Plan(delay, () => receiver.Tell(message, sender), cancelable);

@@ -17,8 +17,12 @@ internal sealed class JournalReads(INode node, IActorRef journal)
 
     private const int MaxOpenClientReads = 64;
 
+    // The journal also serves the writes.
+    private const int MaxOpenPageReads = 4;
+
     // The core's tickets are above 0, those of clients below.
     private readonly Dictionary<long, PendingEntryRead> _clientReads = [];
+    private readonly Dictionary<long, (PendingCommandPage Request, Action<IReadOnlyList<EntryBatch>> OnRead)> _pageReads = [];
     private readonly Dictionary<NodeId, LogIndex> _reported = [];
     private long _clientTicket;
     private long _mismatches;
@@ -56,6 +60,29 @@ internal sealed class JournalReads(INode node, IActorRef journal)
         }
     }
 
+    /// <summary>A subscription needs entries that are no longer in memory.</summary>
+    public void ReadPage(PendingCommandPage request, LogIndex last, long maxBytes, Action<IReadOnlyList<EntryBatch>> onRead)
+    {
+        if (_pageReads.Count >= MaxOpenPageReads || last <= request.After)
+        {
+            request.Answer(new PendingCommandPage.TryAgain());
+            return;
+        }
+
+        _pageReads.Add(--_clientTicket, (request, onRead));
+        journal.Tell(new ReadJournal(_clientTicket, NodeId.None, request.After.Next, last, maxBytes));
+    }
+
+    public void AbandonPages()
+    {
+        foreach ((PendingCommandPage request, _) in _pageReads.Values)
+        {
+            request.Answer(new PendingCommandPage.TryAgain());
+        }
+
+        _pageReads.Clear();
+    }
+
     public void OnRead(JournalRead read)
     {
         if (read.Ticket < 0)
@@ -63,6 +90,10 @@ internal sealed class JournalReads(INode node, IActorRef journal)
             if (_clientReads.Remove(read.Ticket, out PendingEntryRead? request))
             {
                 Answer(request, read.Batches[0]);
+            }
+            else if (_pageReads.Remove(read.Ticket, out var page))
+            {
+                page.OnRead(read.Batches);
             }
 
             return;
@@ -82,6 +113,13 @@ internal sealed class JournalReads(INode node, IActorRef journal)
 
     public void OnFailed(JournalReadFailed failed)
     {
+        if (_pageReads.Remove(failed.Ticket, out var page))
+        {
+            // A compaction may have overtaken the read; the next attempt tells.
+            page.Request.Answer(new PendingCommandPage.Failed(failed.Reason, MayPass: true));
+            return;
+        }
+
         // The core asks again for as long as a peer needs the entries.
         if (failed.For.IsNone || _reported.GetValueOrDefault(failed.For) != failed.First)
         {

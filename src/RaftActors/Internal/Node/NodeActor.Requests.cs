@@ -144,6 +144,7 @@ internal sealed partial class NodeActor
     {
         _openProposals.Clear(request => request.Abandon(reason, code));
         _openRequests.Clear(request => request.Abandon(reason, code));
+        _pages.Abandon();
     }
 
     private void Take(PendingStatus request)

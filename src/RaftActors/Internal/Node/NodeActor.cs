@@ -59,6 +59,7 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
     private readonly UnreadableStorage _unreadable;
     private readonly OperatorRequests _operators;
     private readonly ReplicaOversight _replicas;
+    private readonly CommandPages _pages;
 
     /// <summary>Null when the node has started.</summary>
     private NodeStart? _start;
@@ -98,10 +99,12 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
         _proposals = new Proposals(this, _openProposals, _applying, _channels, _forwarded, _sessionTime, _traces, isWatched);
         _reads = new Reads(this, _health, _applying, _stateMachine);
         _commitNotice = new CommitNotice(this);
-        _snapshots = new SnapshotSchedule(this, _applying, _stateMachine, _snapshotActor, storage, environment.Randomness);
+        MachineTraits machine = new();
+        _pages = new CommandPages(this, _applying, machine, _journalReads);
+        _snapshots = new SnapshotSchedule(this, _applying, _stateMachine, _snapshotActor, storage, environment.Randomness, machine);
         _unreadable = new UnreadableStorage(this, _snapshots);
         _operators = new OperatorRequests(this, _channels, _snapshots);
-        _replicas = new ReplicaOversight(this, Self, _stateMachine, _channels, _applying, _snapshots, storage);
+        _replicas = new ReplicaOversight(this, Self, _stateMachine, _channels, _applying, _snapshots, storage, machine, environment.Clock);
         _proposals.Gate = _replicas.Gate;
         _sweepEvery = TimeSpan.FromMilliseconds(Math.Clamp(link.Settings.ClientTimeout.TotalMilliseconds / 50, 10, 100));
 
@@ -301,6 +304,13 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
             return;
         }
 
+        if (request is PendingCommandPage page)
+        {
+            // It may wait for days, and must neither keep the sweep running nor delay a stop.
+            _pages.Take(page);
+            return;
+        }
+
         EnsureSweep();
         if (request is not PendingProposal proposal)
         {
@@ -452,6 +462,12 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
         _health.OnApplied();
         _snapshots.TakeWhenDue();
         _commitNotice.OnApplied();
+        _pages.OnApplied();
+        _replicas.OnApplied();
+        if (_replicas.Gate.IsHolding)
+        {
+            QueueFlush();
+        }
     }
 
     private IActorRef Start(Props props, string name) => Context.Watch(Context.ActorOf(props, name));

@@ -71,6 +71,10 @@ internal sealed class Proposals(
             if (node.Core.Role == Role.Leader)
             {
                 Propose();
+                if (Gate?.IsHolding == true)
+                {
+                    return;
+                }
             }
             else if (channels.Actors.TryGetValue(leader, out IActorRef? channel) && channels.IsReachable(leader))
             {
@@ -171,7 +175,7 @@ internal sealed class Proposals(
         while (_batch.Count < most && open.PeekArrived() is { } next)
         {
             bool isFull = bytes + next.Data.Length > node.Link.Settings.MaxBatchBytes;
-            if (_batch.Count > 0 && (isFull || next.ExpectedTerm != _batch[0].ExpectedTerm))
+            if ((_batch.Count > 0 && (isFull || next.ExpectedTerm != _batch[0].ExpectedTerm)) || Gate?.Holds(next) == true)
             {
                 break;
             }
@@ -188,8 +192,9 @@ internal sealed class Proposals(
             else if (next.TryTake())
             {
                 _batch.Add(next);
-                entries.Add(sessions.Stamp(next.ToEntry()));
-                bytes += next.Data.Length;
+                ProposedEntry entry = sessions.Stamp(next.ToEntry());
+                entries.Add(entry = Gate?.Stamp(entry) ?? entry);
+                bytes += entry.Data.Length;
             }
         }
 

@@ -14,7 +14,13 @@ namespace RaftActors.Internal.NodeParts;
 /// snapshot, and the journal records the log's new beginning; each reports here.
 /// </summary>
 internal sealed class SnapshotSchedule(
-    INode node, Applying applying, IActorRef stateMachine, IActorRef snapshots, Lazy<SnapshotStorage> storage, RaftRandomness randomness)
+    INode node,
+    Applying applying,
+    IActorRef stateMachine,
+    IActorRef snapshots,
+    Lazy<SnapshotStorage> storage,
+    RaftRandomness randomness,
+    MachineTraits machine)
 {
     private static readonly object IntervalKey = new();
     private static readonly object RetryKey = new();
@@ -279,10 +285,27 @@ internal sealed class SnapshotSchedule(
         _previous = Newest;
         _underWay = onDisk.Info.Last.Index;
         _stateBytes = onDisk.Bytes;
-        node.Step(new RaftInput.SnapshotTaken(onDisk.Info) { Bytes = onDisk.Bytes });
+        Compact(onDisk);
         if (node.Core.Snapshot?.Last != onDisk.Info.Last)
         {
             End(new SnapshotFailed("the leader's snapshot came first"));
+        }
+    }
+
+    /// <summary>Lets the log drop what the snapshot covers and no named reader needs.</summary>
+    private void Compact(SnapshotOnDisk onDisk)
+    {
+        long before = node.Core.LogBase.Index.Value;
+        KeyValuePair<string, long>[] readers = [.. machine.Tables?.Readers.Where(r => r.Value >= before) ?? []];
+        node.Step(new RaftInput.SnapshotTaken(onDisk.Info)
+        {
+            Bytes = onDisk.Bytes,
+            Readers = readers.Length == 0 ? null : [.. readers.Select(r => new LogIndex(r.Value))],
+            MaxReaderLag = Settings.SnapshotReservedForReaders,
+        });
+        foreach ((string name, long position) in readers.Where(r => r.Value < node.Core.LogBase.Index.Value))
+        {
+            TableLogLines.ReaderLeftBehind(node.Log, node.Link.Id, node.Link.Self, name, position);
         }
     }
 
@@ -315,6 +338,7 @@ internal sealed class SnapshotSchedule(
     {
         LogIndex index = compaction.Snapshot.Last.Index;
         IsNewestUnusable = false;
+        machine.Tables?.Ineffective.ForgetUpTo(compaction.Base.Index);
         _keptFrom = _previous > LogIndex.Zero && _previous >= compaction.Base.Index ? _previous : index;
         Prune();
         if (index != _underWay)

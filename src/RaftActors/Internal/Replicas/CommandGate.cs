@@ -10,7 +10,8 @@ namespace RaftActors.Internal.Replicas;
 /// Keeps commands that some member could not apply out of the log. Clients always encode the current typed format; while the stream has a
 /// member of release 0.2.0, commands are converted here.
 /// </summary>
-internal sealed class CommandGate(INode node, RuleEntries rules, VersionRaising raising, Applying applying, MachineTraits machine)
+internal sealed class CommandGate(
+    INode node, RuleEntries rules, VersionRaising raising, LeaderTime time, Applying applying, MachineTraits machine)
 {
     private TimeSpan _leaderKnownAt;
     private Term _polledIn;
@@ -47,6 +48,14 @@ internal sealed class CommandGate(INode node, RuleEntries rules, VersionRaising 
         return !IsHolding;
     }
 
+    /// <summary>On the leader: true if the proposal needs the replicated time, and has to stay queued until that is known.</summary>
+    public bool Holds(PendingProposal proposal) =>
+        IsHolding = NeedsTime(proposal.Kind, proposal.Data) && applying.Failure is null && !time.Prepare();
+
+    /// <summary>The entry as the log gets it.</summary>
+    public ProposedEntry Stamp(ProposedEntry entry) =>
+        NeedsTime(entry.Kind, entry.Data) ? entry with { Data = time.Stamp(entry.Data.Span) } : entry;
+
     /// <summary>Why the command must stay out of the log; null when it need not.</summary>
     public ProposalRefused? WhyNot(PendingProposal proposal)
     {
@@ -55,7 +64,18 @@ internal sealed class CommandGate(INode node, RuleEntries rules, VersionRaising 
             return null;
         }
 
-        if (CommandVersion.Of(proposal.Data.Span) is > 0 and int required && required > rules.AtEnd.Version)
+        ReadOnlyMemory<byte> command = proposal.Data;
+        if (CommandEnvelope.IsPresent(command.Span))
+        {
+            if (CommandEnvelope.TryRead(command) is not { Time: null, Kind: not EnvelopeKind.Timer } envelope)
+            {
+                return new ProposalRefused(RefusalCode.Invalid, "the envelope is damaged, or has a time or timer, which only a leader writes");
+            }
+
+            command = envelope.Command;
+        }
+
+        if (CommandVersion.Of(command.Span) is > 0 and int required && required > rules.AtEnd.Version)
         {
             return new ProposalRefused(
                 RefusalCode.VersionNotEffective,
@@ -63,8 +83,12 @@ internal sealed class CommandGate(INode node, RuleEntries rules, VersionRaising 
                 + "It rises when every voter runs the newer version");
         }
 
-        return typed.WhyUnhandled(proposal.Data) is { } why ? new ProposalRefused(RefusalCode.Invalid, why) : null;
+        return typed.WhyUnhandled(command) is { } why ? new ProposalRefused(RefusalCode.Invalid, why) : null;
     }
+
+    private bool NeedsTime(EntryKind kind, ReadOnlyMemory<byte> data) =>
+        (machine.IsTimed || (machine.Tables is not null && CommandEnvelope.IsIdempotent(data.Span)))
+        && kind == EntryKind.Normal && rules.AtEnd.Format > 0;
 
     // An old leader cannot say that it is old. It shows by sending heartbeats for a while, and no poll.
     private bool IsLeaderOld() =>

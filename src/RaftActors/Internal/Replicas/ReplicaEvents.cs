@@ -20,5 +20,9 @@ internal sealed record ReplicaTimer(string Name) : IReplicaEvent
 
     public static ReplicaTimer Rebuild { get; } = new(nameof(Rebuild));
 
+    public static ReplicaTimer Date { get; } = new(nameof(Date));
+
+    public static ReplicaTimer Firing { get; } = new(nameof(Firing));
+
     public void Start(INode node, TimeSpan delay) => node.Timers.StartSingleTimer(this, this, delay);
 }

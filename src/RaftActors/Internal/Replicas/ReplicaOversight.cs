@@ -1,4 +1,5 @@
 using Akka.Actor;
+using RaftActors.Configuration;
 using RaftActors.Internal.Common;
 using RaftActors.Internal.Log;
 using RaftActors.Internal.NodeParts;
@@ -12,8 +13,8 @@ using RaftActors.Internal.Wire;
 namespace RaftActors.Internal.Replicas;
 
 /// <summary>
-/// The part of a node that keeps the members' state machines alike: versions, skipped entries, state comparison and rebuilds. It routes
-/// the node's events to one class for each of these.
+/// The part of a node that keeps the members' state machines alike: versions, skipped entries, state comparison, rebuilds and time. It
+/// routes the node's events to one class for each of these.
 /// </summary>
 internal sealed class ReplicaOversight
 {
@@ -22,7 +23,7 @@ internal sealed class ReplicaOversight
     private readonly IActorRef _stateMachine;
     private readonly Applying _applying;
     private readonly Lazy<SnapshotStorage> _storage;
-    private readonly MachineTraits _machine = new();
+    private readonly MachineTraits _machine;
     private readonly ReplicaPeers _peers;
     private readonly RuleEntries _rules;
     private readonly VersionRaising _versions;
@@ -31,6 +32,9 @@ internal sealed class ReplicaOversight
     private readonly StateComparison _comparison;
     private readonly OwnVerdicts _verdicts;
     private readonly RebuildSource _source;
+    private readonly ClusterDate _date;
+    private readonly LeaderTime _time;
+    private readonly TimerFiring _firing;
     private StateRebuild? _rebuild;
     private NodeId _hashFor;
 
@@ -41,8 +45,11 @@ internal sealed class ReplicaOversight
         MemberChannels channels,
         Applying applying,
         SnapshotSchedule snapshots,
-        Lazy<SnapshotStorage> storage)
+        Lazy<SnapshotStorage> storage,
+        MachineTraits machine,
+        RaftClock clock)
     {
+        _machine = machine;
         (_node, _self, _stateMachine, _applying, _storage) = (node, self, stateMachine, applying, storage);
         _peers = new ReplicaPeers(node, channels, self);
         _rules = new RuleEntries(node);
@@ -52,7 +59,10 @@ internal sealed class ReplicaOversight
         _comparison = new StateComparison(node, _peers, _machine, stateMachine);
         _verdicts = new OwnVerdicts(node, applying, stateMachine);
         _source = new RebuildSource(node, _peers, _rules, applying, snapshots, storage);
-        Gate = new CommandGate(node, _rules, _versions, applying, _machine);
+        _date = new ClusterDate(node, _peers, clock);
+        _time = new LeaderTime(node, _date, _machine);
+        _firing = new TimerFiring(node, _time, applying, _machine, stateMachine);
+        Gate = new CommandGate(node, _rules, _versions, _time, applying, _machine);
         applying.Admit = _skipped.Admit;
     }
 
@@ -97,12 +107,24 @@ internal sealed class ReplicaOversight
         }
     }
 
+    public void OnApplied()
+    {
+        if (_machine.Tables?.Status is { } status)
+        {
+            _time.OnApplied(status);
+            _firing.OnApplied(status);
+        }
+    }
+
     public void OnRoleChanged()
     {
         _peers.Forget();
         _versions.OnRoleChanged();
         _skipRequests.OnRoleChanged();
         _comparison.OnRoleChanged();
+        _date.OnRoleChanged();
+        _time.OnRoleChanged();
+        _firing.OnRoleChanged();
         Gate.OnRoleChanged();
         OnMembershipChanged();
     }
@@ -188,6 +210,9 @@ internal sealed class ReplicaOversight
                 _comparison.OnOwnHash(hashed.Report);
                 _peers.Send(_node.Core.Role == Role.Leader ? _node.Link.Self : _hashFor, hashed.Report);
                 break;
+            case TimersCollected collected:
+                _firing.OnCollected(collected);
+                break;
             case RebuildWritten written:
                 _rebuild?.OnWritten(written);
                 break;
@@ -209,6 +234,14 @@ internal sealed class ReplicaOversight
         else if (timer == ReplicaTimer.Comparison)
         {
             _comparison.OnTimer();
+        }
+        else if (timer == ReplicaTimer.Date)
+        {
+            _date.OnTimer();
+        }
+        else if (timer == ReplicaTimer.Firing)
+        {
+            _firing.OnTimer();
         }
         else if (timer == ReplicaTimer.Rebuild)
         {
@@ -236,6 +269,13 @@ internal sealed class ReplicaOversight
                 break;
             case VersionReport report when isToLeader:
                 _versions.OnReport(from, report);
+                break;
+            case DatePoll poll:
+                _date.Answer(from, poll);
+                break;
+            case DateReport report when isToLeader:
+                _date.OnReport(from, report);
+                _firing.Plan();
                 break;
             case SkipPoll poll when isFromLeader:
                 _peers.Send(from, _skipRequests.Report(poll));

@@ -1,5 +1,6 @@
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Common;
+using RaftActors.Internal.Tables;
 
 namespace RaftActors.Internal.Sessions;
 
@@ -89,6 +90,18 @@ internal sealed class SessionPass
             else if (run.Waiters?[at] is { } waiter && Answer(verdict) is { } answer)
             {
                 waiter.Answer(answer);
+            }
+        }
+    }
+
+    /// <summary>Notes the commands of <paramref name="run"/> that the state machine did not get.</summary>
+    public void NoteWithheld(ApplyRun run, IneffectiveEntries ineffective)
+    {
+        for (LogIndex index = run.From; index <= run.To; index = index.Next)
+        {
+            if (_skipped[index - run.Batch.FirstIndex])
+            {
+                ineffective.Add(index);
             }
         }
     }

@@ -6,7 +6,7 @@ namespace RaftActors.Internal.Snapshots;
 /// <summary>
 /// What stands in front of the state machine's own bytes: version 1, reserved 3, length 4 of the runtime's own part, that part. The part is a row of sections, each of which is
 /// there only when it has something to say: kind 1, reserved 3, length 4, bytes. Kinds: 1 the client sessions (<see cref="SessionTable"/>). Little-endian, extend-only; a reader skips sections that it
-/// does not know. Kind 2 holds the <see cref="LogRules"/>.
+/// does not know. Kind 2 holds the <see cref="LogRules"/>, and kinds 3 to 5 the tables of a typed stream (<c>StreamTables</c>).
 /// </summary>
 internal static class SnapshotContent
 {
@@ -16,17 +16,17 @@ internal static class SnapshotContent
     private const byte Rules = 2;
 
     /// <summary>Writes what comes before the state machine's bytes.</summary>
-    public static void WritePrefix(Stream to, SessionTable sessions, LogRules? rules = null)
+    public static void WritePrefix(Stream to, SessionTable sessions, LogRules? rules = null, List<SnapshotSection>? further = null)
     {
         // What only tells the time is worth keeping too: time never goes back.
         byte[] table = sessions.Count == 0 && sessions.LogTime == TimeSpan.Zero ? [] : sessions.Encode();
-        (byte Kind, byte[] Bytes)[] sections = [(Sessions, table), (Rules, rules is { IsNone: false } ? rules.Encode() : [])];
+        SnapshotSection[] sections = [new(Sessions, table), new(Rules, rules is { IsNone: false } ? rules.Encode() : []), .. further ?? []];
         sections = Array.FindAll(sections, s => s.Bytes.Length > 0);
         WriteHead(1, sections.Sum(s => SectionSize + s.Bytes.Length));
-        foreach ((byte kind, byte[] bytes) in sections)
+        foreach ((byte kind, ReadOnlyMemory<byte> bytes) in sections)
         {
             WriteHead(kind, bytes.Length);
-            to.Write(bytes);
+            to.Write(bytes.Span);
         }
 
         void WriteHead(byte first, int length)
@@ -39,7 +39,7 @@ internal static class SnapshotContent
 
     /// <summary>Reads what comes before the state machine's bytes.</summary>
     /// <exception cref="SnapshotUnusableException">It is of another version, or damaged.</exception>
-    public static async Task<SessionTable> ReadPrefixAsync(Stream from, Action<LogRules>? onRules = null)
+    public static async Task<SessionTable> ReadPrefixAsync(Stream from, Action<LogRules>? onRules = null, List<SnapshotSection>? further = null)
     {
         byte[] prefix = new byte[PrefixSize];
         await from.ReadExactlyAsync(prefix).ConfigureAwait(false);
@@ -51,11 +51,12 @@ internal static class SnapshotContent
 
         byte[] part = new byte[length];
         await from.ReadExactlyAsync(part).ConfigureAwait(false);
-        return Read(part, onRules);
+        return Read(part, onRules, further);
     }
 
-    private static SessionTable Read(ReadOnlySpan<byte> part, Action<LogRules>? onRules)
+    private static SessionTable Read(ReadOnlyMemory<byte> all, Action<LogRules>? onRules, List<SnapshotSection>? further)
     {
+        ReadOnlySpan<byte> part = all.Span;
         SessionTable sessions = new();
         while (!part.IsEmpty)
         {
@@ -75,6 +76,10 @@ internal static class SnapshotContent
             {
                 onRules?.Invoke(LogRules.Decode(part.Slice(SectionSize, length))
                     ?? throw new SnapshotUnusableException("the snapshot's version section is damaged"));
+            }
+            else
+            {
+                further?.Add(new(part[0], all.Slice(all.Length - part.Length + SectionSize, length)));
             }
 
             part = part[(SectionSize + length)..];

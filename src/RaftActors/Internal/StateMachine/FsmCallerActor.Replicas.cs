@@ -22,6 +22,7 @@ internal sealed partial class FsmCallerActor
     private StateMachineReady Describe(IStateMachine machine)
     {
         _version = machine.StateMachineVersion;
+        _tables = (machine as ITypedMachine)?.Tables;
         _isComparable = StateDigest.IsAvailable(machine);
         return _version >= 0
             ? new StateMachineReady(machine.SupportsSnapshots, _version, _isComparable, machine as ITypedMachine)
@@ -84,6 +85,11 @@ internal sealed partial class FsmCallerActor
         foreach (LogIndex index in skipped)
         {
             byte[] reply = _machine is ITypedMachine ? ObjectCodec.EncodeRejection($"An operator has skipped entry {index}.") : [];
+            if (_machine is ITypedMachine typed && entries?.First == index)
+            {
+                typed.Skip(entries.First(), reply);
+            }
+
             entries = entries?.Without(index, reply);
             if (!_rules.Skipped.Contains(index))
             {
@@ -93,6 +99,15 @@ internal sealed partial class FsmCallerActor
         }
 
         return entries;
+    }
+
+    /// <summary>Skipping an entry changes timers and idempotency keys, which has to happen between its neighbors.</summary>
+    private void ApplyOneByOne(ApplyRun run)
+    {
+        for (LogIndex index = run.From; index <= run.To && _failure is null; index = index.Next)
+        {
+            Apply(run with { From = index, To = index });
+        }
     }
 
     private void OnHashPoll(HashPoll poll)

@@ -37,6 +37,11 @@ internal sealed partial class FsmCallerActor
         if (pass is not null)
         {
             pass.Complete(run);
+            if (_tables is not null)
+            {
+                pass.NoteWithheld(run, _tables.Ineffective);
+            }
+
             if (_watcher is not null)
             {
                 pass.Show(run, _watcher);

@@ -37,7 +37,7 @@ internal sealed partial class FsmCallerActor
             }
 
             SnapshotWriteStream content = capture.Open(index);
-            SnapshotContent.WritePrefix(content, _sessions, _rules);
+            SnapshotContent.WritePrefix(content, _sessions, _rules, _tables?.Save());
             Task written = _machine.SaveSnapshotAsync(content, _ending.Token);
             Context.Parent.Tell(new SnapshotCaptured(index, content, written));
         }
@@ -67,11 +67,14 @@ internal sealed partial class FsmCallerActor
         {
             SnapshotReadStream source = new(restore.Storage, await restore.Storage.LoadHeaderAsync(restore.Index).ConfigureAwait(true));
             LogRules rules = LogRules.None;
-            SessionTable sessions = await SnapshotContent.ReadPrefixAsync(source, found => rules = found).ConfigureAwait(true);
+            List<SnapshotSection> tables = [];
+            SessionTable sessions = await SnapshotContent.ReadPrefixAsync(source, found => rules = found, tables).ConfigureAwait(true);
             RequireSupport(rules);
             Adopt(rules, restore.Index);
             await _machine.LoadSnapshotAsync(source, _ending.Token).ConfigureAwait(true);
             RestoreSessions(sessions);
+            _tables?.Load(tables, restore.Index);
+            _tables?.Publish(_settings);
         }
         catch (Exception e)
         {

@@ -7,6 +7,7 @@ using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.Sessions;
 using RaftActors.Internal.Snapshots;
+using RaftActors.Internal.Tables;
 using RaftActors.Internal.Values;
 using RaftActors.Internal.Wire;
 
@@ -19,6 +20,7 @@ namespace RaftActors.Internal.StateMachine;
 internal sealed partial class FsmCallerActor : UntypedActor
 {
     private readonly StreamDefinition _definition;
+    private readonly StreamSettings _settings;
     private readonly bool _publishCommits;
     private readonly ICoreWatcher? _watcher;
     private readonly ILoggingAdapter _log;
@@ -29,6 +31,7 @@ internal sealed partial class FsmCallerActor : UntypedActor
     private readonly CallbackWatch _callbacks;
     private readonly List<RunReads> _held = [];
     private IStateMachine? _machine;
+    private StreamTables? _tables;
     private Exception? _failure;
     private LogIndex _applied;
     private LogIndex? _rolledBackTo;
@@ -39,6 +42,7 @@ internal sealed partial class FsmCallerActor : UntypedActor
         StreamDefinition definition = link.Definition;
         _watcher = environment.Watcher;
         _definition = definition;
+        _settings = link.Settings;
         _log = StreamLog.Of(Context, definition);
         _clients = link.Gate.Clients;
         _publishCommits = environment.Settings.PublishCommits;
@@ -107,6 +111,10 @@ internal sealed partial class FsmCallerActor : UntypedActor
             case HashPoll poll:
                 OnHashPoll(poll);
                 break;
+            case CollectTimers collect:
+                Context.Parent.Tell(new TimersCollected(
+                    _failure is null ? _tables!.Timers.Collect(collect.Now, _settings.MaxBatchEntries, _settings.MaxBatchBytes) : []));
+                break;
             case StopApplying stop:
                 Stop(stop.Health, stop.Reason);
                 break;
@@ -161,6 +169,7 @@ internal sealed partial class FsmCallerActor : UntypedActor
             TellSessions();
         }
 
+        _tables?.Publish(_settings);
         Context.Parent.Tell(new RaftInput.Applied(_applied));
         if (_publishCommits)
         {
@@ -172,6 +181,12 @@ internal sealed partial class FsmCallerActor : UntypedActor
 
     private void Apply(ApplyRun run)
     {
+        if (run.Skipped is not null && run.Entries > 1 && _tables is not null)
+        {
+            ApplyOneByOne(run);
+            return;
+        }
+
         (int users, bool protocol, bool sessions) = Count(run);
         if (!TryPassSessions(run, sessions, out SessionPass? pass))
         {

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Unicode;
+using RaftActors.Internal.Tables;
 using RaftActors.Internal.Typed;
 
 namespace RaftActors.Internal.StateMachine;
@@ -23,7 +24,12 @@ internal sealed class MachineTraits
     /// <summary>A byte state machine without a version adds nothing to the log.</summary>
     public bool NeedsRules => Typed is not null || Version > 0;
 
-    public void Learn(StateMachineReady ready) => _ready = ready;
+    public bool IsTimed { get; private set; }
+
+    /// <summary>Only its thread-safe members may be used; null for a byte state machine.</summary>
+    public StreamTables? Tables { get; private set; }
+
+    public void Learn(StateMachineReady ready) => (_ready, IsTimed, Tables) = (ready, ready.Typed is { IsTimed: true }, ready.Typed?.Tables);
 
     /// <summary>An entry for an operator to read: decoded, as text, or in hexadecimal.</summary>
     public string Render(ReadOnlyMemory<byte> entry)

@@ -51,3 +51,9 @@ internal sealed record RulesApplied(LogIndex Index, LogRules Rules) : IReplicaEv
 
 /// <summary>From the state machine's actor: the answer to a <see cref="HashPoll"/>.</summary>
 internal sealed record StateHashed(HashReport Report) : IReplicaEvent;
+
+/// <summary>To the state machine's actor: which timers are due at this time, in UTC ticks?</summary>
+internal sealed record CollectTimers(long Now);
+
+/// <summary>From the state machine's actor: one batch of entries that fire them, without their stamps.</summary>
+internal sealed record TimersCollected(List<byte[]> Entries) : IReplicaEvent;

@@ -30,6 +30,8 @@ internal sealed class ClientFormat(ObjectCodec codec, Type commands)
         {
             switch (call)
             {
+                case CommandCall command when !_isCurrent && CommandEnvelope.IsPresent(command.Data.Span):
+                    throw new RaftSerializationException("Idempotency keys need a release after RaftActors 0.2.0 on all members.");
                 case CommandCall command when !_isCurrent:
                     command.Data = CommandVersion.Of(command.Data.Span) is > 0 and int version
                         ? throw new RaftSerializationException($"The command requires state machine version {version} on all members.")

@@ -11,6 +11,22 @@ internal static class Handlers
     public static object? Apply(object machine, object command, EntryId id, int version) =>
         Routes.GetOrAdd((machine.GetType(), command.GetType(), false), Route).Call(machine, command, id, version);
 
+    /// <summary>False if the command's handler is not an <see cref="ITimedApply{T, R}"/>.</summary>
+    public static bool TryApplyTimed(object machine, object command, IApplyContext context, out object? result)
+    {
+        TimedHandler? handler = Routes.GetOrAdd((machine.GetType(), command.GetType(), false), Route).Timed;
+        result = handler?.Invoke(machine, command, context);
+        return handler is not null;
+    }
+
+    /// <summary>Whether a state machine needs an <see cref="IApplyContext"/> for some command.</summary>
+    public static bool IsTimed(Type machine) => IsTimedThroughout(machine)
+        || (Implements(machine, typeof(IStateMachine<>)) && Implements(machine, typeof(ITimedApply<,>)));
+
+    /// <summary>Whether a state machine that <see cref="IsTimed(Type)"/> needs it for this command.</summary>
+    public static bool IsTimed(Type machine, Type command) =>
+        IsTimedThroughout(machine) || Routes.GetOrAdd((machine, command, false), Route).Timed is not null;
+
     public static object? Answer(object machine, object query) =>
         Routes.GetOrAdd((machine.GetType(), query.GetType(), true), Route).Call(machine, query, default, 0);
 
@@ -50,6 +66,11 @@ internal static class Handlers
         }
     }
 
+    private static bool IsTimedThroughout(Type machine) => Implements(machine, typeof(ITimedStateMachine<,>));
+
+    private static bool Implements(Type machine, Type definition) =>
+        machine.GetInterfaces().Any(i => ShapeAnalysis.Definition(i) == definition);
+
     private static IEnumerable<Type> Implemented(Type machine, bool isQuery) =>
         machine.GetInterfaces().Where(i => ShapeAnalysis.Definition(i) == (isQuery ? typeof(IAnswer<,>) : typeof(IApply<,>)));
 
@@ -59,7 +80,9 @@ internal static class Handlers
             [.. Implemented(key.Machine, key.IsQuery).Select(i => i.GenericTypeArguments).Where(a => key.Request.IsAssignableTo(a[0]))];
         if (Array.FindAll(fitting, one => fitting.All(other => one[0].IsAssignableTo(other[0]))) is [Type[] mostSpecific])
         {
-            Type handler = key.IsQuery ? typeof(OfQuery<,>) : typeof(OfCommand<,>);
+            Type handler = key.IsQuery ? typeof(OfQuery<,>)
+                : key.Machine.IsAssignableTo(typeof(ITimedApply<,>).MakeGenericType(mostSpecific)) ? typeof(OfTimedCommand<,>)
+                : typeof(OfCommand<,>);
             return (Handler)Activator.CreateInstance(handler.MakeGenericType(mostSpecific))!;
         }
 
@@ -70,16 +93,27 @@ internal static class Handlers
             + $"Implement {(key.IsQuery ? "IAnswer" : "IApply")}<{request}, {(reply is null ? "..." : TypeNames.Display(reply))}>.");
     }
 
+    private delegate object? TimedHandler(object machine, object command, IApplyContext context);
+
     private abstract class Handler
     {
+        public virtual TimedHandler? Timed => null;
+
         public abstract object? Call(object machine, object request, EntryId id, int version);
     }
 
-    private sealed class OfCommand<TCommand, TResult> : Handler
+    private class OfCommand<TCommand, TResult> : Handler
         where TCommand : ICommand<TResult>
     {
         public override object? Call(object machine, object request, EntryId id, int version) =>
             ((IApply<TCommand, TResult>)machine).Apply((TCommand)request, id, version);
+    }
+
+    private sealed class OfTimedCommand<TCommand, TResult> : OfCommand<TCommand, TResult>
+        where TCommand : ICommand<TResult>
+    {
+        public override TimedHandler Timed =>
+            static (machine, command, context) => ((ITimedApply<TCommand, TResult>)machine).Apply((TCommand)command, context);
     }
 
     private sealed class OfQuery<TQuery, TAnswer> : Handler

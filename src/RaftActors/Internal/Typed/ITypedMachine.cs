@@ -1,3 +1,5 @@
+using RaftActors.Internal.Tables;
+
 namespace RaftActors.Internal.Typed;
 
 /// <summary>What the runtime needs of a typed state machine beyond <see cref="IStateMachine"/>.</summary>
@@ -11,6 +13,15 @@ internal interface ITypedMachine
 
     /// <summary>Every member reads the current typed format. Changes at the same index on all members.</summary>
     bool WritesCurrentFormat { get; set; }
+
+    /// <summary>It gets an <see cref="IApplyContext"/> for some commands, so the leader stamps all with the time. Thread-safe.</summary>
+    bool IsTimed { get; }
+
+    /// <summary>Timers, idempotency keys and readers. The reference never changes.</summary>
+    StreamTables Tables { get; }
+
+    /// <summary>An operator has skipped this entry. Its timer must not fire again, and its idempotency key gets this reply.</summary>
+    void Skip(in CommittedEntry entry, byte[] reply);
 
     /// <summary>The application's state hash, or else a digest of its snapshot.</summary>
     ulong Digest();

@@ -58,6 +58,8 @@ internal sealed class MachineCodec
         }
     }
 
+    public byte[] EncodeCommand(object command) => _codec.EncodeCommand(command, Command);
+
     public object DecodeCommand(ReadOnlyMemory<byte> command) => Decode(command, Command, ValueUse.Request);
 
     public object DecodeQuery(ReadOnlyMemory<byte> query) => _codec.Decode(query, Shape.Any, ValueUse.Request)!;

@@ -9,7 +9,8 @@ namespace RaftActors.Internal.Typed;
 
 /// <summary>
 /// The objects of typed streams as bytes. The first byte is the kind: 0 null; 1 and 4 <see cref="AkkaFormat"/>; 3
-/// <see cref="ValueFormat"/>; 2 a rejection and 5 a reply that could not be encoded, both followed by the reason as UTF-8. Thread-safe.
+/// <see cref="ValueFormat"/>; 2 a rejection and 5 a reply that could not be encoded, both followed by the reason as UTF-8; 6 a
+/// refusal with its code and reason, and 7 an overload with its reason, decided when the entry was applied. Thread-safe.
 /// </summary>
 internal sealed class ObjectCodec(ExtendedActorSystem system)
 {
@@ -19,6 +20,8 @@ internal sealed class ObjectCodec(ExtendedActorSystem system)
     private const byte Null = 0;
     private const byte Rejection = 2;
     private const byte Failure = 5;
+    private const byte Refusal = 6;
+    private const byte Overload = 7;
     private const int MaxDescribedBytes = 4096;
 
     // Typed views of a stream are made freely, and what is known about bindings should outlive them.
@@ -30,13 +33,24 @@ internal sealed class ObjectCodec(ExtendedActorSystem system)
 
     public static byte[] EncodeRejection(string reason) => [Rejection, .. Encoding.UTF8.GetBytes(reason)];
 
+    public static byte[] EncodeRefusal(RefusalCode code, string reason) => [Refusal, (byte)code, .. Encoding.UTF8.GetBytes(reason)];
+
+    public static byte[] EncodeOverload(string reason) => [Overload, .. Encoding.UTF8.GetBytes(reason)];
+
+    public static byte[] EncodeNull() => [Null];
+
     public static bool IsRejection(ReadOnlySpan<byte> reply) => reply is [Rejection, ..];
 
     public static void ThrowIfFailure(ReadOnlySpan<byte> reply)
     {
-        if (reply is [Failure, .. var reason])
+        switch (reply)
         {
-            throw new RaftSerializationException(Encoding.UTF8.GetString(reason)) { IsApplied = true };
+            case [Failure, .. var reason]:
+                throw new RaftSerializationException(Encoding.UTF8.GetString(reason)) { IsApplied = true };
+            case [Refusal, var code, .. var reason]:
+                throw new ProposalFailedException(new ProposalRefused((RefusalCode)code, Encoding.UTF8.GetString(reason)));
+            case [Overload, .. var reason]:
+                throw new ProposalFailedException(new Overloaded(Encoding.UTF8.GetString(reason)));
         }
     }
 
@@ -69,6 +83,12 @@ internal sealed class ObjectCodec(ExtendedActorSystem system)
     public byte[] EncodeCommand(object command, Shape declared)
     {
         ArgumentNullException.ThrowIfNull(command);
+        if (command is IdempotentCommand { Command: not IdempotentCommand } keyed)
+        {
+            CommandEnvelope.CheckKey(keyed.Key, "An idempotency key", "key");
+            return CommandEnvelope.Wrap(EnvelopeKind.Idempotent, 0, keyed.Key, EncodeCommand(keyed.Command, declared));
+        }
+
         return declared.Type.IsInstanceOfType(command)
             ? CommandVersion.Wrap(command, Encode(command, declared, ValueUse.Request))
             : throw new ArgumentException($"This stream takes commands of type {declared.Type}, not {command.GetType()}.", nameof(command));

@@ -81,7 +81,7 @@ internal sealed class StreamClientActor : UntypedActor, IWithTimers
             case var _ when ReferenceEquals(message, SweepKey):
                 Sweep();
                 break;
-            case var _ when !_command.IsInstanceOfType(message):
+            case var _ when !_command.IsInstanceOfType(message) && message is not IdempotentCommand:
                 Unhandled(message);
                 break;
             default:

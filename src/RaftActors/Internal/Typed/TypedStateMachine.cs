@@ -1,5 +1,6 @@
 using System.Reflection;
 using Akka.Actor;
+using RaftActors.Internal.Tables;
 using RaftActors.Internal.Values;
 using RaftActors.Internal.Versions;
 
@@ -14,6 +15,11 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
     private readonly IObjectSnapshots? _snapshots = machine as IObjectSnapshots;
     private readonly IStreamedSnapshots? _streamed = machine as IStreamedSnapshots;
     private readonly bool _hasHash = StateDigest.ImplementsStateHash(machine.GetType(), typeof(IStateMachine<TCommand, TResult>));
+    private ApplyContext? _context;
+
+    public bool IsTimed { get; } = Handlers.IsTimed(machine.GetType());
+
+    public StreamTables Tables { get; } = new();
 
     public Type MachineType => machine.GetType();
 
@@ -49,16 +55,36 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
 
     public void OnVersionRaised(int previous, int current) => machine.OnVersionRaised(previous, current);
 
-    public ulong Digest() => _hasHash
-        ? machine.StateHash()
-        : _codec.Digest(_snapshots!.SaveObject) ?? throw new NotSupportedException("The state cannot be digested. Implement StateHash().");
+    public void Skip(in CommittedEntry entry, byte[] reply)
+    {
+        Tables.Ineffective.Add(entry.Index);
+        if (CommandEnvelope.TryRead(entry.Data) is { Time: not null } envelope && EnvelopeRules.Admit(Tables, envelope) is null)
+        {
+            EnvelopeRules.Remember(Tables, envelope, reply);
+        }
+    }
 
-    public ReadOnlyMemory<byte> ToLegacy(ReadOnlyMemory<byte> command) =>
-        _codec.ToLegacy(CommandVersion.Unwrap(command)) ?? CommandVersion.Unwrap(command);
+    public ulong Digest() => Tables.Digest + (_hasHash
+        ? machine.StateHash()
+        : _codec.Digest(_snapshots!.SaveObject) ?? throw new NotSupportedException("The state cannot be digested. Implement StateHash()."));
+
+    public ReadOnlyMemory<byte> ToLegacy(ReadOnlyMemory<byte> command)
+    {
+        ReadOnlyMemory<byte> data = CommandVersion.Unwrap(command);
+        return CommandEnvelope.IsPresent(data.Span) ? throw new NotSupportedException("0.2.0 has no idempotency keys or named readers.")
+            : IsTimed && Handlers.IsTimed(MachineType, _codec.DecodeCommand(data).GetType())
+                ? throw new NotSupportedException("its handler uses the replicated time, which 0.2.0 does not have.")
+            : _codec.ToLegacy(data) ?? data;
+    }
 
     public string? WhyUnhandled(ReadOnlyMemory<byte> command) => _codec.WhyUnhandled(command);
 
-    public string Render(ReadOnlyMemory<byte> command) => ObjectCodec.Describe(CommandVersion.Unwrap(command).Span);
+    public string Render(ReadOnlyMemory<byte> command)
+    {
+        CommandEnvelope? envelope = CommandEnvelope.TryRead(command);
+        string text = ObjectCodec.Describe(CommandVersion.Unwrap(envelope?.Command ?? command).Span);
+        return envelope is { Kind: EnvelopeKind.Timer, Key: var key } ? $"{text} (fired by the timer '{key}')" : text;
+    }
 
     // An answer that is serialized shares nothing with the state, which goes on changing.
     public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query)
@@ -118,6 +144,12 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
 
     private void Apply(in CommittedEntry entry, int version)
     {
+        if (IsTimed || CommandEnvelope.IsPresent(entry.Data.Span))
+        {
+            Apply(entry, CommandEnvelope.Read(entry.Data), version);
+            return;
+        }
+
         ReadOnlyMemory<byte> data = CommandVersion.Unwrap(entry.Data);
         TCommand command = (TCommand)_codec.DecodeCommand(data);
         try
@@ -130,8 +162,41 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
         }
         catch (CommandRejectedException e)
         {
+            Tables.Ineffective.Add(entry.Index);
             entry.Reply(ObjectCodec.EncodeRejection(e.Message));
         }
+    }
+
+    private void Apply(in CommittedEntry entry, in CommandEnvelope envelope, int version)
+    {
+        if (EnvelopeRules.Admit(Tables, envelope) is { } instead)
+        {
+            Tables.Ineffective.Add(entry.Index);
+            entry.Reply(instead);
+            return;
+        }
+
+        ReadOnlyMemory<byte> data = CommandVersion.Unwrap(envelope.Command);
+        TCommand command = (TCommand)_codec.DecodeCommand(data);
+        EntryId id = new(entry.Term, entry.Index);
+        byte[] reply;
+        try
+        {
+            long? time = envelope.Time is null ? null : Tables.Time;
+            bool areTimersFull = (envelope.Flags & CommandEnvelope.TimersFull) != 0;
+            TResult result = IsTimed
+                ? (_context ??= new(Tables, _codec)).Apply(machine, command, id, version, time, areTimersFull)
+                : machine.Apply(command, id, version);
+            reply = entry.HasWaiter || envelope.Kind == EnvelopeKind.Idempotent ? _codec.EncodeResult(result, data.Span) : [];
+        }
+        catch (CommandRejectedException e)
+        {
+            Tables.Ineffective.Add(entry.Index);
+            reply = ObjectCodec.EncodeRejection(e.Message);
+        }
+
+        EnvelopeRules.Remember(Tables, envelope, reply);
+        entry.Reply(reply);
     }
 }
 

@@ -65,6 +65,8 @@ internal static class ReplicaBody
         StateRefused m => (10, [], Encoding.UTF8.GetBytes(m.Reason)),
         StateBlockWanted m => (11, [m.Snapshot.Value, m.Block], default),
         StateBlock m => (12, [m.Snapshot.Value, m.Block, m.Blocks, m.Checksum], m.Data),
+        DatePoll m => (13, [m.Poll], default),
+        DateReport m => (14, [m.Poll, m.Ticks], default),
         _ => throw new ArgumentException($"There is no frame for a {message.GetType().Name}.", nameof(message)),
     };
 
@@ -84,6 +86,8 @@ internal static class ReplicaBody
         (11, [> 0, >= 0 and <= int.MaxValue, ..]) => new StateBlockWanted(new LogIndex(n[0]), (int)n[1]),
         (12, [> 0, >= 0 and <= int.MaxValue, > 0 and <= int.MaxValue, _, ..]) =>
             new StateBlock(new LogIndex(n[0]), (int)n[1], (int)n[2], (uint)n[3], rest),
+        (13, [_, ..]) => new DatePoll(n[0]),
+        (14, [_, > 0, ..]) when n[1] <= DateTimeOffset.MaxValue.UtcTicks => new DateReport(n[0], n[1]),
         _ => null,
     };
 }

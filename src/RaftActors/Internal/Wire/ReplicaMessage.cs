@@ -38,3 +38,9 @@ internal sealed record StateBlockWanted(LogIndex Snapshot, int Block) : ReplicaM
 
 /// <summary>The checksum is that of the whole snapshot.</summary>
 internal sealed record StateBlock(LogIndex Snapshot, int Block, int Blocks, uint Checksum, ReadOnlyMemory<byte> Data) : ReplicaMessage;
+
+/// <summary>From a leader that needs the replicated time: what does your clock say?</summary>
+internal sealed record DatePoll(long Poll) : ReplicaMessage;
+
+/// <summary>The date is UTC, in ticks of 100 ns since the year 1.</summary>
+internal sealed record DateReport(long Poll, long Ticks) : ReplicaMessage;

@@ -1,0 +1,18 @@
+using RaftActors.Internal.Versions;
+
+namespace RaftActors.Internal.Clients;
+
+/// <summary>Consecutive applied entries of a typed stream. The subscriber's thread picks out the commands.</summary>
+/// <param name="Batches">They hold the entries, and perhaps more at both ends.</param>
+/// <param name="First">The first entry.</param>
+/// <param name="Last">The last entry.</param>
+/// <param name="Ineffective">The entries among them that took no effect, ascending.</param>
+internal sealed record CommandPage(IReadOnlyList<EntryBatch> Batches, LogIndex First, LogIndex Last, List<long> Ineffective)
+{
+    public IEnumerable<(LogIndex Index, CommandEnvelope Entry)> Commands() =>
+        from batch in Batches
+        from entry in batch
+        let index = entry.Id.Index
+        where entry.Kind == EntryKind.Normal && index >= First && index <= Last && Ineffective.BinarySearch(index.Value) < 0
+        select (index, CommandEnvelope.Read(entry.Data));
+}

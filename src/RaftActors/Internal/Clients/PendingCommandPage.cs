@@ -1,0 +1,26 @@
+namespace RaftActors.Internal.Clients;
+
+/// <summary>A subscription asks for the applied entries after an index. It has no deadline, and is not counted as an open request.</summary>
+internal sealed class PendingCommandPage(LogIndex after, bool waits) : PendingRequest<PendingCommandPage.Outcome>
+{
+    public LogIndex After => after;
+
+    /// <summary>False to be told <see cref="NotReached"/> when this member has applied less than <see cref="After"/>.</summary>
+    public bool Waits => waits;
+
+    public override void Abandon(string reason, RefusalCode code) => Answer(new TryAgain());
+
+    public override void TimeOut() => Answer(new TryAgain());
+
+    public abstract record Outcome;
+
+    public sealed record Found(CommandPage Page) : Outcome;
+
+    public sealed record Compacted(LogIndex Earliest) : Outcome;
+
+    public sealed record NotReached : Outcome;
+
+    public sealed record TryAgain : Outcome;
+
+    public sealed record Failed(string Reason, bool MayPass) : Outcome;
+}

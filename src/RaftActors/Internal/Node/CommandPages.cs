@@ -1,0 +1,99 @@
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.NodeParts;
+using RaftActors.Internal.StateMachine;
+
+namespace RaftActors.Internal.Node;
+
+/// <summary>Serves subscriptions with applied entries, from memory or the journal. It keeps nothing for them but a waiting request.</summary>
+internal sealed class CommandPages(INode node, Applying applying, MachineTraits machine, JournalReads journal)
+{
+    private const int PageBytes = 256 * 1024;
+    private const int MaxBatchesFromMemory = 256;
+
+    private readonly List<PendingCommandPage> _waiting = [];
+
+    public void Take(PendingCommandPage request)
+    {
+        if (machine.Typed is null || node.Core.Membership.Find(node.Link.Self) is { Kind: MemberKind.LogOnly })
+        {
+            string why = machine.Typed is null ? "its state machine takes bytes, not typed commands" : "a log-only member applies nothing";
+            request.Answer(new PendingCommandPage.Failed(why, MayPass: false));
+        }
+        else if (!request.Waits && request.After > node.Core.AppliedIndex)
+        {
+            request.Answer(new PendingCommandPage.NotReached());
+        }
+        else if (!TryServe(request))
+        {
+            _waiting.RemoveAll(static cancelled => cancelled.IsAnswered);
+            _waiting.Add(request);
+        }
+    }
+
+    public void OnApplied()
+    {
+        if (_waiting.Count > 0)
+        {
+            _waiting.RemoveAll(TryServe);
+        }
+    }
+
+    /// <summary>The node ends. Subscriptions ask its successor.</summary>
+    public void Abandon()
+    {
+        _waiting.ForEach(static request => request.TimeOut());
+        _waiting.Clear();
+        journal.AbandonPages();
+    }
+
+    private bool TryServe(PendingCommandPage request)
+    {
+        RaftCore core = node.Core;
+        LogIndex first = request.After.Next;
+
+        // What a diverged member has rejected or accepted cannot be trusted.
+        if (first > core.AppliedIndex || applying is { Failure: not null, FailureHealth: StreamHealth.Diverged or StreamHealth.CatchingUp })
+        {
+            return false;
+        }
+
+        if (first <= core.LogBase.Index)
+        {
+            machine.Tables!.Ineffective.Within(first, first, out LogIndex knownAfter);
+            request.Answer(new PendingCommandPage.Compacted(LogIndex.Max(core.LogBase.Index, knownAfter)));
+            return true;
+        }
+
+        List<EntryBatch> batches = [];
+        long bytes = 0;
+        for (LogIndex next = first;
+            next <= core.AppliedIndex && bytes < PageBytes && batches.Count < MaxBatchesFromMemory && core.BatchAt(next) is { } batch;
+            next = batch.LastIndex.Next)
+        {
+            batches.Add(batch);
+            bytes += batch.Encoded.Length;
+        }
+
+        if (batches.Count > 0)
+        {
+            Answer(request, batches, core.AppliedIndex);
+        }
+        else
+        {
+            LogIndex last = LogIndex.Min(core.AppliedIndex, core.DurableIndex);
+            journal.ReadPage(request, last, PageBytes, read => Answer(request, read, last));
+        }
+
+        return true;
+    }
+
+    private void Answer(PendingCommandPage request, IReadOnlyList<EntryBatch> batches, LogIndex upTo)
+    {
+        LogIndex first = request.After.Next;
+        LogIndex last = LogIndex.Min(batches[^1].LastIndex, upTo);
+        List<long> ineffective = machine.Tables!.Ineffective.Within(first, last, out LogIndex knownAfter);
+        request.Answer(request.After < knownAfter || batches[0].FirstIndex > first
+            ? new PendingCommandPage.Compacted(LogIndex.Max(knownAfter, node.Core.LogBase.Index))
+            : new PendingCommandPage.Found(new CommandPage(batches, first, last, ineffective)));
+    }
+}

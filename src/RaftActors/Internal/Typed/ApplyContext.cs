@@ -1,0 +1,115 @@
+using RaftActors.Internal.Tables;
+using RaftActors.Internal.Versions;
+
+namespace RaftActors.Internal.Typed;
+
+/// <summary>Calls a state machine that uses time, and changes the timers if it accepts the command.</summary>
+internal sealed class ApplyContext(StreamTables tables, MachineCodec codec) : IApplyContext
+{
+    /// <summary>A constant, because all members must decide alike. The entry fits into a message to a peer under any settings.</summary>
+    private const int MaxCommandBytes = 32 * 1024;
+
+    // A change without a command is a cancellation.
+    private readonly List<(string Key, long Due, byte[]? Command)> _changes = [];
+    private long? _time;
+    private bool _areTimersFull;
+    private bool _isApplying;
+
+    public EntryId Id { get; private set; }
+
+    public int Version { get; private set; }
+
+    public DateTimeOffset Now => new(Ticks, TimeSpan.Zero);
+
+    private long Ticks =>
+        !_isApplying ? throw new InvalidOperationException($"An {nameof(IApplyContext)} is valid only during the call of Apply.")
+        : _time ?? throw new InvalidOperationException(
+            $"Entry {Id.Index} has no time, because it was written by a version of the application that used none. "
+            + "Raise StateMachineVersion, and keep the old logic for entries whose context has a lower Version.");
+
+    public TResult Apply<TCommand, TResult>(
+        IStateMachine<TCommand, TResult> machine, TCommand command, EntryId id, int version, long? time, bool areTimersFull)
+        where TCommand : notnull
+    {
+        (Id, Version, _time, _areTimersFull, _isApplying) = (id, version, time, areTimersFull, true);
+        try
+        {
+            TResult result = machine is ITimedStateMachine<TCommand, TResult> timed ? timed.Apply(command, this)
+                : Handlers.TryApplyTimed(machine, command, this, out object? handled) ? (TResult)handled!
+                : machine.Apply(command, id, version);
+            ChangeTimers();
+            return result;
+        }
+        finally
+        {
+            _isApplying = false;
+            _changes.Clear();
+        }
+    }
+
+    public void Schedule(string key, object command, DateTimeOffset due) => Schedule(key, command, due - Now);
+
+    // Keys and commands are often made of a client's input, which must not be able to stop the state machine.
+    public void Schedule(string key, object command, TimeSpan delay)
+    {
+        long now = Ticks;
+        if (CommandEnvelope.WhyInvalid(key) is { } why)
+        {
+            throw new CommandRejectedException($"A timer's key {why}.");
+        }
+
+        if (_areTimersFull && !tables.Timers.Contains(key))
+        {
+            throw Refusal(key, "the pending timers have reached max-timer-bytes.");
+        }
+
+        _changes.Add((key, now + Math.Clamp(delay.Ticks, -now, DateTimeOffset.MaxValue.UtcTicks - now), Encode(key, command)));
+    }
+
+    public void Cancel(string key)
+    {
+        _ = Ticks;
+        if (!string.IsNullOrEmpty(key))
+        {
+            _changes.Add((key, 0, null));
+        }
+    }
+
+    private static CommandRejectedException Refusal(string key, string why) => new($"The timer '{key}' cannot be scheduled: {why}");
+
+    private byte[] Encode(string key, object command)
+    {
+        byte[] bytes;
+        try
+        {
+            bytes = command is IdempotentCommand
+                ? throw new ArgumentException("A timer fires once, and takes no idempotency key.", nameof(command))
+                : codec.EncodeCommand(command);
+        }
+        catch (Exception e) when (e is RaftSerializationException or ArgumentException)
+        {
+            throw Refusal(key, e.Message);
+        }
+
+        int required = CommandVersion.Of(bytes);
+        string? why = bytes.Length > MaxCommandBytes ? $"its command has {bytes.Length} bytes, and the limit is {MaxCommandBytes}."
+            : required > Version ? $"its command requires state machine version {required}, but the effective version is {Version}."
+            : codec.WhyUnhandled(bytes);
+        return why is null ? bytes : throw Refusal(key, why);
+    }
+
+    private void ChangeTimers()
+    {
+        foreach ((string key, long due, byte[]? command) in _changes)
+        {
+            if (command is null)
+            {
+                tables.Timers.Cancel(key);
+            }
+            else
+            {
+                tables.Timers.Schedule(key, due, command);
+            }
+        }
+    }
+}

@@ -1,0 +1,87 @@
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.Values;
+using RaftActors.Internal.Versions;
+
+namespace RaftActors.Internal.Typed;
+
+/// <summary>A reader's position in the log of the local member. It asks for one page at a time, and outlives restarts of the node.</summary>
+internal sealed class Subscription(RaftStream stream, LogIndex after)
+{
+    private const int MaxFailures = 5;
+
+    private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(100);
+
+    private LogIndex _position = after;
+    private bool _isPositionChecked;
+
+    public static TCommand Decode<TCommand>(ObjectCodec codec, LogIndex index, ReadOnlyMemory<byte> command)
+    {
+        try
+        {
+            return (TCommand)codec.Decode(CommandVersion.Unwrap(command), Declared<TCommand>.Shape, ValueUse.Request)!;
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            throw new RaftSerializationException($"Entry {index} cannot be read as {TypeNames.Display(typeof(TCommand))}. {e.Message}", e);
+        }
+    }
+
+    /// <summary>Waits for applied entries; null when the stream has been stopped.</summary>
+    public async Task<CommandPage?> NextPageAsync(CancellationToken cancellationToken)
+    {
+        RequestGate gate = stream.Link.Gate;
+        int failures = 0;
+        while (true)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            if (gate.IsStopping || gate.Ended)
+            {
+                return null;
+            }
+
+            switch (await AskAsync(gate, cancellationToken).ConfigureAwait(false))
+            {
+                case PendingCommandPage.Found found:
+                    (_position, _isPositionChecked) = (found.Page.Last, true);
+                    return found.Page;
+                case PendingCommandPage.Compacted compacted:
+                    throw new LogCompactedException(_position, compacted.Earliest);
+                case PendingCommandPage.Failed failed when !failed.MayPass || ++failures >= MaxFailures:
+                    throw new RaftActorsException($"The subscription to {stream} cannot continue after index {_position}: {failed.Reason}.");
+                case PendingCommandPage.NotReached when await CheckPositionAsync(cancellationToken).ConfigureAwait(false):
+                    break;
+                default:
+                    await Task.Delay(RetryAfter, cancellationToken).ConfigureAwait(false);
+                    break;
+            }
+        }
+    }
+
+    private async Task<PendingCommandPage.Outcome> AskAsync(RequestGate gate, CancellationToken cancellationToken)
+    {
+        PendingCommandPage request = new(_position, waits: _isPositionChecked);
+        using CancellationTokenRegistration cancellation =
+            cancellationToken.UnsafeRegister(static r => ((PendingCommandPage)r!).TimeOut(), request);
+        gate.Hand(request);
+        return await request.Task.ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// This member may only lag. But after a restore from a backup a reader can be ahead of the whole stream, and waiting for its index
+    /// would silently drop the commands up to there.
+    /// </summary>
+    private async Task<bool> CheckPositionAsync(CancellationToken cancellationToken)
+    {
+        if (await stream.ReadBarrierAsync(ReadConsistency.Linearizable, cancellationToken).ConfigureAwait(false) is not ReadCompleted read)
+        {
+            return false;
+        }
+
+        _isPositionChecked = true;
+        return _position <= read.AppliedIndex ? true : throw Ahead(_position, read.AppliedIndex);
+    }
+
+    private static ArgumentOutOfRangeException Ahead(LogIndex after, LogIndex end) => new(
+        nameof(after),
+        $"The stream ends at index {end}, so position {after} is from another stream, or from before a restore. Rebuild the reader.");
+}

@@ -1,0 +1,87 @@
+using System.Runtime.CompilerServices;
+using RaftActors.Internal.Typed;
+using RaftActors.Internal.Versions;
+
+namespace RaftActors;
+
+// Following the commands that took effect.
+public partial class RaftStream<TCommand, TResult>
+{
+    /// <summary>
+    /// The commands that took effect after an index, in order and without gaps: first from this member's log, then as they are applied.
+    /// Rejected, repeated and skipped commands are left out. Nothing is read ahead but one page, so a slow reader slows nobody else.
+    /// </summary>
+    /// <remarks>It waits while the member restarts or applies nothing, and ends when the stream is stopped on this node.</remarks>
+    /// <param name="after">The index of the last command that the reader has processed; zero for all commands.</param>
+    /// <param name="cancellationToken">Ends the subscription.</param>
+    /// <exception cref="LogCompactedException">The log no longer has the next command.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">The stream has not reached the index: it is from another stream or history.</exception>
+    /// <exception cref="RaftActorsException">The journal cannot be read, or this member has no typed state machine.</exception>
+    public async IAsyncEnumerable<AppliedCommand<TCommand>> SubscribeAsync(
+        LogIndex after = default, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegative(after.Value, nameof(after));
+        Subscription subscription = new(await _stream.WaitAsync(cancellationToken).ConfigureAwait(false), after);
+        while (await subscription.NextPageAsync(cancellationToken).ConfigureAwait(false) is { } page)
+        {
+            foreach ((LogIndex index, CommandEnvelope entry) in page.Commands())
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+                TCommand command = Subscription.Decode<TCommand>(_codec, index, entry.Command);
+                yield return new(index, command, entry.Time is { } time ? new DateTimeOffset(time, TimeSpan.Zero) : null);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Runs a linearizable query, and also returns the index of the state that answered it. A subscription after that index delivers
+    /// exactly the commands that the answer does not reflect.
+    /// </summary>
+    /// <typeparam name="TAnswer">What the state machine answers to such a query.</typeparam>
+    /// <param name="query">The query.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <exception cref="CommandRejectedException">The state machine refused it.</exception>
+    /// <exception cref="QueryFailedException">It was not answered.</exception>
+    public async Task<(TAnswer Answer, LogIndex Index)> QueryWithIndexAsync<TAnswer>(
+        object query, CancellationToken cancellationToken = default)
+    {
+        byte[] data = _codec.EncodeQuery(query);
+        RaftStream stream = await _stream.WaitAsync(cancellationToken).ConfigureAwait(false);
+        ReadAnswer answer = await stream.QueryAsync(data, ReadConsistency.Linearizable, cancellationToken).ConfigureAwait(false);
+        return (TypedAnswers.AnswerOf<TAnswer>(_codec, answer), ((ReadCompleted)answer).AppliedIndex);
+    }
+
+    /// <inheritdoc cref="QueryWithIndexAsync{TAnswer}(object, CancellationToken)"/>
+    public Task<(TAnswer Answer, LogIndex Index)> QueryWithIndexAsync<TAnswer>(
+        IQuery<TAnswer> query, CancellationToken cancellationToken = default) =>
+        QueryWithIndexAsync<TAnswer>((object)query, cancellationToken);
+
+    /// <summary>
+    /// Makes all members keep their log after an index for a named reader, also while that reader is down, up to
+    /// <c>snapshot-reserved-for-readers</c>. This is a write: repeat it now and then as the reader advances, not for each command.
+    /// </summary>
+    /// <param name="reader">The reader's name: 1 to 256 bytes in UTF-8. A stream has at most 256 readers.</param>
+    /// <param name="after">The position that the reader has saved.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <exception cref="ProposalFailedException">It may not have been recorded. Repeating it does no harm.</exception>
+    public Task HoldLogAsync(string reader, LogIndex after, CancellationToken cancellationToken = default)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegative(after.Value, nameof(after));
+        return RecordReaderAsync(reader, after.Value, cancellationToken);
+    }
+
+    /// <summary>Forgets a reader of <see cref="HoldLogAsync"/>, if there is one. The next snapshot compacts the log as usual.</summary>
+    /// <param name="reader">The reader's name.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <exception cref="ProposalFailedException">It may not have been recorded. Repeating it does no harm.</exception>
+    public Task ReleaseLogAsync(string reader, CancellationToken cancellationToken = default) =>
+        RecordReaderAsync(reader, CommandEnvelope.Released, cancellationToken);
+
+    private async Task RecordReaderAsync(string reader, long position, CancellationToken cancellationToken)
+    {
+        CommandEnvelope.CheckKey(reader, "A reader's name", nameof(reader));
+        byte[] data = CommandEnvelope.Wrap(EnvelopeKind.Reader, position, reader, []);
+        RaftStream stream = await _stream.WaitAsync(cancellationToken).ConfigureAwait(false);
+        TypedAnswers.ResultOf<object?>(_codec, await stream.ProposeAsync(data, null, cancellationToken).ConfigureAwait(false));
+    }
+}
