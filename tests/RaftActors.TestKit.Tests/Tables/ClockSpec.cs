@@ -73,12 +73,13 @@ public sealed class ClockSpec
     {
         using LocalCluster cluster = Open(4);
         cluster.Remind("overtaken", 3000);
+        cluster.Pass(1);
         cluster.Members.ToList().ForEach(m => cluster.SetClockOffset(m, Seconds(3600)));
         cluster.Pass(61);
         cluster.AssertLines("overtaken");
 
+        DateTimeOffset previous = cluster.Do(new Forget("nothing"));
         cluster.Members.ToList().ForEach(m => cluster.SetClockOffset(m, default));
-        DateTimeOffset previous = cluster.Diary(One).Written[0].Time;
         foreach (NodeId leader in cluster.Members)
         {
             cluster.TransferLeadership(leader);
@@ -88,6 +89,7 @@ public sealed class ClockSpec
             previous = now;
         }
 
+        Assert.Contains("ahead of the voters' clocks", cluster.Trace.Tail(200));
         cluster.RestartAll();
         Assert.True(cluster.Remind("later", 5) >= previous + Seconds(5));
         cluster.Pass(4.5);

@@ -46,6 +46,20 @@ public sealed class StreamClientSpec : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Command_with_a_key_must_be_applied_once_through_different_clients()
+    {
+        IActorRef one = Client(), other = Client();
+        Assert.Equal(5, await one.Ask<long>(new IdempotentCommand("k", new Deposit("anna", 5))));
+        Assert.Equal(5, await other.Ask<long>(new IdempotentCommand("k", new Deposit("anna", 5))));
+
+        ProposalFailedException e = await Assert.ThrowsAsync<ProposalFailedException>(
+            () => other.Ask<long>(new IdempotentCommand("k", new Deposit("anna", 6))));
+        Assert.Equal(RefusalCode.IdempotencyKeyReused, Assert.IsType<ProposalRefused>(e.Answer).Code);
+        await Assert.ThrowsAsync<ArgumentException>(() => one.Ask<long>(new IdempotentCommand(string.Empty, new Deposit("anna", 5))));
+        Assert.Equal(5, await one.Ask<long>(new StreamQuery(new BalanceOf("anna"))));
+    }
+
+    [Fact]
     public async Task Session_that_is_gone_must_be_replaced_unseen()
     {
         IActorRef bank = Client();

@@ -31,6 +31,8 @@ public sealed class OldMemberSpec
         ProposalFailedException refused = await Assert.ThrowsAsync<ProposalFailedException>(() => client.Ask<object>(new Identified()));
         Assert.True(refused.IsCertainlyNotApplied);
         Assert.Contains("would change this Identified", refused.Message);
+        refused = await Assert.ThrowsAsync<ProposalFailedException>(() => client.Ask<object>(new IdempotentCommand("k", new Box<int>(3))));
+        Assert.Equal(RefusalCode.VersionNotEffective, Assert.IsType<ProposalRefused>(refused.Answer).Code);
         await system.Terminate();
     }
 

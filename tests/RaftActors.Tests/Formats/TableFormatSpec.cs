@@ -1,0 +1,113 @@
+using RaftActors.Internal.Snapshots;
+using RaftActors.Internal.Tables;
+using RaftActors.Internal.Typed;
+using RaftActors.Internal.Versions;
+
+namespace RaftActors.Tests.Formats;
+
+/// <summary>Frozen bytes of time, timers, idempotency keys and named readers.</summary>
+public sealed class TableFormatSpec
+{
+    private const string N1 = "0100000000000000";
+    private const string N2 = "0200000000000000";
+    private const string N7 = "0700000000000000";
+    private const string N9 = "0900000000000000";
+    private const string One = "01000000";
+    private const string Time = N7 + N1 + One + N1 + N9 + "0174" + "01AB" + One + N7 + N2 + "016B" + "01CD";
+    private const string Readers = One + "0172" + N2;
+    private const string Ineffective = N1 + "02000000" + "02" + "AC02";
+
+    private const string Snapshot =
+        "0100000075000000" + "0300000040000000" + Time + "040000000E000000" + Readers + "050000000F000000" + Ineffective;
+
+    [Theory]
+    [InlineData(0, "1103" + N7 + "AB")]
+    [InlineData(0x12, "1103" + N7 + "12" + N9 + "0200C3BC" + "AB")]
+    [InlineData(0x13, "1103" + N7 + "13" + N2 + "0200C3BC" + "AB")]
+    [InlineData(0x14, "1103" + N7 + "14" + N2 + "0200C3BC" + "AB")]
+    public void Envelopes_must_stay_as_frozen_and_be_refused_when_truncated(byte kind, string frozen)
+    {
+        byte[] proposal = kind == 0 ? [0xAB] : CommandEnvelope.Wrap((EnvelopeKind)kind, 2, "ü", [0xAB]);
+        byte[] entry = Convert.FromHexString(frozen);
+        CommandEnvelope read = CommandEnvelope.Read(entry);
+
+        Assert.Equal(entry, CommandEnvelope.Stamp(proposal, 7, CommandEnvelope.KeysFull | CommandEnvelope.TimersFull, TimeSpan.FromTicks(9)));
+        Assert.Equal((7, 3, (EnvelopeKind)kind, kind == 0 ? string.Empty : "ü"), (read.Time!.Value, read.Flags, read.Kind, read.Key));
+        Assert.Equal([0xAB], read.Command.ToArray());
+        Assert.All(
+            Enumerable.Range(1, entry.Length - 2).Where(cut => cut != CommandEnvelope.StampSize),
+            cut => Assert.Null(CommandEnvelope.TryRead(entry.AsMemory(0, cut))));
+    }
+
+    [Fact]
+    public void Refusals_must_stay_as_frozen()
+    {
+        Assert.Equal("060D61", Convert.ToHexString(ObjectCodec.EncodeRefusal(RefusalCode.IdempotencyKeyReused, "a")));
+        Assert.Equal("0761", Convert.ToHexString(ObjectCodec.EncodeOverload("a")));
+    }
+
+    // Stored keys are compared with commands that a later release digests.
+    [Theory]
+    [InlineData("0353686F702F506179207B22416D6F756E74223A357D", "DIGEST1")]
+    [InlineData("04AB", "DIGEST2")]
+    public void Digest_of_a_command_must_stay_as_frozen(string command, string frozen)
+    {
+        StreamTables tables = new();
+        EnvelopeRules.Remember(tables, new CommandEnvelope(7, 0, EnvelopeKind.Idempotent, 9, "k", Convert.FromHexString(command)), []);
+
+        Assert.Equal(frozen, $"{tables.Keys.Find("k")!.Command:X16}");
+    }
+
+    [Fact]
+    public async Task Tables_in_a_snapshot_must_stay_as_frozen()
+    {
+        StreamTables written = new();
+        written.Advance(7);
+        written.Timers.Schedule("t", 9, [0xAB]);
+        written.Keys.Add(new(7, 2, "k", [0xCD]));
+        written.Readers = written.Readers.Add("r", 2);
+        Array.ForEach([303, 1, 3], index => written.Ineffective.Add(new LogIndex(index)));
+        written.Ineffective.ForgetUpTo(new LogIndex(1));
+        StreamTables read = new();
+        read.Load(await SectionsAsync(Snapshot), new LogIndex(400));
+
+        Assert.Equal(Snapshot, Write(written));
+        Assert.Equal(Snapshot, Write(read));
+        Assert.Equal(written.Digest, read.Digest);
+    }
+
+    [Fact]
+    public async Task Truncated_section_must_make_the_snapshot_unusable()
+    {
+        foreach (SnapshotSection section in await SectionsAsync(Snapshot))
+        {
+            Assert.All(Enumerable.Range(1, section.Bytes.Length - 1), cut => Assert.Throws<SnapshotUnusableException>(
+                () => new StreamTables().Load([section with { Bytes = section.Bytes[..cut] }], new LogIndex(400))));
+        }
+    }
+
+    [Fact]
+    public async Task Snapshot_of_an_earlier_release_must_leave_the_effect_of_its_entries_unknown()
+    {
+        StreamTables tables = new();
+        tables.Load(await SectionsAsync("0100000000000000"), new LogIndex(400));
+        tables.Ineffective.Within(new LogIndex(1), new LogIndex(400), out LogIndex knownAfter);
+
+        Assert.Equal((400, 0UL), (knownAfter.Value, tables.Digest));
+    }
+
+    private static string Write(StreamTables tables)
+    {
+        using MemoryStream content = new();
+        SnapshotContent.WritePrefix(content, new SessionTable(), null, tables.Save());
+        return Convert.ToHexString(content.ToArray());
+    }
+
+    private static async Task<List<SnapshotSection>> SectionsAsync(string prefix)
+    {
+        using MemoryStream content = new(Convert.FromHexString(prefix));
+        List<SnapshotSection> sections = [];
+        await SnapshotContent.ReadPrefixAsync(content, null, sections);
+        return sections;
+    }
+}
