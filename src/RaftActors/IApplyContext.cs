@@ -1,6 +1,6 @@
 namespace RaftActors;
 
-/// <summary>The replicated time and the timers of a stream, for one call of <c>Apply</c>. The same on every member and in every replay.</summary>
+/// <summary>The replicated time and timers of a stream, for one call of <c>Apply</c>. The same on every member and in replays.</summary>
 /// <remarks>Changes to timers take effect when <c>Apply</c> returns, and not at all if it rejects the command.</remarks>
 public interface IApplyContext
 {

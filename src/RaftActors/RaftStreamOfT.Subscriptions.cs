@@ -15,7 +15,7 @@ public partial class RaftStream<TCommand, TResult>
     /// <param name="after">The index of the last command that the reader has processed; zero for all commands.</param>
     /// <param name="cancellationToken">Ends the subscription.</param>
     /// <exception cref="LogCompactedException">The log no longer has the next command.</exception>
-    /// <exception cref="ArgumentOutOfRangeException">The stream has not reached the index: it is from another stream or history.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">The index is beyond the end of the stream.</exception>
     /// <exception cref="RaftActorsException">The journal cannot be read, or this member has no typed state machine.</exception>
     public async IAsyncEnumerable<AppliedCommand<TCommand>> SubscribeAsync(
         LogIndex after = default, [EnumeratorCancellation] CancellationToken cancellationToken = default)

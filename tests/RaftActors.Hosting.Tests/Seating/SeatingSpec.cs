@@ -21,7 +21,8 @@ public sealed class SeatingSpec : IAsyncLifetime
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
 
     private readonly TemporaryFolder _data = new();
-    private readonly Dictionary<string, string> _nodes = Enumerable.Range(1, 3).ToDictionary(i => $"{i}", _ => $"127.0.0.1:{FreePort.Next()}");
+    private readonly Dictionary<string, string> _nodes =
+        Enumerable.Range(1, 3).ToDictionary(i => $"{i}", _ => $"127.0.0.1:{FreePort.Next()}");
     private readonly List<WebApplication> _apps = [];
     private readonly HttpClient _http = new();
 
@@ -99,7 +100,7 @@ public sealed class SeatingSpec : IAsyncLifetime
 
     private static void Map(WebApplication app)
     {
-        app.MapPost("/hold/{seat}", async (string seat, [FromHeader(Name = "Idempotency-Key")] string key, RaftStream<ISeatCommand> seats) =>
+        app.MapPost("/{seat}", async (string seat, [FromHeader(Name = "Idempotency-Key")] string key, RaftStream<ISeatCommand> seats) =>
         {
             try
             {
@@ -145,7 +146,7 @@ public sealed class SeatingSpec : IAsyncLifetime
 
     private Task<(HttpStatusCode Status, string Body)> PostAsync(int node, string seat, string key) => RetryAsync(async () =>
     {
-        using HttpRequestMessage request = new(HttpMethod.Post, $"{_apps[node].Urls.First()}/hold/{seat}");
+        using HttpRequestMessage request = new(HttpMethod.Post, $"{_apps[node].Urls.First()}/{seat}");
         request.Headers.Add("Idempotency-Key", key);
         using HttpResponseMessage response = await _http.SendAsync(request);
         return response.StatusCode == HttpStatusCode.ServiceUnavailable

@@ -42,6 +42,7 @@ public sealed class IdempotencySpec
     [Theory]
     [InlineData(2UL)]
     [InlineData(3UL)]
+    [Trait("Tier", "Full")]
     public void Concurrent_and_interrupted_attempts_must_be_applied_once(ulong seed)
     {
         using LocalCluster cluster = Start(seed, _ => new Till(), $"snapshot-every-entries = 5, state-check-interval = 1s, {NoReserve}");

@@ -41,8 +41,8 @@ public sealed class SubscriptionSpec
 
         IDiaryCommand[] expected =
         [
-            new Write("plain"), new Write("keyed"), new Count(), new Write("session"), new Remind("fires", new Write("fired"), Seconds(0.5)),
-            new Write("fired"), new Write("last"),
+            new Write("plain"), new Write("keyed"), new Count(), new Write("session"),
+            new Remind("fires", new Write("fired"), Seconds(0.5)), new Write("fired"), new Write("last"),
         ];
         Assert.Equal(expected, all.Select(c => c.Command));
         cluster.AssertLines("plain", "keyed", "session", "fired", "last");
@@ -129,7 +129,8 @@ public sealed class SubscriptionSpec
             await Assert.ThrowsAsync<LogCompactedException>(() => cluster.FinishAsync(waiting ?? TakeAsync(cluster, reader, default, 1)));
         Assert.True(e.Earliest > e.Position);
         cluster.UntilAll(s => s.IsReady);
-        (List<string> lines, LogIndex index) = await cluster.FinishAsync(cluster.Typed<IDiaryCommand>(reader).QueryWithIndexAsync(new Lines()));
+        (List<string> lines, LogIndex index) =
+            await cluster.FinishAsync(cluster.Typed<IDiaryCommand>(reader).QueryWithIndexAsync(new Lines()));
         Assert.Throws<CommandRejectedException>(() => cluster.Do(new Write("no")));
         cluster.Do(new Write("after"));
 

@@ -67,11 +67,13 @@ public sealed class TimerSpec
     [InlineData(11UL)]
     [InlineData(12UL)]
     [InlineData(13UL)]
+    [Trait("Tier", "Full")]
     public void Every_timer_must_fire_once_and_never_early_under_crashes_partitions_and_snapshots(ulong seed)
     {
         using LocalCluster cluster = Open(seed, $"snapshot-every-entries = 15, state-check-interval = 1s, {NoReserve}");
         Random random = new((int)seed);
-        Dictionary<string, DateTimeOffset> due = Enumerable.Range(0, 120).ToDictionary(i => $"t{i}", i => cluster.Remind($"t{i}", 3 + (i * 0.25)));
+        Dictionary<string, DateTimeOffset> due =
+            Enumerable.Range(0, 120).ToDictionary(i => $"t{i}", i => cluster.Remind($"t{i}", 3 + (i * 0.25)));
         for (int round = 0; round < 8; round++)
         {
             // Right after the leader has appended a timer's entry, or at any moment.
@@ -309,7 +311,9 @@ public sealed class TimerSpec
 
     [Fact]
     public Task State_machine_check_must_supply_a_context() => StateMachineCheck.RunAsync<IDiaryCommand, object?>(
-        () => new Diary(), [new Write("a"), new Remind("k", new Write("b"), Seconds(1)), new Repeat(2, Seconds(1)), new Count()], [new Lines()]);
+        () => new Diary(),
+        [new Write("a"), new Remind("k", new Write("b"), Seconds(1)), new Repeat(2, Seconds(1)), new Count()],
+        [new Lines()]);
 
     [Fact]
     [Trait("Tier", "Full")]

@@ -31,7 +31,7 @@ public sealed class TableFormatSpec
         byte[] entry = Convert.FromHexString(frozen);
         CommandEnvelope read = CommandEnvelope.Read(entry);
 
-        Assert.Equal(entry, CommandEnvelope.Stamp(proposal, 7, CommandEnvelope.KeysFull | CommandEnvelope.TimersFull, TimeSpan.FromTicks(9)));
+        Assert.Equal(entry, CommandEnvelope.Stamp(proposal, 7, CommandEnvelope.KeysFull | CommandEnvelope.TimersFull, new TimeSpan(9)));
         Assert.Equal((7, 3, (EnvelopeKind)kind, kind == 0 ? string.Empty : "ü"), (read.Time!.Value, read.Flags, read.Kind, read.Key));
         Assert.Equal([0xAB], read.Command.ToArray());
         Assert.All(

@@ -1,6 +1,6 @@
 namespace RaftActors.Internal.Clients;
 
-/// <summary>A subscription asks for the applied entries after an index. It has no deadline, and is not counted as an open request.</summary>
+/// <summary>A subscription asks for the applied entries after an index. It has no deadline, and is no open request.</summary>
 internal sealed class PendingCommandPage(LogIndex after, bool waits) : PendingRequest<PendingCommandPage.Outcome>
 {
     public LogIndex After => after;

@@ -4,7 +4,7 @@ using RaftActors.Internal.StateMachine;
 
 namespace RaftActors.Internal.Node;
 
-/// <summary>Serves subscriptions with applied entries, from memory or the journal. It keeps nothing for them but a waiting request.</summary>
+/// <summary>Serves subscriptions with applied entries, from memory or the journal. It keeps only their waiting requests.</summary>
 internal sealed class CommandPages(INode node, Applying applying, MachineTraits machine, JournalReads journal)
 {
     private const int PageBytes = 256 * 1024;

@@ -30,7 +30,7 @@ internal sealed class ClusterDate(INode node, ReplicaPeers peers, RaftClock cloc
     private TimeSpan _agreedAt;
     private TimeSpan? _pollingSince;
 
-    /// <summary>False also when this node's date has jumped: it was set, or the machine was suspended and the monotonic clock stood.</summary>
+    /// <summary>False also when this node's date has jumped: it was set, or the monotonic clock stopped during a suspend.</summary>
     public bool IsKnown => _agreed is not null && Math.Abs(OwnOffset - _ownAtAgreement) <= Tolerance.Ticks;
 
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;

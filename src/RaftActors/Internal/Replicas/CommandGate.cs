@@ -69,7 +69,7 @@ internal sealed class CommandGate(
         {
             if (CommandEnvelope.TryRead(command) is not { Time: null, Kind: not EnvelopeKind.Timer } envelope)
             {
-                return new ProposalRefused(RefusalCode.Invalid, "the envelope is damaged, or has a time or timer, which only a leader writes");
+                return new ProposalRefused(RefusalCode.Invalid, "the command's envelope is damaged, or is one that only a leader writes");
             }
 
             command = envelope.Command;

@@ -39,7 +39,8 @@ internal static class SnapshotContent
 
     /// <summary>Reads what comes before the state machine's bytes.</summary>
     /// <exception cref="SnapshotUnusableException">It is of another version, or damaged.</exception>
-    public static async Task<SessionTable> ReadPrefixAsync(Stream from, Action<LogRules>? onRules = null, List<SnapshotSection>? further = null)
+    public static async Task<SessionTable> ReadPrefixAsync(
+        Stream from, Action<LogRules>? onRules = null, List<SnapshotSection>? further = null)
     {
         byte[] prefix = new byte[PrefixSize];
         await from.ReadExactlyAsync(prefix).ConfigureAwait(false);

@@ -29,7 +29,8 @@ internal sealed class MachineTraits
     /// <summary>Only its thread-safe members may be used; null for a byte state machine.</summary>
     public StreamTables? Tables { get; private set; }
 
-    public void Learn(StateMachineReady ready) => (_ready, IsTimed, Tables) = (ready, ready.Typed is { IsTimed: true }, ready.Typed?.Tables);
+    public void Learn(StateMachineReady ready) =>
+        (_ready, IsTimed, Tables) = (ready, ready.Typed is { IsTimed: true }, ready.Typed?.Tables);
 
     /// <summary>An entry for an operator to read: decoded, as text, or in hexadecimal.</summary>
     public string Render(ReadOnlyMemory<byte> entry)

@@ -4,7 +4,7 @@ using RaftActors.Internal.Versions;
 
 namespace RaftActors.Internal.Typed;
 
-/// <summary>Decides whether the command in a <see cref="CommandEnvelope"/> is applied. Depends only on the log, never on settings.</summary>
+/// <summary>Decides whether the command in a <see cref="CommandEnvelope"/> is applied. Never depends on local settings.</summary>
 internal static class EnvelopeRules
 {
     /// <summary>Null if the command is to be applied; otherwise the reply that takes its place.</summary>

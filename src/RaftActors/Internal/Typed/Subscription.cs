@@ -4,7 +4,7 @@ using RaftActors.Internal.Versions;
 
 namespace RaftActors.Internal.Typed;
 
-/// <summary>A reader's position in the log of the local member. It asks for one page at a time, and outlives restarts of the node.</summary>
+/// <summary>A reader's position in the local member's log. It asks for one page at a time, and outlives restarts of the node.</summary>
 internal sealed class Subscription(RaftStream stream, LogIndex after)
 {
     private const int MaxFailures = 5;
@@ -47,7 +47,7 @@ internal sealed class Subscription(RaftStream stream, LogIndex after)
                 case PendingCommandPage.Compacted compacted:
                     throw new LogCompactedException(_position, compacted.Earliest);
                 case PendingCommandPage.Failed failed when !failed.MayPass || ++failures >= MaxFailures:
-                    throw new RaftActorsException($"The subscription to {stream} cannot continue after index {_position}: {failed.Reason}.");
+                    throw new RaftActorsException($"The subscription to {stream} has failed after index {_position}: {failed.Reason}.");
                 case PendingCommandPage.NotReached when await CheckPositionAsync(cancellationToken).ConfigureAwait(false):
                     break;
                 default:
@@ -60,10 +60,12 @@ internal sealed class Subscription(RaftStream stream, LogIndex after)
     private async Task<PendingCommandPage.Outcome> AskAsync(RequestGate gate, CancellationToken cancellationToken)
     {
         PendingCommandPage request = new(_position, waits: _isPositionChecked);
-        using CancellationTokenRegistration cancellation =
+        CancellationTokenRegistration cancellation =
             cancellationToken.UnsafeRegister(static r => ((PendingCommandPage)r!).TimeOut(), request);
         gate.Hand(request);
-        return await request.Task.ConfigureAwait(false);
+        PendingCommandPage.Outcome outcome = await request.Task.ConfigureAwait(false);
+        cancellation.Unregister();
+        return outcome;
     }
 
     /// <summary>

@@ -11,7 +11,8 @@ namespace RaftActors.Internal.Versions;
 /// says that the idempotency keys, and flag 2 that the timers, have reached their limit. Then: <see cref="EnvelopeKind"/> 1, number 8,
 /// length of the key 2, key in UTF-8. Limits and retention are in the entry so that members with different settings apply it alike.
 /// </remarks>
-internal readonly record struct CommandEnvelope(long? Time, byte Flags, EnvelopeKind Kind, long Number, string Key, ReadOnlyMemory<byte> Command)
+internal readonly record struct CommandEnvelope(
+    long? Time, byte Flags, EnvelopeKind Kind, long Number, string Key, ReadOnlyMemory<byte> Command)
 {
     public const byte KeysFull = 1;
     public const byte TimersFull = 2;
