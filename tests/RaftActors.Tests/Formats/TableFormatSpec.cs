@@ -32,7 +32,7 @@ public sealed class TableFormatSpec
         CommandEnvelope read = CommandEnvelope.Read(entry);
 
         Assert.Equal(entry, CommandEnvelope.Stamp(proposal, 7, CommandEnvelope.KeysFull | CommandEnvelope.TimersFull, new TimeSpan(9)));
-        Assert.Equal((7, 3, (EnvelopeKind)kind, kind == 0 ? string.Empty : "ü"), (read.Time!.Value, read.Flags, read.Kind, read.Key));
+        Assert.Equal((7L, (byte)3, (EnvelopeKind)kind, kind == 0 ? "" : "ü"), (read.Time!.Value, read.Flags, read.Kind, read.Key));
         Assert.Equal([0xAB], read.Command.ToArray());
         Assert.All(
             Enumerable.Range(1, entry.Length - 2).Where(cut => cut != CommandEnvelope.StampSize),
@@ -48,8 +48,8 @@ public sealed class TableFormatSpec
 
     // Stored keys are compared with commands that a later release digests.
     [Theory]
-    [InlineData("0353686F702F506179207B22416D6F756E74223A357D", "DIGEST1")]
-    [InlineData("04AB", "DIGEST2")]
+    [InlineData("0353686F702F506179207B22416D6F756E74223A357D", "0C394B2E78ED2D8C")]
+    [InlineData("04AB", "366B33FB72656D90")]
     public void Digest_of_a_command_must_stay_as_frozen(string command, string frozen)
     {
         StreamTables tables = new();
