@@ -66,6 +66,7 @@ public sealed class ClockSpec
 
         Assert.IsType<ProposalCommitted>(cluster.Wait(call));
         Assert.InRange(cluster.Diary(leader).Written[0].Time, cluster.Date - Seconds(1), cluster.Date);
+        Assert.Matches($"the clock of member {leader} is \\d+ s ahead of", cluster.Trace.Tail(100));
     }
 
     [Fact]
