@@ -25,6 +25,7 @@ internal static class Program
             SimulateCommand.Create(),
             JournalCommand.Create(),
             MembersCommand.Create(),
+            NodesCommand.Create(),
             TransferCommand.Create(),
             RecoverCommand.Create(),
             SkipCommand.Create(),

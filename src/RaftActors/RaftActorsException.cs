@@ -46,6 +46,9 @@ public sealed class StreamNotFoundException : RaftActorsException
     public StreamNotFoundException(StreamId stream)
         : base($"Stream {stream} does not run on this node.") => Stream = stream;
 
+    internal StreamNotFoundException(StreamId stream, string message)
+        : base(message) => Stream = stream;
+
     /// <summary>The stream.</summary>
     public StreamId Stream { get; }
 }

@@ -230,7 +230,7 @@ public sealed partial class RaftStreams : IExtension
         try
         {
             await _databases.PrepareAsync(cancellationToken).ConfigureAwait(false);
-            await _databases.StoredData.RunAsync(definition.Id, definition.NodeId, cancellationToken).ConfigureAwait(false);
+            await _databases.StoredData.RunAsync(definition, cancellationToken).ConfigureAwait(false);
         }
         catch (DatabaseUnusableException e)
         {
@@ -242,6 +242,7 @@ public sealed partial class RaftStreams : IExtension
     private StreamSettings Check(StreamDefinition definition)
     {
         string path = $"stream {definition.Id}";
+        CheckRange(definition.Id, definition.Label, definition.Catalog);
         if (definition.StateMachine is null)
         {
             throw new RaftConfigurationException($"{path}.state-machine", null, "must be given");

@@ -53,6 +53,9 @@ public sealed record StreamDefinition
     /// <summary>The catalog that placed this replica here; null for a stream that the application starts itself.</summary>
     internal string? Catalog { get; init; }
 
+    /// <summary>The stream is a catalog. Its commands delete and move streams, so remote clients must not send any.</summary>
+    internal bool IsCatalog { get; init; }
+
     /// <summary>Overrides of <c>raft-actors.stream-defaults</c> for this stream; null for none.</summary>
     public Config? Settings { get; init; }
 

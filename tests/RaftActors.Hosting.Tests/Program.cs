@@ -1,3 +1,4 @@
+using RaftActors.Hosting.Tests.Catalog;
 using RaftActors.Hosting.Tests.Health;
 using RaftActors.Hosting.Tests.Operations;
 
@@ -10,6 +11,8 @@ internal static class Program
     {
         [nameof(ShopProgram)] => ShopProgram.RunAsync(),
         [nameof(StalledApplication), .. var rest] => StalledApplication.RunAsync(rest),
-        _ => throw new ArgumentException($"Name {nameof(ShopProgram)} or {nameof(StalledApplication)}.", nameof(args)),
+        [nameof(CatalogBenchmark)] => CatalogBenchmark.MainAsync(),
+        [nameof(BenchmarkNode), .. var rest] => BenchmarkNode.RunAsync(rest),
+        _ => throw new ArgumentException($"Name a program, such as {nameof(CatalogBenchmark)}.", nameof(args)),
     };
 }

@@ -23,11 +23,15 @@ internal static class RaftHealth
     {
         RaftStreams streams = RaftStreams.Get(system);
         IReadOnlyList<StreamStatus> all = await streams.GetStatusAsync(cancellationToken).ConfigureAwait(false);
-        string[] reasons = [.. all.Where(s => !s.IsReady || s.Health != StreamHealth.Healthy).Select(Describe)];
+
+        // Streams of a catalog come and go, and other nodes route around a replica that cannot serve. They can only degrade a node.
+        bool IsPlaced(StreamStatus status) => streams.Catalogs.Any(catalog => catalog.Contains(status.Stream));
+        StreamStatus[] troubled = [.. all.Where(s => (!s.IsReady || s.Health != StreamHealth.Healthy) && !(IsPlaced(s) && IsInTransit(s)))];
+        string[] reasons = [.. troubled.Select(Describe)];
 
         // A stream whose actor has crashed has no status any more.
         IReadOnlyList<string> faults = streams.Liveness.Faults;
-        HealthStatus status = faults.Count > 0 || all.Any(s => !s.IsReady) ? HealthStatus.Unhealthy
+        HealthStatus status = faults.Count > 0 || troubled.Any(s => !s.IsReady && !IsPlaced(s)) ? HealthStatus.Unhealthy
             : reasons.Length > 0 ? HealthStatus.Degraded
             : HealthStatus.Healthy;
         string description = status == HealthStatus.Healthy
@@ -35,6 +39,11 @@ internal static class RaftHealth
             : string.Join("; ", reasons.Union(faults, StringComparer.Ordinal));
         return new HealthCheckResult(status, description, data: DataOf(all));
     }
+
+    private static bool IsInTransit(StreamStatus status) =>
+        status.Health is StreamHealth.Starting or StreamHealth.CatchingUp or StreamHealth.Removed or StreamHealth.Stopped
+            or StreamHealth.Healthy
+        || status is { Health: StreamHealth.NoLeader, LastEntry.Index.Value: 0 };
 
     private static string NameOf(StreamStatus status) => status.Name ?? status.Stream.ToString();
 

@@ -56,7 +56,7 @@ internal sealed class LeaderServiceHost(ActorSystem system, IServiceScopeFactory
 
     public void Dispose() => _ = CancelAllAsync();
 
-    private bool Matches(StreamDefinition stream) => (stream.Catalog ?? stream.Name) == key.Name;
+    private bool Matches(StreamDefinition stream) => !stream.IsCatalog && (stream.Catalog ?? stream.Name) == key.Name;
 
     private Task CancelAllAsync()
     {

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
+using RaftActors.Hosting.Catalog;
 using RaftActors.Node.Watching;
 using RaftActors.Protocol;
 
@@ -20,15 +21,40 @@ internal static class AllStreams
     public static async Task<int> RunAsync(
         RaftAdmin admin, string node, string system, TimeSpan timeout, OperatorOptions.Request request, CancellationToken cancellationToken)
     {
-        IReadOnlyList<string> status = await admin.GetStatusAsync(
-            node, system, timeout < StatusTimeout ? timeout : StatusTimeout, cancellationToken).ConfigureAwait(false);
-        MemberReport[] streams = [.. status.Select(MemberReport.TryRead).OfType<MemberReport>().DistinctBy(r => r.StreamId)];
+        MemberReport[] streams = await ReadAsync(admin, node, system, timeout, cancellationToken).ConfigureAwait(false);
+        return await ChangeEachAsync(admin, node, system, timeout, streams, _ => request, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>The streams of a node, except those whose members a catalog chooses.</summary>
+    public static async Task<MemberReport[]> ReadAsync(
+        RaftAdmin admin, string node, string system, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        TimeSpan wait = timeout < StatusTimeout ? timeout : StatusTimeout;
+        IReadOnlyList<string> status = await admin.GetStatusAsync(node, system, wait, cancellationToken).ConfigureAwait(false);
+        (uint First, uint Last, string Name)[] catalogs =
+            await new CatalogAdmin(admin, node, system, wait).ListAsync(cancellationToken).ConfigureAwait(false);
+        return
+        [
+            .. status.Select(MemberReport.TryRead).OfType<MemberReport>().DistinctBy(r => r.StreamId)
+                .Where(r => !catalogs.Any(catalog => r.StreamId >= catalog.First && r.StreamId <= catalog.Last)),
+        ];
+    }
+
+    public static async Task<int> ChangeEachAsync(
+        RaftAdmin admin,
+        string node,
+        string system,
+        TimeSpan timeout,
+        MemberReport[] streams,
+        Func<MemberReport, OperatorOptions.Request> request,
+        CancellationToken cancellationToken)
+    {
         int done = 0;
         ParallelOptions options = new() { MaxDegreeOfParallelism = MaxParallel, CancellationToken = cancellationToken };
         await Parallel.ForEachAsync(streams, options, async (stream, token) =>
         {
             IStreamOperator target = admin.OperatorAt(node, system, new StreamId(stream.StreamId), timeout);
-            JsonObject answer = await ChangeAsync(target, timeout, request, token).ConfigureAwait(false);
+            JsonObject answer = await ChangeAsync(target, timeout, request(stream), token).ConfigureAwait(false);
             answer.Insert(0, "stream_id", stream.StreamId);
             answer.Insert(1, "stream", stream.Stream);
             if (await AskingSystem.PrintAsync(answer.ToJsonString()).ConfigureAwait(false) == ExitCode.Ok)

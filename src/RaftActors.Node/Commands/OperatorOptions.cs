@@ -26,7 +26,7 @@ internal sealed class OperatorOptions
     /// <summary>Offers <c>--all-streams</c> in place of <c>--stream</c>.</summary>
     public OperatorOptions OrAllStreams()
     {
-        _all = new Option<bool>("--all-streams") { Description = "Every stream that --node runs; prints one line for each." };
+        _all = new Option<bool>("--all-streams") { Description = "Every stream of --node that no catalog places; one line each." };
         _stream.Required = false;
         return this;
     }

@@ -45,6 +45,11 @@ internal static class AdminCommands
             return await streams.Backups.RunAsync(words).ConfigureAwait(false);
         }
 
+        if (await CatalogRequests.TryRunAsync(streams, words).ConfigureAwait(false) is { } ofCatalog)
+        {
+            return ofCatalog;
+        }
+
         if (words.Length < 2 || !uint.TryParse(words[1], NumberStyles.None, CultureInfo.InvariantCulture, out uint id))
         {
             return new AdminReply(false, [$"the request '{verb}' is not known; {Usage}"]);

@@ -121,7 +121,7 @@ public sealed partial class RaftAdmin
     }
 
     /// <summary>Sends a request that may take long. Gives up as soon as the connection or the node is gone.</summary>
-    private async Task<AdminReply> SendAsync(
+    internal async Task<AdminReply> SendAsync(
         string nodeAddress, string systemName, string verb, TimeSpan timeout, CancellationToken cancellationToken)
     {
         TimeSpan toConnect = timeout < 2 * AnswerMargin ? timeout : 2 * AnswerMargin;

@@ -131,7 +131,11 @@ public sealed partial class DocumentsSpec
     [Fact]
     public void Every_method_must_exist()
     {
-        Type[] ours = [typeof(RaftStream), typeof(RaftCore), typeof(Dcf.Dcf), typeof(JournalTool), typeof(LocalCluster)];
+        Type[] ours =
+        [
+            typeof(RaftStream), typeof(RaftCore), typeof(Dcf.Dcf), typeof(JournalTool), typeof(LocalCluster),
+            typeof(Hosting.RaftNodeOptions),
+        ];
         IEnumerable<Type> types = ours.SelectMany(type => type.Assembly.GetExportedTypes());
         HashSet<string> methods = [.. types.SelectMany(type => type.GetMethods()).Select(method => method.Name)];
         foreach (string file in Manual.Files)

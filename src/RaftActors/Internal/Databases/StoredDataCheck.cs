@@ -30,8 +30,9 @@ internal sealed class StoredDataCheck(ActorSystem system, RaftSettings settings)
 
     /// <summary>Completes synchronously for journals that cannot be listed.</summary>
     /// <exception cref="DatabaseUnusableException">The journal belongs to another node.</exception>
-    public async ValueTask RunAsync(StreamId stream, NodeId node, CancellationToken cancellationToken)
+    public async ValueTask RunAsync(StreamDefinition definition, CancellationToken cancellationToken)
     {
+        (StreamId stream, NodeId node) = (definition.Id, definition.NodeId);
         await _one.WaitAsync(cancellationToken).ConfigureAwait(false);
         try
         {
@@ -55,7 +56,7 @@ internal sealed class StoredDataCheck(ActorSystem system, RaftSettings settings)
             }
 
             _nodes.Add(node);
-            NoteStart(stream, _stored);
+            NoteStart(stream, _stored, mayBeRenamed: definition.Catalog is null);
         }
         finally
         {
@@ -95,13 +96,13 @@ internal sealed class StoredDataCheck(ActorSystem system, RaftSettings settings)
         }
     }
 
-    private void NoteStart(StreamId stream, ILookup<StreamId, NodeId> stored)
+    private void NoteStart(StreamId stream, ILookup<StreamId, NodeId> stored, bool mayBeRenamed)
     {
         if (stored.Contains(stream))
         {
             _started[stream] = true;
         }
-        else if (stored.Count > _started.Count && !_looksForUnused)
+        else if (mayBeRenamed && stored.Count > _started.Count && !_looksForUnused)
         {
             _looksForUnused = true;
             system.Scheduler.Advanced.ScheduleOnce(StartTime, () =>

@@ -72,6 +72,9 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
     {
         switch (message)
         {
+            case Propose when _link.Definition.IsCatalog:
+                Sender.Tell(new ProposalRefused(RefusalCode.Invalid, $"{_link.Definition.Label} is a catalog: clients cannot change it"));
+                break;
             case Propose propose:
                 Take(propose);
                 break;

@@ -1,0 +1,28 @@
+using System.Globalization;
+using RaftActors.Administration;
+
+namespace RaftActors.Hosting.Catalog;
+
+/// <summary>The <c>raftactors</c> tool's side of <see cref="CatalogRequests"/>.</summary>
+internal sealed class CatalogAdmin(RaftAdmin admin, string node, string system, TimeSpan timeout)
+{
+    /// <summary>Empty for a node of a release without catalogs.</summary>
+    public async Task<(uint First, uint Last, string Name)[]> ListAsync(CancellationToken cancellationToken)
+    {
+        AdminReply reply = await admin.SendAsync(node, system, CatalogRequests.List, timeout, cancellationToken).ConfigureAwait(false);
+        return reply.Accepted ? [.. reply.Lines.Select(l => l.Split(' ', 3)).Select(w => (Number(w[0]), Number(w[1]), w[2]))] : [];
+    }
+
+    /// <summary>Starts draining a node unless that has been done, and returns how many replicas remain on it.</summary>
+    /// <exception cref="NodeUnreachableException">The node refused, or did not answer.</exception>
+    public async Task<uint> DrainAsync(uint firstId, uint drained, CancellationToken cancellationToken)
+    {
+        string request = string.Create(CultureInfo.InvariantCulture, $"{CatalogRequests.Drain} {firstId} {drained}");
+        AdminReply reply = await admin.SendAsync(node, system, request, timeout, cancellationToken).ConfigureAwait(false);
+        return reply.Accepted
+            ? Number(reply.Lines[0])
+            : throw new NodeUnreachableException($"{node} refused: {string.Join(' ', reply.Lines)}") { HasAnswered = true };
+    }
+
+    private static uint Number(string word) => uint.Parse(word, CultureInfo.InvariantCulture);
+}

@@ -1,0 +1,177 @@
+using Akka.Actor;
+using Akka.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using RaftActors.Hosting.Health;
+using RaftActors.Hosting.Leaders;
+using RaftActors.Internal.Common;
+
+namespace RaftActors.Hosting.Catalog;
+
+/// <summary>One catalog on one node: starts its stream, and runs the loops that act on it.</summary>
+internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisposable
+{
+    // The catalog already guarantees that a stream is founded once, so creating one need not wait for a node that is down.
+    private static readonly Config Forced = ConfigurationFactory.ParseString("wait-for-all-founders = off");
+
+    private readonly IServiceProvider _services;
+    private readonly Func<IStateMachine> _stateMachine;
+    private readonly Config _settings;
+    private readonly Reconciler _reconciler;
+
+    // Never disposed: they have no timers, and callers may hold their tokens.
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly CancellationTokenSource _stopped = new();
+    private Task _loops = Task.CompletedTask;
+    private volatile string? _failure;
+
+    public CatalogHost(IServiceProvider services, CatalogLink link, Type stateMachine, Func<StreamClientOptions, Props> clientProps)
+    {
+        _services = services;
+        _stateMachine = TypedStreams.StateMachineOf(link.System, () => ActivatorUtilities.CreateInstance(services, stateMachine));
+        _settings = NodeConfiguration.Parse(link.Options.Settings, $"Settings of catalog {link.Name}") is { } own
+            ? Forced.WithFallback(own)
+            : Forced;
+        Link = link;
+        Replicas = new LocalReplicas(link, _stateMachine, _settings);
+        Router = new StreamRouter(link, clientProps);
+        _reconciler = new Reconciler(link, Replicas, Router);
+    }
+
+    public CatalogLink Link { get; }
+
+    public LocalReplicas Replicas { get; }
+
+    public StreamRouter Router { get; }
+
+    public string? WhyNotReady => _failure ?? _reconciler.WhyNotReady;
+
+    public CancellationToken Stopped => _stopped.Token;
+
+    /// <summary>Runs before any declared stream starts, so none can open the data of one of this catalog's streams.</summary>
+    public Task StartingAsync(CancellationToken cancellationToken)
+    {
+        // A mistake should stop the deployment, not the first tenant.
+        Link.Streams.Settings.ForStream(_settings, $"catalog {Link.Name}.settings");
+        _stateMachine().OnShutdown();
+        Link.Streams.Reserve(new CatalogRange(Link.Name, Link.FirstId, Link.FirstId + (CatalogState.IdCount - 1), BeginDrainAsync));
+        return Task.CompletedTask;
+    }
+
+    public async Task StartAsync(CancellationToken cancellationToken)
+    {
+        RaftStreamOptions options = new() { Join = Link.Options.Join };
+        StreamDefinition definition = options.Define(Link.Name, Link.Streams.Settings, () => new CatalogStateMachine(Link.View.Publish));
+        RaftStream stream = await InterruptedStart.StartAsync(Link.Streams, definition with { IsCatalog = true }, _services)
+            .ConfigureAwait(false);
+        Link.OnStarted(stream);
+        IActorRef listener = LeaderListener.Subscribe(Link.System, _ => Link.View.Pulse());
+        _stopping.Token.Register(() => listener.Tell(PoisonPill.Instance));
+
+        // A signal may shut the actor system down before the host tells its services.
+        CoordinatedShutdown shutdown = CoordinatedShutdown.Get(Link.System);
+        shutdown.AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, $"raft-catalog-{Link.FirstId}", async () =>
+        {
+            await _stopping.CancelAsync().ConfigureAwait(false);
+            return Akka.Done.Instance;
+        });
+        _loops = Task.WhenAll(
+            RunAsync(() => _reconciler.RunAsync(stream, _stopping.Token)),
+            RunAsync(() => CatalogLeader.RunAsync(Link, stream, _stopping.Token)));
+    }
+
+    public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public async Task StopAsync(CancellationToken cancellationToken)
+    {
+        await _stopping.CancelAsync().ConfigureAwait(false);
+        await _loops.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    public Task StoppedAsync(CancellationToken cancellationToken) => _stopped.CancelAsync();
+
+    public void Dispose()
+    {
+        _stopping.Cancel();
+        _stopped.Cancel();
+    }
+
+    public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>
+        Task.FromResult(WhyNotReady is { } why
+            ? HealthCheckResult.Unhealthy($"catalog {Link.Name}: {why}")
+            : HealthCheckResult.Healthy($"catalog {Link.Name} has {Link.View.State.Streams.Count} streams"));
+
+    /// <summary>Runs an application's or operator's call with a time limit, and explains a failure.</summary>
+    public async Task<T> CallAsync<T>(string what, Func<CancellationToken, Task<T>> call, CancellationToken cancellationToken)
+    {
+        TimeSpan timeout = Link.Options.Timeout;
+        using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, Stopped);
+        limit.CancelAfter(timeout);
+        try
+        {
+            await Link.View.UntilAsync(_ => WhyNotReady is null, limit.Token).ConfigureAwait(false);
+            return await call(limit.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (!Stopped.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
+        {
+            string? health = Link.Started.IsCompleted
+                ? (await (await Link.Started.ConfigureAwait(false)).GetStatusAsync(cancellationToken).ConfigureAwait(false)).HealthReason
+                : "the host has not started it yet";
+            throw new TimeoutException(
+                $"Catalog '{Link.Name}' could not {what} within {timeout.TotalSeconds:0.#} s: "
+                + $"{health ?? WhyNotReady ?? "the nodes of the stream have not finished, or too few of them are running"}. "
+                + "It may still happen, and the call is safe to repeat.");
+        }
+        catch (OperationCanceledException)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            throw new RaftActorsException($"The host stopped before catalog '{Link.Name}' could {what}.");
+        }
+    }
+
+    /// <summary>Returns how many replicas remain on the node.</summary>
+    public Task<int> BeginDrainAsync(NodeId node, CancellationToken cancellationToken) => CallAsync(
+        $"drain node {node}",
+        async limit =>
+        {
+            // A node that was added a moment ago must count among those that remain.
+            CatalogState state = await Link.ReadAsync(limit).ConfigureAwait(false);
+            RaftStream stream = await Link.Started.ConfigureAwait(false);
+            while (!IsSurveyed(state, await stream.GetStatusAsync(limit).ConfigureAwait(false)))
+            {
+                await Task.Delay(50, limit).ConfigureAwait(false);
+                state = Link.View.State;
+            }
+
+            if (state.Nodes.GetValueOrDefault(node.Value) is not { MayHold: false })
+            {
+                state = await Link.WriteAsync(new CatalogCommand.Drain(node.Value), limit).ConfigureAwait(false);
+                CatalogLogLines.Draining(Link.Log, Link.Name, node, state.RemainingOn(node.Value));
+            }
+
+            return state.RemainingOn(node.Value);
+        },
+        cancellationToken);
+
+    private static bool IsSurveyed(CatalogState state, StreamStatus status) =>
+        status.Membership.Members.All(m => m.Kind == MemberKind.LogOnly || state.Nodes.GetValueOrDefault(m.Id.Value) is { IsMember: true });
+
+    private async Task RunAsync(Func<Task> loop)
+    {
+        try
+        {
+            await Task.Run(loop, _stopping.Token).ConfigureAwait(false);
+        }
+        catch (Exception e)
+        {
+            if (!_stopping.IsCancellationRequested)
+            {
+                _failure = $"it has stopped working on this node; restart the process: {e.Message}";
+                CatalogLogLines.Crashed(Link.Log, e, Link.Name);
+            }
+        }
+    }
+}

@@ -1,0 +1,96 @@
+using static RaftActors.Hosting.Catalog.CatalogCommand;
+
+namespace RaftActors.Hosting.Catalog;
+
+/// <summary>The work of a catalog's leader during one term: it records which nodes exist and answer, and starts moves.</summary>
+internal sealed class CatalogLeader(CatalogLink catalog, RaftStream stream, Term term)
+{
+    /// <summary>Each move copies a stream's whole state.</summary>
+    private const int MaxMoves = 32;
+
+    /// <summary>After this time a move no longer counts against the limit, so streams without a quorum do not block the others.</summary>
+    private static readonly TimeSpan SlowMove = TimeSpan.FromSeconds(60);
+
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(20);
+
+    // A former leader's survey or plan must not be forwarded to its successor.
+    private readonly ProposeOptions _inTerm = new() { ExpectedTerm = term, Forward = false };
+    private readonly Dictionary<uint, TimeSpan> _moving = [];
+    private (LogIndex Older, LogIndex Recent, TimeSpan At)? _commits;
+    private (long Index, int Free) _planned;
+
+    /// <summary>Leads in every term in which this node is the catalog's leader.</summary>
+    public static async Task RunAsync(CatalogLink catalog, RaftStream stream, CancellationToken stopping)
+    {
+        while (true)
+        {
+            await catalog.View.UntilAsync(_ => stream.Link.Status.Leading.Current != Term.Zero, stopping).ConfigureAwait(false);
+            Term term = stream.Link.Status.Leading.Current;
+            CatalogLeader leader = new(catalog, stream, term);
+            while (term != Term.Zero && stream.Link.Status.Leading.Current == term)
+            {
+                Task changed = catalog.View.Changed;
+                await leader.StepAsync(stopping).ConfigureAwait(false);
+                await changed.WaitAsync(Interval, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay(MinInterval, stopping).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private async Task StepAsync(CancellationToken stopping)
+    {
+        StreamStatus status = await stream.GetStatusAsync(stopping).ConfigureAwait(false);
+        if (status.Role != Role.Leader || status.Term != term)
+        {
+            return;
+        }
+
+        CatalogState state = catalog.View.State;
+        SurveyedNode[] nodes = Survey(state, status);
+        IEnumerable<SurveyedNode> known =
+            state.Nodes.Values.Where(n => n.IsMember).Select(n => new SurveyedNode(n.Id, n.Address, n.IsAway));
+        if (state.Replicas != catalog.Options.Replicas || !nodes.SequenceEqual(known))
+        {
+            Survey survey = new(catalog.FirstId, catalog.Options.Replicas, [.. nodes]);
+            await catalog.TryWriteAsync(survey, _inTerm, stopping).ConfigureAwait(false);
+            return;
+        }
+
+        foreach ((uint id, TimeSpan since) in _moving)
+        {
+            if (state.Find(id) is not { IsSettled: false } || catalog.Now - since > SlowMove)
+            {
+                _moving.Remove(id);
+            }
+        }
+
+        (long Index, int Free) input = (state.Index, MaxMoves - _moving.Count);
+        if (input != _planned)
+        {
+            List<Move> moves = MovePlanner.Plan(state, input.Free);
+            _planned = moves.Count == 0 ? input : default;
+            moves.ForEach(move => _moving[move.Stream] = catalog.Now);
+            await Task.WhenAll(moves.Select(move => catalog.TryWriteAsync(move, _inTerm, stopping))).ConfigureAwait(false);
+        }
+    }
+
+    private SurveyedNode[] Survey(CatalogState state, StreamStatus status)
+    {
+        (LogIndex older, LogIndex recent, TimeSpan at) = _commits ??= (LogIndex.Zero, status.CommitIndex, catalog.Now);
+        if (catalog.Now - at > stream.Link.Settings.ElectionTimeoutMax)
+        {
+            _commits = (recent, status.CommitIndex, catalog.Now);
+        }
+
+        // A paused process keeps its connections, but stops acknowledging.
+        bool IsAway(NodeId id) => status.Peers.FirstOrDefault(p => p.Node == id) is { } peer
+            && (!peer.Reachable || peer.Match < (state.Nodes.GetValueOrDefault(id.Value) is { IsAway: true } ? recent : older));
+
+        return
+        [
+            .. status.Membership.Members.Where(m => m.Kind != MemberKind.LogOnly).OrderBy(m => m.Id)
+                .Select(m => new SurveyedNode(m.Id.Value, m.Address, IsAway(m.Id))),
+        ];
+    }
+}

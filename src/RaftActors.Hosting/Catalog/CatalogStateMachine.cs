@@ -1,0 +1,82 @@
+using System.Collections.Immutable;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace RaftActors.Hosting.Catalog;
+
+/// <summary>
+/// Stores a catalog as JSON: each entry is a <see cref="CatalogCommand"/>, and a snapshot is a <see cref="Snapshot"/>. A reply is empty,
+/// or the reason for a refusal. An unknown command or field stops the member, which would otherwise diverge from newer ones.
+/// </summary>
+/// <remarks>It uses the byte API, so that the application's serializers and type names have no influence on the format.</remarks>
+internal sealed class CatalogStateMachine(Action<CatalogState> publish) : IStateMachine
+{
+    private static readonly JsonSerializerOptions Json = new()
+    {
+        PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
+        UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
+        RespectRequiredConstructorParameters = true,
+    };
+
+    private CatalogState _state = new();
+
+    public bool SupportsSnapshots => true;
+
+    public static byte[] Encode(CatalogCommand command) => JsonSerializer.SerializeToUtf8Bytes(command, Json);
+
+    public void Apply(CommittedEntries entries)
+    {
+        foreach (CommittedEntry entry in entries)
+        {
+            if (Apply(entry.Data.Span, entry.Index.Value) is { } refusal)
+            {
+                entry.Reply(Encoding.UTF8.GetBytes(refusal));
+            }
+        }
+    }
+
+    /// <summary>Returns the reason if the command is refused.</summary>
+    public string? Apply(ReadOnlySpan<byte> entry, long index)
+    {
+        string? refusal = null;
+        try
+        {
+            // An application that mistakes the catalog for one of its streams must not be able to stop it.
+            _state = entry.StartsWith("{\"do\":"u8)
+                ? CatalogRules.Apply(_state, JsonSerializer.Deserialize<CatalogCommand>(entry, Json)!)
+                : throw new CommandRejectedException("This is a catalog. Send commands to one of its streams.");
+        }
+        catch (CommandRejectedException e)
+        {
+            refusal = e.Message;
+        }
+
+        publish(_state = _state with { Index = index });
+        return refusal;
+    }
+
+    public Task SaveSnapshotAsync(Stream destination, CancellationToken cancellationToken)
+    {
+        Snapshot snapshot = new(_state.Index, _state.FirstId, _state.NextId, _state.Replicas, _state.Nodes.Values, _state.Streams.Values);
+        return JsonSerializer.SerializeAsync(destination, snapshot, Json, cancellationToken);
+    }
+
+    public async Task LoadSnapshotAsync(Stream source, CancellationToken cancellationToken)
+    {
+        Snapshot snapshot = (await JsonSerializer.DeserializeAsync<Snapshot>(source, Json, cancellationToken).ConfigureAwait(false))!;
+        publish(_state = new CatalogState
+        {
+            Index = snapshot.Index,
+            FirstId = snapshot.FirstId,
+            NextId = snapshot.NextId,
+            Replicas = snapshot.Replicas,
+            Nodes = snapshot.Nodes.ToImmutableSortedDictionary(n => n.Id, n => n),
+            Streams = snapshot.Streams.ToImmutableSortedDictionary(s => s.Id, s => s),
+            Ids = snapshot.Streams.ToImmutableDictionary(s => s.Name, s => s.Id, StringComparer.Ordinal),
+        });
+    }
+
+    private sealed record Snapshot(
+        long Index, uint FirstId, uint NextId, int Replicas, IEnumerable<CatalogNode> Nodes, IEnumerable<Placement> Streams);
+}

@@ -1,0 +1,163 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using Akka.Configuration;
+using static RaftActors.Hosting.Catalog.CatalogCommand;
+
+namespace RaftActors.Hosting.Catalog;
+
+/// <summary>The replicas of a catalog's streams on this node, and the steps of their lives. Every step may be repeated.</summary>
+internal sealed class LocalReplicas(CatalogLink catalog, Func<IStateMachine> stateMachine, Config settings)
+{
+    private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(200);
+
+    // Null for a replica that could not be started.
+    private readonly ConcurrentDictionary<uint, RaftStream?> _started = new();
+
+    // Replicas that have not been ready since they started, with the time of their next check.
+    private readonly ConcurrentDictionary<uint, (TimeSpan Since, TimeSpan Due)> _unconfirmed = new();
+
+    public RaftStream? Find(uint id) => _started.GetValueOrDefault(id);
+
+    public bool HasTriedToStart(uint id) => _started.ContainsKey(id);
+
+    /// <summary>True while a replica needs checks that no change of the catalog would trigger.</summary>
+    public bool HasUnconfirmed => !_unconfirmed.IsEmpty;
+
+    /// <summary>Null if the replica needs nothing now.</summary>
+    public Func<Placement, CancellationToken, Task>? NextStep(Placement placement) =>
+        !catalog.Streams.TryGetStream(new StreamId(placement.Id), out RaftStream? stream) ? StartAsync
+        : !placement.IsSettled && stream.Link.Status.Leading.Current != Term.Zero ? SettleAsync
+        : _unconfirmed.TryGetValue(placement.Id, out var check) && check.Due <= catalog.Now ? ConfirmAsync
+        : null;
+
+    public async Task StartAsync(Placement placement, CancellationToken stopping)
+    {
+        // Founding needs a quorum of empty founders. A founder that has ever had data either still has it, or has a new incarnation, or
+        // has seen a later version of the placement. So a stream is never founded twice.
+        CatalogState state = catalog.View.State;
+        bool mayFound = placement.Version == 0 && placement.Id >= state.Nodes[catalog.Self].FoundsFrom;
+        StreamDefinition definition = new()
+        {
+            Id = new StreamId(placement.Id),
+            Name = $"{catalog.Name}/{placement.Name}",
+            Catalog = catalog.Name,
+            NodeId = new NodeId(catalog.Self),
+            Members = [.. placement.Holders.Order().Select(id => catalog.MemberOf(state.Nodes[id]))],
+            Join = !mayFound,
+            Settings = settings,
+            StateMachine = stateMachine,
+        };
+        RaftStream? stream = null;
+        try
+        {
+            stream = await catalog.Streams.StartStreamAsync(definition, stopping).ConfigureAwait(false);
+        }
+        finally
+        {
+            _unconfirmed[placement.Id] = (catalog.Now, catalog.Now);
+            _started[placement.Id] = stream;
+            catalog.View.Pulse();
+        }
+    }
+
+    public async Task DeleteAsync(uint id, CancellationToken stopping)
+    {
+        StreamId stream = new(id);
+        _started.TryRemove(id, out _);
+        _unconfirmed.TryRemove(id, out _);
+        if (catalog.Streams.TryGetStream(stream, out _))
+        {
+            await catalog.Streams.StopStreamAsync(stream, stopping).ConfigureAwait(false);
+        }
+
+        await catalog.Streams.DeleteDataAsync(stream, new NodeId(catalog.Self), stopping).ConfigureAwait(false);
+        await catalog.WriteAsync(new Release(id, catalog.Self), stopping).ConfigureAwait(false);
+        CatalogLogLines.Deleted(catalog.Log, catalog.Name, stream);
+    }
+
+    /// <summary>Watches a replica until it serves.</summary>
+    private async Task ConfirmAsync(Placement placement, CancellationToken stopping)
+    {
+        RaftStream stream = catalog.Streams.GetStream(new StreamId(placement.Id));
+        StreamStatus status = await stream.GetStatusAsync(stopping).ConfigureAwait(false);
+        TimeSpan since = _unconfirmed[placement.Id].Since;
+        TimeSpan backoff = TimeSpan.FromSeconds(Math.Clamp((catalog.Now - since).TotalSeconds / 4, 0.05, 2));
+        _unconfirmed[placement.Id] = (since, catalog.Now + backoff);
+        if (status.IsReady)
+        {
+            // Its start may have failed at first, for instance on a full disk.
+            _started[placement.Id] = stream;
+            _unconfirmed.TryRemove(placement.Id, out _);
+        }
+        else if (IsLost(placement, status) && placement.Nodes.Contains(catalog.Self))
+        {
+            await catalog.WriteAsync(new Evict(placement.Id, placement.Version, catalog.Self), stopping).ConfigureAwait(false);
+        }
+        else if (status is { Health: StreamHealth.NoLeader, Term.Value: 0 } && !stream.Definition.Join)
+        {
+            if (placement.Version > 0)
+            {
+                // A founder listens only to the other founders, and they may all have left. It is started again as a joiner.
+                await catalog.Streams.StopStreamAsync(stream.Id, stopping).ConfigureAwait(false);
+            }
+            else if (!placement.IsFounded && placement.Nodes[0] == catalog.Self)
+            {
+                await stream.TriggerElectionAsync(stopping).ConfigureAwait(false);
+            }
+        }
+    }
+
+    // The leader ignores a member that lost its disk. One that was started as a joiner is not told so, and would wait for ever.
+    private bool IsLost(Placement placement, StreamStatus status) => status.HasLostJournal
+        || (status is { Health: StreamHealth.NoLeader or StreamHealth.CatchingUp, LastEntry.Index.Value: 0 }
+            && placement.IsSettled && placement.Id < catalog.View.State.Nodes[catalog.Self].FoundsFrom);
+
+    /// <summary>On a stream's leader: makes the membership equal to the placement, and reports that.</summary>
+    private async Task SettleAsync(Placement seen, CancellationToken stopping)
+    {
+        // This node's view may be older than that of the previous leader, whose change it must not undo.
+        RaftStream stream = catalog.Streams.GetStream(new StreamId(seen.Id));
+        Term term = stream.Link.Status.Leading.Current;
+        CatalogState state = await catalog.ReadAsync(stopping).ConfigureAwait(false);
+        StreamMembership current = (await stream.GetStatusAsync(stopping).ConfigureAwait(false)).Membership;
+        if (state.Find(seen.Id) is not { IsSettled: false } placement || stream.Link.Status.Leading.Current != term)
+        {
+            return;
+        }
+
+        ImmutableArray<Member> members =
+        [
+            .. placement.Nodes.Select(id =>
+                current.Find(new NodeId(id)) is { Kind: MemberKind.Voter } kept ? kept : catalog.MemberOf(state.Nodes[id])),
+        ];
+        MembershipAnswer? answer = await UnlessOvertakenAsync(
+            stream.ChangeMembersAsync(members, cancellationToken: stopping), placement, stopping).ConfigureAwait(false);
+        if (answer is MembershipNotChanged { Refusal: ChangeRefusal.Invalid or ChangeRefusal.DidNotCatchUp } refused)
+        {
+            throw new RaftActorsException($"it could not move to nodes {string.Join(", ", placement.Nodes)}: {refused.Reason}");
+        }
+
+        // A leader that was deposed without knowing it accepts a change that changes nothing. A leader that has removed itself cannot read.
+        bool isDone = answer is MembershipCommitted && (!placement.Nodes.Contains(catalog.Self)
+            || await stream.ReadBarrierAsync(cancellationToken: stopping).ConfigureAwait(false) is ReadCompleted);
+        if (isDone)
+        {
+            await catalog.WriteAsync(new Settle(placement.Id, placement.Version), stopping).ConfigureAwait(false);
+        }
+        else
+        {
+            await Task.Delay(RetryAfter, stopping).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>A change can wait long for a dead node, and must not delay the deletion of its stream.</summary>
+    private async Task<MembershipAnswer?> UnlessOvertakenAsync(
+        Task<MembershipAnswer> change, Placement placement, CancellationToken stopping)
+    {
+        using CancellationTokenSource done = CancellationTokenSource.CreateLinkedTokenSource(stopping);
+        await Task.WhenAny(change, catalog.View.UntilAsync(s => s.Find(placement.Id) is not { IsSettled: false }, done.Token))
+            .ConfigureAwait(false);
+        await done.CancelAsync().ConfigureAwait(false);
+        return change.IsCompleted ? await change.ConfigureAwait(false) : null;
+    }
+}

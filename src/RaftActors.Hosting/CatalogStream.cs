@@ -1,0 +1,89 @@
+using System.Runtime.CompilerServices;
+using RaftActors.Hosting.Catalog;
+
+namespace RaftActors.Hosting;
+
+/// <summary>
+/// A stream of a <see cref="RaftCatalog{TCommand}"/>, from any node. Thread-safe and cheap. It stays valid while replicas move, and never
+/// refers to a later stream of the same name.
+/// </summary>
+/// <typeparam name="TCommand">The base type of all commands.</typeparam>
+public sealed class CatalogStream<TCommand>
+    where TCommand : notnull
+{
+    private readonly CatalogHost _host;
+
+    internal CatalogStream(CatalogHost host, Placement placement)
+    {
+        _host = host;
+        Id = new StreamId(placement.Id);
+        Name = placement.Name;
+    }
+
+    /// <summary>Its name in the catalog. Logs and the <c>raftactors</c> tool call it <c>catalog/name</c>.</summary>
+    public string Name { get; }
+
+    /// <summary>Its id. Every stream that the catalog creates later has a higher one.</summary>
+    public StreamId Id { get; }
+
+    /// <summary>The nodes that it is placed on, or is moving to; empty once it is deleted.</summary>
+    public IReadOnlyList<NodeId> Nodes => [.. (Placement?.Nodes ?? []).Order().Select(node => new NodeId(node))];
+
+    /// <summary>True while its membership is not yet <see cref="Nodes"/>.</summary>
+    public bool IsMoving => Placement is { IsSettled: false };
+
+    /// <summary>
+    /// This node's replica, with the whole API of a stream; null if the node holds none. It stops when the replica moves away, so read this
+    /// property again instead of keeping its value.
+    /// </summary>
+    public RaftStream<TCommand>? Local => _host.Replicas.Find(Id.Value)?.Typed<TCommand>(_host.Link.System);
+
+    private Placement? Placement => _host.Link.View.State.Find(Id.Value);
+
+    /// <summary>Sends a command to the leader. It is retried through elections and moves for 10 seconds, and applied once.</summary>
+    /// <param name="command">The command.</param>
+    /// <param name="cancellationToken">Stops waiting; the command may still be applied.</param>
+    /// <exception cref="CommandRejectedException">The state machine refused it.</exception>
+    /// <exception cref="ProposalFailedException">There is no result; the exception says whether the command may be applied.</exception>
+    /// <exception cref="StreamNotFoundException">The stream was deleted.</exception>
+    public Task<object?> ProposeAsync(TCommand command, CancellationToken cancellationToken = default) =>
+        SendAsync<object?>(command, cancellationToken);
+
+    /// <inheritdoc cref="ProposeAsync(TCommand, CancellationToken)"/>
+    /// <typeparam name="TResult">The result type that the command declares.</typeparam>
+    /// <exception cref="ArgumentException">The command is not a <typeparamref name="TCommand"/>.</exception>
+    [OverloadResolutionPriority(1)]
+    public Task<TResult> ProposeAsync<TResult>(ICommand<TResult> command, CancellationToken cancellationToken = default) =>
+        SendAsync<TResult>(command, cancellationToken);
+
+    /// <summary>Asks the state machine on one of the stream's nodes.</summary>
+    /// <typeparam name="TAnswer">What the state machine answers to such a query.</typeparam>
+    /// <param name="query">The query.</param>
+    /// <param name="consistency">How fresh the state has to be.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <exception cref="CommandRejectedException">The state machine refused it.</exception>
+    /// <exception cref="QueryFailedException">It was not answered.</exception>
+    /// <exception cref="StreamNotFoundException">The stream was deleted.</exception>
+    public Task<TAnswer> QueryAsync<TAnswer>(
+        object query, ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(query);
+        return _host.Router.AskAsync<TAnswer>(Id.Value, Name, new StreamQuery(query, consistency), cancellationToken);
+    }
+
+    /// <inheritdoc cref="QueryAsync{TAnswer}(object, ReadConsistency, CancellationToken)"/>
+    public Task<TAnswer> QueryAsync<TAnswer>(
+        IQuery<TAnswer> query, ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellationToken = default) =>
+        QueryAsync<TAnswer>((object)query, consistency, cancellationToken);
+
+    /// <inheritdoc/>
+    public override string ToString() => $"{_host.Link.Name}/{Name}";
+
+    private Task<T> SendAsync<T>(object command, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(command);
+        return command is TCommand
+            ? _host.Router.AskAsync<T>(Id.Value, Name, command, cancellationToken)
+            : throw new ArgumentException($"{command.GetType().Name} is not a {typeof(TCommand).Name}.", nameof(command));
+    }
+}

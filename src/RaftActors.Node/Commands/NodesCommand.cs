@@ -1,0 +1,139 @@
+using System.CommandLine;
+using System.Diagnostics;
+using System.Text.Json.Nodes;
+using RaftActors.Hosting.Catalog;
+using RaftActors.Protocol;
+
+namespace RaftActors.Node.Commands;
+
+/// <summary><c>raftactors nodes drain|replace</c>: takes a node out of all streams. Every step may be repeated.</summary>
+internal sealed class NodesCommand(RaftAdmin admin, string node, string system, TimeSpan timeout, uint old)
+{
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
+
+    public static Command Create() => new("nodes", "Take a node, running or dead, out of all streams and catalogs.")
+    {
+        Create("drain", "Move a node's replicas to the other nodes, then remove it from all streams.", replaces: false),
+        Create("replace", "Add a new node, which was started with Join, then drain the old one.", replaces: true),
+    };
+
+    private static Command Create(string name, string description, bool replaces)
+    {
+        Option<string> node = new("--node") { Description = "Any node that stays, host:port.", Required = true };
+        Option<uint> id = new("--id") { Description = "The id of the node that leaves.", Required = true };
+        Option<uint> with = new("--with") { Description = "The new node's id.", Required = true };
+        Option<string> address = new("--address") { Description = "Where the new node listens, host:port.", Required = true };
+        Option<string?> config = new("--config") { Description = "Take TLS from this HOCON file or appsettings.json." };
+        Option<string> system = new("--system")
+        {
+            Description = "Name of the nodes' ActorSystem.",
+            DefaultValueFactory = _ => "raftactors",
+        };
+        Option<double> timeout = OptionRules.Timeout("Seconds to wait without progress.", 120);
+        OptionRules.MustBeAddresses(node);
+        OptionRules.MustBeAddresses(address);
+        Command command = new(name, description) { node, id, config, system, timeout };
+        if (replaces)
+        {
+            command.Options.Add(with);
+            command.Options.Add(address);
+        }
+
+        command.SetAction(async (parsed, token) =>
+        {
+            Member? successor =
+                replaces ? new Member(new NodeId(parsed.GetValue(with)), MemberKind.Voter, parsed.GetValue(address)!) : null;
+            if (parsed.GetValue(id) == 0 || successor?.Id.Value == 0 || successor?.Id.Value == parsed.GetValue(id))
+            {
+                return await FailAsync("Node ids start at 1, and a new node needs a new id.", ExitCode.Usage).ConfigureAwait(false);
+            }
+
+            if (await AskingSystem.LoadAsync(parsed.GetValue(config), token).ConfigureAwait(false) is not { } file)
+            {
+                return ExitCode.Configuration;
+            }
+
+            (string systemName, TimeSpan wait) = (parsed.GetValue(system)!, TimeSpan.FromSeconds(parsed.GetValue(timeout)));
+            return await AskingSystem.AskAsync(
+                systemName + "-admin",
+                file,
+                admin => new NodesCommand(admin, parsed.GetValue(node)!, systemName, wait, parsed.GetValue(id)).RunAsync(successor, token),
+                token).ConfigureAwait(false);
+        });
+        return command;
+    }
+
+    private static async Task<int> FailAsync(string problem, int code)
+    {
+        await Console.Error.WriteLineAsync($"raftactors: {problem}").ConfigureAwait(false);
+        return code;
+    }
+
+    private static OperatorOptions.Request Change(MembershipChange change) => async (stream, wait, token) =>
+        OperatorAnswerJson.Write(await stream.ChangeMembershipAsync(change, wait, token).ConfigureAwait(false));
+
+    private async Task<int> RunAsync(Member? successor, CancellationToken token)
+    {
+        MemberReport[] declared = await AllStreams.ReadAsync(admin, node, system, timeout, token).ConfigureAwait(false);
+        if (declared.Any(stream => stream.NodeId == old))
+        {
+            return await FailAsync($"{node} is node {old} itself. Give --node a node that stays.", ExitCode.Usage).ConfigureAwait(false);
+        }
+
+        MemberReport[] streams = [.. declared.Where(stream => stream.Membership.All.Contains(old))];
+        CatalogAdmin catalogs = new(admin, node, system, timeout);
+        (uint First, uint Last, string Name)[] ranges = await catalogs.ListAsync(token).ConfigureAwait(false);
+        if (streams.Length == 0 && ranges.Length == 0)
+        {
+            return await FailAsync($"Node {old} is in none of the streams of {node}.", ExitCode.Failure).ConfigureAwait(false);
+        }
+
+        int code = successor is null ? ExitCode.Ok : await ChangeAsync(streams, s => Add(s, successor), token).ConfigureAwait(false);
+        foreach ((uint first, _, string name) in ranges)
+        {
+            code = code == ExitCode.Ok ? await DrainAsync(catalogs, first, name, token).ConfigureAwait(false) : code;
+        }
+
+        return code == ExitCode.Ok
+            ? await ChangeAsync(streams, _ => new MembershipChange.Remove(new NodeId(old)), token).ConfigureAwait(false)
+            : code;
+    }
+
+    private MembershipChange.Add Add(MemberReport stream, Member successor) =>
+        new(successor with { Kind = stream.Membership.KindOf(old), Group = stream.Membership.Groups?.GetValueOrDefault(old) ?? 0 });
+
+    private Task<int> ChangeAsync(MemberReport[] streams, Func<MemberReport, MembershipChange> change, CancellationToken token) =>
+        streams.Length == 0
+            ? Task.FromResult(ExitCode.Ok)
+            : AllStreams.ChangeEachAsync(admin, node, system, timeout, streams, stream => Change(change(stream)), token);
+
+    private async Task<int> DrainAsync(CatalogAdmin catalogs, uint firstId, string name, CancellationToken token)
+    {
+        (uint Remaining, long At) progress = (uint.MaxValue, Stopwatch.GetTimestamp());
+        while (true)
+        {
+            uint remaining = await catalogs.DrainAsync(firstId, old, token).ConfigureAwait(false);
+            if (remaining != progress.Remaining)
+            {
+                progress = (remaining, Stopwatch.GetTimestamp());
+                JsonObject line = new() { ["catalog"] = name, ["outcome"] = remaining == 0 ? "done" : "moving", ["remaining"] = remaining };
+                await Console.Out.WriteLineAsync(line.ToJsonString()).ConfigureAwait(false);
+            }
+
+            if (remaining == 0)
+            {
+                return ExitCode.Ok;
+            }
+
+            if (Stopwatch.GetElapsedTime(progress.At) > timeout)
+            {
+                return await FailAsync(
+                    $"{remaining} replicas of catalog {name} have not left node {old} for {timeout.TotalSeconds:0.#} s: they are large, "
+                    + "have no quorum, or no running node can take them. The drain goes on; run the command again to finish it.",
+                    ExitCode.Failure).ConfigureAwait(false);
+            }
+
+            await Task.Delay(PollInterval, token).ConfigureAwait(false);
+        }
+    }
+}

@@ -1,0 +1,25 @@
+using System.Globalization;
+
+namespace RaftActors.Administration;
+
+/// <summary>
+/// The operator requests <c>catalogs</c>, answered with a line <c>FIRST_ID LAST_ID NAME</c> for each catalog, and
+/// <c>drain FIRST_ID NODE</c>, answered with the number of replicas that remain on the node.
+/// </summary>
+internal static class CatalogRequests
+{
+    public const string List = "catalogs";
+    public const string Drain = "drain";
+
+    /// <summary>Null for any other request.</summary>
+    public static async Task<AdminReply?> TryRunAsync(RaftStreams streams, string[] words) => words switch
+    {
+        [List] => new AdminReply(true, [.. streams.Catalogs.Select(c => $"{Text(c.First)} {Text(c.Last)} {c.Name}")]),
+        [Drain, var first, var id] when MembershipWords.TryNode(id, out NodeId node)
+            && streams.Catalogs.FirstOrDefault(c => Text(c.First) == first) is { } catalog =>
+            new AdminReply(true, [Text(await catalog.DrainAsync(node, CancellationToken.None).ConfigureAwait(false))]),
+        _ => null,
+    };
+
+    private static string Text(long number) => number.ToString(CultureInfo.InvariantCulture);
+}

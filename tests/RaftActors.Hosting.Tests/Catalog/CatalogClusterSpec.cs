@@ -1,0 +1,134 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using RaftActors.Hosting.Tests.Leaders;
+using RaftActors.Tests.Shared;
+
+namespace RaftActors.Hosting.Tests.Catalog;
+
+/// <summary>Catalogs on several nodes, which stop, return, lose their disks and are drained.</summary>
+[Trait("Tier", "Full")]
+public sealed class CatalogClusterSpec
+{
+    [Fact]
+    public async Task Node_that_was_away_must_catch_up_with_deleted_new_and_recreated_streams()
+    {
+        await using HostCluster cluster = await Accounts.StartAsync(3);
+        await cluster.ReadyAsync();
+        await cluster.FillAsync(3);
+        await cluster.SettledAsync();
+        await cluster.StopAsync(3);
+
+        Assert.True(await cluster.Catalog(1).DeleteAsync("a1"));
+        Assert.True(await cluster.Catalog(2).DeleteAsync("a2"));
+        await (await cluster.Catalog(1).CreateAsync("a2")).ProposeAsync(new Deposit(20));
+        await (await cluster.Catalog(2).CreateAsync("a4")).ProposeAsync(new Deposit(4));
+        await cluster.StartAsync(3);
+        await cluster.SettledAsync();
+
+        // From now on every quorum needs node 3.
+        await cluster.StopAsync(1);
+        IReadOnlyList<CatalogStream<Deposit>> all = await cluster.Catalog(3).ListAsync();
+        Assert.Equal(["a2", "a3", "a4"], all.Select(stream => stream.Name));
+        Assert.Equal(new long[] { 21, 4, 5 }, await Task.WhenAll(all.Select(stream => stream.ProposeAsync(new Deposit(1)))));
+    }
+
+    [Fact]
+    public async Task Stream_that_cannot_start_yet_must_leave_its_node_ready()
+    {
+        await using HostCluster cluster = await Accounts.StartAsync(3);
+        await cluster.ReadyAsync();
+        await cluster.StopAsync(3);
+
+        Task<CatalogStream<Deposit>> creation = cluster.Catalog(2).CreateAsync("waiting", [new NodeId(1), new NodeId(3)]);
+        await Poll.UntilAsync(() => cluster.Replicas(1).Length == 1);
+
+        await cluster.ReadyAsync();
+        Assert.False(creation.IsCompleted);
+        await cluster.StartAsync(3);
+        Assert.Equal(1, await (await creation).ProposeAsync(new Deposit(1)));
+        await cluster.SettledAsync();
+    }
+
+    [Fact]
+    public async Task Streams_must_be_spread_and_routed_to_and_their_services_must_follow_a_drain()
+    {
+        RecordedService.Runs runs = new();
+        await using HostCluster cluster = new(5, builder => builder.Services
+            .AddRaftCatalog<Account, Deposit>("accounts").AddRaftLeaderService<RecordedService>("accounts").AddSingleton(runs));
+        await cluster.StartAllAsync();
+        await cluster.ReadyAsync();
+        await cluster.FillAsync(10);
+        string[] names = [.. Enumerable.Range(1, 10).Select(n => $"a{n}").Order(StringComparer.Ordinal)];
+        await Poll.UntilAsync(() => cluster.Running.All(node => cluster.Replicas(node).Length == 6), Accounts.Patience);
+        await ServicesRunForAsync(names);
+        CatalogStream<Deposit>[] handles = await Task.WhenAll(cluster.Running.Select(node => cluster.OpenAsync(node, "a7")));
+        Assert.Equal(2, handles.Count(handle => handle.Local is null));
+        Assert.Equal(new long[] { 8, 9, 10, 11, 12 }, (await Task.WhenAll(handles.Select(h => h.ProposeAsync(new Deposit(1))))).Order());
+
+        int drained = (int)handles[0].Nodes[^1].Value;
+        (int code, string output) = await cluster.ToolAsync($"nodes drain --id {drained}");
+
+        Assert.True(code == 0, output);
+        Assert.Empty(cluster.Replicas(drained));
+        await cluster.StopAsync(drained);
+        await cluster.SettledAsync();
+        Assert.All(cluster.Running, node => Assert.InRange(cluster.Replicas(node).Length, 7, 8));
+        Assert.Equal(12, await handles[0].QueryAsync(new Balance()));
+        Assert.Equal(4, (await cluster.System(1).GetRaftStream("accounts").GetStatusAsync()).Membership.Members.Length);
+
+        await cluster.Catalog(1).DeleteAsync("a1");
+        await ServicesRunForAsync(names[1..]);
+
+        Task ServicesRunForAsync(string[] streams) => Poll.UntilAsync(
+            () => Task.FromResult(runs.Active), all => all.Select(r => r.Leader.Name).Order(StringComparer.Ordinal).SequenceEqual(streams));
+    }
+
+    [Fact]
+    public async Task Node_that_lost_its_disk_must_get_its_replicas_back_and_found_none_again()
+    {
+        await using HostCluster cluster = await Accounts.StartAsync(3, options => options.Timeout = Accounts.Patience);
+        await cluster.ReadyAsync();
+        await cluster.FillAsync(3);
+        await cluster.SettledAsync();
+        await cluster.StopAsync(3);
+        Directory.Delete(cluster.DataOf(3), recursive: true);
+
+        // So quickly that the catalog may not notice the absence.
+        await cluster.StartAsync(3, join: true);
+        IStreamOperator catalog = new RaftAdmin(cluster.System(1)).OperatorOf(cluster.System(1).GetRaftStream("accounts"));
+        Member third = new(new NodeId(3), MemberKind.Voter, cluster.Address(3));
+        MembershipChange[] changes = [new MembershipChange.Remove(third.Id), new MembershipChange.Add(third)];
+        foreach (MembershipChange change in changes)
+        {
+            await Poll.UntilAsync(() => catalog.ChangeMembershipAsync(change), answer => answer is MembershipCommitted, Accounts.Patience);
+        }
+
+        await cluster.SettledAsync();
+        await cluster.StopAsync(1);
+        Assert.Equal(new long[] { 1, 2, 3 }, await Task.WhenAll(Enumerable.Range(1, 3).Select(n => cluster.BalanceAsync(3, $"a{n}"))));
+        Assert.DoesNotContain(cluster.Warnings, line => line.Contains("separately founded", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task Node_that_is_added_to_all_streams_must_get_only_its_share()
+    {
+        await using HostCluster cluster = await Accounts.StartAsync(3);
+        await cluster.FillAsync(8);
+        await cluster.StartAsync(4);
+        Assert.Equal(HealthStatus.Unhealthy, (await cluster.ReadinessAsync(4)).Status);
+
+        (int code, string output) = await cluster.ToolAsync($"members add --all-streams --id 4 --address {cluster.Address(4)}");
+
+        Assert.True(code == 0, output);
+        Assert.Single(output.Split('\n', StringSplitOptions.RemoveEmptyEntries));
+        await Poll.UntilAsync(() => cluster.Running.All(node => cluster.Replicas(node).Length == 6), Accounts.Patience);
+        await cluster.SettledAsync();
+
+        // Replicas that have moved are found again after a restart of everything.
+        await cluster.StopAsync(1, 2, 3, 4);
+        await Task.WhenAll(cluster.StartAllAsync(), cluster.StartAsync(4));
+        await cluster.SettledAsync();
+        long[] balances = await Task.WhenAll(Enumerable.Range(1, 8).Select(n => cluster.BalanceAsync(4, $"a{n}")));
+        Assert.Equal(Enumerable.Range(1, 8).Select(n => (long)n), balances);
+    }
+}
