@@ -20,12 +20,15 @@ internal static class ExampleNode
     /// <param name="services">Adds what else it needs; hosted services start when the streams have.</param>
     /// <returns>The exit code of the program.</returns>
     public static async Task<int> RunAsync(
-        string system, string[] args, Action<AkkaConfigurationBuilder, IConfiguration> streams, Action<IServiceCollection> services)
+        string system,
+        string[] args,
+        Action<AkkaConfigurationBuilder, IConfiguration> streams,
+        Action<IServiceCollection, IConfiguration> services)
     {
         HostApplicationBuilder builder = Host.CreateApplicationBuilder(args);
         builder.Logging.ClearProviders().AddSimpleConsole(o => o.SingleLine = true);
         builder.Services.AddAkka(system, akka => streams(akka.WithRaft(builder.Configuration.GetSection("Raft")), builder.Configuration));
-        services(builder.Services);
+        services(builder.Services, builder.Configuration);
         using IHost host = builder.Build();
         if (builder.Configuration.GetValue<bool>("EndWithInput"))
         {

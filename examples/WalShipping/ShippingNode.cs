@@ -17,5 +17,5 @@ internal static class ShippingNode
         "wal-shipping",
         args,
         (akka, _) => akka.WithRaftStream<WalArchive>(Stream),
-        services => services.AddSingleton<WalReceiver>());
+        (services, _) => services.AddSingleton<WalReceiver>());
 }

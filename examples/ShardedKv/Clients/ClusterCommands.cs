@@ -1,11 +1,12 @@
 using System.Globalization;
 using KvServer.Resp;
 using ShardedKv.Placement;
+using ShardedKv.Shards;
 
 namespace ShardedKv.Clients;
 
 /// <summary>What clients of a Redis cluster ask to find their way.</summary>
-internal sealed class ClusterCommands(PlacementView view, uint me)
+internal sealed class ClusterCommands(PlacementView view, ShardStreams shards, uint me)
 {
     public void Answer(string[] words, RespOutput output)
     {
@@ -22,8 +23,9 @@ internal sealed class ClusterCommands(PlacementView view, uint me)
                 output.Bulk(string.Concat(map.Servers.Select(s => Line(map, s))));
                 break;
             case ("CLUSTER", "INFO"):
+                bool isServed = Ranges(map).Sum(r => r.Last - r.First + 1) == PlacementMap.SlotCount;
                 output.Bulk(
-                    $"cluster_enabled:1\r\ncluster_state:{(map.Shards.Length > 0 ? "ok" : "fail")}\r\n"
+                    $"cluster_enabled:1\r\ncluster_state:{(isServed ? "ok" : "fail")}\r\n"
                     + $"cluster_slots_assigned:{map.Slots.Count(s => s != 0)}\r\n"
                     + $"cluster_known_nodes:{map.Servers.Length}\r\ncluster_size:{map.Shards.Length}\r\n");
                 break;
@@ -58,17 +60,16 @@ internal sealed class ClusterCommands(PlacementView view, uint me)
 
     private static (string Host, int Port) AddressOf(Server server) => RedisServer.ParseAddress(server.Clients);
 
-    // The leader first: clients take it for the master.
-    private static Server[] ServersOf(PlacementMap map, Shard shard) =>
-        [.. shard.Members.OrderByDescending(m => m == shard.Leader).Select(m => map.Find(m)!)];
+    // Clients take the first server for the master. A shard that is being created has none.
+    private IEnumerable<(int First, int Last, Server[] Servers)> Ranges(PlacementMap map) =>
+        map.Ranges().Select(r => (r.First, r.Last, Servers: shards.ServersOf(map, r.Shard))).Where(r => r.Servers.Length > 0);
 
-    private static void Slots(PlacementMap map, RespOutput output)
+    private void Slots(PlacementMap map, RespOutput output)
     {
-        (int First, int Last, Shard Shard)[] ranges = [.. map.Ranges()];
+        (int First, int Last, Server[] Servers)[] ranges = [.. Ranges(map)];
         output.Array(ranges.Length);
-        foreach ((int first, int last, Shard shard) in ranges)
+        foreach ((int first, int last, Server[] servers) in ranges)
         {
-            Server[] servers = ServersOf(map, shard);
             output.Array(2 + servers.Length);
             output.Integer(first);
             output.Integer(last);
@@ -82,7 +83,7 @@ internal sealed class ClusterCommands(PlacementView view, uint me)
         }
     }
 
-    private static void Shards(PlacementMap map, RespOutput output)
+    private void Shards(PlacementMap map, RespOutput output)
     {
         output.Array(map.Shards.Length);
         foreach (Shard shard in map.Shards)
@@ -97,7 +98,7 @@ internal sealed class ClusterCommands(PlacementView view, uint me)
                 output.Integer(last);
             }
 
-            Server[] servers = ServersOf(map, shard);
+            Server[] servers = shards.ServersOf(map, shard);
             output.Bulk("nodes");
             output.Array(servers.Length);
             foreach (Server server in servers)
@@ -127,8 +128,8 @@ internal sealed class ClusterCommands(PlacementView view, uint me)
     // A server leads any number of shards: it is the master of all their slots.
     private string Line(PlacementMap map, Server server)
     {
-        IEnumerable<string> slots = map.Ranges()
-            .Where(r => ServersOf(map, r.Shard)[0].Id == server.Id)
+        IEnumerable<string> slots = Ranges(map)
+            .Where(r => r.Servers[0].Id == server.Id)
             .Select(r => string.Create(CultureInfo.InvariantCulture, $" {r.First}-{r.Last}"));
         string own = server.Id == me ? "myself," : "";
         string name = $"{NameOf(server.Id)} {server.Clients}@{AddressOf(server).Port}";

@@ -13,7 +13,8 @@ internal sealed class RedisCommands(ActorSystem system, PlacementView view, Shar
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
-    private readonly ClusterCommands _cluster = new(view, RaftStreams.Get(system).NodeId.Value);
+    private readonly uint _me = RaftStreams.Get(system).NodeId.Value;
+    private readonly ClusterCommands _cluster = new(view, shards, RaftStreams.Get(system).NodeId.Value);
 
     public async Task RunAsync(string[] words, RespOutput output, CancellationToken stop)
     {
@@ -60,7 +61,10 @@ internal sealed class RedisCommands(ActorSystem system, PlacementView view, Shar
 
     private Task ReadAsync(string key, RespOutput output, CancellationToken stop) => AtAsync(key, output, async shard =>
     {
-        ShardResult answer = await shards.Here(shard).QueryAsync<ShardResult>(new Get(key), cancellationToken: stop);
+        // The local replica saves a hop, unless it is still receiving its state.
+        ShardResult answer = await (shard is { IsMoving: false, Local: { } local }
+            ? local.QueryAsync<ShardResult>(new Get(key), cancellationToken: stop)
+            : shard.QueryAsync<ShardResult>(new Get(key), cancellationToken: stop));
         if (answer is { IsHere: true, Value: { } value })
         {
             output.Bulk(Encoding.Latin1.GetBytes(value));
@@ -76,7 +80,7 @@ internal sealed class RedisCommands(ActorSystem system, PlacementView view, Shar
     private Task DoAsync(KeyCommand command, RespOutput output, Action<ShardResult> reply, CancellationToken stop) =>
         AtAsync(command.Key, output, async shard =>
         {
-            ShardResult answer = await shards.DoAsync(shard, command);
+            ShardResult answer = (ShardResult)(await shard.ProposeAsync(command, stop))!;
             if (answer.IsHere)
             {
                 reply(answer);
@@ -99,7 +103,7 @@ internal sealed class RedisCommands(ActorSystem system, PlacementView view, Shar
     /// <summary>
     /// Here, when this server has the key's shard; otherwise the client is sent there. While the slot is on its way, it waits.
     /// </summary>
-    private async Task AtAsync(string key, RespOutput output, Func<uint, Task<bool>> run, CancellationToken stop)
+    private async Task AtAsync(string key, RespOutput output, Func<CatalogStream<ShardCommand>, Task<bool>> run, CancellationToken stop)
     {
         int slot = KeySlot.Of(key);
         using CancellationTokenSource late = CancellationTokenSource.CreateLinkedTokenSource(stop);
@@ -107,16 +111,15 @@ internal sealed class RedisCommands(ActorSystem system, PlacementView view, Shar
         while (!late.IsCancellationRequested)
         {
             PlacementMap map = view.Map;
-            if (map.ShardOf(slot) is { } shard)
+            if (map.ShardOf(slot) is { } shard && shards.Find(shard) is { } stream)
             {
-                if (!shards.IsHere(shard.Id))
+                if (!stream.Nodes.Contains(new NodeId(_me)) && shards.ServersOf(map, shard) is [var server, ..])
                 {
-                    uint server = shard.Members.Contains(shard.Leader) ? shard.Leader : shard.Members[0];
-                    output.Error($"MOVED {slot} {map.Find(server)!.Clients}");
+                    output.Error($"MOVED {slot} {server.Clients}");
                     return;
                 }
 
-                if (await run(shard.Id))
+                if (await run(stream))
                 {
                     return;
                 }

@@ -16,6 +16,7 @@ internal sealed class PlacementMachine(PlacementView view) : IStateMachine<Place
             Settled settled => Change(settled.Shard, s => s.IsSettled ? s : s with { IsSettled = true }),
             Split split => OnSplit(split.Shard),
             Arrived arrived => OnArrived(arrived),
+            HandOver over => Change(over.Shard, s => s.Members.Length == 0 ? s : s with { Members = [], Founders = [] }),
             Relocate relocate => Change(relocate.Shard, s => OnRelocate(s, relocate)),
             _ => throw new CommandRejectedException($"There is no {command.GetType().Name}."),
         };

@@ -51,10 +51,10 @@ public sealed record Server(uint Id, string Peers, string Clients);
 
 /// <summary>A stream with a part of the keys.</summary>
 /// <param name="Id">Its number.</param>
-/// <param name="Members">The servers that shall have it.</param>
-/// <param name="Founders">Those that have had it from its beginning.</param>
+/// <param name="Members">Where a release up to 0.2.0 had placed it; empty once the catalog does that.</param>
+/// <param name="Founders">Only kept to read the data of those releases.</param>
 /// <param name="Leader">The server that leads it, as far as known; 0 for none.</param>
-/// <param name="IsSettled">Whether the stream has the members that it shall have.</param>
+/// <param name="IsSettled">Only kept to read the data of those releases.</param>
 public sealed record Shard(uint Id, uint[] Members, uint[] Founders, uint Leader, bool IsSettled);
 
 /// <summary>Slots that go from one shard to another.</summary>
