@@ -47,14 +47,31 @@ public sealed class CatalogStream<TCommand>
     /// <exception cref="ProposalFailedException">There is no result; the exception says whether the command may be applied.</exception>
     /// <exception cref="StreamNotFoundException">The stream was deleted.</exception>
     public Task<object?> ProposeAsync(TCommand command, CancellationToken cancellationToken = default) =>
-        SendAsync<object?>(command, cancellationToken);
+        SendAsync<object?>(null, command, cancellationToken);
 
     /// <inheritdoc cref="ProposeAsync(TCommand, CancellationToken)"/>
     /// <typeparam name="TResult">The result type that the command declares.</typeparam>
     /// <exception cref="ArgumentException">The command is not a <typeparamref name="TCommand"/>.</exception>
     [OverloadResolutionPriority(1)]
     public Task<TResult> ProposeAsync<TResult>(ICommand<TResult> command, CancellationToken cancellationToken = default) =>
-        SendAsync<TResult>(command, cancellationToken);
+        SendAsync<TResult>(null, command, cancellationToken);
+
+    /// <summary>
+    /// The same with an idempotency key: a repetition through any node gets the first result, so the call may be repeated after any
+    /// failure. <see cref="RefusalCode.IdempotencyKeyReused"/> means that the key belongs to another command.
+    /// </summary>
+    /// <param name="key">Identifies the request within the stream: 1 to 256 bytes in UTF-8.</param>
+    /// <param name="command">The command.</param>
+    /// <param name="cancellationToken">Stops waiting; the command may still be applied.</param>
+    /// <exception cref="ArgumentException">The key is empty or too long.</exception>
+    public Task<object?> ProposeOnceAsync(string key, TCommand command, CancellationToken cancellationToken = default) =>
+        SendAsync<object?>(key ?? throw new ArgumentNullException(nameof(key)), command, cancellationToken);
+
+    /// <inheritdoc cref="ProposeOnceAsync(string, TCommand, CancellationToken)"/>
+    /// <typeparam name="TResult">The result type that the command declares.</typeparam>
+    [OverloadResolutionPriority(1)]
+    public Task<TResult> ProposeOnceAsync<TResult>(string key, ICommand<TResult> command, CancellationToken cancellationToken = default) =>
+        SendAsync<TResult>(key ?? throw new ArgumentNullException(nameof(key)), command, cancellationToken);
 
     /// <summary>Asks the state machine on one of the stream's nodes.</summary>
     /// <typeparam name="TAnswer">What the state machine answers to such a query.</typeparam>
@@ -79,11 +96,11 @@ public sealed class CatalogStream<TCommand>
     /// <inheritdoc/>
     public override string ToString() => $"{_host.Link.Name}/{Name}";
 
-    private Task<T> SendAsync<T>(object command, CancellationToken cancellationToken)
+    private Task<T> SendAsync<T>(string? key, object command, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(command);
         return command is TCommand
-            ? _host.Router.AskAsync<T>(Id.Value, Name, command, cancellationToken)
+            ? _host.Router.AskAsync<T>(Id.Value, Name, key is null ? command : new IdempotentCommand(key, command), cancellationToken)
             : throw new ArgumentException($"{command.GetType().Name} is not a {typeof(TCommand).Name}.", nameof(command));
     }
 }

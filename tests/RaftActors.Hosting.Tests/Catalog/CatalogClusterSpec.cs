@@ -64,6 +64,7 @@ public sealed class CatalogClusterSpec
         CatalogStream<Deposit>[] handles = await Task.WhenAll(cluster.Running.Select(node => cluster.OpenAsync(node, "a7")));
         Assert.Equal(2, handles.Count(handle => handle.Local is null));
         Assert.Equal(new long[] { 8, 9, 10, 11, 12 }, (await Task.WhenAll(handles.Select(h => h.ProposeAsync(new Deposit(1))))).Order());
+        Assert.All(await Task.WhenAll(handles.Select(h => h.ProposeOnceAsync("key", new Deposit(8)))), result => Assert.Equal(20, result));
 
         int drained = (int)handles[0].Nodes[^1].Value;
         (int code, string output) = await cluster.ToolAsync($"nodes drain --id {drained}");
@@ -73,7 +74,8 @@ public sealed class CatalogClusterSpec
         await cluster.StopAsync(drained);
         await cluster.SettledAsync();
         Assert.All(cluster.Running, node => Assert.InRange(cluster.Replicas(node).Length, 7, 8));
-        Assert.Equal(12, await handles[0].QueryAsync(new Balance()));
+        Assert.Equal(20, await handles[0].ProposeOnceAsync("key", new Deposit(8)));
+        Assert.Equal(20, await handles[0].QueryAsync(new Balance()));
         Assert.Equal(4, (await cluster.System(1).GetRaftStream("accounts").GetStatusAsync()).Membership.Members.Length);
 
         await cluster.Catalog(1).DeleteAsync("a1");

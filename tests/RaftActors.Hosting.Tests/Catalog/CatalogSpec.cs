@@ -70,6 +70,8 @@ public sealed class CatalogSpec
         CatalogStream<Deposit>[] streams = await Task.WhenAll(names.Select(name => cluster.Catalog(1).CreateAsync(name)));
         await Task.WhenAll(streams.Select((stream, n) => stream.Local!.ProposeAsync(new Deposit(n + 1))));
         await Assert.ThrowsAsync<CommandRejectedException>(() => streams[0].ProposeAsync(new Deposit(-1)));
+        await Assert.ThrowsAsync<ArgumentException>(() => streams[0].ProposeOnceAsync(string.Empty, new Deposit(1)));
+        Assert.Equal(new Deposit(3), (await streams[2].Local!.SubscribeAsync().FirstAsync()).Command);
 
         await cluster.Catalog(1).DeleteAsync("liquid");
         CatalogStream<Deposit> again = await cluster.Catalog(1).CreateAsync("liquid");
