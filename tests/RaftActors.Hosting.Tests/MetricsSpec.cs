@@ -35,9 +35,9 @@ public sealed class MetricsSpec
         Assert.IsType<SnapshotCompleted>(await node.Stream(StreamName).TakeSnapshotAsync());
         StreamStatus status = await node.Stream(StreamName).GetStatusAsync();
 
-        // The status is read in the background: a collector has it at one of its next turns.
+        // The status is read in the background, so it can arrive between two instruments of one collection, or show a write in progress.
         using CancellationTokenSource late = new(TimeSpan.FromSeconds(60));
-        while (_seen.GetValueOrDefault("raftactors.commit.index") < status.CommitIndex.Value)
+        while (_seen.GetValueOrDefault("raftactors.commit.index") < status.CommitIndex.Value || !IsIdle())
         {
             await Task.Delay(50, late.Token);
             listener.RecordObservableInstruments();
@@ -47,15 +47,18 @@ public sealed class MetricsSpec
         Assert.Equal(0, _seen["raftactors.role follower"]);
         Assert.Equal(status.Term.Value, _seen["raftactors.term"]);
         Assert.Equal(1, _seen["raftactors.ready"]);
-        Assert.Equal(0, _seen["raftactors.commit.lag"]);
-        Assert.Equal(0, _seen["raftactors.apply.lag"]);
-        Assert.Equal(0, _seen["raftactors.queue.size journal_writes"]);
         Assert.Equal(1, _seen["raftactors.leader.changes"]);
         Assert.Equal(1, _seen["raftactors.proposal.errors invalid"]);
         Assert.InRange(_seen["raftactors.proposal.duration"], 1e-6, 60);
         Assert.InRange(_seen["raftactors.journal.write.duration"], 0, 60);
         Assert.InRange(_seen["raftactors.snapshot.duration"], 0, 60);
         Assert.InRange(_seen["raftactors.snapshot.size"], 1, 10_000);
+
+        bool IsIdle()
+        {
+            listener.RecordObservableInstruments();
+            return Array.TrueForAll(["commit.lag", "apply.lag", "queue.size journal_writes"], name => _seen[$"raftactors.{name}"] == 0);
+        }
     }
 
     [Fact]
