@@ -84,7 +84,7 @@ public sealed class AkkaRemoteTransport : IPeerTransport
         Action<PeerFrame> send = peer != _system.Provider.DefaultAddress && TransportAdapter.Of(_system) is { Receiver: { } self } adapter
             ? adapter.Associations.AddRoute(Endpoint.Of(peer), new MemberRoute(supervisor, self)).Send
             : frame => supervisor.Tell(frame, _receiver);
-        FrameBundler bundler = new(_maxBundleBytes, send, ConsensusThreads.TryDefer);
+        FrameBundler bundler = new(_maxBundleBytes, send, Scheduling.TryDefer);
         _reachability.Tell(new MemberWatch.Watch(peer, peer == _system.Provider.DefaultAddress ? null : bundler));
         return new Connection(this, peer, bundler);
     }

@@ -36,6 +36,18 @@ public sealed class FolderOrderSpec
         Assert.Empty(upward);
     }
 
+    [Fact]
+    public void The_scheduler_must_be_used_only_through_its_interface()
+    {
+        IEnumerable<string> uses =
+            from file in Directory.GetFiles(Path.GetDirectoryName(Internal)!, "*.cs", SearchOption.AllDirectories)
+            where Path.GetFileName(Path.GetDirectoryName(file)) != "Dispatch"
+            from use in Regex.Matches(File.ReadAllText(file), @"\b((Consensus|UserCode|Worker)Threads|WorkChain\w*|MeasuredWork)\b")
+            select $"{Path.GetFileName(file)} uses {use.Value}";
+
+        Assert.Empty(uses);
+    }
+
     private static List<string> ReadOrder()
     {
         string page = File.ReadAllText(Path.Combine(Repository.Root, "docs", "ARCHITECTURE.md"));

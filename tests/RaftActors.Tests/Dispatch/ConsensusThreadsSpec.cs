@@ -50,14 +50,13 @@ public sealed class ConsensusThreadsSpec : IDisposable
         using BlockingCollection<string> ran = [];
         _threads.Execute(new Work(() =>
         {
-            Assert.True(ConsensusThreads.TryJoin(UserCode(() => ran.Add("last")), last: true));
-            Assert.True(ConsensusThreads.TryJoin(
+            Assert.True(ConsensusThreads.Current!.TryAdd(UserCode(() => ran.Add("last")), last: true));
+            Assert.True(Scheduling.TryRunHere(
                 UserCode(() =>
                 {
                     _threads.Execute(new Work(() => ran.Add("given")));
                     ran.Add("in turn");
-                }),
-                last: false));
+                })));
             _threads.Execute(new Work(() => ran.Add("next")));
         }));
 
@@ -73,14 +72,14 @@ public sealed class ConsensusThreadsSpec : IDisposable
         threads.Execute(new Work(() =>
         {
             queued.Wait(Long);
-            ConsensusThreads.TryDefer(new Work(() => ran.Add("deferred")));
+            Scheduling.TryDefer(new Work(() => ran.Add("deferred")));
             threads.Execute(new Work(() => ran.Add("next")));
         }));
         threads.Execute(new Work(() => ran.Add("from elsewhere")));
         queued.Set();
 
         Assert.Equal(["next", "from elsewhere", "deferred"], [Take(ran), Take(ran), Take(ran)]);
-        Assert.False(ConsensusThreads.TryDefer(new Work(() => { })));
+        Assert.False(Scheduling.TryDefer(new Work(() => { })));
         threads.Shutdown();
     }
 
@@ -94,7 +93,7 @@ public sealed class ConsensusThreadsSpec : IDisposable
         threads.Execute(new Work(() =>
         {
             queued.Wait(Long);
-            ConsensusThreads.TryJoin(UserCode(() => went.Add(other.Wait(Long / 2))), last: false);
+            Scheduling.TryRunHere(UserCode(() => went.Add(other.Wait(Long / 2))));
         }));
         threads.Execute(new Work(other.Set));
         queued.Set();
@@ -104,8 +103,25 @@ public sealed class ConsensusThreadsSpec : IDisposable
     }
 
     [Fact]
+    public void Long_work_must_leave_an_actor_thread_and_stay_on_any_other()
+    {
+        using BlockingCollection<Thread> ran = [];
+        _threads.Execute(new Work(() => _ = LeaveAsync()));
+        Assert.True(Take(ran).IsThreadPoolThread);
+
+        Assert.True(LeaveAsync().IsCompleted);
+        Assert.Same(Thread.CurrentThread, Take(ran));
+
+        async Task LeaveAsync()
+        {
+            await Scheduling.LeaveActorThread();
+            ran.Add(Thread.CurrentThread);
+        }
+    }
+
+    [Fact]
     public void Other_threads_have_nothing_to_do_with_user_code() =>
-        Assert.False(ConsensusThreads.TryJoin(UserCode(() => { }), last: false));
+        Assert.False(Scheduling.TryRunHere(UserCode(() => { })));
 
     [Fact]
     public void Nothing_of_consensus_must_wait_for_user_code_that_blocks()
@@ -116,7 +132,7 @@ public sealed class ConsensusThreadsSpec : IDisposable
         using BlockingCollection<bool> went = [];
         threads.Execute(new Work(() =>
         {
-            Assert.True(ConsensusThreads.TryJoin(
+            Assert.True(Scheduling.TryRunHere(
                 UserCode(() =>
                 {
                     threads.Execute(new Work(() => given.Signal()));
@@ -125,8 +141,7 @@ public sealed class ConsensusThreadsSpec : IDisposable
                     // By now it is known to be slow.
                     threads.Execute(new Work(() => given.Signal()));
                     went.Add(first && given.Wait(Long) && fromOutside.Wait(Long));
-                }),
-                last: false));
+                })));
             threads.Execute(new Work(() => given.Signal()));
         }));
         Assert.True(given.Wait(Long));
@@ -156,7 +171,7 @@ public sealed class ConsensusThreadsSpec : IDisposable
         end.Set();
         threads.Shutdown();
 
-        void Join(MeasuredWork userCode) => threads.Execute(new Work(() => Assert.True(ConsensusThreads.TryJoin(userCode, last: false))));
+        void Join(MeasuredWork userCode) => threads.Execute(new Work(() => Assert.True(Scheduling.TryRunHere(userCode))));
     }
 
     [Fact]

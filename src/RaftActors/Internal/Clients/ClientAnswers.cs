@@ -26,6 +26,10 @@ internal sealed class ClientAnswers : IGuest
         _threads = threads;
     }
 
+    public Pace Pace => _threads.Pace;
+
+    public TimeSpan Allowance => (_end - _next) * Each;
+
     /// <summary>Tells clients that what they proposed is committed and applied.</summary>
     /// <param name="batch">All proposals of a batch.</param>
     /// <param name="from">The first that is meant.</param>
@@ -72,24 +76,13 @@ internal sealed class ClientAnswers : IGuest
     }
 
     /// <summary>On a thread of consensus.</summary>
-    public void Run()
-    {
-        long begin = _threads.Pace.Begin();
-        int from = _next;
-        GiveRest();
-
-        TimeSpan all = (_end - from) * Each;
-        _threads.Pace.End(begin, all > Pace.Long ? all : Pace.Long);
-    }
+    public void Run() => GiveRest();
 
     /// <inheritdoc/>
     public void GoHome() => ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
 
     /// <inheritdoc/>
     public void LeaveBehind() => GoHome();
-
-    /// <inheritdoc/>
-    public void Rest() => _threads.Pace.Rest();
 
     /// <summary>On the thread pool.</summary>
     public void Execute()
@@ -104,7 +97,7 @@ internal sealed class ClientAnswers : IGuest
 
     private void Start(bool here)
     {
-        if (!here || !ConsensusThreads.TryJoin(this, last: false))
+        if (!here || !Scheduling.TryRunHere(this))
         {
             GoHome();
         }

@@ -14,5 +14,5 @@ internal sealed class ClientThreads
     public bool AreOfConsensus => _areOfConsensus;
 
     /// <summary>Whether clients that are answered on this thread may go on here.</summary>
-    public bool Choose() => _areOfConsensus = Pace.IsQuick && ConsensusThreads.IsHere;
+    public bool Choose() => _areOfConsensus = Pace.IsQuick && Scheduling.IsOnConsensusThread;
 }

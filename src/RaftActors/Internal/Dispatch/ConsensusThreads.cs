@@ -20,23 +20,13 @@ internal sealed class ConsensusThreads(string id, int most, TimeSpan turn) : Wor
     [ThreadStatic]
     private static WorkChain? _here;
 
-    [ThreadStatic]
-    private static long _end;
-
     private readonly long _turnTicks = (long)(turn.TotalSeconds * Stopwatch.Frequency);
     private int _inUserCode;
 
     protected override int Most => most + Volatile.Read(ref _inUserCode);
 
-    /// <summary>The calling thread is one of consensus, and not kept by user code.</summary>
-    public static bool IsHere => _here?.IsOpen == true;
-
-    /// <summary>
-    /// Has user code run on the calling thread. False when this is no thread of consensus, or one that is kept by other user code.
-    /// </summary>
-    /// <param name="userCode">What to run.</param>
-    /// <param name="last">After everything that consensus has to do there.</param>
-    public static bool TryJoin(IGuest userCode, bool last) => _here?.TryAdd(userCode, last) == true;
+    /// <summary>The chain of the calling thread; null if that is no consensus thread.</summary>
+    public static WorkChain? Current => _here;
 
     /// <summary>Has work done behind all that waits for the threads of consensus. False when this is none of them.</summary>
     public static bool TryDefer(IRunnable work)
@@ -54,18 +44,6 @@ internal sealed class ConsensusThreads(string id, int most, TimeSpan turn) : Wor
         return true;
     }
 
-    /// <summary>
-    /// Another call of the application's code follows: nothing waits for it on this thread when it has had its turn. Does nothing on
-    /// other threads.
-    /// </summary>
-    public static void BeforeUserCode()
-    {
-        if (_here is { } chain && Stopwatch.GetTimestamp() >= _end)
-        {
-            chain.GiveAway();
-        }
-    }
-
     public override void Execute(IRunnable run)
     {
         if (_here?.Owner != this || !_here.TryAdd(run))
@@ -80,8 +58,8 @@ internal sealed class ConsensusThreads(string id, int most, TimeSpan turn) : Wor
         chain.Open();
         try
         {
-            _end = Stopwatch.GetTimestamp() + _turnTicks;
-            for (IRunnable? next = work; next is not null; next = MayGoOn() ? chain.Take() : null)
+            long end = Stopwatch.GetTimestamp() + _turnTicks;
+            for (IRunnable? next = work; next is not null; next = MayGoOn(ref end) ? chain.Take() : null)
             {
                 if (next is IGuest userCode)
                 {
@@ -99,15 +77,15 @@ internal sealed class ConsensusThreads(string id, int most, TimeSpan turn) : Wor
         }
     }
 
-    private bool MayGoOn()
+    private bool MayGoOn(ref long end)
     {
         long now = Stopwatch.GetTimestamp();
-        if (now < _end)
+        if (now < end)
         {
             return true;
         }
 
-        _end = now + _turnTicks;
+        end = now + _turnTicks;
         return !AnyWaits;
     }
 

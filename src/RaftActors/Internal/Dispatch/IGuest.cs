@@ -2,17 +2,20 @@ using Akka.Dispatch;
 
 namespace RaftActors.Internal.Dispatch;
 
-/// <summary>Work that calls user code, on a thread of consensus while that is quick.</summary>
+/// <summary>Work that calls user code, and runs on a consensus thread for as long as that code is fast.</summary>
 internal interface IGuest : IRunnable
 {
-    /// <summary>Has it run on the threads that it belongs to.</summary>
+    /// <summary>Where the scheduler records how long the runs of this code take.</summary>
+    Pace Pace { get; }
+
+    /// <summary>A run may take this long, or <see cref="Pace.Long"/> if that is more, before it counts as a slow one.</summary>
+    TimeSpan Allowance => TimeSpan.Zero;
+
+    /// <summary>Runs it on its own threads instead.</summary>
     void GoHome();
 
-    /// <summary>
-    /// It takes its time: what needs not wait for it goes on elsewhere. Called on another thread than the one that runs it.
-    /// </summary>
-    void LeaveBehind();
-
-    /// <summary>It blocks, and may never end. Called there too.</summary>
-    void Rest();
+    /// <summary>The run takes long: whatever need not wait for it continues elsewhere. Called on the watchdog's thread.</summary>
+    void LeaveBehind()
+    {
+    }
 }

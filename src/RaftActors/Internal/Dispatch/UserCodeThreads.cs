@@ -20,7 +20,7 @@ internal sealed class UserCodeThreads(string id, int most, TimeProvider time) : 
         if (run is Mailbox)
         {
             MeasuredWork work = _measured.GetValue(run, r => new MeasuredWork(r, Queue, time));
-            if (work.IsQuick && ConsensusThreads.TryJoin(work, last: true))
+            if (work.Pace.IsQuick && ConsensusThreads.Current?.TryAdd(work, last: true) == true)
             {
                 return;
             }

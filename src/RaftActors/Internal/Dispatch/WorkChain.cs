@@ -80,15 +80,6 @@ internal sealed class WorkChain(ConsensusThreads owner, Action<IRunnable> elsewh
         }
     }
 
-    /// <summary>Other threads do what waits.</summary>
-    public void GiveAway()
-    {
-        while (Take() is { } work)
-        {
-            elsewhere(work);
-        }
-    }
-
     /// <summary>Runs user code.</summary>
     public void Run(IGuest guest)
     {
@@ -99,7 +90,10 @@ internal sealed class WorkChain(ConsensusThreads owner, Action<IRunnable> elsewh
 
         try
         {
+            TimeSpan allowance = guest.Allowance;
+            long begin = guest.Pace.Begin();
             guest.Run();
+            guest.Pace.End(begin, allowance > Pace.Long ? allowance : Pace.Long);
         }
         finally
         {
@@ -139,7 +133,7 @@ internal sealed class WorkChain(ConsensusThreads owner, Action<IRunnable> elsewh
         }
         else if (looks == LooksUntilBlocked)
         {
-            guest.Rest();
+            guest.Pace.Rest();
         }
 
         return looks <= LooksUntilBlocked;
@@ -152,6 +146,15 @@ internal sealed class WorkChain(ConsensusThreads owner, Action<IRunnable> elsewh
         {
             _isWatched = _hadGuest;
             return !_hadGuest;
+        }
+    }
+
+    /// <summary>Other threads do what waits.</summary>
+    private void GiveAway()
+    {
+        while (Take() is { } work)
+        {
+            elsewhere(work);
         }
     }
 

@@ -8,10 +8,16 @@ namespace RaftActors.Internal.Dispatch;
 /// <remarks>Not the .NET thread pool: that wakes a second thread with every piece of work, to look for more, and yields the processor before it sleeps.</remarks>
 internal abstract class WorkerThreads(string id) : ExecutorService(id)
 {
+    [ThreadStatic]
+    private static bool _isCurrent;
+
     private readonly ConcurrentQueue<IRunnable> _intake = new();
     private readonly IdleThreads _idle = new();
     private int _started;
     private volatile bool _stopping;
+
+    /// <summary>The calling thread belongs to one of these executors.</summary>
+    public static bool IsCurrent => _isCurrent;
 
     /// <summary>How many threads there may be at the moment.</summary>
     protected abstract int Most { get; }
@@ -83,6 +89,7 @@ internal abstract class WorkerThreads(string id) : ExecutorService(id)
 
     private void Work()
     {
+        _isCurrent = true;
         ThreadSignal self = new();
         Func<bool> staysAwake = () => !_intake.IsEmpty || _stopping;
         while (true)

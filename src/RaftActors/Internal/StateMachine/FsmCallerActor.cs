@@ -72,7 +72,6 @@ internal sealed partial class FsmCallerActor : UntypedActor
 
     protected override void OnReceive(object message)
     {
-        ConsensusThreads.BeforeUserCode();
         _callbacks.Enter();
         try
         {
@@ -151,7 +150,6 @@ internal sealed partial class FsmCallerActor : UntypedActor
         for (int i = 0; i < runs.Count; i++)
         {
             ApplyRun run = runs[i];
-            ConsensusThreads.BeforeUserCode();
             ApplyAndHash(run);
             if (_failure is not null)
             {
@@ -323,7 +321,6 @@ internal sealed partial class FsmCallerActor : UntypedActor
             return;
         }
 
-        ConsensusThreads.BeforeUserCode();
         for (int i = 0; i < _held.Count;)
         {
             if (_applied >= _held[i].Index || _failure is not null)
