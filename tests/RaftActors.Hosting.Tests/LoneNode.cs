@@ -25,7 +25,11 @@ internal sealed class LoneNode : IAsyncDisposable
     public HttpClient Client { get; }
 
     /// <summary>Starts it and waits until it leads its stream.</summary>
-    public static async Task<LoneNode> StartAsync(string stream, Action<WebApplication>? map = null)
+    public static Task<LoneNode> StartAsync(string stream, Action<WebApplication>? map = null) => StartAsync<Counter>(stream, map);
+
+    /// <inheritdoc cref="StartAsync(string, Action{WebApplication})"/>
+    public static async Task<LoneNode> StartAsync<TMachine>(string stream, Action<WebApplication>? map = null)
+        where TMachine : class
     {
         TemporaryFolder data = new();
         int port = FreePort.Next();
@@ -40,7 +44,7 @@ internal sealed class LoneNode : IAsyncDisposable
                 node.Nodes["1"] = string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{port}");
                 node.DataPath = data.Path;
             })
-            .WithRaftStream<Counter>(stream));
+            .WithRaftStream<TMachine>(stream));
         WebApplication app = builder.Build();
         map?.Invoke(app);
         await app.StartAsync();

@@ -72,9 +72,17 @@ internal sealed class MachineCodec
     public byte[] EncodeAnswer(object? answer, ReadOnlySpan<byte> query) =>
         _codec.EncodeReply(answer, Shape.Any, query, "The answer to the query cannot be returned.");
 
+    /// <summary>A snapshot that has been read back and compared.</summary>
+    public byte[] EncodeState(object state, bool exact)
+    {
+        byte[] bytes = EncodeState(state, exact, out Action? readBack);
+        readBack?.Invoke();
+        return bytes;
+    }
+
     /// <inheritdoc cref="ObjectCodec.EncodeState"/>
-    public byte[] EncodeState(object state, bool exact) =>
-        _codec.EncodeState(state ?? throw new RaftSerializationException("Save() returned null."), _state, exact);
+    public byte[] EncodeState(object state, bool exact, out Action? readBack) =>
+        _codec.EncodeState(state ?? throw new RaftSerializationException("Save() returned null."), _state, exact, out readBack);
 
     /// <inheritdoc cref="ObjectCodec.ToLegacy"/>
     public byte[]? ToLegacy(ReadOnlyMemory<byte> command) => _codec.ToLegacy(command, Command);

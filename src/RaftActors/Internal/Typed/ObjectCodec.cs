@@ -111,10 +111,11 @@ internal sealed class ObjectCodec(ExtendedActorSystem system)
         }
     }
 
-    /// <summary>A snapshot that has been read back and compared.</summary>
+    /// <summary>A snapshot. It counts only when <paramref name="readBack"/>, if there is one, has not thrown.</summary>
     /// <exception cref="RaftSerializationException">It cannot be encoded, or does not read back equal.</exception>
-    public byte[] EncodeState(object state, Shape declared, bool exact)
+    public byte[] EncodeState(object state, Shape declared, bool exact, out Action? readBack)
     {
+        readBack = null;
         if (_akka.IsBound(state.GetType()))
         {
             return EncodeBoundState(state, declared);
@@ -122,7 +123,7 @@ internal sealed class ObjectCodec(ExtendedActorSystem system)
 
         if (exact)
         {
-            return ValueFormat.Encode(state, declared, ValueUse.State, system);
+            return ValueFormat.Encode(state, declared, ValueUse.State, system, out readBack);
         }
 
         return WhatLegacyChanges(state, Likeness.Exact, out byte[]? legacy) is null

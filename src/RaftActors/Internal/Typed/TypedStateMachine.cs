@@ -1,5 +1,6 @@
 using System.Reflection;
 using Akka.Actor;
+using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.Tables;
 using RaftActors.Internal.Values;
 using RaftActors.Internal.Versions;
@@ -113,7 +114,11 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
         byte[] state;
         try
         {
-            state = _codec.EncodeState(_snapshots!.SaveObject(), WritesCurrentFormat);
+            state = _codec.EncodeState(_snapshots!.SaveObject(), WritesCurrentFormat, out Action? readBack);
+
+            // Reading back takes twice as long as encoding, and commands need not wait for it.
+            await Scheduling.LeaveActorThread();
+            readBack?.Invoke();
         }
         catch (RaftSerializationException e)
         {

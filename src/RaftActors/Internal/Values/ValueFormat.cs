@@ -20,23 +20,19 @@ internal static class ValueFormat
     /// <exception cref="RaftSerializationException">The value would not arrive unchanged.</exception>
     public static byte[] Encode(object value, Shape declared, ValueUse use, ExtendedActorSystem system)
     {
-        byte[] bytes;
-        bool readsBack;
-        List<FieldInfo>? subscriptions;
+        byte[] bytes = Encode(value, declared, use, system, out Action? readBack);
+        readBack?.Invoke();
+        return bytes;
+    }
 
-        // The writer's buffer is released before the value is read back, which needs one of its own.
-        using (ValueWriter writer = ValueWriter.Rent(system, use))
-        {
-            bytes = writer.WriteRoot(value, declared).ToArray();
-            readsBack = use == ValueUse.State || (use == ValueUse.Request && (writer.Traits & ValueTraits.NeedsReadBack) != 0);
-            subscriptions = use == ValueUse.State ? Subscriptions.Among(writer.Seen) : null;
-        }
-
-        if (readsBack)
-        {
-            ReadBack(bytes, value.GetType(), declared, subscriptions, system);
-        }
-
+    /// <summary>Leaves the check that the bytes read back equal to the caller. That check does not touch the value.</summary>
+    public static byte[] Encode(object value, Shape declared, ValueUse use, ExtendedActorSystem system, out Action? readBack)
+    {
+        using ValueWriter writer = ValueWriter.Rent(system, use);
+        byte[] bytes = writer.WriteRoot(value, declared).ToArray();
+        readBack = use == ValueUse.State || (use == ValueUse.Request && (writer.Traits & ValueTraits.NeedsReadBack) != 0)
+            ? ReadingBack(bytes, value.GetType(), declared, use == ValueUse.State ? Subscriptions.Among(writer.Seen) : null, system)
+            : null;
         return bytes;
     }
 
@@ -110,6 +106,10 @@ internal static class ValueFormat
 
     public static string Excerpt(ReadOnlySpan<byte> text, int maxBytes) =>
         text.Length <= maxBytes ? Encoding.UTF8.GetString(text) : Encoding.UTF8.GetString(text[..maxBytes]) + "...";
+
+    // A method of its own, so that the closure is allocated only for values that are read back.
+    private static Action ReadingBack(byte[] bytes, Type type, Shape declared, List<FieldInfo>? events, ExtendedActorSystem system) =>
+        () => ReadBack(bytes, type, declared, events, system);
 
     private static void ReadBack(byte[] bytes, Type type, Shape declared, List<FieldInfo>? subscriptions, ExtendedActorSystem system)
     {
