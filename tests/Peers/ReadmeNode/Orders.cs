@@ -2,7 +2,10 @@ using RaftActors;
 
 namespace Peers;
 
-public sealed record Order(long Customer, long Amount, string Text) : ICommand<long>;
+public sealed record Order(long Customer, long Amount, string Text) : ICommand<long>
+{
+    public static Order OfSize(int bytes) => new(123_456, 1_999, new string('x', Math.Max(0, bytes - (2 * sizeof(long)))));
+}
 
 public sealed record Total : IQuery<long>;
 

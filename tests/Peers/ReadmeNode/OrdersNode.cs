@@ -18,7 +18,7 @@ internal sealed class OrdersNode(RaftStream<Order> orders, IActorRef? client, bo
 
     public Func<ValueTask> Writer(int bytes)
     {
-        Order order = new(123_456, 1_999, new string('x', Math.Max(0, bytes - (2 * sizeof(long)))));
+        Order order = Order.OfSize(bytes);
 
         // Kestrel, too, reuses one token source for the requests of a connection.
         CancellationToken token = passesToken ? new CancellationTokenSource().Token : default;

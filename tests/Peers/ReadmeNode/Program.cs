@@ -1,8 +1,10 @@
 // One of three nodes of the README's program: Hosting, a plain record, and the data folder below the content root.
 //
-//   ReadmeNode --id I --data DIR --ports P0,P1,P2 [--client | --token]
+//   ReadmeNode --id I --data DIR --ports P0,P1,P2 [--client | --token] [--snapshots]
+//   ReadmeNode --id 3 --data DIR --ports P0,P1,P2,P3 --remote
 //
 // --client writes through the exactly-once StreamClient; --token passes a cancellation token, as a web endpoint does.
+// --snapshots runs a state machine that takes them; --remote is no member, but a client of the three.
 // The web server listens on a free port and gets no load.
 using Akka.Actor;
 using Akka.Hosting;
@@ -12,6 +14,12 @@ using RaftActors.Hosting;
 
 NodeArguments arguments = new(args);
 Directory.SetCurrentDirectory(arguments.Data);
+if (arguments.Has("--remote"))
+{
+    await RemoteClient.RunAsync(arguments);
+    return;
+}
+
 WebApplicationBuilder builder = WebApplication.CreateBuilder(
 [
     "--urls=http://127.0.0.1:0",
@@ -21,7 +29,8 @@ WebApplicationBuilder builder = WebApplication.CreateBuilder(
 ]);
 builder.Services.AddAkka("orders", akka =>
 {
-    akka.WithRaft(builder.Configuration.GetSection("Raft")).WithRaftStream<Orders>("orders");
+    akka.WithRaft(builder.Configuration.GetSection("Raft"));
+    _ = arguments.Has("--snapshots") ? akka.WithRaftStream<SavedOrders>("orders") : akka.WithRaftStream<Orders>("orders");
     if (arguments.Has("--client"))
     {
         akka.WithRaftClient<Order>("orders");

@@ -4,7 +4,7 @@ using System.Net.Sockets;
 
 namespace Peers;
 
-/// <summary>The control protocol that the head of braft_node.cpp describes.</summary>
+/// <summary>The control protocol that the head of braft_node.cpp describes, and <c>rate</c> for a fixed arrival rate.</summary>
 internal sealed class ControlServer(IMeasuredNode node)
 {
     public async Task ServeAsync(int raftPort, CancellationToken stop = default)
@@ -59,6 +59,13 @@ internal sealed class ControlServer(IMeasuredNode node)
                 return await new Load(() => node.Writer(bytes), seconds, maxOps).RunAsync(clients);
             case ["load", ..]:
                 return "error: load CLIENTS SECONDS BYTES MAXOPS";
+            case ["rate", var r, var s, var b]
+                when double.TryParse(r, CultureInfo.InvariantCulture, out double rate) && rate is >= 1 and <= 10_000_000
+                    && double.TryParse(s, CultureInfo.InvariantCulture, out double seconds) && seconds is > 0 and <= 86_400
+                    && int.TryParse(b, out int bytes) && bytes >= 0:
+                return await new FixedRateLoad(node.Writer(bytes), rate, seconds).RunAsync();
+            case ["rate", ..]:
+                return "error: rate WRITES-A-SECOND SECONDS BYTES";
             default:
                 return "error: unknown command";
         }
