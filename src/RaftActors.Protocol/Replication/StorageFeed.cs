@@ -6,9 +6,6 @@ internal sealed class StorageFeed(RaftState state, AppendSender sender)
     /// <summary>So many reads in a row may fail before a peer gets the snapshot instead.</summary>
     private const int MaxFailedReads = 3;
 
-    /// <summary>The wait before unreadable storage is tried again doubles this often, from the longest election timeout on.</summary>
-    private const int MaxRetryDoublings = 3;
-
     /// <summary>Entries for a peer have come from the journal; none when they could not be read.</summary>
     public void OnEntriesRead(NodeId id, LogIndex first, IReadOnlyList<EntryBatch> batches)
     {
@@ -155,11 +152,11 @@ internal sealed class StorageFeed(RaftState state, AppendSender sender)
 
 #endif
         int times = peer.Flow.TimesUnreadable++;
-        peer.Flow.HoldReads(state.Now + (state.Options.ElectionTimeoutMax * (1 << Math.Min(times, MaxRetryDoublings))));
+        peer.Flow.HoldReads(state.Now + StorageRetry.Wait(state.Options.ElectionTimeoutMax, times));
         if (times > 0)
         {
             // For longer than the longest wait: it lasts while reads fail, and keeps leadership from returning at once.
-            state.Impair(state.Options.ElectionTimeoutMax * (2 << MaxRetryDoublings));
+            state.Impair(StorageRetry.Incident(state.Options.ElectionTimeoutMax));
         }
 
         state.Emit(new Effect.SnapshotNeeded(peer.Id));

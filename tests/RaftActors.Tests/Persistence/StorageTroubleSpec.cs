@@ -1,5 +1,6 @@
 using System.Data.Common;
 using RaftActors.Internal.Databases;
+using RaftActors.Internal.Snapshots;
 
 namespace RaftActors.Tests.Persistence;
 
@@ -17,6 +18,29 @@ public sealed class StorageTroubleSpec
         { new Refusal("SQLite Error 5: 'database is locked'.", null), "another program holds the database's lock: SQLite Error 5: 'database is locked'." },
         { new InvalidOperationException("something else"), "something else" },
     };
+
+    public static TheoryData<Exception?, bool> FailedReads => new()
+    {
+        { new IOException("Input/output error", 5), true },
+        { new UnauthorizedAccessException(), true },
+        { new Refusal("57P03: the database system is starting up", "57P03"), true },
+        { new TimeoutException(), true },
+        { new Akka.Actor.AskTimeoutException("no answer"), true },
+        { new Akka.Pattern.OpenCircuitException(), true },
+        { new TaskCanceledException(), true },
+        { new InsufficientMemoryException(), true },
+        { new AggregateException(new IOException("Too many open files", 24)), true },
+        { new InvalidDataException("its checksum is wrong"), false },
+        { new System.Runtime.Serialization.SerializationException(), false },
+
+        // The store has answered, and the snapshot is missing or has a wrong checksum.
+        { null, false },
+    };
+
+    [Theory]
+    [MemberData(nameof(FailedReads))]
+    public void Snapshot_must_count_as_damaged_only_if_no_later_read_can_succeed(Exception? cause, bool mayBeTransient) =>
+        Assert.Equal(mayBeTransient, StorageTrouble.MayBeTransient(new SnapshotUnusableException("block 1 cannot be used", cause)));
 
     [Theory]
     [MemberData(nameof(Troubles))]

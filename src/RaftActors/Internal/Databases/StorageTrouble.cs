@@ -50,6 +50,13 @@ internal static class StorageTrouble
     public static bool IsFailedAccess(Exception? cause) =>
         Any(cause, static e => e is IOException or DbException or TimeoutException or Akka.Actor.AskTimeoutException);
 
+    /// <summary>
+    /// Whether a read may have failed although the stored data is intact. Such data must not be overwritten: a later read may succeed.
+    /// </summary>
+    public static bool MayBeTransient(Exception cause) => cause.GetBaseException()
+        is IOException or UnauthorizedAccessException or DbException or TimeoutException
+        or Akka.Actor.AkkaException or OperationCanceledException or OutOfMemoryException;
+
     /// <summary>Whether the disk, or the database, takes no writes at all.</summary>
     public static bool IsReadOnly(Exception? cause) => Any(cause, static e =>
         e is IOException { HResult: ReadOnlyFileSystem or WriteProtectWindows } or DbException { SqlState: PostgreSqlReadOnly }

@@ -14,9 +14,6 @@ internal sealed class UnreadableStorage(INode node, SnapshotSchedule snapshots)
     private TimeSpan? _repairedAt;
     private TimeSpan? _failedAt;
 
-    /// <summary>Failures within this time of each other are one incident. It exceeds the core's longest wait for a retry.</summary>
-    private TimeSpan Incident => 16 * node.Link.Settings.ElectionTimeoutMax;
-
     public void OnSnapshotUnreadable(SnapshotUnreadable unreadable)
     {
         _cause = unreadable;
@@ -41,5 +38,5 @@ internal sealed class UnreadableStorage(INode node, SnapshotSchedule snapshots)
         }
     }
 
-    private bool IsRecent(TimeSpan? time) => node.Now - time < Incident;
+    private bool IsRecent(TimeSpan? time) => node.Now - time < StorageRetry.Incident(node.Link.Settings.ElectionTimeoutMax);
 }

@@ -1,4 +1,3 @@
-using System.Data.Common;
 using Akka.Actor;
 using Akka.Event;
 using RaftActors.Configuration;
@@ -339,9 +338,8 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
     private void OnUnreadable(NodeId peer, OutgoingSnapshot transfer, Exception error)
     {
         End(peer);
-        bool mayPass = error.GetBaseException() is IOException or UnauthorizedAccessException or DbException or TimeoutException
-            or AkkaException or OperationCanceledException or OutOfMemoryException;
-        Context.Parent.Tell(new SnapshotUnreadable(peer, transfer.Snapshot.Last.Index, error.Message, IsDamaged: !mayPass));
+        bool isDamaged = !StorageTrouble.MayBeTransient(error);
+        Context.Parent.Tell(new SnapshotUnreadable(peer, transfer.Snapshot.Last.Index, error.Message, isDamaged));
     }
 
     private void End(NodeId peer)
@@ -410,7 +408,7 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
                     header = new StoredSnapshotHeader(block.Snapshot, Crc32C.Compute(block.Data.Span, incoming.Checksum), [.. incoming.Blocks, block.Data.Length]);
                     if (header.Id != block.Id)
                     {
-                        return new BlockStored(store, incoming, false, "the whole has a wrong checksum");
+                        return new BlockStored(store, incoming, false, "the complete snapshot has a wrong checksum");
                     }
 
                     await _storage.Value.SaveHeaderAsync(header).ConfigureAwait(false);
