@@ -87,12 +87,19 @@ public sealed class RaftNodeOptions
         if (Nodes.Count == 0)
         {
             throw new RaftConfigurationException(
-                nameof(Nodes), null, "must name all nodes, for instance \"Nodes\": { \"1\": \"localhost:4001\" }, and NodeId which of them this is");
+                nameof(Nodes),
+                null,
+                "must name all nodes, for instance \"Nodes\": { \"1\": \"localhost:4001\" }. If appsettings.json lists them, check that "
+                + $"the host has read that file: by default it looks in the working directory, {Environment.CurrentDirectory}");
         }
 
         if (!Nodes.TryGetValue(NodeId.ToString(CultureInfo.InvariantCulture), out string? address))
         {
-            throw new RaftConfigurationException(nameof(NodeId), NodeId.ToString(CultureInfo.InvariantCulture), $"must be one of {nameof(Nodes)} ({string.Join(", ", Nodes.Keys)})");
+            throw new RaftConfigurationException(
+                nameof(NodeId),
+                NodeId.ToString(CultureInfo.InvariantCulture),
+                $"must be one of {nameof(Nodes)} ({string.Join(", ", Nodes.Keys)}). Say which node this process is, for instance with "
+                + $"--Raft:NodeId {Nodes.Keys.First()}");
         }
 
         int colon = address.LastIndexOf(':');

@@ -70,6 +70,8 @@ public sealed class HostingSpec : IDisposable
     public void Options_that_make_no_sense_must_be_named()
     {
         Assert.Contains("'Nodes': must name all nodes", Refused([]), StringComparison.Ordinal);
+        Assert.Contains(Environment.CurrentDirectory, Refused([]), StringComparison.Ordinal);
+        Assert.Contains("--Raft:NodeId 7", Refused(new() { ["Nodes:7"] = "a:1" }), StringComparison.Ordinal);
         Assert.Contains("must be one of Nodes (1, 2)", Refused(new() { ["NodeId"] = "3", ["Nodes:1"] = "a:1", ["Nodes:2"] = "b:1" }), StringComparison.Ordinal);
         Assert.Contains("'Nodes:1' is 'localhost': must be host:port", Refused(new() { ["NodeId"] = "1", ["Nodes:1"] = "localhost" }), StringComparison.Ordinal);
         Assert.Contains("DataPaht", Refused(new() { ["NodeId"] = "1", ["Nodes:1"] = "a:1", ["DataPaht"] = "x" }), StringComparison.Ordinal);
