@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace RaftActors;
 
 /// <summary>
@@ -8,6 +10,7 @@ namespace RaftActors;
 /// <param name="ExpectedTerm">See <see cref="ProposeOptions.ExpectedTerm"/>.</param>
 /// <param name="Forward">See <see cref="ProposeOptions.Forward"/>.</param>
 /// <param name="Timeout">See <see cref="ProposeOptions.Timeout"/>.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Propose(
     ReadOnlyMemory<byte> Data,
     ulong Key = 0,
@@ -27,6 +30,7 @@ public sealed record Propose(
 /// <see cref="RefusalCode.Cancelled"/> and will never be proposed. If it may be in a log already, it takes its course and is answered as ever. This message itself has no answer.
 /// </summary>
 /// <param name="CancellationId">See <see cref="Propose.CancellationId"/>.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CancelProposal(ulong CancellationId);
 
 /// <summary>
@@ -35,6 +39,7 @@ public sealed record CancelProposal(ulong CancellationId);
 /// <param name="Request">What <see cref="IStateMachine.Query"/> gets.</param>
 /// <param name="Consistency">How fresh the answer has to be.</param>
 /// <param name="Timeout">How long to wait; null for the stream's <c>client-timeout</c>.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Query(
     ReadOnlyMemory<byte> Request,
     ReadConsistency Consistency = ReadConsistency.Linearizable,

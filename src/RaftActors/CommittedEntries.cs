@@ -1,4 +1,5 @@
 using System.Collections;
+using System.ComponentModel;
 using RaftActors.Internal.Clients;
 
 namespace RaftActors;
@@ -7,6 +8,7 @@ namespace RaftActors;
 /// Committed entries of users, oldest first. Enumerating it with <c>foreach</c> allocates nothing. Indexes need not be consecutive: entries of the
 /// protocol itself (the first entry of a term, memberships) are left out, and so are commands of sessions that were applied before.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CommittedEntries : IEnumerable<CommittedEntry>
 {
     private readonly EntryBatch _batch;

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Text.Json.Serialization;
 
 namespace RaftActors;
@@ -7,6 +8,7 @@ namespace RaftActors;
 [JsonDerivedType(typeof(CommittedEntryNotYet), nameof(CommittedEntryNotYet))]
 [JsonDerivedType(typeof(CommittedEntryCompacted), nameof(CommittedEntryCompacted))]
 [JsonDerivedType(typeof(CommittedEntryUnavailable), nameof(CommittedEntryUnavailable))]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record CommittedEntryAnswer
 {
     private protected CommittedEntryAnswer()
@@ -20,16 +22,20 @@ public abstract record CommittedEntryAnswer
 /// <param name="Kind">What it is for; <see cref="EntryKind.Normal"/> for users' entries.</param>
 /// <param name="Key">The number that the proposer sent along.</param>
 /// <param name="Data">The proposer's bytes.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CommittedEntryFound(LogIndex Index, Term Term, EntryKind Kind, ulong Key, ReadOnlyMemory<byte> Data) : CommittedEntryAnswer;
 
 /// <summary>No entry is known to be committed there yet.</summary>
 /// <param name="CommitIndex">Up to where entries are known to be committed.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CommittedEntryNotYet(LogIndex CommitIndex) : CommittedEntryAnswer;
 
 /// <summary>The entry has been compacted away.</summary>
 /// <param name="FirstIndex">The first index that the log still holds.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CommittedEntryCompacted(LogIndex FirstIndex) : CommittedEntryAnswer;
 
 /// <summary>The stream could not answer.</summary>
 /// <param name="Reason">Why.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CommittedEntryUnavailable(string Reason) : CommittedEntryAnswer;

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace RaftActors;
 
 /// <summary>
@@ -6,6 +8,7 @@ namespace RaftActors;
 /// application still needs the log, so they may stand for less than was applied: the log keeps the rest, and the next start applies it
 /// again.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface ILogForwarder : IStateMachine
 {
     /// <summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Akka.Actor;
 
 namespace RaftActors;
@@ -6,6 +7,7 @@ namespace RaftActors;
 /// Makes the state machines of streams that HOCON configures (<c>state-machine = "Type, Assembly"</c>). A class named there may also be an
 /// <see cref="IStateMachine"/> itself, with a constructor that takes nothing or the stream's <see cref="Akka.Configuration.Config"/>.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IStateMachineFactory
 {
     /// <summary>Makes a fresh, empty state machine; called at each start of the stream's node.</summary>

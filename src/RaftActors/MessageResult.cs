@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace RaftActors;
 
 /// <summary>What became of a message to another member (<see cref="RaftStream.SendMessage"/>).</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum MessageResult
 {
     /// <summary>It is on its way, at most once: it may still get lost, and nobody says so.</summary>

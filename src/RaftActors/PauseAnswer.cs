@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Text.Json.Serialization;
 
 namespace RaftActors;
@@ -5,6 +6,7 @@ namespace RaftActors;
 /// <summary>What came of a request to pause the replication of a member. One of the two sealed records below.</summary>
 [JsonDerivedType(typeof(ReplicationPaused), nameof(ReplicationPaused))]
 [JsonDerivedType(typeof(ReplicationNotPaused), nameof(ReplicationNotPaused))]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record PauseAnswer
 {
     private protected PauseAnswer()
@@ -15,6 +17,7 @@ public abstract record PauseAnswer
 /// <summary>The leader does as asked.</summary>
 /// <param name="Peer">The member.</param>
 /// <param name="Duration">How long it gets no entries; zero when it gets them again.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReplicationPaused(NodeId Peer, TimeSpan Duration) : PauseAnswer;
 
 /// <summary>Nothing has changed.</summary>
@@ -22,4 +25,5 @@ public sealed record ReplicationPaused(NodeId Peer, TimeSpan Duration) : PauseAn
 /// <param name="Reason">Why, for people.</param>
 /// <param name="Leader">Who leads, as far as known.</param>
 /// <param name="LeaderAddress">Where the leader is; null when unknown.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReplicationNotPaused(PauseOutcome Outcome, string Reason, NodeId Leader, string? LeaderAddress) : PauseAnswer;

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Text.Json.Serialization;
 
 namespace RaftActors;
@@ -9,6 +10,7 @@ namespace RaftActors;
 [JsonDerivedType(typeof(Overloaded), nameof(Overloaded))]
 [JsonDerivedType(typeof(OutcomeUnknown), nameof(OutcomeUnknown))]
 [JsonDerivedType(typeof(ProposalRefused), nameof(ProposalRefused))]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record ProposalAnswer
 {
     private protected ProposalAnswer()
@@ -20,6 +22,7 @@ public abstract record ProposalAnswer
 /// <param name="Index">Its place in the log.</param>
 /// <param name="Term">Its term.</param>
 /// <param name="Result">What the state machine replied; empty when it did not.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ProposalCommitted(LogIndex Index, Term Term, ReadOnlyMemory<byte> Result) : ProposalAnswer;
 
 /// <summary>
@@ -29,11 +32,13 @@ public sealed record ProposalCommitted(LogIndex Index, Term Term, ReadOnlyMemory
 /// <param name="Index">Its place in the log.</param>
 /// <param name="Term">Its term.</param>
 /// <param name="Reason">Why it is not applied there.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CommittedNotApplied(LogIndex Index, Term Term, string Reason) : ProposalAnswer;
 
 /// <summary>Certainly not accepted: this member does not lead (and was not allowed to forward, or knew no leader in time).</summary>
 /// <param name="Leader">Who leads, as far as known; <see cref="NodeId.None"/> otherwise.</param>
 /// <param name="LeaderAddress">Where the leader is, as configured; null when unknown.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record NotLeader(NodeId Leader, string? LeaderAddress) : ProposalAnswer
 {
     /// <summary>Why this member cannot help: it takes no part in the stream. Null otherwise, and in answers of another node.</summary>
@@ -42,20 +47,24 @@ public sealed record NotLeader(NodeId Leader, string? LeaderAddress) : ProposalA
 
 /// <summary>Certainly not accepted: a bound is reached. Slow down and try again.</summary>
 /// <param name="Reason">Which bound.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Overloaded(string Reason) : ProposalAnswer;
 
 /// <summary>
 /// The entry may have been committed, may be committed later, or may be lost. Do not repeat it unless repeating does no harm.
 /// </summary>
 /// <param name="Reason">What happened.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record OutcomeUnknown(string Reason) : ProposalAnswer;
 
 /// <summary>Certainly not accepted, and trying the same again will not help.</summary>
 /// <param name="Code">Why, for programs.</param>
 /// <param name="Reason">Why, for people.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ProposalRefused(RefusalCode Code, string Reason) : ProposalAnswer;
 
 /// <summary>Why a proposal was refused. The numbers are part of the wire format.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum RefusalCode : byte
 {
     /// <summary>The data is larger than <c>max-entry-size</c>.</summary>

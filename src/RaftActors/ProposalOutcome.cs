@@ -1,9 +1,12 @@
+using System.ComponentModel;
+
 namespace RaftActors;
 
 /// <summary>
 /// What a proposer may conclude, as a value: nothing is allocated for an entry that is committed and applied, which is what nearly all are. Anything else is in <see cref="Answer"/>, as
 /// <see cref="RaftStream.ProposeValueAsync"/> answers it.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ProposalOutcome
 {
     private readonly ProposalAnswer? _other;

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace RaftActors;
 
 /// <summary>What may go along with a proposal.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ProposeOptions
 {
     /// <summary>No key, any term, forwarded, the stream's timeout.</summary>

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace RaftActors;
 
 /// <summary>The base of this library's exceptions.</summary>
@@ -13,6 +15,7 @@ public class RaftActorsException : Exception
 }
 
 /// <summary>A setting is unknown, impossible or contradicts another.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RaftConfigurationException : RaftActorsException
 {
     /// <summary>Makes an exception.</summary>
@@ -39,6 +42,7 @@ public sealed class RaftConfigurationException : RaftActorsException
 }
 
 /// <summary>This node does not run the stream that was asked for.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class StreamNotFoundException : RaftActorsException
 {
     /// <summary>Makes an exception.</summary>
@@ -54,6 +58,7 @@ public sealed class StreamNotFoundException : RaftActorsException
 }
 
 /// <summary>A stream could not be started.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class StreamStartException : RaftActorsException
 {
     /// <summary>Makes an exception.</summary>
@@ -71,6 +76,7 @@ public sealed class StreamStartException : RaftActorsException
 }
 
 /// <summary>The journal holds something that this version did not write or cannot have written.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class JournalCorruptException : RaftActorsException
 {
     /// <summary>Makes an exception.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Akka.Actor;
 using RaftActors.Configuration;
 using RaftActors.Internal.Clients;
@@ -14,6 +15,7 @@ namespace RaftActors;
 /// Commands that are under way at the same time may be applied in any order; await one before the next, or open the session with <see cref="SessionOptions.MaxPipelined"/> 1, where order matters. A session ends when it is closed,
 /// when it could not be used or kept for its timeout, or when it has to make room for others (<c>max-sessions</c>); then open another, knowing that what was answered <see cref="OutcomeUnknown"/> may have been applied.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RaftSession : IAsyncDisposable
 {
     private readonly StreamLink _link;

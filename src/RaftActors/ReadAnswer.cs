@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Text.Json.Serialization;
 
 namespace RaftActors;
@@ -5,6 +6,7 @@ namespace RaftActors;
 /// <summary>The answer to a read. Exactly one of the two sealed records below.</summary>
 [JsonDerivedType(typeof(ReadCompleted), nameof(ReadCompleted))]
 [JsonDerivedType(typeof(ReadFailed), nameof(ReadFailed))]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record ReadAnswer
 {
     private protected ReadAnswer()
@@ -15,12 +17,14 @@ public abstract record ReadAnswer
 /// <summary>The read was done with the consistency asked for.</summary>
 /// <param name="Result">What <see cref="IStateMachine.Query"/> returned; empty for a barrier.</param>
 /// <param name="AppliedIndex">The state machine had applied this much when it answered.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReadCompleted(ReadOnlyMemory<byte> Result, LogIndex AppliedIndex) : ReadAnswer;
 
 /// <summary>The read was not done.</summary>
 /// <param name="Reason">Why, for people.</param>
 /// <param name="Leader">Who leads, as far as known.</param>
 /// <param name="CanRetry">True when asking again may help.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReadFailed(string Reason, NodeId Leader, bool CanRetry) : ReadAnswer;
 
 /// <summary>How fresh a read has to be.</summary>

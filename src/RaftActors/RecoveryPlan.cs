@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 
 namespace RaftActors;
 
@@ -10,6 +11,7 @@ namespace RaftActors;
 /// <param name="Furthest">The member that the recovery would be forced on; none when nobody answered.</param>
 /// <param name="Excluded">The present members that were not named: they would be fenced.</param>
 /// <param name="Leader">A leader that somebody hears: then nothing has to be forced. None when there is none.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RecoveryPlan(
     StreamId Stream,
     ImmutableArray<NodeId> Survivors,

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Text.Json.Nodes;
 
 namespace RaftActors;
@@ -5,6 +6,7 @@ namespace RaftActors;
 /// <summary>The answer to <see cref="IStreamOperator.SkipEntryAsync"/> and <see cref="IStreamOperator.RebuildAsync"/>.</summary>
 /// <param name="Outcome">What happened, for programs.</param>
 /// <param name="Reason">What happened, for people.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RepairAnswer(RepairOutcome Outcome, string Reason)
 {
     /// <summary>The entry to skip in readable form; null when no member has stopped at it.</summary>
@@ -33,6 +35,7 @@ public sealed record RepairAnswer(RepairOutcome Outcome, string Reason)
 }
 
 /// <summary>How a repair ended.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum RepairOutcome
 {
     /// <summary>It may or may not take effect. Repeating the request is safe.</summary>

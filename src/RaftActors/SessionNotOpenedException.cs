@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace RaftActors;
 
 /// <summary>A session could not be opened, or is not there any more.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SessionNotOpenedException : RaftActorsException
 {
     internal SessionNotOpenedException(StreamId stream, string reason, ProposalAnswer? answer)

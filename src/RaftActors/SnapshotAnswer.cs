@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Text.Json.Serialization;
 
 namespace RaftActors;
@@ -5,6 +6,7 @@ namespace RaftActors;
 /// <summary>The answer to <see cref="RaftStream.TakeSnapshotAsync"/>.</summary>
 [JsonDerivedType(typeof(SnapshotCompleted), nameof(SnapshotCompleted))]
 [JsonDerivedType(typeof(SnapshotFailed), nameof(SnapshotFailed))]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record SnapshotAnswer
 {
     private protected SnapshotAnswer()
@@ -14,10 +16,12 @@ public abstract record SnapshotAnswer
 
 /// <summary>A snapshot is on disk.</summary>
 /// <param name="Index">The last index that it covers.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SnapshotCompleted(LogIndex Index) : SnapshotAnswer;
 
 /// <summary>No snapshot was taken, or it is not known; the log is as it was.</summary>
 /// <param name="Reason">Why, in words.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SnapshotFailed(string Reason) : SnapshotAnswer
 {
     /// <summary>True when nothing is wrong: the newest snapshot stands for all that the application has released (<see cref="ILogForwarder"/>).</summary>

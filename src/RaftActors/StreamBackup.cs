@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace RaftActors;
 
 /// <summary>What a backup holds of one stream.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamBackup
 {
     internal StreamBackup()

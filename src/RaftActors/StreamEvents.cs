@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace RaftActors;
 
 /// <summary>Something happened to a stream on this member. Published on the actor system's event stream.</summary>
@@ -8,11 +10,13 @@ public abstract record StreamEvent(StreamId Stream, NodeId Node);
 /// <summary>The member has recovered and takes part.</summary>
 /// <param name="Stream">The stream.</param>
 /// <param name="Node">This member.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamStarted(StreamId Stream, NodeId Node) : StreamEvent(Stream, Node);
 
 /// <summary>The member no longer takes part, as asked.</summary>
 /// <param name="Stream">The stream.</param>
 /// <param name="Node">This member.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamStopped(StreamId Stream, NodeId Node) : StreamEvent(Stream, Node);
 
 /// <summary>The stream failed on this member, see <see cref="StreamHealth.Failed"/>.</summary>
@@ -20,6 +24,7 @@ public sealed record StreamStopped(StreamId Stream, NodeId Node) : StreamEvent(S
 /// <param name="Node">This member.</param>
 /// <param name="Reason">Why.</param>
 /// <param name="Cause">The exception behind it; null when there is none.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamFailed(StreamId Stream, NodeId Node, string Reason, Exception? Cause) : StreamEvent(Stream, Node)
 {
     /// <summary>Whether the member begins anew by itself, as when its disk was full and there is room again.</summary>
@@ -33,6 +38,7 @@ public sealed record StreamFailed(StreamId Stream, NodeId Node, string Reason, E
 /// <param name="Term">The term now.</param>
 /// <param name="Leader">The leader, as far as known.</param>
 /// <param name="Reason">Why, in words.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamRoleChanged(StreamId Stream, NodeId Node, Role Role, Term Term, NodeId Leader, string Reason) : StreamEvent(Stream, Node);
 
 /// <summary>Another leader is known, or none.</summary>
@@ -40,6 +46,7 @@ public sealed record StreamRoleChanged(StreamId Stream, NodeId Node, Role Role, 
 /// <param name="Node">This member.</param>
 /// <param name="Leader">The leader; <see cref="NodeId.None"/> when there is none.</param>
 /// <param name="Term">The term now.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamLeaderChanged(StreamId Stream, NodeId Node, NodeId Leader, Term Term) : StreamEvent(Stream, Node);
 
 /// <summary>Another membership is in force on this member. It takes effect when it is in the log, so it may still be taken back; see <see cref="StreamMembershipCommitted"/>.</summary>
@@ -47,6 +54,7 @@ public sealed record StreamLeaderChanged(StreamId Stream, NodeId Node, NodeId Le
 /// <param name="Node">This member.</param>
 /// <param name="Membership">Who belongs to the stream.</param>
 /// <param name="Index">The entry that says so.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamMembershipChanged(StreamId Stream, NodeId Node, StreamMembership Membership, LogIndex Index) : StreamEvent(Stream, Node);
 
 /// <summary>A membership is committed; nobody will take it back.</summary>
@@ -54,6 +62,7 @@ public sealed record StreamMembershipChanged(StreamId Stream, NodeId Node, Strea
 /// <param name="Node">This member.</param>
 /// <param name="Membership">Who belongs to the stream.</param>
 /// <param name="Index">The entry that says so.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamMembershipCommitted(StreamId Stream, NodeId Node, StreamMembership Membership, LogIndex Index) : StreamEvent(Stream, Node);
 
 /// <summary>
@@ -63,6 +72,7 @@ public sealed record StreamMembershipCommitted(StreamId Stream, NodeId Node, Str
 /// <param name="Stream">The stream.</param>
 /// <param name="Node">This member.</param>
 /// <param name="Member">The one that lost its journal; this member itself, perhaps.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamMemberLostJournal(StreamId Stream, NodeId Node, NodeId Member) : StreamEvent(Stream, Node);
 
 /// <summary>A snapshot of the state machine is on disk, and the log forgets what it covers, but for a reserve.</summary>
@@ -70,12 +80,14 @@ public sealed record StreamMemberLostJournal(StreamId Stream, NodeId Node, NodeI
 /// <param name="Node">This member.</param>
 /// <param name="Index">The last index that it covers.</param>
 /// <param name="Bytes">Its size.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamSnapshotTaken(StreamId Stream, NodeId Node, LogIndex Index, long Bytes) : StreamEvent(Stream, Node);
 
 /// <summary>The leader's snapshot has taken the place of this member's log and state.</summary>
 /// <param name="Stream">The stream.</param>
 /// <param name="Node">This member.</param>
 /// <param name="Index">The last index that it covers.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamSnapshotInstalled(StreamId Stream, NodeId Node, LogIndex Index) : StreamEvent(Stream, Node);
 
 /// <summary>A message of another member's application has come (<see cref="RaftStream.SendMessage"/>).</summary>
@@ -83,6 +95,7 @@ public sealed record StreamSnapshotInstalled(StreamId Stream, NodeId Node, LogIn
 /// <param name="Node">This member.</param>
 /// <param name="From">The member that sent it.</param>
 /// <param name="Data">Its bytes; not to be changed.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamMessageReceived(StreamId Stream, NodeId Node, NodeId From, ReadOnlyMemory<byte> Data) : StreamEvent(Stream, Node);
 
 /// <summary>Entries are committed and applied here. Published only when <c>raft-actors.publish-commits</c> is on.</summary>
@@ -90,6 +103,7 @@ public sealed record StreamMessageReceived(StreamId Stream, NodeId Node, NodeId 
 /// <param name="Node">This member.</param>
 /// <param name="First">The first index.</param>
 /// <param name="Last">The last index.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamEntriesCommitted(StreamId Stream, NodeId Node, LogIndex First, LogIndex Last) : StreamEvent(Stream, Node);
 
 /// <summary>A recovery was forced (<see cref="RaftStream.ForceRecoveryAsync"/>): this member belongs to a new history of the stream from now on. Acknowledged writes may be lost.</summary>
@@ -97,10 +111,12 @@ public sealed record StreamEntriesCommitted(StreamId Stream, NodeId Node, LogInd
 /// <param name="Node">This member.</param>
 /// <param name="Generation">The new history.</param>
 /// <param name="Origin">The member on which it was forced.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamRecoveryForced(StreamId Stream, NodeId Node, Generation Generation, NodeId Origin) : StreamEvent(Stream, Node);
 
 /// <summary>A forced recovery has gone on without this member: it has stopped for good, until its journal is wiped and it is added again. <see cref="StreamFailed"/> follows.</summary>
 /// <param name="Stream">The stream.</param>
 /// <param name="Node">This member.</param>
 /// <param name="Generation">The history that it has no part in.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamMemberFenced(StreamId Stream, NodeId Node, Generation Generation) : StreamEvent(Stream, Node);

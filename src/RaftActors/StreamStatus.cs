@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 
 namespace RaftActors;
 
@@ -118,9 +119,11 @@ public sealed record StreamStatus
 /// <param name="Next">The next index to send.</param>
 /// <param name="State">How it is being replicated to, in words: Probing, Replicating, InstallingSnapshot, or AnotherIncarnation when it lost its journal: remove it and add it again.</param>
 /// <param name="Reachable">False while the transport says that it cannot be reached.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamPeerStatus(NodeId Node, LogIndex Match, LogIndex Next, string State, bool Reachable);
 
 /// <summary>What waits where in one stream's actors.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record QueueSizes
 {
     /// <summary>Requests of clients that are not answered yet.</summary>

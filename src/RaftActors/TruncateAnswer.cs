@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Text.Json.Serialization;
 
 namespace RaftActors;
@@ -5,6 +6,7 @@ namespace RaftActors;
 /// <summary>The answer to <see cref="RaftStream.TruncateLogAsync"/>. One of the two sealed records below.</summary>
 [JsonDerivedType(typeof(LogTruncated), nameof(LogTruncated))]
 [JsonDerivedType(typeof(LogNotTruncated), nameof(LogNotTruncated))]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record TruncateAnswer
 {
     private protected TruncateAnswer()
@@ -14,9 +16,11 @@ public abstract record TruncateAnswer
 
 /// <summary>The log has forgotten what it could.</summary>
 /// <param name="FirstKept">The first entry that the log still has: at most the one that was asked for.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LogTruncated(LogIndex FirstKept) : TruncateAnswer;
 
 /// <summary>Nothing was forgotten.</summary>
 /// <param name="Reason">Why, in words.</param>
 /// <param name="Highest">The highest entry that could be named as the first one to keep; 0 when it is not known.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LogNotTruncated(string Reason, LogIndex Highest) : TruncateAnswer;

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace RaftActors;
 
 /// <summary>A node did not answer an administrative request, or refused it.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NodeUnreachableException : RaftActorsException
 {
     /// <summary>Makes an exception.</summary>
