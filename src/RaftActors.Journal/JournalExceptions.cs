@@ -17,8 +17,8 @@ public sealed class JournalDamagedException : JournalException
 {
     /// <summary>Creates the exception.</summary>
     public JournalDamagedException(string file, long offset, string what)
-        : base($"The journal is damaged: {file}, offset {offset}: {what} This is not a write that a crash cut off, so nothing is dropped silently. " +
-               "Restore the directory from a copy or let the node join anew; 'raftactors journal repair' keeps what stands before the damage.")
+        : base($"The journal is damaged: {file}, offset {offset}: {what} This is not a torn write after a crash, so nothing was discarded. " +
+               "Replace the node (docs/OPERATIONS.md), or run 'raftactors journal repair', which keeps only the records before the damage.")
     {
         File = file;
         Offset = offset;
@@ -51,7 +51,7 @@ public sealed class JournalFailedException : JournalException
     }
 
     internal static JournalFailedException At(string directory, string path, Exception cause) =>
-        new($"The journal in {directory} failed and takes no writes until it is opened again: {path}: {cause.Message}", cause);
+        new($"The journal in {directory} failed and refuses writes until it is reopened: {path}: {cause.Message}", cause);
 }
 
 /// <summary>Another process, or another log in this one, has the directory.</summary>

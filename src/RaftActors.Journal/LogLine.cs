@@ -20,31 +20,31 @@ internal sealed record LogLine(int Id, LogLevel Level, string Template, params o
 
     public static LogLine TornWrite(string file, long offset) => new(
         102, LogLevel.WarningLevel,
-        "{File} ends at offset {Offset} with a write that a crash cut off; it was never acknowledged and is dropped.",
+        "{File} ends at offset {Offset} with a torn write from a crash; it was never acknowledged and is discarded.",
         file, offset);
 
     public static LogLine HasRoomAgain(string directory) => new(
-        103, LogLevel.InfoLevel, "The journal in {Directory} has room again.", directory);
+        103, LogLevel.InfoLevel, "The journal in {Directory} has disk space again.", directory);
 
     public static LogLine HasNoRoom(string directory, string reason) => new(
         104, LogLevel.WarningLevel,
-        "The journal in {Directory} cannot get a new segment and refuses writes until it can; reads go on: {Reason}",
+        "The journal in {Directory} cannot create a new segment and refuses writes until it can; reads continue: {Reason}",
         directory, reason);
 
     public static LogLine Failed(Exception failure) => new(105, LogLevel.WarningLevel, "{Reason}", failure.Message);
 
     public static LogLine SegmentUnreadable(string path, string reason) => new(
-        106, LogLevel.WarningLevel, "{File} cannot be read, its space does not come back: {Reason}", path, reason);
+        106, LogLevel.WarningLevel, "{File} cannot be read, so its disk space is not reclaimed: {Reason}", path, reason);
 
     public static LogLine SegmentNotDropped(string directory, string reason) => new(
-        107, LogLevel.WarningLevel, "A dead segment in {Directory} cannot be dropped: {Reason}", directory, reason);
+        107, LogLevel.WarningLevel, "An obsolete segment in {Directory} cannot be deleted: {Reason}", directory, reason);
 
     public static LogLine NotOpened(Exception cause) =>
         new(108, LogLevel.ErrorLevel, "{Reason}", cause.Message) { Cause = cause };
 
     public static LogLine SnapshotUnusable(string path, string persistenceId, Exception cause) => new(
         109, LogLevel.ErrorLevel,
-        "The snapshot {Path} of [{PersistenceId}] cannot be used, the one before it is tried: {Reason}",
+        "The snapshot {Path} of [{PersistenceId}] cannot be used; trying the previous one: {Reason}",
         path, persistenceId, cause.Message)
     {
         Cause = cause,

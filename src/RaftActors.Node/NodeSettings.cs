@@ -37,7 +37,7 @@ internal static class NodeSettings
                 Journal,
                 null,
                 $"names no journal, and without one votes and acknowledged writes are gone when this process ends. Write \"{RaftJournal.JournalPluginId}\" "
-                + "or \"akka.persistence.journal.sql\"; \"akka.persistence.journal.inmem\" says that it is meant");
+                + "or \"akka.persistence.journal.sql\"; \"akka.persistence.journal.inmem\" keeps the journal in memory on purpose");
         }
 
         RemotingCheck.Check(config);

@@ -33,7 +33,7 @@ internal static class PeerPort
         {
             throw new AddressUnusableException(
                 e.SocketErrorCode == SocketError.AddressAlreadyInUse
-                    ? $"{host}:{port} is in use by another process: this node runs already, or another program has its port ({Section}.port)."
+                    ? $"{host}:{port} is in use by another process: this node is already running, or another program has its port ({Section}.port)."
                     : $"the node cannot listen at {host}:{port}: {e.Message}. It must be an address of this machine ({Section}.hostname).",
                 e);
         }

@@ -53,9 +53,9 @@ internal static class SqliteJournal
         {
             string what = e.SqliteErrorCode switch
             {
-                5 or 6 => "is locked by another process, which has a write under way; a journal belongs to one process",
+                5 or 6 => "is locked by another process, which has a write in progress; a journal belongs to one process",
                 8 => "cannot be written: file or disk are read-only",
-                11 or 26 => "is damaged or not a SQLite database; restore it from a copy, or remove the node's data and let it join as a new member",
+                11 or 26 => "is damaged or not a SQLite database; remove the node's data and add it as a new member, or restore the whole cluster from a backup",
                 13 => "cannot grow: the disk is full",
                 14 => "cannot be opened",
                 _ => "cannot be used",

@@ -41,7 +41,7 @@ internal static class WalFiles
             }
             catch (JournalDamagedException e)
             {
-                throw new WalFilesException($"{e.Message} 'raftactors journal verify {directory}' says more; docs/JOURNAL.md describes the ways out.", e);
+                throw new WalFilesException($"{e.Message} 'raftactors journal verify {directory}' shows details; docs/JOURNAL.md describes the remedies.", e);
             }
             catch (Exception e) when (e is JournalException or IOException or UnauthorizedAccessException)
             {

@@ -504,7 +504,7 @@ public sealed partial class RaftCore
             case TimeoutNow request:
                 if (!_election.OnTimeoutNow(from, request))
                 {
-                    Drop(from, "only the leader hands over leadership");
+                    Drop(from, "only the leader transfers leadership");
                 }
 
                 break;

@@ -236,7 +236,7 @@ public sealed record RaftOptions
         Require(!Self.IsNone, nameof(Self), Self, "a node id above 0");
         Require(Membership.Members.IsEmpty || Membership.Find(Self) is not null, nameof(Membership), "(without this member)", "a membership that names this member, or an empty one");
         string? rule = Membership.Members.IsEmpty ? null : Membership.Quorum.WhyImpossible(Membership.Members);
-        Require(rule is null, nameof(Membership), Membership.Quorum, $"a rule that its members can decide by: {rule}");
+        Require(rule is null, nameof(Membership), Membership.Quorum, $"a quorum rule that fits its members: {rule}");
         Require(PrioritySwitchAfter >= TimeSpan.Zero, nameof(PrioritySwitchAfter), PrioritySwitchAfter, "0 or above");
         Require(MaxClockDrift is >= 0 and < 1, nameof(MaxClockDrift), MaxClockDrift, "0 or above, and below 1");
         Require(!StoresFounding || (Identifies && Incarnation != 0), nameof(StoresFounding), true, "only with an identity and incarnation");

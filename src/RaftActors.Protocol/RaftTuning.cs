@@ -82,7 +82,7 @@ public sealed record RaftTuning
         if (options.LeaseReads && (tuned.ElectionTimeoutMin != options.ElectionTimeoutMin || tuned.ElectionTimeoutMax != options.ElectionTimeoutMax))
         {
             throw new ArgumentException(
-                "The election timeout cannot be changed while lease-reads is on: a leader's lease rests on everybody having the same.",
+                "The election timeout cannot be changed while lease-reads is on: leases require the same timeout on all members.",
                 nameof(tuned));
         }
 

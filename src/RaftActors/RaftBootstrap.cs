@@ -89,7 +89,7 @@ public static class RaftBootstrap
         ArgumentNullException.ThrowIfNull(system);
         if (lastLogIndex > LogIndex.Zero != state is not null)
         {
-            throw new ArgumentException("A state and the index of the last entry that it stands for belong together.", nameof(state));
+            throw new ArgumentException("A state and the index of the last entry that it covers must be given together.", nameof(state));
         }
 
         SystemDefaults.AddTo(system);
@@ -130,7 +130,7 @@ public static class RaftBootstrap
             await machine.LoadSnapshotAsync(state, cancellationToken).ConfigureAwait(false);
             if (await state.ReadAsync(new byte[1], cancellationToken).ConfigureAwait(false) != 0)
             {
-                throw new RaftConfigurationException(key, null, $"must be what {name} saves in a snapshot: it goes on behind what that reads");
+                throw new RaftConfigurationException(key, null, $"must be what {name} saves in a snapshot: it has more bytes than the machine reads");
             }
         }
         catch (Exception e) when (e is not (OperationCanceledException or RaftConfigurationException))
@@ -152,7 +152,7 @@ public static class RaftBootstrap
 
         if (options.LastLogIndex > LogIndex.Zero && options.StateMachine is null)
         {
-            throw new RaftConfigurationException($"stream {options.Id}.state-machine", null, "must be given, because the log shall begin behind entries that it stands for");
+            throw new RaftConfigurationException($"stream {options.Id}.state-machine", null, "must be given, because the log is to start after the entries that the state covers");
         }
 
         try

@@ -35,7 +35,7 @@ public sealed class SignalSpec(ITestOutputHelper output)
             await load.ProgressAsync(200, TestCluster.Patience);
             if (node == leader)
             {
-                await cluster.LoggedAsync($"leader {node} hands over", cluster.Nodes.NodeIds.Where(n => n != node));
+                await cluster.LoggedAsync($"leader {node} is transferring leadership", cluster.Nodes.NodeIds.Where(n => n != node));
             }
 
             await load.LeaveRoomAsync(cluster.Nodes.StartAsync(node, TestCluster.Patience));

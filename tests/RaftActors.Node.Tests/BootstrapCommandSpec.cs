@@ -59,7 +59,7 @@ public sealed class BootstrapCommandSpec : IDisposable
     [Theory]
     [InlineData("not-there", "cannot be read")]
     [InlineData("short", "must be what RaftActors.ChainedHashStateMachine")]
-    [InlineData("long", "goes on behind what that reads")]
+    [InlineData("long", "has more bytes than the machine reads")]
     [InlineData("folder", "cannot be read")]
     public async Task A_bad_file_is_one_line_and_nothing_is_written(string kind, string message)
     {

@@ -37,7 +37,7 @@ public sealed class JournalCommandSpec : IDisposable
         (int code, string output, string errors) = await Run.ToEndAsync(["journal", .. command, _folder.Path]);
 
         Assert.Equal(ExitCode.Storage, code);
-        Assert.Contains($"{_folder.Path} is no write-ahead log", errors, StringComparison.Ordinal);
+        Assert.Contains($"{_folder.Path} is not a write-ahead log", errors, StringComparison.Ordinal);
         Assert.Empty(output);
         Assert.Single(Directory.GetFileSystemEntries(_folder.Path));
     }

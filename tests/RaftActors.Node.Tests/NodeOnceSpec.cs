@@ -64,7 +64,7 @@ public sealed class NodeOnceSpec : IDisposable
 
             Assert.Equal(ExitCode.Ok, await nodes[leader].WaitAsync());
             await nodes[(leader + 1) % 3].UntilAsync(
-                () => Task.FromResult(nodes.Any(n => n.Output.Contains("hands over", StringComparison.Ordinal))));
+                () => Task.FromResult(nodes.Any(n => n.Output.Contains("is transferring leadership to", StringComparison.Ordinal))));
         }
         finally
         {

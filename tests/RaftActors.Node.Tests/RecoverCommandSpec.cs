@@ -37,7 +37,7 @@ public sealed class RecoverCommandSpec : IDisposable
         (int asked, _, string plan) = await Run.ToEndAsync(ask);
         Assert.Equal(ExitCode.Usage, asked);
         Assert.Contains("IS LOST", plan, StringComparison.Ordinal);
-        Assert.Contains("fenced for good as soon as they hear of it: members 2", plan, StringComparison.Ordinal);
+        Assert.Contains("fenced permanently once they learn of it: members 2", plan, StringComparison.Ordinal);
         Assert.Contains("--confirm \"lose data in stream 1\"", plan, StringComparison.Ordinal);
         Assert.Equal(ExitCode.Usage, (await Run.ToEndAsync([.. ask, "--confirm", "yes"])).Code);
         Assert.Equal(0, (await Run.StatusAsync(ports[0]))!.Value.GetProperty("generation").GetInt32());

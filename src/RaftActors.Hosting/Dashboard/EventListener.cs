@@ -27,12 +27,12 @@ internal sealed class EventListener : UntypedActor
     private static string? InWords(StreamEvent happened) => happened switch
     {
         StreamRoleChanged e => $"{e.Role} in term {e.Term}, {(e.Leader == NodeId.None ? "no leader known" : $"leader is node {e.Leader}")}: {e.Reason}",
-        StreamMembershipChanged e => $"Members change to {Describe(e.Membership)}",
+        StreamMembershipChanged e => $"The membership is changing to {Describe(e.Membership)}",
         StreamMembershipCommitted e => $"Members are {Describe(e.Membership)}",
         StreamMemberLostJournal e => $"Node {e.Member} lost its journal: remove it and add it again",
         StreamSnapshotInstalled e => $"The leader's snapshot is installed, up to entry {e.Index}",
         StreamRecoveryForced e => $"A recovery was forced on node {e.Origin}",
-        StreamMemberFenced => "A forced recovery went on without this member",
+        StreamMemberFenced => "A forced recovery excluded this member",
         StreamFailed e => $"Failed: {e.Reason}",
         StreamStarted => "Started",
         StreamStopped => "Stopped",

@@ -82,7 +82,7 @@ internal sealed class SnapshotDirectory(IFileSystem files, string root, bool fsy
         (SnapshotHeader header, byte[] payload) = SnapshotFile.Read(file, entry.Path);
         return string.Equals(header.PersistenceId, persistenceId, StringComparison.Ordinal) && header.SequenceNr == entry.SequenceNr && header.Ticks == entry.Ticks
             ? (header, payload)
-            : throw new JournalException($"The snapshot {entry.Path} is of [{header.PersistenceId}], event {header.SequenceNr}: somebody renamed it.");
+            : throw new JournalException($"The snapshot {entry.Path} is of [{header.PersistenceId}], event {header.SequenceNr}: the file was renamed.");
     }
 
     public void Delete(string persistenceId, Func<SnapshotEntry, bool> which, long? only = null)

@@ -89,7 +89,7 @@ internal static class SnapshotFile
         int manifestLength = BinaryPrimitives.ReadInt32LittleEndian(start.AsSpan(48));
         if (idLength < 0 || manifestLength < 0 || (long)idLength + manifestLength > LongestHeader)
         {
-            throw Damaged(path, "its header makes no sense");
+            throw Damaged(path, "its header is invalid");
         }
 
         byte[] head = new byte[FixedHeader + idLength + manifestLength + 4];

@@ -103,7 +103,7 @@ public static class JournalTool
         ulong damaged = SegmentHeader.NumberOf(damage.File) ?? throw new JournalException($"This cannot be repaired: {damage.Message}", damage);
         if (segments.Count == 0 || damaged < segments[0].Number)
         {
-            throw new JournalException($"The beginning of the log is missing, which this cannot mend: {damage.Message}", damage);
+            throw new JournalException($"The beginning of the log is missing, which cannot be repaired: {damage.Message}", damage);
         }
 
         string aside = Path.Combine(directory, "damaged-" + DateTime.UtcNow.ToString("yyyyMMdd'T'HHmmssfff", CultureInfo.InvariantCulture));

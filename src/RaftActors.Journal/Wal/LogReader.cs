@@ -150,7 +150,7 @@ internal static class LogReader
         if (segment.Header.FirstLsn != expected)
         {
             throw new JournalDamagedException(
-                before.Path, before.End, $"the record here is not intact, but the segment behind it begins with record {segment.Header.FirstLsn}.");
+                before.Path, before.End, $"the record here is not intact, but the next segment begins with record {segment.Header.FirstLsn}.");
         }
     }
 

@@ -338,7 +338,7 @@ internal sealed partial class LogWriter
         long capacity = Math.Max(_settings.SegmentSize, (needed + 4095) & ~4095L);
         if (capacity > WalSettings.LargestSegment)
         {
-            return new JournalException($"A write of {size} bytes is more than a segment can take.");
+            return new JournalException($"A write of {size} bytes does not fit into a segment.");
         }
 
         try
@@ -361,7 +361,7 @@ internal sealed partial class LogWriter
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             bool isNew = _full is null;
-            string reason = StorageException.SaysNoSpace(e) ? "has no room for this write, nothing of it is stored: the disk is full." : $"cannot get a new segment for this write, nothing of it is stored: {e.Message}";
+            string reason = StorageException.SaysNoSpace(e) ? "has no disk space for this write, so none of it was stored: the disk is full." : $"cannot create a new segment for this write, so none of it was stored: {e.Message}";
             JournalFullException full = new($"The journal in {_settings.Directory} {reason}", e);
             Volatile.Write(ref _full, full);
             if (isNew)
@@ -448,7 +448,7 @@ internal sealed partial class LogWriter
             _report(LogLine.WritePostponed(_settings.Directory, shortage.Message));
         }
 
-        string message = $"The journal in {_settings.Directory} cannot complete a write, and takes no other until it can: ";
+        string message = $"The journal in {_settings.Directory} cannot complete a write, and refuses further writes until it can: ";
         Volatile.Write(ref _postponed, new JournalException(message + shortage.Message, shortage));
     }
 

@@ -69,6 +69,6 @@ internal sealed record SegmentHeader(ulong Number, ulong FirstLsn, ulong Salt, u
 
         return header.Capacity <= fileLength && header.Capacity is > Length and <= int.MaxValue
             ? header
-            : throw new JournalDamagedException(path, fileLength, $"the file is shorter than the {header.Capacity} bytes that it was made with.");
+            : throw new JournalDamagedException(path, fileLength, $"the file is shorter than the {header.Capacity} bytes that it was created with.");
     }
 }

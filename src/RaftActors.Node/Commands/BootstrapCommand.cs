@@ -12,12 +12,12 @@ internal static class BootstrapCommand
     public static Command Create()
     {
         Option<string> config = new("--config") { Description = "HOCON file of the node; includes are looked up beside it.", Required = true };
-        Option<uint?> nodeId = new("--node-id") { Description = "Stands before raft-actors.node-id of the file, so that nodes can share one." };
+        Option<uint?> nodeId = new("--node-id") { Description = "Overrides raft-actors.node-id, so that nodes can share one file." };
         Option<string> system = new("--system") { Description = "Name of the ActorSystem, as for raftactors node.", DefaultValueFactory = _ => "raftactors" };
         Option<string> stream = StreamOption.Create(description: "The name or id of a stream in raft-actors.streams.");
         Option<string?> state = new("--state") { Description = "A file with the state to begin with: what the stream's state machine saves in a snapshot." };
-        Option<long> lastIndex = new("--last-index") { Description = "How many entries that state stands for; the log starts after them. The same for all members." };
-        Command command = new("bootstrap", "Prepare the empty storage of a node that does not run: the stream begins with a given state and membership. To be done for every member, or for one that begins alone.")
+        Option<long> lastIndex = new("--last-index") { Description = "The last log index that the state covers; the log starts after them. The same for all members." };
+        Command command = new("bootstrap", "Prepare the empty storage of a stopped node, so that the stream starts with a given state and membership. Run it for every member, or for one that starts alone.")
         {
             config, nodeId, system, stream, state, lastIndex,
         };
@@ -25,7 +25,7 @@ internal static class BootstrapCommand
         {
             if (result.GetValue(state) is null != (result.GetValue(lastIndex) == 0) || result.GetValue(lastIndex) < 0)
             {
-                result.AddError("--state FILE and --last-index N, above 0, belong together: the state, and how many entries it stands for.");
+                result.AddError("--state FILE and --last-index N, above 0, belong together: the state, and the last log index that it covers.");
             }
         });
         command.SetAction((parsed, cancellationToken) => RunAsync(

@@ -19,8 +19,8 @@ internal static class JournalCommand
         verify.SetAction((parsed, _) => RunAsync(() => VerifyAsync(LogIn(parsed.GetValue(verified)!))));
 
         Argument<string> repaired = Directory();
-        Option<bool> acceptLoss = new("--accept-loss") { Description = "Acknowledged events behind the damage may be lost." };
-        Command repair = new("repair", "End a damaged log before the damage; what stood behind is kept in a folder beside.") { repaired, acceptLoss };
+        Option<bool> acceptLoss = new("--accept-loss") { Description = "Acknowledged events after the damage may be lost." };
+        Command repair = new("repair", "Truncate a damaged log at the damage; the original files are moved to a separate folder.") { repaired, acceptLoss };
         repair.SetAction((parsed, _) => RunAsync(() => RepairAsync(LogIn(parsed.GetValue(repaired)!), parsed.GetValue(acceptLoss))));
 
         Argument<string> probed = new("directory") { Description = "A folder on the disk in question." };
@@ -30,10 +30,10 @@ internal static class JournalCommand
         writers.Validators.Add(r => OptionRules.Require(r, r.GetValueOrDefault<int>() is > 0 and <= DiskProbe.MaxWriters, $"--writers must be from 1 to {DiskProbe.MaxWriters}."));
         bytes.Validators.Add(r => OptionRules.Require(r, r.GetValueOrDefault<int>() is > 0 and <= DiskProbe.MaxBytes, $"--bytes must be from 1 to {DiskProbe.MaxBytes}."));
         seconds.Validators.Add(r => OptionRules.Require(r, r.GetValueOrDefault<double>() is > 0 and <= 3600, "--seconds must be above 0, up to 3600."));
-        Command probe = new("probe", "Measure how long a write and its sync take in a folder: what no durable write of a stream can be faster than.") { probed, writers, bytes, seconds };
+        Command probe = new("probe", "Measure how long a write and its sync take in a folder. No durable write of a stream can be faster.") { probed, writers, bytes, seconds };
         probe.SetAction((parsed, cancellation) => RunAsync(() => ProbeAsync(parsed.GetValue(probed)!, parsed.GetValue(writers), parsed.GetValue(bytes), parsed.GetValue(seconds), cancellation)));
 
-        return new Command("journal", "Look into, check or repair the write-ahead log of a node that is not running; measure its disk.") { dump, verify, repair, probe };
+        return new Command("journal", "Inspect, verify or repair the write-ahead log of a node that is not running; measure its disk.") { dump, verify, repair, probe };
     }
 
     private static Argument<string> Directory() => new("directory") { Description = "raft-actors.journal.wal.directory of the node." };
@@ -43,7 +43,7 @@ internal static class JournalCommand
     private static string LogIn(string directory) =>
         !System.IO.Directory.Exists(directory) || System.IO.Directory.EnumerateFiles(directory, "*.wal").Any() || System.IO.Directory.EnumerateDirectories(directory, "damaged-*").Any()
             ? directory
-            : throw new JournalException($"{Path.GetFullPath(directory)} is no write-ahead log: there is no *.wal file in it. Give the folder that the node has as raft-actors.journal.wal.directory.");
+            : throw new JournalException($"{Path.GetFullPath(directory)} is not a write-ahead log: there is no *.wal file in it. Give the folder that the node has as raft-actors.journal.wal.directory.");
 
     private static async Task<int> RunAsync(Func<Task<int>> command)
     {
@@ -89,8 +89,8 @@ internal static class JournalCommand
         if (!acceptLoss)
         {
             await Console.Error.WriteLineAsync(
-                "raftactors: a repair drops acknowledged events behind the damage. A node of a cluster had better be restored from a copy or join anew. " +
-                "Say --accept-loss to go on; 'raftactors journal verify' says where the damage is.").ConfigureAwait(false);
+                "raftactors: a repair discards acknowledged events after the damage. In a cluster, replace the node instead (docs/OPERATIONS.md). " +
+                "Pass --accept-loss to continue; 'raftactors journal verify' shows where the damage is.").ConfigureAwait(false);
             return ExitCode.Usage;
         }
 
@@ -99,7 +99,7 @@ internal static class JournalCommand
             ? "The journal is not damaged; nothing was changed."
             : string.Create(
                 CultureInfo.InvariantCulture,
-                $"The journal ends before the damage now. {repair.LostRecords} intact records behind it are no longer part of it; the files as they were: {repair.MovedTo}"))
+                $"The journal now ends before the damage. {repair.LostRecords} intact records after it were discarded; the original files are in {repair.MovedTo}"))
             .ConfigureAwait(false);
         return ExitCode.Ok;
     }

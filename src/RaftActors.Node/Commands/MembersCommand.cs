@@ -16,7 +16,7 @@ internal static class MembersCommand
         Option<string> address = new("--address") { Description = "Where it listens, host:port.", Required = true };
         OptionRules.MustBeAddresses(address);
         Option<string> kind = Kind();
-        Option<int> priority = new("--priority") { Description = "How much it is wanted as leader; higher is more." };
+        Option<int> priority = new("--priority") { Description = "Its election priority; higher is preferred as leader." };
         Option<int> group = new("--group") { Description = "Its group (zone); 0 for none." };
         return new OperatorOptions(Patience).OrAllStreams().On(
             new Command("add", "Add a member; a voter first catches up as a learner. Start its node with join = on.") { id, address, kind, priority, group },
@@ -34,7 +34,7 @@ internal static class MembersCommand
     {
         Option<uint> id = new("--id") { Description = "The member's node id.", Required = true };
         return new OperatorOptions(Patience).OrAllStreams().On(
-            new Command("remove", "Remove a member, also a dead one, also the leader; or withdraw one that is being added.") { id },
+            new Command("remove", "Remove a member, even a dead one or the leader; or withdraw one that is being added.") { id },
             parsed => Change(new MembershipChange.Remove(new NodeId(parsed.GetValue(id)))));
     }
 
@@ -42,8 +42,8 @@ internal static class MembersCommand
     {
         Option<uint> id = new("--id") { Description = "The member's node id.", Required = true };
         Option<string> kind = Kind();
-        Option<int?> priority = new("--priority") { Description = "How much it is wanted as leader from then on; unchanged when not given." };
-        Option<int?> group = new("--group") { Description = "Its group (zone) from then on; unchanged when not given." };
+        Option<int?> priority = new("--priority") { Description = "Its new election priority; unchanged when not given." };
+        Option<int?> group = new("--group") { Description = "Its new group (zone); unchanged when not given." };
         return new OperatorOptions(Patience).OrAllStreams().On(
             new Command("change", "Give a member another kind: promote a learner, demote a voter.") { id, kind, priority, group },
             parsed => Change(new MembershipChange.ChangeKind(

@@ -27,7 +27,7 @@ internal static class NodeCommand
     public static Command Create()
     {
         Option<string> config = new("--config") { Description = "HOCON file of the node; includes are looked up beside it.", Required = true };
-        Option<uint?> nodeId = new("--node-id") { Description = "Stands before raft-actors.node-id of the file, so that nodes can share one." };
+        Option<uint?> nodeId = new("--node-id") { Description = "Overrides raft-actors.node-id, so that nodes can share one file." };
         Option<string> system = new("--system") { Description = "Name of the ActorSystem; the same on all nodes.", DefaultValueFactory = _ => "raftactors" };
         Command command = new("node", "Run a node: every stream under raft-actors.streams of the configuration file.") { config, nodeId, system };
         command.SetAction((parsed, cancellationToken) =>

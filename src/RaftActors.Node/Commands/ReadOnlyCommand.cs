@@ -5,14 +5,14 @@ namespace RaftActors.Node.Commands;
 /// <summary><c>raftactors readonly</c>: a node refuses writes while it leads.</summary>
 internal static class ReadOnlyCommand
 {
-    public static Command Create() => new("readonly", "Let a node refuse writes while it leads. Reads, replication and changes of the membership go on. Ends with 'off' or with the node's process.")
+    public static Command Create() => new("readonly", "Let a node refuse writes while it leads. Reads, replication and membership changes continue. Ends with 'off' or with the node's process.")
     {
         Mode("on", "Refuse writes.", static (stream, cancel) => stream.EnterReadOnlyModeAsync(cancel)),
-        Mode("off", "Take writes again.", static (stream, cancel) => stream.LeaveReadOnlyModeAsync(cancel)),
+        Mode("off", "Accept writes again.", static (stream, cancel) => stream.LeaveReadOnlyModeAsync(cancel)),
     };
 
     private static Command Mode(string name, string description, Func<IStreamOperator, CancellationToken, Task> set) =>
-        new OperatorOptions(10, "The node that this is for, host:port. Not the leader in its place.").On(
+        new OperatorOptions(10, "The node that this is for, host:port. The request is not relayed to the leader.").On(
             new Command(name, description),
             _ => async (stream, _, cancel) =>
             {

@@ -11,18 +11,18 @@ internal static class RecoverCommand
     {
         Option<string[]> survivors = new("--survivor")
         {
-            Description = "A member that goes on, ID=HOST:PORT; once for each. Members that are not named are fenced for good.",
+            Description = "A surviving member, ID=HOST:PORT; once for each. Members that are not named are fenced permanently.",
             Required = true,
             AllowMultipleArgumentsPerToken = true,
         };
         Option<string> stream = StreamOption.Create();
-        Option<uint?> on = new("--on") { Description = "The survivor to force it on; the furthest when not given." };
-        Option<bool> shorter = new("--take-shorter-log") { Description = "Go on although another survivor has more. What only that one has is lost." };
+        Option<uint?> on = new("--on") { Description = "The survivor to force it on; by default the most up-to-date one." };
+        Option<bool> shorter = new("--take-shorter-log") { Description = "Continue although another survivor has a longer log. Its extra entries are lost." };
         Option<string?> confirm = new("--confirm") { Description = "The words that the command asks for. Without them it only shows what it would do." };
         Option<string?> config = new("--config") { Description = "Take TLS from this HOCON file or appsettings.json." };
         Option<string> system = new("--system") { Description = "Name of the nodes' ActorSystem.", DefaultValueFactory = _ => "raftactors" };
         Option<double> timeout = OptionRules.Timeout("Seconds to wait for each answer.", 10);
-        Command command = new("recover", "Go on without a majority: a forced recovery that may lose acknowledged writes. For the day on which a majority is gone for good.")
+        Command command = new("recover", "Force a recovery after a majority is permanently lost. This may lose acknowledged writes.")
         {
             survivors, stream, on, shorter, confirm, config, system, timeout,
         };
@@ -34,7 +34,7 @@ internal static class RecoverCommand
                 string[] parts = word.Split('=', 2);
                 if (parts.Length != 2 || !OptionRules.IsAddress(parts[1]) || !uint.TryParse(parts[0], NumberStyles.None, CultureInfo.InvariantCulture, out uint id) || id == 0 || !named.TryAdd(new NodeId(id), parts[1]))
                 {
-                    await Console.Error.WriteLineAsync($"raftactors: '{word}' is not ID=HOST:PORT, or stands twice").ConfigureAwait(false);
+                    await Console.Error.WriteLineAsync($"raftactors: '{word}' is not ID=HOST:PORT, or appears twice").ConfigureAwait(false);
                     return ExitCode.Usage;
                 }
             }
@@ -64,7 +64,7 @@ internal static class RecoverCommand
 
         if (recovery.Confirmation != words)
         {
-            await Console.Error.WriteLineAsync($"Nothing was changed. To go on: --confirm \"{words}\"").ConfigureAwait(false);
+            await Console.Error.WriteLineAsync($"Nothing was changed. To continue: --confirm \"{words}\"").ConfigureAwait(false);
             return ExitCode.Usage;
         }
 
@@ -102,19 +102,19 @@ internal static class RecoverCommand
         yield return $"Forced recovery of stream {stream}: the survivors are members {string.Join(", ", plan.Survivors)}.";
         foreach (SurvivorReport report in plan.Reports)
         {
-            yield return $"  member {report.Id}: last entry {report.Last}, knows {report.Committed} to be committed{(report.Id == target ? "   <- the stream goes on from here" : string.Empty)}";
+            yield return $"  member {report.Id}: last entry {report.Last}, knows {report.Committed} to be committed{(report.Id == target ? "   <- the stream continues from here" : string.Empty)}";
         }
 
         foreach (NodeId silent in plan.Silent)
         {
-            yield return $"  member {silent}: NO ANSWER. It may have more than the others; when it turns up with more, it is stopped";
+            yield return $"  member {silent}: NO ANSWER. It may have a longer log than the others; if it returns with one, it is stopped";
         }
 
-        yield return plan.Excluded.IsEmpty ? "Nobody is left out." : $"Left out, and fenced for good as soon as they hear of it: members {string.Join(", ", plan.Excluded)}. They come back with empty disks only.";
-        yield return "Every write that was acknowledged and is not in that log IS LOST. Members left out that are alive and cannot be reached go on with the old history until they are.";
+        yield return plan.Excluded.IsEmpty ? "No member is excluded." : $"Excluded, and fenced permanently once they learn of it: members {string.Join(", ", plan.Excluded)}. They can return only with empty data folders.";
+        yield return "Every write that was acknowledged and is not in that log IS LOST. Excluded members that are running but unreachable continue the old history until they are reached.";
         if (!plan.Leader.IsNone)
         {
-            yield return $"Member {plan.Leader} leads, as a survivor says: the recovery will be refused while it is heard.";
+            yield return $"Member {plan.Leader} leads, according to a survivor: the recovery will be refused while it is reachable.";
         }
     }
 

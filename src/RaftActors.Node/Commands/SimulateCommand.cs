@@ -21,7 +21,7 @@ internal static class SimulateCommand
         seeds.Validators.Add(r => OptionRules.Require(r, r.GetValueOrDefault<int?>() is null or > 0, "--seeds must be at least 1."));
         nodes.Validators.Add(r => OptionRules.Require(r, r.GetValueOrDefault<int?>() is null or (> 0 and <= 9), "--nodes must be from 1 to 9."));
         faults.Validators.Add(r => OptionRules.Require(r, SimulationProfile.Names.Contains(r.GetValueOrDefault<string>(), StringComparer.Ordinal), $"--faults must be one of {string.Join(", ", SimulationProfile.Names)}."));
-        Command command = new("simulate", "Run simulated clusters under faults, one for each seed. Exit code 8 when one breaks a promise.")
+        Command command = new("simulate", "Run simulated clusters under faults, one for each seed. Exit code 8 if an invariant fails.")
         {
             seeds, seed, nodes, faults, folder, actors,
         };

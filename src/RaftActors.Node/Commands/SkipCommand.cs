@@ -11,7 +11,7 @@ internal static class SkipCommand
         Option<long> index = new("--index") { Description = "The entry's log index, as 'raftactors status' names it.", Required = true };
         Option<string?> confirm = new("--confirm") { Description = "The words 'skip entry INDEX'. Without them it only shows the entry." };
         return new OperatorOptions(10).On(
-            new Command("skip", "Show an entry that stops the state machine of every member, and skip it for good.") { index, confirm },
+            new Command("skip", "Show an entry that stops the state machine of every member, and skip it permanently.") { index, confirm },
             parsed => async (stream, _, cancel) =>
             {
                 LogIndex entry = new(parsed.GetValue(index));

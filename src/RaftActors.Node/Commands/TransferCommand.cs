@@ -8,9 +8,9 @@ internal static class TransferCommand
 {
     public static Command Create()
     {
-        Option<uint> to = new("--to") { Description = "The voter that shall lead; 0 for the furthest." };
+        Option<uint> to = new("--to") { Description = "The voter that should lead; 0 for the most up-to-date one." };
         return new OperatorOptions(10).On(
-            new Command("transfer", "Hand the leadership of a stream over. When the target does not take over in time, the leader serves on.") { to },
+            new Command("transfer", "Transfer the leadership of a stream. If the target does not take over in time, the leader continues.") { to },
             parsed => async (stream, timeout, cancel) =>
                 OperatorAnswerJson.Write(
                     await stream.TransferLeadershipAsync(new NodeId(parsed.GetValue(to)), timeout, cancel).ConfigureAwait(false)));

@@ -66,7 +66,7 @@ internal sealed class ElectionLogic
             return;
         }
 
-        const string silence = "no leader was heard for an election timeout";
+        const string silence = "no contact with a leader for an election timeout";
         if (StandsByItself && IsMyTurn())
         {
             _turnsWaited = 0;
@@ -77,7 +77,7 @@ internal sealed class ElectionLogic
         if (MayStandAsCaretaker)
         {
             string member = _state.IsLogOnlyVoter ? "this log-only member" : "this member, whose state machine has stopped,";
-            Campaign($"no leader was heard for long, and {member} may be the only one that can be elected");
+            Campaign($"no contact with a leader for a long time, and {member} may be the only one that can be elected");
             return;
         }
 
@@ -116,7 +116,7 @@ internal sealed class ElectionLogic
         // Where thousands of streams elect at once, an answer may take longer than a round. Two candidates that have split the votes have
         // heard each other, and part as soon as ever.
         _silentRounds = _state.Tally is { IsSilent: true } ? Math.Min(_silentRounds + 1, MostDoublings) : 0;
-        const string late = "the round of votes took too long";
+        const string late = "the election timed out";
         if (StandsByItself || MayStandAsCaretaker)
         {
             Campaign(late);
@@ -132,7 +132,7 @@ internal sealed class ElectionLogic
     {
         if (_state.Role == Role.Follower && MayStand && !LeaseMayBeHeld)
         {
-            Campaign("asked to stand for election");
+            Campaign("asked to campaign");
         }
     }
 
@@ -161,7 +161,7 @@ internal sealed class ElectionLogic
             _roles.BecomeFollower(request.Term, from, NodeId.None, $"member {from} leads");
         }
 
-        BecomeCandidate($"leader {from} hands over", isTransfer: true);
+        BecomeCandidate($"leader {from} is transferring leadership to this member", isTransfer: true);
         return true;
     }
 
@@ -208,7 +208,7 @@ internal sealed class ElectionLogic
         if (verdict == VoteVerdict.Granted && request.PreVote && GivesWayTo(from, request))
         {
             _hasGivenWay = true;
-            _roles.BecomeFollower(_state.Term, NodeId.None, NodeId.None, $"member {from} stands too");
+            _roles.BecomeFollower(_state.Term, NodeId.None, NodeId.None, $"member {from} is also campaigning");
         }
 
         // A newer term begins this member's wait anew. That counts as a turn, or a preferred member that cannot win would always be first.
@@ -217,7 +217,7 @@ internal sealed class ElectionLogic
         {
             // Long rounds are for members that hear nobody. Two that split this vote must get to part before the candidate tries again.
             (_turnsWaited, _silentRounds) = (0, 0);
-            Campaign($"member {from} stands for election with a log that is behind");
+            Campaign($"member {from} is campaigning with an outdated log");
         }
     }
 
@@ -301,7 +301,7 @@ internal sealed class ElectionLogic
         switch (tally.Outcome)
         {
             case QuorumOutcome.Won when _state.Role == Role.PreCandidate:
-                BecomeCandidate("a quorum would vote for this member");
+                BecomeCandidate("won the pre-vote");
                 break;
 
             case QuorumOutcome.Won:
@@ -310,7 +310,7 @@ internal sealed class ElectionLogic
                 break;
 
             case QuorumOutcome.Lost:
-                _roles.BecomeFollower(_state.Term, NodeId.None, NodeId.None, "a quorum refused its vote");
+                _roles.BecomeFollower(_state.Term, NodeId.None, NodeId.None, "a quorum rejected its vote request");
                 break;
         }
     }

@@ -194,7 +194,7 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
 
         if (at != span.Length)
         {
-            error = $"entry batch has {span.Length - at} bytes behind its last entry";
+            error = $"entry batch has {span.Length - at} bytes after its last entry";
             return false;
         }
 

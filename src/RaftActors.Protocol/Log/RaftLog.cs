@@ -127,7 +127,7 @@ internal sealed partial class RaftLog
     /// <exception cref="InvariantViolationException">There would be a gap, or terms would fall.</exception>
     public void Append(EntryBatch batch, JournalMark mark)
     {
-        Invariant.That(batch.FirstIndex > Base.Index, $"The log begins behind {Base}; entries from {batch.FirstIndex} on are in a snapshot.");
+        Invariant.That(batch.FirstIndex > Base.Index, $"The log starts after {Base}; entries from {batch.FirstIndex} on are in a snapshot.");
         Invariant.That(batch.FirstIndex <= Last.Index.Next, $"The log ends at {Last}; entries from {batch.FirstIndex} on would leave a gap.");
         TruncateFrom(batch.FirstIndex);
         Invariant.That(batch.Term >= Last.Term, $"Entries of term {batch.Term} cannot follow entry {Last}.");
@@ -173,7 +173,7 @@ internal sealed partial class RaftLog
     /// <summary>Forgets the entries up to <paramref name="newBase"/>: a snapshot stands for them. They are on disk already.</summary>
     public void CompactTo(EntryId newBase)
     {
-        Invariant.That(newBase.Index >= Base.Index && newBase.Index <= DurableIndex, $"The log from {Base} to {Last} cannot begin behind {newBase}.");
+        Invariant.That(newBase.Index >= Base.Index && newBase.Index <= DurableIndex, $"The log from {Base} to {Last} cannot start after {newBase}.");
         Invariant.That(TermAt(newBase.Index) == newBase.Term, $"The log holds another entry than {newBase}.");
         long end = EndAt(newBase.Index);
         int slots = FirstSlotWhere(static (batch, wanted) => batch.LastIndex > wanted, newBase.Index);

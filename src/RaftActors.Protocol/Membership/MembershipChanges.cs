@@ -39,12 +39,12 @@ internal sealed class MembershipChanges
         {
             // It waits for a group that does not answer, perhaps; whatever it leads to, this change leads on from there.
             leadership.Change = null;
-            stuck.Refuse(_state, ChangeRefusal.Withdrawn, "another rule of decision took its place before it was committed");
+            stuck.Refuse(_state, ChangeRefusal.Withdrawn, "another quorum rule replaced it before it was committed");
         }
 
         if (leadership.Change is not null || _state.Membership.IsJoint || _state.Memberships.CurrentIndex > SafeIndex(input.Change))
         {
-            Refuse(input.Ticket, ChangeRefusal.Busy, "another change of the membership is under way");
+            Refuse(input.Ticket, ChangeRefusal.Busy, "another membership change is in progress");
             return;
         }
 
@@ -216,7 +216,7 @@ internal sealed class MembershipChanges
 
         if (leadership.Transfer is not null)
         {
-            return (ChangeRefusal.Transferring, "the leader is handing over leadership");
+            return (ChangeRefusal.Transferring, "the leader is transferring leadership");
         }
 
 #if RAFT_MUTANTS

@@ -63,7 +63,7 @@ public sealed record QuorumRule
             int group = RequiredGroups[i];
             if (group <= 0 || RequiredGroups.IndexOf(group) != i)
             {
-                return $"the required group {group} is not above 0 or stands twice";
+                return $"the required group {group} is not above 0 or appears twice";
             }
 
             if (!members.Any(m => m.Kind != MemberKind.Learner && m.Group == group))

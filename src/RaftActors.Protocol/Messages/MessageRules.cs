@@ -24,7 +24,7 @@ internal static class MessageRules
     {
         if (from.IsNone)
         {
-            return "nobody has sent it";
+            return "it has no sender";
         }
 
         if (from == self)
@@ -46,7 +46,7 @@ internal static class MessageRules
         return message switch
         {
             RequestVote { Term.Value: <= 0 } => "a vote is asked for in term 0",
-            RequestVote { Joined: var joined } when joined.Index.Value is < 0 or > HighestPosition => "a candidate joined at an impossible place",
+            RequestVote { Joined: var joined } when joined.Index.Value is < 0 or > HighestPosition => "a candidate joined at an impossible log index",
             RequestVote request => WhyImpossible(request.LastEntry, request.Term),
             RequestVoteReply reply => reply.Term < Term.Zero || reply.RequestTerm <= Term.Zero ? "a vote is answered in term 0" : null,
             AppendEntries append => WhyImpossible(append),
@@ -55,7 +55,7 @@ internal static class MessageRules
             InstallSnapshot install => WhyImpossible(install),
             InstallSnapshotReply { Term.Value: > 0, Token: > 0, Snapshot.Value: > 0, Offset: >= 0 } => null,
             InstallSnapshotReply => "a snapshot is answered without a term or a token, or with an impossible position",
-            Introduction introduction => introduction.Term < Term.Zero || introduction.Known.Any(m => m.Incarnation == 0 || m.Member.IsNone) ? "somebody without an id or an incarnation is introduced" : null,
+            Introduction introduction => introduction.Term < Term.Zero || introduction.Known.Any(m => m.Incarnation == 0 || m.Member.IsNone) ? "an introduction has no node id or no incarnation ID" : null,
             TimeoutNow request => request.Term <= Term.Zero ? "an election is asked for in term 0" : null,
             ReadIndexRequest request => request.Term <= Term.Zero ? "a read is asked for in term 0" : null,
             ReadIndexReply reply => reply.Term <= Term.Zero || reply.Index.Value is < 0 or > HighestPosition ? "a read is answered with an impossible position" : null,
@@ -82,7 +82,7 @@ internal static class MessageRules
             EntryBatch batch = append.Batches[i];
             if (batch.FirstIndex != last.Index.Next || batch.Term < last.Term)
             {
-                return $"batch {batch} cannot stand behind entry {last}";
+                return $"batch {batch} cannot follow entry {last}";
             }
 
             if (batch.IsMembership && batch[batch.FirstIndex] is var entry && !MembershipCodec.TryDecode(entry.Data.Span, out _))
@@ -104,7 +104,7 @@ internal static class MessageRules
             && install.Offset >= 0
             && install.End <= install.TotalSize
             && (install.Data.Length > 0 || install.TotalSize == 0);
-        return isPossible ? WhyImpossible(install.Snapshot.Last, install.Term) : "a snapshot block has no term, no token, no entry or no place in its snapshot";
+        return isPossible ? WhyImpossible(install.Snapshot.Last, install.Term) : "a snapshot block has no term, no token, no entry or no valid offset";
     }
 
     private static string? WhyImpossible(EntryId entry, Term term)

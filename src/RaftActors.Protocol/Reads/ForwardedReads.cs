@@ -36,7 +36,7 @@ internal sealed class ForwardedReads
 
         if (_waiting.Count >= _state.Options.MaxPendingReads)
         {
-            _state.Emit(new Effect.ReadRefused(ticket, _state.Leader, "too many reads wait for their confirmation"));
+            _state.Emit(new Effect.ReadRefused(ticket, _state.Leader, "too many reads are waiting for confirmation"));
             return;
         }
 

@@ -24,7 +24,7 @@ internal sealed class LeaderReads
         ReadQueue reads = leadership.Reads;
         if (leadership.TakesCare)
         {
-            reads.RefuseAll("the leader is a log-only member and is handing over leadership");
+            reads.RefuseAll("the leader is a log-only member and is transferring leadership");
             return;
         }
 

@@ -79,7 +79,7 @@ internal sealed class ReadQueue
     {
         if (Count >= _state.Options.MaxPendingReads)
         {
-            Refuse(read, "too many reads wait for their confirmation");
+            Refuse(read, "too many reads are waiting for confirmation");
             return;
         }
 

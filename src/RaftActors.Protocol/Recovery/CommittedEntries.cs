@@ -22,7 +22,7 @@ internal sealed class CommittedEntries(RaftState state, RoleTransitions roles)
             return true;
         }
 
-        string own = index >= state.Log.Base.Index ? $"entry {state.Log.IdAt(index)}" : $"a snapshot in the place of entry {index}";
+        string own = index >= state.Log.Base.Index ? $"entry {state.Log.IdAt(index)}" : $"a snapshot that covers entry {index}";
         string reason = $"member {from}, which leads term {message.Term}, has another entry {index} than this member ({own}), "
             + $"and here entries up to {state.CommitIndex} are committed. This member keeps its log as it is and has stopped. "
             + "One of the two runs on an old copy of its disk, or on that of another cluster. "

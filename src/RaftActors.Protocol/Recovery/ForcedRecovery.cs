@@ -185,18 +185,18 @@ internal sealed class ForcedRecovery
         if (_state.Log.Last == EntryId.Zero)
         {
             // It may not even know the stream's identity: what it began would be another stream, and the others would never join it.
-            return "this member has no entry of the stream yet: there is nothing to go on with. Force the recovery on a member that has";
+            return "this member has no entry of the stream yet. Force the recovery on a member that has entries";
         }
 
         if (_state.IsLeader && _state.Now - _leader.QuorumHeardAt() < _state.Options.ElectionTimeoutMax)
         {
-            return "this member leads, and hears a quorum: nothing has to be forced";
+            return "this member leads and can reach a quorum: nothing has to be forced";
         }
 
         bool isHeard = _state.Quiescence.IsOn || _state.Now - _state.LeaderHeardAt < _state.Options.ElectionTimeoutMax;
         if (!_state.IsLeader && !_state.Leader.IsNone && isHeard)
         {
-            return $"member {_state.Leader} leads, and was heard within an election timeout: nothing has to be forced";
+            return $"member {_state.Leader} leads, and was reachable within the last election timeout: nothing has to be forced";
         }
 
         if (input.AcceptShorterLog)
@@ -213,7 +213,7 @@ internal sealed class ForcedRecovery
 
             if (!_state.Log.Last.IsAtLeastAsUpToDateAs(report.Last))
             {
-                return $"survivor {report.Id} is further: its log ends at {report.Last}, this member's at {_state.Log.Last}. Force the recovery on that member";
+                return $"survivor {report.Id} is more up to date: its log ends at {report.Last}, this member's at {_state.Log.Last}. Force the recovery on that member";
             }
         }
 
@@ -240,7 +240,7 @@ internal sealed class ForcedRecovery
             && (hasNothing || _state.Generation.Number == generation.Number - 1)
             && recovery.Base.IsAtLeastAsUpToDateAs(_state.Log.Last)
             && _state.CommitIndex <= recovery.Base.Index;
-        _roles.BecomeFollower(_state.Term, NodeId.None, NodeId.None, $"member {from} has gone on to generation {generation}");
+        _roles.BecomeFollower(_state.Term, NodeId.None, NodeId.None, $"member {from} has advanced to generation {generation}");
         _state.Outbox.Clear();
         if (!mayFollow)
         {

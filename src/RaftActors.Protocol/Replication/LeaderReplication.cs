@@ -226,7 +226,7 @@ internal sealed class LeaderReplication
         TimeSpan rest = QuorumHeardAt() + _state.Options.ElectionTimeoutMin - _state.Now;
         if (rest <= TimeSpan.Zero)
         {
-            _roles.BecomeFollower(_state.Term, NodeId.None, NodeId.None, "no quorum was heard for an election timeout");
+            _roles.BecomeFollower(_state.Term, NodeId.None, NodeId.None, "no contact with a quorum for an election timeout");
             return;
         }
 

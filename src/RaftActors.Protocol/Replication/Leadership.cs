@@ -150,7 +150,7 @@ internal sealed class Leadership
         if (Change is { } change)
         {
             Change = null;
-            change.Refuse(state, ChangeRefusal.LeadershipLost, "the leader lost leadership; the change may or may not take place");
+            change.Refuse(state, ChangeRefusal.LeadershipLost, "the leader lost leadership; the change may or may not take effect");
         }
 
         if (Transfer is { } transfer)

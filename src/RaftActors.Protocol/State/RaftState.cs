@@ -257,7 +257,7 @@ internal sealed partial class RaftState
         HandedOver = index ?? snapshot;
         Invariant.That(
             HandedOver >= Log.Base.Index && HandedOver <= Log.Last.Index,
-            $"The state machine is restored to index {HandedOver}, but the log holds what is behind {Log.Base} up to {Log.Last}.");
+            $"The state machine is restored to index {HandedOver}, but the log holds the entries after {Log.Base} up to {Log.Last}.");
         AppliedIndex = HandedOver;
         _recoveredLast = Log.Last.Index;
         CommitIndex = LogIndex.Max(LogIndex.Max(snapshot, HandedOver), _recoveredCommit);
@@ -316,7 +316,7 @@ internal sealed partial class RaftState
     /// <summary>More is known to be committed (Raft paper section 5.3); never less.</summary>
     public void AdvanceCommit(LogIndex commit)
     {
-        Invariant.That(commit <= Log.Last.Index, "An index behind the end of the log was taken for committed.");
+        Invariant.That(commit <= Log.Last.Index, "An index beyond the end of the log was treated as committed.");
         if (commit <= CommitIndex)
         {
             return;

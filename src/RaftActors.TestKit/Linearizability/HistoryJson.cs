@@ -86,7 +86,7 @@ internal static class HistoryJson
         {
             if (!seen.Add(property.Name))
             {
-                throw Wrong(line, $"'{property.Name}' stands twice");
+                throw Wrong(line, $"'{property.Name}' appears twice");
             }
 
             JsonElement element = property.Value;

@@ -50,7 +50,7 @@ public sealed partial class LocalCluster
     {
         ArgumentNullException.ThrowIfNull(copy);
         LocalMember member = WithoutProcess(copy.Member);
-        Note(copy.Member, "an old copy of the disk is put back");
+        Note(copy.Member, "disk restored from an old copy");
         member.Store.PutBack(copy);
         Mirror.PutBack(copy.Member, copy.Image);
     }
@@ -161,7 +161,7 @@ public sealed partial class LocalCluster
         LocalMember stopped = MemberOf(member);
         if (stopped is not { Run: { Streams: { } streams } run, Paused: false })
         {
-            throw Error($"member {member} does not run, or stands still");
+            throw Error($"member {member} is not running, or is paused");
         }
 
         TaskCompletionSource done = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -192,7 +192,7 @@ public sealed partial class LocalCluster
 
     /// <summary>Asks a member to stand for election; the answer comes while time passes.</summary>
     /// <param name="member">The member.</param>
-    public ClusterCall<string> BeginTriggerElection(NodeId member) => BeginOrder(member, "stand for election", stream => stream.TriggerElectionAsync());
+    public ClusterCall<string> BeginTriggerElection(NodeId member) => BeginOrder(member, "campaign", stream => stream.TriggerElectionAsync());
 
     /// <summary>Asks a leader to step down; the answer comes while time passes.</summary>
     /// <param name="member">The member.</param>

@@ -143,7 +143,7 @@ public sealed partial class LocalCluster
 
         if (++_instantSteps > _options.MaxStepsPerInstant)
         {
-            throw Error($"{_options.MaxStepsPerInstant} turns without time moving on: actors that never come to rest");
+            throw Error($"{_options.MaxStepsPerInstant} turns without time advancing: the actors never become idle");
         }
 
         int pick = _schedule.Below(ready);

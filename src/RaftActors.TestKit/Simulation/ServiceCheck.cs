@@ -179,7 +179,7 @@ internal sealed class ServiceCheck(CoreCluster cluster, SimulationSchedule sched
         cluster.RunFor(Bound / 2);
         Term? term = cluster.Leader?.Core!.Term;
         cluster.RunFor(Bound / 6);
-        return term is not null && cluster.Leader?.Core!.Term == term ? null : "elections go on although no voter can serve";
+        return term is not null && cluster.Leader?.Core!.Term == term ? null : "elections continue although no voter can serve";
     }
 
     private bool HasQuorumWithout(SimulatedMember member)

@@ -31,7 +31,7 @@ public sealed partial class SimulatedMember
     /// <summary>The disk has room no more, or again.</summary>
     public void FillDisk(bool isFull)
     {
-        Record(isFull ? "disk is full" : "disk has room again");
+        Record(isFull ? "disk is full" : "disk has space again");
         IsDiskFull = isFull;
     }
 
@@ -45,7 +45,7 @@ public sealed partial class SimulatedMember
     /// <summary>The process stands still; what should have happened meanwhile happens when it goes on.</summary>
     public void Pause(TimeSpan duration)
     {
-        Record($"stands still for {duration.TotalMilliseconds:F0} ms");
+        Record($"pauses for {duration.TotalMilliseconds:F0} ms");
         TimeSpan now = _cluster.Time.Now;
         TimeSpan until = now + duration;
         if (until > _pausedUntil)

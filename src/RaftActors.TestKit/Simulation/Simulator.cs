@@ -142,7 +142,7 @@ public static class Simulator
 
         if (!rests)
         {
-            throw NotLive(cluster, $"the healed cluster does not come to rest: {Describe(cluster)}");
+            throw NotLive(cluster, $"the healed cluster does not quiesce: {Describe(cluster)}");
         }
 
         SimulatedMember leader = cluster.Leader!;
@@ -152,7 +152,7 @@ public static class Simulator
         cluster.Restart(leader);
         if (!cluster.RunUntil(() => HasSettled(cluster) && cluster.Leader!.Core!.Term > term, PeacefulTime))
         {
-            throw NotLive(cluster, $"the leader of a stream at rest is not replaced: {Describe(cluster)}");
+            throw NotLive(cluster, $"the leader of a quiesced stream is not replaced: {Describe(cluster)}");
         }
     }
 

@@ -76,7 +76,7 @@ internal sealed class AdminQuestion : UntypedActor, IWithTimers
                 _node.Tell(new Identify(_verb), Self);
                 break;
             case Signal.Silence:
-                GiveUp($"{_peer} has said nothing for {Seconds(LongestSilence)} s");
+                GiveUp($"{_peer} has been silent for {Seconds(LongestSilence)} s");
                 break;
             case Signal.Deadline:
                 GiveUp($"{_peer} did not answer within {Seconds(_timeout)} s");
@@ -93,7 +93,7 @@ internal sealed class AdminQuestion : UntypedActor, IWithTimers
         bool isKnown = !_answering.IsNobody();
         if (isKnown && subject?.Path.Uid != _answering.Path.Uid)
         {
-            GiveUp(subject is null ? $"{_peer} ended before there was an answer" : $"{_peer} was started again before there was an answer");
+            GiveUp(subject is null ? $"{_peer} terminated before it answered" : $"{_peer} was restarted before it answered");
         }
         else if (subject is not null)
         {

@@ -79,7 +79,7 @@ public sealed partial class RaftAdmin
         NodeId target = on ?? plan.Furthest;
         if (!survivors.TryGetValue(target, out string? address))
         {
-            throw new NodeUnreachableException("No voter among the survivors answered: there is nobody to force the recovery on.");
+            throw new NodeUnreachableException("No voter among the survivors answered: there is no member to force the recovery on.");
         }
 
         SurvivorReport[] others = [.. plan.Reports.Where(r => r.Id != target)];

@@ -421,7 +421,7 @@ public sealed record StreamSettings
 
         if (VoteRetryInterval > ElectionTimeoutMax)
         {
-            throw read.Bad("vote-retry-interval", $"must not be above election-timeout-max ({ElectionTimeoutMax.TotalMilliseconds:0}ms), or nobody is asked twice in an election");
+            throw read.Bad("vote-retry-interval", $"must not be above election-timeout-max ({ElectionTimeoutMax.TotalMilliseconds:0}ms), or vote requests are never retried");
         }
 
         if (SnapshotRetryInterval > SnapshotTimeout)

@@ -158,7 +158,7 @@ public sealed class ClientMessageSerializer : SerializerWithStringManifest
             case "R2" when bytes.Length >= 9 && AnswerCodec.TryReadText(bytes.AsSpan(5), out string? reason, out int length) && length == bytes.Length - 5:
                 return new ReadFailed(reason ?? string.Empty, new NodeId(BinaryPrimitives.ReadUInt32LittleEndian(bytes)), bytes[4] != 0);
             default:
-                throw new SerializationException($"{bytes.Length} bytes with manifest '{manifest}' are no client message.");
+                throw new SerializationException($"{bytes.Length} bytes with manifest '{manifest}' are not a client message.");
         }
     }
 

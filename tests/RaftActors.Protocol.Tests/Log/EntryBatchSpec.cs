@@ -163,7 +163,7 @@ public sealed class EntryBatchSpec
     [InlineData(15, 0x80, "impossible positions")]
     [InlineData(23, 0x80, "impossible positions")]
     [InlineData(24, 0, "impossible positions")]
-    [InlineData(24, 1, "behind its last entry")]
+    [InlineData(24, 1, "after its last entry")]
     [InlineData(24, 3, "runs over its end")]
     [InlineData(27, 0xFF, "impossible positions")]
     [InlineData(32, 7, "runs over its end")]

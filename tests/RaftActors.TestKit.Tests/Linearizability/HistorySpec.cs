@@ -58,7 +58,7 @@ public sealed class HistorySpec
     [InlineData("""{"client":"a","op":"get","call_ns":5,"return_ns":4}""", "lies before")]
     [InlineData("""{"client":"a","op":"get","call_ns":5,"outcome":"completed"}""", "needs return_ns")]
     [InlineData("""{"client":"a","op":"get","call_ns":5,"outcome":"ok"}""", "outcome 'ok' is not one of")]
-    [InlineData("""{"client":"a","op":"get","call_ns":5,"call_ns":6}""", "'call_ns' stands twice")]
+    [InlineData("""{"client":"a","op":"get","call_ns":5,"call_ns":6}""", "'call_ns' appears twice")]
     [InlineData("""{"client":"a","op":"get","call_ns":5,"retrun_ns":6}""", "'retrun_ns' is not known")]
     [InlineData("""{"client":"a","op":"get","call_ns":5,"value":1.5}""", "must be whole")]
     [InlineData("""{"client":"a","op":"get","call_ns":5,"value":{}}""", "flat array")]

@@ -56,7 +56,7 @@ public sealed class DiskStatesSpec
         cluster.Restart(old);
         StreamStatus status = Until(cluster, old, s => s.Health == StreamHealth.Failed);
         Assert.False(status.IsReady);
-        Tells(cluster, status, "an old copy of its disk was put back");
+        Tells(cluster, status, "restored from an old copy of its disk");
         Assert.Contains("an old copy of its disk", Assert.IsType<ReadFailed>(cluster.Query(old, default)).Reason, StringComparison.Ordinal);
         Assert.Equal(leader, cluster.WaitForLeader());
         ComesBack(cluster, old);

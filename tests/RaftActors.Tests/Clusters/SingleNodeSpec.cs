@@ -165,7 +165,7 @@ public sealed class SingleNodeSpec
         VirtualNode node = cluster.Nodes.Single();
 
         StreamStartException e = Assert.Throws<StreamStartException>(node.StartStream);
-        Assert.Contains("runs already", e.Message, StringComparison.Ordinal);
+        Assert.Contains("is already running", e.Message, StringComparison.Ordinal);
         node.Write("unharmed");
     }
 

@@ -73,7 +73,7 @@ public sealed class AdminQuestionSpec : Akka.TestKit.Xunit2.TestKit
         Assert.False(_answer.Task.IsCompleted);
         Time.Advance(TimeSpan.FromMilliseconds(2));
 
-        await AssertLost("said nothing for 5 s");
+        await AssertLost("been silent for 5 s");
     }
 
     [Fact]
@@ -97,7 +97,7 @@ public sealed class AdminQuestionSpec : Akka.TestKit.Xunit2.TestKit
 
         _question.Tell(new ActorIdentity("verb", CreateTestProbe().Ref));
 
-        await AssertLost("started again");
+        await AssertLost("was restarted");
     }
 
     [Fact]
@@ -107,7 +107,7 @@ public sealed class AdminQuestionSpec : Akka.TestKit.Xunit2.TestKit
 
         _question.Tell(new ActorIdentity("verb", null!));
 
-        await AssertLost("ended before");
+        await AssertLost("terminated before");
     }
 
     private void Ask(TestProbe node)

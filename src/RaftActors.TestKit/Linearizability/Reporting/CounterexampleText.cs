@@ -28,7 +28,7 @@ internal static class CounterexampleText
 
         text.Append(example.IsMinimal
             ? "These operations contradict each other, whatever the others were answered:\n"
-            : "Not made as small as possible, for want of time. Among these operations is the contradiction:\n");
+            : "Minimization timed out. The contradiction is among these operations:\n");
         Some(text, example.Conflict, LongestConflict, o => Line(text, o, client, null));
         text.Append(CultureInfo.InvariantCulture, $"The longest linearizable prefix, {example.Prefix.Count} operations in an order that explains them:\n");
         Some(text, example.Prefix, LongestPrefix, p => Line(text, p.Operation, client, p.State));

@@ -92,7 +92,7 @@ internal sealed class LocalNetwork(LocalCluster cluster, ClusterRandom random, L
         RequestVote { PreVote: true } vote => $"RequestVote t{vote.Term} pre-vote, last {vote.LastEntry}",
         RequestVote vote => $"RequestVote t{vote.Term}, last {vote.LastEntry}",
         RequestVoteReply reply => $"RequestVoteReply t{reply.Term} {(reply.Granted ? "granted" : "denied")}",
-        AppendEntries append => $"AppendEntries t{append.Term}, behind {append.Previous}, up to {append.LastIndex}, commit {append.Commit}",
+        AppendEntries append => $"AppendEntries t{append.Term}, after {append.Previous}, up to {append.LastIndex}, commit {append.Commit}",
         _ => $"{message.GetType().Name} t{message.Term} {bytes}B",
     };
 

@@ -38,7 +38,7 @@ public sealed class BuffersAreBounded(int largestBatch = 1000) : IClusterInvaria
             // The last message of a window may exceed it, see InFlightWindow.
             if (peer.InFlight > options.MaxInFlightAppends || peer.InFlightBytes >= options.MaxInFlightBytes + largestBatch || peer.Match >= peer.Next)
             {
-                throw new InvariantBrokenException($"leader {member.Id} feeds its peer beyond the window: {peer}");
+                throw new InvariantBrokenException($"leader {member.Id} replicates beyond the window: {peer}");
             }
         }
     }

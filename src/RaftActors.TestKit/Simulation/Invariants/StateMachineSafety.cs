@@ -92,7 +92,7 @@ public sealed class StateMachineSafety : IClusterInvariant
         (int run, LogIndex last) = _handed.GetValueOrDefault(member.Id);
         if (snapshot.Last.Index > member.Journal.DurableIndex || (!_unknown.Remove(member.Id) && run == member.Run && snapshot.Last.Index <= last))
         {
-            throw new InvariantBrokenException($"member {member.Id} was to restore {snapshot} behind {last}; its disk has entries up to {member.Journal.DurableIndex}");
+            throw new InvariantBrokenException($"member {member.Id} was to restore {snapshot} after {last}; its disk has entries up to {member.Journal.DurableIndex}");
         }
 
         if (_applied.TryGetValue(snapshot.Last.Index, out EntryId applied) && applied != snapshot.Last)

@@ -18,7 +18,7 @@ internal sealed class AkkaTree
     {
         if (++_values > MaxValues || ++_depth > HoconParser.MaxDepth * 2)
         {
-            throw node.Error("the substitutions make too much of this configuration; does one contain another many times over?");
+            throw node.Error("the substitutions make this configuration too large; check for one that repeats another many times");
         }
 
         HoconValue value = new();

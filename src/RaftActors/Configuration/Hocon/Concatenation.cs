@@ -42,6 +42,6 @@ internal static class Concatenation
 
         return parts.TrueForAll(part => part is ObjectNode)
             ? parts.Cast<ObjectNode>().Aggregate(resolver.Merged)
-            : throw join.Error("only texts, lists or sections can stand side by side as one value; a ',' or a new line is missing");
+            : throw join.Error("only texts, lists or sections can be concatenated into one value; a ',' or a new line is missing");
     }
 }

@@ -44,7 +44,7 @@ internal static class HoconInclude
             text.SkipInline();
             if (text.Current != ')')
             {
-                throw text.Error($"expected ')' behind the name of the file, found {text.Seen()}");
+                throw text.Error($"expected ')' after the name of the file, found {text.Seen()}");
             }
 
             text.Skip(1);

@@ -79,7 +79,7 @@ internal sealed class HoconLoader(CancellationToken cancellationToken)
 
         if (from.Length > MaxIncludeDepth || ++_files > MaxFiles)
         {
-            throw include.Source.Error(include.At, $"more than {MaxFiles} included files, or {MaxIncludeDepth} in each other");
+            throw include.Source.Error(include.At, $"more than {MaxFiles} included files, or {MaxIncludeDepth} nested includes");
         }
 
         try

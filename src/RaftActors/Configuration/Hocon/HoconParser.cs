@@ -27,7 +27,7 @@ internal sealed class HoconParser
         {
             document = ParseSection();
             _text.SkipBlank();
-            return _text.AtEnd ? document : throw _text.Error($"expected the end of the file behind the last '}}', found {_text.Seen()}");
+            return _text.AtEnd ? document : throw _text.Error($"expected the end of the file after the last '}}', found {_text.Seen()}");
         }
 
         document = new SectionNode(_text.Source, 0);
@@ -91,7 +91,7 @@ internal sealed class HoconParser
         }
         else if (_text.Current != '{')
         {
-            throw _text.Source.Error(end, $"expected '=', ':' or '{{' behind the key {name}, found {_text.Seen()}");
+            throw _text.Source.Error(end, $"expected '=', ':' or '{{' after the key {name}, found {_text.Seen()}");
         }
 
         Enter(path.Length);
@@ -220,7 +220,7 @@ internal sealed class HoconParser
         _depth += levels;
         if (_depth > MaxDepth)
         {
-            throw _text.Error($"more than {MaxDepth} sections and lists stand in each other here");
+            throw _text.Error($"more than {MaxDepth} sections and lists are nested here");
         }
     }
 }

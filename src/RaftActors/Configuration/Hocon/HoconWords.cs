@@ -187,7 +187,7 @@ internal static class HoconWords
                 return (char)code;
             default:
                 throw text.Source.Error(
-                    text.At - 2, "this is no escape; write \\\\ for a backslash, or / in a path (allowed: \\\" \\\\ \\/ \\b \\f \\n \\r \\t \\uXXXX)");
+                    text.At - 2, "this is not a valid escape sequence; write \\\\ for a backslash, or / in a path (allowed: \\\" \\\\ \\/ \\b \\f \\n \\r \\t \\uXXXX)");
         }
     }
 
@@ -200,7 +200,7 @@ internal static class HoconWords
 
         if (!isInside && OtherQuotes.Contains(text.Current, StringComparison.Ordinal))
         {
-            throw text.Error($"{text.Seen()} is no quote here; write \" instead");
+            throw text.Error($"{text.Seen()} is not a valid quote here; write \" instead");
         }
     }
 

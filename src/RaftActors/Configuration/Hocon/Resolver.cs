@@ -198,7 +198,7 @@ internal sealed class Resolver(ObjectNode root)
         _work += work;
         if (_work > MaxWork)
         {
-            throw at.Error("the substitutions make too much of this configuration; does one contain another many times over?");
+            throw at.Error("the substitutions make this configuration too large; check for one that repeats another many times");
         }
     }
 
@@ -211,5 +211,5 @@ internal sealed class Resolver(ObjectNode root)
     }
 
     private static HoconFileException Circle(Node node) =>
-        node.Error($"the substitutions lead in a circle here, or through more than {MaxChain} others");
+        node.Error($"the substitutions form a cycle here, or a chain of more than {MaxChain}");
 }

@@ -65,7 +65,7 @@ internal sealed class TreeBuilder(KnownKeys known)
     {
         if (_depth + _path.Count > HoconParser.MaxDepth)
         {
-            throw node.Error($"more than {HoconParser.MaxDepth} sections and lists stand in each other here");
+            throw node.Error($"more than {HoconParser.MaxDepth} sections and lists are nested here");
         }
 
         _depth++;

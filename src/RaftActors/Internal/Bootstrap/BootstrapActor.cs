@@ -59,7 +59,7 @@ internal sealed class BootstrapActor : UntypedActor
             .WithDispatcher(NodeEnvironment.Consensus),
         NodeSupervision.Journal));
 
-    protected override void PostStop() => Fail("it was given up", null);
+    protected override void PostStop() => Fail("it was abandoned", null);
 
     protected override void OnReceive(object message)
     {
@@ -115,7 +115,7 @@ internal sealed class BootstrapActor : UntypedActor
         SnapshotStorage storage = new(store, $"{PersistenceIds.Of(_options.Id, _options.NodeId)}-snapshots", _stream.SnapshotTimeout);
         if (await storage.NewestBelowAsync(SnapshotStorage.Highest).ConfigureAwait(false) is var present && present > LogIndex.Zero)
         {
-            throw new SnapshotUnusableException($"its snapshot store is not empty: it holds something of a snapshot of index {present}");
+            throw new SnapshotUnusableException($"its snapshot store is not empty: it holds part of a snapshot of index {present}");
         }
 
         SnapshotWriteStream content = new(storage, _options.LastLogIndex, _stream.SnapshotBlockBytes);

@@ -47,7 +47,7 @@ internal sealed class PendingEntryRead(LogIndex index) : PendingRequest<Committe
 
     public override void Abandon(string reason, RefusalCode code) => Answer(new CommittedEntryUnavailable(reason));
 
-    public override void TimeOut() => Answer(new CommittedEntryUnavailable("no answer in time"));
+    public override void TimeOut() => Answer(new CommittedEntryUnavailable("the request timed out"));
 }
 
 /// <summary>Asks a leader to step down.</summary>

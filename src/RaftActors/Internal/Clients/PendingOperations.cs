@@ -12,7 +12,7 @@ internal sealed class PendingMembershipChange(MembershipChange change) : Pending
         Answer(MayBeUnderWay ? new MembershipOutcomeUnknown(reason) : new MembershipNotChanged(ChangeRefusal.NotLeader, reason, NodeId.None, null));
 
     public override void TimeOut() => Answer(MayBeUnderWay
-        ? new MembershipOutcomeUnknown("the change was not complete in time; it may be under way still")
+        ? new MembershipOutcomeUnknown("the change did not complete in time; it may still be in progress")
         : new MembershipNotChanged(ChangeRefusal.NotReady, "the leader had not committed an entry of its own term in time", NodeId.None, null));
 }
 

@@ -146,7 +146,7 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
         Answer(MayBeInLog ? new OutcomeUnknown(reason) : new ProposalRefused(code, reason));
 
     public override void TimeOut() =>
-        Answer(MayBeInLog ? new OutcomeUnknown("no outcome was known in time") : new NotLeader(NodeId.None, null));
+        Answer(MayBeInLog ? new OutcomeUnknown("the request timed out") : new NotLeader(NodeId.None, null));
 
     public override void Overload(string reason) => Answer(new Overloaded(reason));
 

@@ -5,5 +5,5 @@ internal sealed class PendingSnapshot : PendingRequest<SnapshotAnswer>
 {
     public override void Abandon(string reason, RefusalCode code) => Answer(new SnapshotFailed(reason));
 
-    public override void TimeOut() => Answer(new SnapshotFailed("no answer in time"));
+    public override void TimeOut() => Answer(new SnapshotFailed("the request timed out"));
 }

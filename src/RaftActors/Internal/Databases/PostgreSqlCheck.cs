@@ -28,7 +28,7 @@ internal static class PostgreSqlCheck
                 if (await connection.AskAsync("SHOW synchronous_commit", cancellationToken).ConfigureAwait(false) == "off")
                 {
                     throw new DatabaseUnusableException(
-                        $"{where} confirms commits before they are on disk (synchronous_commit = off), although streams ask for the contrary. Take 'synchronous_commit' out of the connection string's Options; "
+                        $"{where} confirms commits before they are on disk (synchronous_commit = off), although streams request synchronous commits. Take 'synchronous_commit' out of the connection string's Options; "
                         + "a connection pooler in between must pass the option on, or the server's own default must be on.");
                 }
             }

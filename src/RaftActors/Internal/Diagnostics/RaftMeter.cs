@@ -40,13 +40,13 @@ internal static class RaftMeter
 
     private static readonly Histogram<long> SnapshotSize = Meter.CreateHistogram("raftactors.snapshot.size", "By", "The size of a snapshot taken here.", null, Sizes);
 
-    private static readonly Counter<long> LeaderChanges = Meter.CreateCounter<long>("raftactors.leader.changes", "{change}", "How often this member got to know another leader.");
+    private static readonly Counter<long> LeaderChanges = Meter.CreateCounter<long>("raftactors.leader.changes", "{change}", "How often this member learned of a new leader.");
 
     private static readonly Instrument[] FromStatus =
     [
         Gauge("raftactors.role", "{member}", "1 for the role that this member has, 0 for the others.", Roles),
         Gauge("raftactors.term", "{term}", "The current term.", s => [Of(s, s.Term.Value)]),
-        Gauge("raftactors.ready", "{member}", "1 when this member takes part, is up to date and knows a leader.", s => [Of(s, s.IsReady ? 1 : 0)]),
+        Gauge("raftactors.ready", "{member}", "1 when this member is running, is up to date and knows a leader.", s => [Of(s, s.IsReady ? 1 : 0)]),
         Gauge("raftactors.health", "{member}", "1 for the health that this member has, 0 for the others.", Healths),
         Gauge("raftactors.state.diverged", "{member}", "1 when this member is diverged or disputed.", Divergence),
         Gauge("raftactors.state.verified.index", "{entry}", "Where the state last matched.", s => [Of(s, s.VerifiedIndex.Value)]),

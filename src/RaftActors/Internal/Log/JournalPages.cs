@@ -67,7 +67,7 @@ internal sealed class JournalPages(long highest, bool checkWriters)
         if (checkWriters && _olderWriters.Contains(writer))
         {
             throw new InvalidOperationException(
-                $"event {sequenceNr} was written by a process that another one had followed: two processes used this journal at once");
+                $"event {sequenceNr} was written by a process that another one had superseded: two processes used this journal at once");
         }
 
         _writer = writer;

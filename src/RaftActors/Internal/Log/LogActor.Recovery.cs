@@ -39,7 +39,7 @@ internal sealed partial class LogActor
         Fail(
             reason is JournalCorruptException
                 ? reason.Message
-                : $"the journal of '{PersistenceId}' could not be read behind sequence number {_lastRecovered}: {StorageTrouble.Say(reason)}",
+                : $"the journal of '{PersistenceId}' could not be read after sequence number {_lastRecovered}: {StorageTrouble.Say(reason)}",
             reason);
 
     private void OnReplay(object message)
@@ -116,7 +116,7 @@ internal sealed partial class LogActor
         JournaledRecovery recovery => recovery.Event,
         UnreadableEvent unreadable => throw new JournalCorruptException(PersistenceId, stored.SequenceNr, unreadable.Error),
         var other => throw new JournalCorruptException(
-            PersistenceId, stored.SequenceNr, $"it holds a {other?.GetType().Name}, which is no event of this library"),
+            PersistenceId, stored.SequenceNr, $"it holds a {other?.GetType().Name}, which is not a RaftActors event"),
     };
 
     /// <summary>
@@ -127,7 +127,7 @@ internal sealed partial class LogActor
     {
         if (_lastRecovered != 0 && sequenceNr != _lastRecovered + 1)
         {
-            throw new JournalCorruptException(PersistenceId, sequenceNr, $"the event before it is missing: {_lastRecovered} stands there");
+            throw new JournalCorruptException(PersistenceId, sequenceNr, $"the event before it is missing: it follows {_lastRecovered}");
         }
 
         _lastRecovered = sequenceNr;

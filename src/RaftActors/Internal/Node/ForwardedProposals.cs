@@ -134,7 +134,7 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
         {
             if (now - forwarded.KnownAt >= limit && forwarded.Asked >= EnoughQuestions)
             {
-                forwarded.Proposal.Answer(new OutcomeUnknown($"member {forwarded.To} got it as leader and has not been heard of since"));
+                forwarded.Proposal.Answer(new OutcomeUnknown($"member {forwarded.To} received it as leader and has not responded since"));
             }
 
             if (forwarded.Proposal.IsAnswered)

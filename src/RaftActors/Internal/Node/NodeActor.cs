@@ -425,7 +425,7 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
                 // The end of a forced recovery concerns both.
                 if (!(_identity.Run(effect) | _operators.Run(effect)))
                 {
-                    throw new RaftActorsException($"There is no way to do a {effect.GetType().Name}.");
+                    throw new RaftActorsException($"The effect {effect.GetType().Name} is not supported.");
                 }
 
                 break;

@@ -67,7 +67,7 @@ internal sealed class OperatorRequests(INode node, MemberChannels channels, Snap
                 stepDown.Done();
                 break;
             default:
-                request.Abandon($"there is no way to do a {request.GetType().Name}", RefusalCode.Invalid);
+                request.Abandon($"the request {request.GetType().Name} is not supported", RefusalCode.Invalid);
                 break;
         }
     }
@@ -256,6 +256,6 @@ internal sealed class OperatorRequests(INode node, MemberChannels channels, Snap
         TransferOutcome.NoTarget when node.Core.Membership.MayLead(ended.Target) =>
             $"member {ended.Target} cannot lead: its state machine has stopped, or it has lost its journal",
         TransferOutcome.NoTarget => $"member {ended.Target} cannot lead",
-        _ => "another transfer is under way",
+        _ => "another transfer is in progress",
     };
 }

@@ -34,7 +34,7 @@ internal sealed class Proposals(
     private const long Ticket = 1;
 
     private static readonly ProposalRefused ReadOnlyAnswer =
-        new(RefusalCode.ReadOnly, "the leader is in read-only mode: it takes no writes until an operator ends that");
+        new(RefusalCode.ReadOnly, "the leader is in read-only mode: it refuses writes until an operator disables the mode");
 
     private readonly List<PendingProposal> _batch = [];
 
@@ -110,7 +110,7 @@ internal sealed class Proposals(
             {
                 case ProposalRefusal.Overloaded:
                     proposal.Answer(new Overloaded(
-                        refused.Reason ?? "too much is waiting for commitment (max-uncommitted-entries, max-uncommitted-bytes)"));
+                        refused.Reason ?? "too many entries are waiting to be committed (max-uncommitted-entries, max-uncommitted-bytes)"));
                     break;
                 case ProposalRefusal.TermChanged:
                     string reason = $"the term is {node.Core.Term}, not {proposal.ExpectedTerm}";

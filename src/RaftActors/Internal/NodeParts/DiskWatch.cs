@@ -15,7 +15,7 @@ internal sealed class DiskWatch(INode node, JournalWrites writes)
     public string? WhySlow =>
         IsSilent
             ? $"the journal has not confirmed a write for {(long)writes.LongestWait.TotalMilliseconds} ms: the disk does not answer, "
-                + "and nobody is served here until it does"
+                + "and this member serves no clients until it does"
         : writes.AverageTime >= node.Link.Settings.ElectionTimeoutMin
             ? $"the journal takes {(long)writes.AverageTime.TotalMilliseconds} ms for a write: the disk is slow"
         : null;
@@ -23,8 +23,8 @@ internal sealed class DiskWatch(INode node, JournalWrites writes)
     /// <summary>Why this member gets no entries any more; null when it does.</summary>
     public string? WhyNotFed =>
         _lacksSince is { } since && node.Now - since >= Timeout
-            ? $"the leader knows that this member had acknowledged entries up to {_expected}, and its log ends at "
-                + $"{node.Core.LastEntry.Index} now: an old copy of its disk was put back, or a part of it is lost. "
+            ? $"the leader reports that this member had acknowledged entries up to {_expected}, but its log now ends at "
+                + $"{node.Core.LastEntry.Index}: it was restored from an old copy of its disk, or lost part of its data. "
                 + "Remove it, empty its data folder, and add it again"
             : null;
 

@@ -19,7 +19,7 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
 
     /// <summary>Null while a member takes part, or will by itself.</summary>
     public static string? WhyItTakesNoPart(RaftCore core) =>
-        core.HasLostJournal ? "this member lost its journal while it belonged to the stream, and takes no part. Remove it and add it again"
+        core.HasLostJournal ? "this member lost its journal after it joined, so the others ignore it. Remove it and add it again"
         : core.IsRemoved ? "this member was removed from the stream. Stop the stream on this node, or add the member again"
         : null;
 
@@ -131,7 +131,7 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
     }
 
     private string WhyBehind() => _leaderHad > node.Core.AppliedIndex
-        ? $"this member has applied {node.Core.AppliedIndex}, and the leader had committed {_leaderHad} when it was met"
+        ? $"this member has applied {node.Core.AppliedIndex}, and the leader had committed {_leaderHad} at first contact"
         : $"this member has applied {node.Core.AppliedIndex} of the {node.Core.LastEntry.Index} entries in its log since it started";
 
     private string WithConflicts(string reason) =>

@@ -23,7 +23,7 @@ internal sealed class SkipRequests(INode node, ReplicaPeers peers, RuleEntries r
         }
         else if (_request is { IsAnswered: false })
         {
-            request.GiveUp("another request to skip an entry is under way");
+            request.GiveUp("another request to skip an entry is in progress");
         }
         else if (rules.Applied.Skipped.Contains(request.Entry))
         {
@@ -107,7 +107,7 @@ internal sealed class SkipRequests(INode node, ReplicaPeers peers, RuleEntries r
         }
         else if (!request.IsConfirmed)
         {
-            Answer(request, RepairOutcome.Unconfirmed, $"every member has stopped at entry {request.Entry}; confirm to skip it for good");
+            Answer(request, RepairOutcome.Unconfirmed, $"every member has stopped at entry {request.Entry}; confirm to skip it forever");
         }
         else
         {
@@ -115,7 +115,7 @@ internal sealed class SkipRequests(INode node, ReplicaPeers peers, RuleEntries r
             _decision = rules.Append(LogRules.Skip(request.Entry));
             if (_decision is null)
             {
-                Answer(request, RepairOutcome.Refused, "the leader takes no entries at the moment; repeat the request");
+                Answer(request, RepairOutcome.Refused, "the leader is not accepting entries at the moment; repeat the request");
             }
         }
     }

@@ -45,7 +45,7 @@ internal sealed class PendingSession(StreamId stream, SessionOptions options, Se
 
     public override void Abandon(string reason, RefusalCode code) => Refuse(reason, null);
 
-    public override void TimeOut() => Refuse("no answer in time", null);
+    public override void TimeOut() => Refuse("the request timed out", null);
 
     public override void Overload(string reason) => Refuse(reason, new Overloaded(reason));
 }

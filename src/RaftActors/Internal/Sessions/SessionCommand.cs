@@ -70,7 +70,7 @@ internal sealed class SessionCommand(ReadOnlyMemory<byte> data, ulong key) : Cli
         Answer(MayBeApplied || Attempt?.Cancel() is false ? new OutcomeUnknown(reason) : new ProposalRefused(code, reason));
 
     public override void TimeOut() =>
-        Answer(MayBeApplied ? new OutcomeUnknown("no outcome was known in time") : LastAnswer ?? new Overloaded("other commands of the session were under way all the time"));
+        Answer(MayBeApplied ? new OutcomeUnknown("the request timed out") : LastAnswer ?? new Overloaded("the session's pipeline was full until the timeout"));
 
     public override void Overload(string reason) => Answer(new Overloaded(reason));
 }

@@ -122,11 +122,11 @@ internal sealed class SessionPass
     {
         SessionDecision.Duplicate when verdict.Result!.IsForgotten => new ProposalRefused(
             RefusalCode.SessionResultForgotten,
-            $"the command was applied before, as entry {verdict.Result.Id.Index}, but its result took up too much room to be kept (max-session-result-bytes)"),
+            $"the command was applied before, as entry {verdict.Result.Id.Index}, but its result was too large to keep (max-session-result-bytes)"),
         SessionDecision.Duplicate => new ProposalCommitted(verdict.Result!.Id.Index, verdict.Result.Id.Term, verdict.Result.Result),
         SessionDecision.NoSession => new ProposalRefused(
             RefusalCode.SessionExpired,
-            "there is no such session: it expired, was closed, or made room for another (max-sessions)"),
+            "there is no such session: it expired, was closed, or was evicted by a newer one (max-sessions)"),
         SessionDecision.SerialTooOld => new ProposalRefused(
             RefusalCode.SessionSerialTooOld,
             "the serial is below what the session remembers (max-session-results), so it may have been applied before"),

@@ -49,7 +49,7 @@ internal static class SnapshotSearch
     /// <summary>The refusal of a start, with what the operator can do.</summary>
     public static NoUsableSnapshot Unusable(LogCompacted compaction, string why) => new(
         $"the log starts after {compaction.Base}, and no snapshot that covers what is missing can be used: {why}. "
-        + "Restore the journal and the snapshots from the same copy, or remove this member and add it again as a new one",
+        + "Remove this member and add it again with an empty data folder, or restore the whole cluster from a backup",
         null);
 
     private static string? WhyForeign(SnapshotInfo found, LogIndex index, LogCompacted compaction) =>

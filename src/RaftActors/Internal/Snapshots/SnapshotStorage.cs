@@ -64,7 +64,7 @@ internal sealed class SnapshotStorage(
     /// <exception cref="SnapshotUnusableException">There is none, or it cannot be read.</exception>
     public async Task<StoredSnapshotHeader> LoadHeaderAsync(LogIndex snapshot) =>
         await LoadAsync(NumberOf(snapshot, HeaderNumber), $"the header of snapshot {snapshot}").ConfigureAwait(false) as StoredSnapshotHeader
-        ?? throw new SnapshotUnusableException($"the header of snapshot {snapshot} is something else");
+        ?? throw new SnapshotUnusableException($"the header of snapshot {snapshot} has an unexpected type");
 
     /// <summary>One block of a snapshot, checked.</summary>
     /// <exception cref="SnapshotUnusableException">There is none, or it cannot be read.</exception>
@@ -72,7 +72,7 @@ internal sealed class SnapshotStorage(
     {
         string what = $"block {block} of snapshot {header.Info.Last.Index}";
         StoredSnapshotBlock? data = await LoadAsync(NumberOf(header.Info.Last.Index, block), what).ConfigureAwait(false) as StoredSnapshotBlock;
-        return data?.Data.Length == header.Blocks[block] ? data : throw new SnapshotUnusableException($"{what} is something else");
+        return data?.Data.Length == header.Blocks[block] ? data : throw new SnapshotUnusableException($"{what} has an unexpected type");
     }
 
     /// <summary>Reads a whole snapshot and compares its checksum.</summary>

@@ -93,7 +93,7 @@ internal sealed partial class FsmCallerActor
             }
             catch (Exception e)
             {
-                Fail("the application cannot go on behind a snapshot", e);
+                Fail("the application cannot continue after a snapshot", e);
                 return;
             }
         }

@@ -64,7 +64,7 @@ internal sealed partial class FsmCallerActor : UntypedActor
         }
         catch (Exception e)
         {
-            Fail("the state machine could not be made", e);
+            Fail("the state machine could not be created", e);
         }
     }
 

@@ -11,7 +11,7 @@ internal sealed class Liveness
 
     /// <summary>One sentence for each; empty while the node is live.</summary>
     public IReadOnlyList<string> Faults =>
-        _hasEnded ? ["the actor of all streams has ended"] : [.. _faults.Values.Order(StringComparer.Ordinal)];
+        _hasEnded ? ["the supervisor of all streams has terminated"] : [.. _faults.Values.Order(StringComparer.Ordinal)];
 
     public void Fail(StreamContext member, string reason) =>
         _faults[(member.Id, member.Self)] = $"stream {member.Definition.Label}: {reason}";

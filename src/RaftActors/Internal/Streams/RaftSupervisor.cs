@@ -67,7 +67,7 @@ internal sealed class RaftSupervisor : UntypedActor
             // A restart of this actor would restart every stream. One message that cannot be handled is no reason for that.
             LogLines.NotHandled(_log, e, message.GetType());
             TaskCompletionSource? waiting = (message as AddStream)?.Started ?? (message as RemoveStream)?.Stopped;
-            waiting?.TrySetException(new RaftActorsException($"It could not be done: {e.Message}", e));
+            waiting?.TrySetException(new RaftActorsException($"The request failed: {e.Message}", e));
         }
     }
 
@@ -268,7 +268,7 @@ internal sealed class RaftSupervisor : UntypedActor
         {
             if (!(present.Failed || present.Link.Gate.HasFailed) || present.Replacement is not null)
             {
-                add.Started.TrySetException(new StreamStartException(add.Link.Id, "it runs already"));
+                add.Started.TrySetException(new StreamStartException(add.Link.Id, "it is already running"));
                 return;
             }
 

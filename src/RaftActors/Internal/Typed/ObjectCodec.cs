@@ -15,7 +15,7 @@ namespace RaftActors.Internal.Typed;
 internal sealed class ObjectCodec(ExtendedActorSystem system)
 {
     /// <summary>Release 0.2.0 answers a query in the current format with these words, by which clients recognize it.</summary>
-    public const string NotTyped = "These bytes were not written by a typed stream: everybody who proposes to it must do so with objects.";
+    public const string NotTyped = "These bytes were not written by a typed stream: all clients of the stream must use the typed API.";
 
     private const byte Null = 0;
     private const byte Rejection = 2;

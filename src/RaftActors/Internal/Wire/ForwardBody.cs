@@ -206,7 +206,7 @@ internal static class ForwardBody
 
     private static bool IsEnd<T>(ReadOnlyMemory<byte> body, int at, [NotNullWhen(true)] ref T[]? result, T[] read, [NotNullWhen(false)] out string? error)
     {
-        error = at == body.Length ? null : $"{body.Length - at} bytes behind the last element";
+        error = at == body.Length ? null : $"{body.Length - at} bytes after the last element";
         if (error is not null)
         {
             return false;

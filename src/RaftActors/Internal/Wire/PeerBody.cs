@@ -253,7 +253,7 @@ internal static class PeerBody
 
         if (at != span.Length)
         {
-            error = $"{span.Length - at} bytes behind the last batch";
+            error = $"{span.Length - at} bytes after the last batch";
             return false;
         }
 

@@ -23,7 +23,7 @@ internal static class SharedPort
             throw new RaftConfigurationException(
                 Key,
                 port.ToString(CultureInfo.InvariantCulture),
-                "is in use by another process too: this node runs already, or another program has its port. Stop one of them, or choose another port");
+                "is in use by another process too: this node is already running, or another program has its port. Stop one of them, or choose another port");
         }
     }
 
