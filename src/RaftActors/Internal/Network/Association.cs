@@ -92,7 +92,9 @@ internal sealed class Association : AssociationHandle, IHandleEventListener
     {
         if (_peer is not { } peer || !WireEnvelope.TryRead(payload.Span, out WireEnvelope envelope))
         {
-            return Outbox.Write(payload);
+            // A new connection refuses the handshake only if the peer has already closed it. Told so, Akka.Remote would ignore the
+            // Disassociated that follows, and offer the handshake again until its handshake timeout.
+            return Outbox.Write(payload) || (!IsInbound && Origin is null);
         }
 
         if (_rights?.MayReceive(envelope.Message) == false)
