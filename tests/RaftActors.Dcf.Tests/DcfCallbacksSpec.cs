@@ -28,7 +28,8 @@ public sealed class DcfCallbacksSpec : IDisposable
         await TestNode.UntilAsync(
             () => Task.FromResult(lines.Any(l => l.Level == LogLevel.WarningLevel && l.Message.Contains("in memory", StringComparison.Ordinal))),
             "the warning has come");
-        Assert.Contains(lines, l => l.Level == LogLevel.InfoLevel && l.Message.Contains("first start", StringComparison.Ordinal));
+        await Poll.UntilAsync(
+            () => lines.Any(l => l.Level == LogLevel.InfoLevel && l.Message.Contains("first start", StringComparison.Ordinal)));
     }
 
     [Fact]

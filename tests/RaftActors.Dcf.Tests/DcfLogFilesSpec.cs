@@ -81,13 +81,16 @@ public sealed class DcfLogFilesSpec : IDisposable
 
     private static string Read(string file)
     {
-        if (!File.Exists(file))
+        try
         {
+            using FileStream open = new(file, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+            using StreamReader reader = new(open);
+            return reader.ReadToEnd();
+        }
+        catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
+        {
+            // Nothing is written yet, or the file is being rotated.
             return string.Empty;
         }
-
-        using FileStream open = new(file, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
-        using StreamReader reader = new(open);
-        return reader.ReadToEnd();
     }
 }

@@ -104,7 +104,7 @@ public sealed class DcfNodeSpec : IDisposable
         Assert.True(passive.Success, passive.Reason);
         DcfAdminResult removed = await follower.Dcf.RemoveMemberAsync(One, 4, TimeSpan.FromSeconds(60));
         Assert.True(removed.Success, removed.Reason);
-        Assert.Equal(3, (await follower.Dcf.GetStream(One).GetStatusAsync()).Membership.Members.Length);
+        await Poll.UntilAsync(() => follower.Dcf.GetStream(One).GetStatusAsync(), s => s.Membership.Members.Length == 3);
     }
 
     [Fact]

@@ -11,11 +11,12 @@ public sealed class DcfParamsSpec : IDisposable
 {
     private static readonly StreamId One = new(1);
 
-    private readonly string _folder = Path.Combine(Path.GetTempPath(), "raftactors-dcf-" + Guid.NewGuid().ToString("N"));
+    private readonly TemporaryFolder _root = new();
+    private readonly string _folder;
 
-    public DcfParamsSpec() => Directory.CreateDirectory(_folder);
+    public DcfParamsSpec() => _folder = Directory.CreateDirectory(_root.File("data")).FullName;
 
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
+    public void Dispose() => _root.Dispose();
 
     [Theory]
     [InlineData("ELECTION_TIMEOUT", "999")]
@@ -202,7 +203,7 @@ public sealed class DcfParamsSpec : IDisposable
         akka.persistence.journal.sql {
           class = "Akka.Persistence.Sql.Journal.SqlWriteJournal, Akka.Persistence.Sql"
           provider-name = "SQLite.MS"
-          connection-string = "Data Source={{Path.Combine(Path.GetTempPath(), Path.GetFileName(_folder) + "-" + journal)}}"
+          connection-string = "Data Source={{_root.File(journal)}}"
           auto-initialize = true
           replay-filter.mode = fail
         }

@@ -53,7 +53,7 @@ public sealed class DcfPromotionSpec : IDisposable
         await first.Dcf.SetParamAsync("ELECTION_SWITCH_THRESHOLD", "1");
         await Task.WhenAll(first.Dcf.StartAsync(1, cluster), second.Dcf.StartAsync(2, cluster));
         Assert.True((await second.Dcf.UniversalWriteAsync(One, "x"u8.ToArray())).IsCommitted);
-        Assert.Contains((One, Role.Leader), first.Roles);
+        await Poll.UntilAsync(() => first.Roles.Contains((One, Role.Leader)));
 
         await second.Dcf.SetParamAsync("AUTO_ELC_PRIORITY_EN", "0");
         DcfAdminResult refused = await second.Dcf.SetElectionPriorityAsync(One, 5);
@@ -63,7 +63,7 @@ public sealed class DcfPromotionSpec : IDisposable
         DcfAdminResult set = await second.Dcf.SetElectionPriorityAsync(One, 5);
         Assert.True(set.Success, set.Reason);
         await TestNode.UntilAsync(() => Task.FromResult(second.Roles.Contains((One, Role.Leader))), "node 2 is promoted");
-        Assert.Contains((One, Role.Follower), first.Roles);
+        await Poll.UntilAsync(() => first.Roles.Contains((One, Role.Follower)));
     }
 
     [Fact]

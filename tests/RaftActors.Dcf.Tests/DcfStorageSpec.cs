@@ -109,7 +109,7 @@ public sealed class DcfStorageSpec : IDisposable
             DcfAdminResult truncated = await node.TruncateAsync(One, last);
             Assert.True(truncated.Success, truncated.Reason);
             Assert.IsNotType<CommittedEntryFound>(await node.ReadAsync(One, last.Previous));
-            await TestNode.UntilAsync(() => Task.FromResult(!warnings.IsEmpty), "the warning has come");
+            await Poll.UntilAsync(() => warnings.Any(w => w.Contains("memory", StringComparison.Ordinal)));
             string warning = Assert.Single(warnings, w => w.Contains("memory", StringComparison.Ordinal));
             Assert.Contains("DATA_PATH", warning, StringComparison.Ordinal);
             Assert.Equal(["metadata"], Directory.GetFileSystemEntries(folder).Select(Path.GetFileName));

@@ -30,6 +30,9 @@ internal sealed class TestNode : IAsyncDisposable
                   election-timeout-max = {{(alone ? "20 s" : "4 s")}}
                   heartbeat-interval = 50 ms
                   client-timeout = 30 s
+
+                  # A leader that stops together with its followers waits this long for a successor.
+                  stop-timeout = 200 ms
                 }
                 """)).WithFallback(inFiles ? Config.Empty : ConfigurationFactory.ParseString($$"""
                 akka.persistence.journal.plugin = "akka.persistence.journal.sql"

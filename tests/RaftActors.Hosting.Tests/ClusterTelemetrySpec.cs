@@ -40,12 +40,16 @@ public sealed partial class ClusterTelemetrySpec(ClusterTelemetrySpec.Cluster cl
             Stream = status.Stream,
             Members = [RaftStreams.Get(node).Settings.Nodes[status.Leader]],
         }));
-        await client.Ask<long>(new Add(1));
-
         ConcurrentQueue<Activity> ended = new();
         using ActivityListener listener = Spans.Listen(ended);
+
+        // The first command also opens the session. The listener hears the clients of other tests too, which use other streams.
         await client.Ask<long>(new Add(1));
-        Activity command = Assert.Single(await UntilAsync(ended, 1, a => a.OperationName == "raftactors.command"));
+        await client.Ask<long>(new Add(1));
+        Activity[] commands = await UntilAsync(
+            ended, 2, a => a.OperationName == "raftactors.command" && a.GetTagItem("raftactors.stream.id") as long? == status.Stream.Value);
+        Assert.Equal(2, commands.Length);
+        Activity command = commands.MaxBy(a => a.StartTimeUtc)!;
         Assert.Equal((default, ActivityStatusCode.Unset), (command.ParentSpanId, command.Status));
         Activity[] spans = await UntilAsync(ended, 5, a => a.TraceId == command.TraceId);
         Activity proposal = Assert.Single(spans, a => a.OperationName == "raftactors.propose");
@@ -63,27 +67,13 @@ public sealed partial class ClusterTelemetrySpec(ClusterTelemetrySpec.Cluster cl
         // What has never happened has no line.
         await cluster.Nodes[0].Counter.ProposeAsync(new Add(1));
         await cluster.Nodes[0].Stream.ProposeAsync(new byte[1], new ProposeOptions { Timeout = TimeSpan.Zero });
-        using CancellationTokenSource late = new(TimeSpan.FromSeconds(60));
-        string[] missing = used;
-        while (missing.Length > 0)
-        {
-            Assert.False(late.IsCancellationRequested, $"Not there: {string.Join(", ", missing)}");
-            string text = await cluster.Nodes[0].Client.GetStringAsync("/metrics", CancellationToken.None);
-            missing = [.. used.Except(Names().Matches(text).Select(m => m.Value))];
-        }
+        await Poll.UntilAsync(
+            async () => used.Except(Names().Matches(await cluster.Nodes[0].Client.GetStringAsync("/metrics")).Select(m => m.Value)),
+            missing => !missing.Any());
     }
 
-    private static async Task<Activity[]> UntilAsync(ConcurrentQueue<Activity> ended, int count, Func<Activity, bool> wanted)
-    {
-        using CancellationTokenSource late = new(TimeSpan.FromSeconds(60));
-        Activity[] found;
-        while ((found = [.. ended.Where(wanted)]).Length < count)
-        {
-            await Task.Delay(20, late.Token);
-        }
-
-        return found;
-    }
+    private static Task<Activity[]> UntilAsync(ConcurrentQueue<Activity> ended, int count, Func<Activity, bool> wanted) =>
+        Poll.UntilAsync(() => Task.FromResult(ended.Where(wanted).ToArray()), found => found.Length >= count);
 
     private static long NodeOf(Activity activity) => (long)activity.GetTagItem("raftactors.node.id")!;
 
@@ -93,6 +83,10 @@ public sealed partial class ClusterTelemetrySpec(ClusterTelemetrySpec.Cluster cl
     /// <summary>Three nodes in this process, so that one collector hears them all.</summary>
     public sealed class Cluster : IAsyncLifetime
     {
+        // The leader stays when the process pauses, and does not wait for a successor when all nodes stop.
+        private const string Steady =
+            "raft-actors.stream-defaults { election-timeout-min = 5s, election-timeout-max = 10s, stop-timeout = 200ms }";
+
         private readonly TemporaryFolder _data = new();
 
         internal CounterApp[] Nodes { get; private set; } = [];
@@ -100,7 +94,8 @@ public sealed partial class ClusterTelemetrySpec(ClusterTelemetrySpec.Cluster cl
         public async Task InitializeAsync()
         {
             int[] ports = [FreePort.Next(), FreePort.Next(), FreePort.Next()];
-            Nodes = await Task.WhenAll(Enumerable.Range(1, 3).Select(id => CounterApp.StartAsync(id, ports, _data.Path)));
+            Nodes = await Task.WhenAll(Enumerable.Range(1, 3).Select(id => CounterApp.StartAsync(id, ports, _data.Path, Steady)));
+            await Nodes[0].ElectAsync();
             await Task.WhenAll(Nodes.Select(n => n.ReadyAsync()));
         }
 

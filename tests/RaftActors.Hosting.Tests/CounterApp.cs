@@ -8,6 +8,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using OpenTelemetry.Metrics;
+using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests;
 
@@ -67,14 +68,17 @@ internal sealed class CounterApp : IAsyncDisposable
         return new CounterApp(app) { Client = new HttpClient { BaseAddress = new Uri(app.Urls.First()) } };
     }
 
-    public async Task ReadyAsync()
-    {
-        using CancellationTokenSource late = new(TimeSpan.FromSeconds(60));
-        while (!(await Client.GetAsync("/ready", late.Token)).IsSuccessStatusCode)
+    public Task ReadyAsync() =>
+        Poll.UntilAsync(async () => (await Client.GetAsync("/ready")).IsSuccessStatusCode, TimeSpan.FromSeconds(60));
+
+    /// <summary>Campaigns without waiting for the election timeout, until some member leads.</summary>
+    public Task ElectAsync() => Poll.UntilAsync(
+        async () =>
         {
-            await Task.Delay(50, late.Token);
-        }
-    }
+            await Stream.TriggerElectionAsync();
+            return !(await Stream.GetStatusAsync()).Leader.IsNone;
+        },
+        TimeSpan.FromSeconds(60));
 
     public async ValueTask DisposeAsync()
     {

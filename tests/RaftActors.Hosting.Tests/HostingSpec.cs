@@ -50,16 +50,12 @@ public sealed class HostingSpec : IDisposable
     {
         // Nobody would be elected within the time that a client waits, unless the leader asks somebody.
         const string Patient = "raft-actors.stream-defaults { election-timeout-min = 15s, election-timeout-max = 30s }";
-        await using CounterApp one = await StartAsync(1, Patient);
-        await using CounterApp two = await StartAsync(2, Patient);
+        const string Hasty = "\nraft-actors.stream-defaults.stop-timeout = 200ms";
+        await using CounterApp one = await StartAsync(1, Patient + Hasty);
+        await using CounterApp two = await StartAsync(2, Patient + Hasty);
         CounterApp three = await StartAsync(3, Patient);
-        RaftStream last = three.Services.GetRequiredService<ActorSystem>().GetRaftStream("counter");
-        while ((await last.GetStatusAsync()).Role != Role.Leader)
-        {
-            await last.TriggerElectionAsync();
-            await Task.Delay(20);
-        }
-
+        await three.ElectAsync();
+        Assert.Equal(Role.Leader, (await three.Stream.GetStatusAsync()).Role);
         await Task.WhenAll(one.ReadyAsync(), two.ReadyAsync(), three.ReadyAsync());
         await three.DisposeAsync();
 

@@ -52,11 +52,13 @@ public sealed class LogSpec : IDisposable
             Assert.Equal(i, await counter.ProposeAsync(new Add(1)));
         }
 
+        await _lines.FirstAsync(l => l["EventId"] == ObserverFailed);
         await host.StopAsync();
         Assert.Single(_lines.OfRaftActors, l => l["EventId"] == ObserverFailed);
 
         // The journal tells what it has found, so it must have something.
         using IHost again = await StartWatchedAsync();
+        await _lines.FirstAsync(l => l["EventId"] == JournalOpened);
         await again.StopAsync();
         Assert.Single(_lines.OfRaftActors, l => l["EventId"] == JournalOpened);
         Assert.All(_lines.OfRaftActors, MustHaveNumberAndNames);
@@ -121,19 +123,8 @@ public sealed class LogSpec : IDisposable
         public IEnumerable<Line> OfRaftActors =>
             _all.Where(l => l["LogSource"]?.Contains("raft", StringComparison.OrdinalIgnoreCase) == true);
 
-        public async Task<Line> FirstAsync(Func<Line, bool> isIt)
-        {
-            using CancellationTokenSource late = new(TimeSpan.FromSeconds(60));
-            while (true)
-            {
-                if (_all.FirstOrDefault(isIt) is { } line)
-                {
-                    return line;
-                }
-
-                await Task.Delay(20, late.Token);
-            }
-        }
+        public async Task<Line> FirstAsync(Func<Line, bool> isIt) =>
+            (await Poll.UntilAsync(() => Task.FromResult(All), all => all.Any(isIt), TimeSpan.FromSeconds(60))).First(isIt);
 
         public ILogger CreateLogger(string categoryName) => new Logger(_all);
 

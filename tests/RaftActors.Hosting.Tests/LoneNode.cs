@@ -49,11 +49,7 @@ internal sealed class LoneNode : IAsyncDisposable
         map?.Invoke(app);
         await app.StartAsync();
         LoneNode node = new(data, app);
-        while (!(await node.Stream(stream).GetStatusAsync()).IsReady)
-        {
-            await Task.Delay(20);
-        }
-
+        await Poll.UntilAsync(() => node.Stream(stream).GetStatusAsync(), s => s.IsReady);
         return node;
     }
 

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
+using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests;
 
@@ -70,7 +71,9 @@ public sealed class MetricsSpec
         using Activity request = new Activity("request").SetIdFormat(ActivityIdFormat.W3C).Start();
         await node.Counter("traced").ProposeAsync(new Add(1));
 
-        Activity proposal = Assert.Single(ended, a => a.TraceId == request.TraceId && a.OperationName == "raftactors.propose");
+        Predicate<Activity> isProposal = a => a.TraceId == request.TraceId && a.OperationName == "raftactors.propose";
+        await Poll.UntilAsync(() => ended.Any(isProposal.Invoke));
+        Activity proposal = Assert.Single(ended, isProposal);
         Assert.Equal(request.SpanId, proposal.ParentSpanId);
         Assert.Equal("traced", proposal.GetTagItem("raftactors.stream.name"));
     }

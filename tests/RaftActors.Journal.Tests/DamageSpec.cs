@@ -8,6 +8,9 @@ public sealed class DamageSpec : IDisposable
     private readonly TestFolder _origin = new();
     private readonly TestFolder _copy = new();
 
+    // The damage is made by hand, and the log is opened thousands of times.
+    private readonly FaultyFiles _unsynced = new() { SkipsSyncs = true };
+
     public void Dispose()
     {
         _origin.Dispose();
@@ -22,7 +25,7 @@ public sealed class DamageSpec : IDisposable
         {
             _origin.CopyTo(_copy);
             Overwrite(_copy, file, at, new byte[end - at]);
-            await using WriteAheadLog log = await _copy.OpenAsync();
+            await using WriteAheadLog log = await _copy.OpenAsync(_unsynced);
             if (at >= start + RecordFormat.EventLength(100))
             {
                 // Only the zeroes that fill up to the next record: nothing is missing.
@@ -81,7 +84,7 @@ public sealed class DamageSpec : IDisposable
             try
             {
                 List<string> report = [];
-                await using WriteAheadLog log = await _copy.OpenAsync(report: report);
+                await using WriteAheadLog log = await _copy.OpenAsync(_unsynced, report);
                 List<(long Number, string Text)> read = await TestFolder.ReadAsync(log, "a");
                 if (read.Count != 10)
                 {
@@ -107,7 +110,7 @@ public sealed class DamageSpec : IDisposable
     [Fact]
     public async Task Damage_in_the_middle_must_be_refused_and_a_repair_must_keep_what_stands_before()
     {
-        await using (WriteAheadLog log = await _origin.OpenAsync())
+        await using (WriteAheadLog log = await _origin.OpenAsync(_unsynced))
         {
             for (int n = 1; n <= 1500; n++)
             {

@@ -15,6 +15,9 @@ internal sealed class FaultyFiles : IFileSystem
 
     public bool FailDirectorySync { get; set; }
 
+    /// <summary>Syncs succeed without waiting for the disk. The log cannot tell, and does all that it does with real ones.</summary>
+    public bool SkipsSyncs { get; init; }
+
     /// <summary>Files whose name ends so are neither renamed nor deleted.</summary>
     public string? Stuck { get; set; }
 
@@ -75,7 +78,10 @@ internal sealed class FaultyFiles : IFileSystem
             throw new StorageException("Sync of the directory", path, Error);
         }
 
-        _real.SyncDirectory(path);
+        if (!SkipsSyncs)
+        {
+            _real.SyncDirectory(path);
+        }
     }
 
     public IDisposable? TryLock(string path) => _real.TryLock(path);
@@ -116,7 +122,10 @@ internal sealed class FaultyFiles : IFileSystem
                 throw new StorageException("Sync", _path, faults.Error);
             }
 
-            real.Sync(metadata);
+            if (!faults.SkipsSyncs)
+            {
+                real.Sync(metadata);
+            }
         }
 
         public void Allocate(long length) => real.Allocate(length);

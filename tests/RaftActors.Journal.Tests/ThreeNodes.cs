@@ -38,11 +38,7 @@ internal sealed class ThreeNodes(Func<int, Config> plugins) : IAsyncDisposable
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
-        foreach ((ActorSystem system, _) in _running)
-        {
-            await system.Terminate();
-        }
-
+        await Task.WhenAll(_running.Select(n => n.System.Terminate()));
         _running.Clear();
     }
 
@@ -64,6 +60,9 @@ internal sealed class ThreeNodes(Func<int, Config> plugins) : IAsyncDisposable
 
                 # The leader stays, however busy the machine and the journal are.
                 raft-actors.stream-defaults { election-timeout-min = 5s, election-timeout-max = 10s, client-timeout = 60s }
+
+                # All nodes stop together, so the leader would wait for a successor in vain.
+                raft-actors.stream-defaults.stop-timeout = 200ms
                 """).WithFallback(plugins((int)member.Id.Value));
             ActorSystem system = ActorSystem.Create("tests", config);
             RaftStream stream = await RaftStreams.Get(system).StartStreamAsync(new StreamDefinition

@@ -20,7 +20,7 @@ public sealed class BenchCommandSpec : IDisposable
     {
         // Not even root can make a folder there.
         (int code, _, string errors) = await Run.ToEndAsync(
-            "bench-node", "--id", "0", "--data", "/sys/bench-node", "--ports", FreePort.Next(1000).ToString(System.Globalization.CultureInfo.InvariantCulture));
+            "bench-node", "--id", "0", "--data", "/sys/bench-node", "--ports", BenchPort());
 
         Assert.Equal(ExitCode.Storage, code);
         Assert.Contains("/sys/bench-node", errors, StringComparison.Ordinal);
@@ -208,7 +208,7 @@ public sealed class BenchCommandSpec : IDisposable
         Assert.Equal(ExitCode.Usage, code);
         Assert.Contains("--postgresql", errors, StringComparison.Ordinal);
 
-        (code, _, errors) = await Run.ToEndAsync("bench-node", "--id", "0", "--data", Path.Combine(_folder.Path, "0"), "--ports", "12001", "--journal", "postgresql", "--postgresql", "Host=127.0.0.1;Port=1;Username=raft");
+        (code, _, errors) = await Run.ToEndAsync("bench-node", "--id", "0", "--data", Path.Combine(_folder.Path, "0"), "--ports", BenchPort(), "--journal", "postgresql", "--postgresql", "Host=127.0.0.1;Port=1;Username=raft");
         Assert.Equal(ExitCode.Storage, code);
         Assert.Contains("The PostgreSQL server of --postgresql cannot be used", errors, StringComparison.Ordinal);
         Assert.DoesNotContain("   at ", errors, StringComparison.Ordinal);
@@ -220,7 +220,7 @@ public sealed class BenchCommandSpec : IDisposable
     [InlineData("pre-vote", "maybe")]
     public async Task A_setting_that_does_not_exist_or_cannot_be_is_named(string key, string value)
     {
-        (int code, _, string errors) = await Run.ToEndAsync("bench-node", "--id", "0", "--data", Path.Combine(_folder.Path, "0"), "--ports", "12001", "--set", $"{key}={value}");
+        (int code, _, string errors) = await Run.ToEndAsync("bench-node", "--id", "0", "--data", Path.Combine(_folder.Path, "0"), "--ports", BenchPort(), "--set", $"{key}={value}");
 
         Assert.Equal(ExitCode.Configuration, code);
         Assert.Contains($"raft-actors.stream-defaults.{key}", errors, StringComparison.Ordinal);
@@ -239,6 +239,8 @@ public sealed class BenchCommandSpec : IDisposable
     [InlineData("--set", "=on")]
     [InlineData("--set", "}=on")]
     public Task What_makes_no_sense_is_a_usage_error_that_names_the_option(string option, string value) => Run.MustBeUsageErrorAsync("bench", option, value);
+
+    private static string BenchPort() => FreePort.Next(1000).ToString(System.Globalization.CultureInfo.InvariantCulture);
 
     private async Task<JsonElement[]> BenchAsync(int expected, params string[] options)
     {

@@ -226,6 +226,9 @@ public sealed class BootstrapSpec : IDisposable
 
             # The leader stays, however busy the machine is.
             raft-actors.stream-defaults { election-timeout-min = 5s, election-timeout-max = 10s, client-timeout = 30s }
+
+            # All nodes stop together, so the leader would wait for a successor in vain.
+            raft-actors.stream-defaults.stop-timeout = 200ms
             """).WithFallback(storage);
         return _systems[node] = ActorSystem.Create("bootstrap", config);
     }

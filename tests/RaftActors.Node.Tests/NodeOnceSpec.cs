@@ -53,6 +53,9 @@ public sealed class NodeOnceSpec : IDisposable
         Run[] nodes = [.. Enumerable.Range(1, 3).Select(id => new Run("node", "--config", Write(id, ports)))];
         try
         {
+            // The leader has an election timeout for the transfer, which is too short for a follower that is still starting.
+            await Task.WhenAll(nodes.Select((node, i) =>
+                node.UntilAsync(async () => (await Run.StatusAsync(ports[i]))?.GetProperty("ready").GetBoolean() == true)));
             JsonElement status = default;
             await nodes[0].UntilAsync(
                 async () => (status = await Run.StatusAsync(ports[0]) ?? default).ValueKind == JsonValueKind.Object

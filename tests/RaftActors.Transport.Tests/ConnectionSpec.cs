@@ -79,13 +79,16 @@ public sealed class ConnectionSpec
 
         // The peer reads nothing: the system's buffers fill up, then ours.
         int taken = 0;
+        long waiting = 0;
         while (connection.Write(frame))
         {
             taken++;
-            Assert.InRange(connection.WaitingBytes, 0, Bound);
+            waiting = connection.WaitingBytes;
+            Assert.InRange(waiting, 0, Bound);
         }
 
-        Assert.InRange(connection.WaitingBytes, Bound - frame.Length, Bound);
+        // As it was before the refusal: the system may enlarge its buffers and take more at any time.
+        Assert.InRange(waiting, Bound - frame.Length, Bound);
         byte[] buffer = new byte[64 * 1024];
         for (long left = taken * (4L + frame.Length); left > 0;)
         {

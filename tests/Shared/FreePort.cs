@@ -11,18 +11,25 @@ internal static class FreePort
     private const int First = 10_000;
     private const int Count = 21_000;
 
+    private static readonly HashSet<int> Given = [];
+
     // Processes that run side by side begin at different places.
     private static int _next = Random.Shared.Next(Count);
 
-    /// <param name="distances">The ports so far above it are free too.</param>
+    /// <param name="distances">The ports so far above it are free too, and are not given to another test.</param>
     public static int Next(params int[] distances)
     {
-        for (int attempt = 0; attempt < Count; attempt++)
+        lock (Given)
         {
-            int port = First + (int)((uint)Interlocked.Increment(ref _next) % Count);
-            if (IsFree(port) && Array.TrueForAll(distances, distance => IsFree(port + distance)))
+            for (int attempt = 0; attempt < Count; attempt++)
             {
-                return port;
+                _next = (_next + 1) % Count;
+                int[] ports = [First + _next, .. distances.Select(distance => First + _next + distance)];
+                if (!Given.Overlaps(ports) && Array.TrueForAll(ports, IsFree))
+                {
+                    Given.UnionWith(ports);
+                    return ports[0];
+                }
             }
         }
 

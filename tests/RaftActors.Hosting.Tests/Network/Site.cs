@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
@@ -31,14 +32,8 @@ internal sealed class Site(int nodes = 1) : IAsyncDisposable
     public static string BehindNat() =>
         $"akka.remote.dot-netty.tcp {{ public-port = {FreePort.Next()}, dns-use-ipv6 = on, enforce-ip-family = on }}\n";
 
-    public static async Task UntilAsync(Func<Task<bool>> condition)
-    {
-        using CancellationTokenSource late = new(Long);
-        while (!await condition())
-        {
-            await Task.Delay(20, late.Token);
-        }
-    }
+    public static Task UntilAsync(Func<Task<bool>> condition, [CallerArgumentExpression(nameof(condition))] string what = "") =>
+        Poll.UntilAsync(condition, Long, what);
 
     /// <summary>The index of the leader, once all nodes agree on it.</summary>
     public static async Task<int> LeaderAsync(params ActorSystem[] systems)
@@ -57,7 +52,7 @@ internal sealed class Site(int nodes = 1) : IAsyncDisposable
 
     public string AddressOf(int node) => $"localhost:{Ports[node - 1]}";
 
-    public Task LoggedAsync(string text) => UntilAsync(() => Task.FromResult(HasLogged(text)));
+    public Task LoggedAsync(string text) => UntilAsync(() => Task.FromResult(HasLogged(text)), text);
 
     public bool HasLogged(string text) => Log.Any(e => $"{e.Message}".Contains(text, StringComparison.Ordinal));
 

@@ -31,8 +31,10 @@ public sealed class SessionTableProperties
                 Assert.True(verdict.Decision != SessionDecision.Duplicate || verdict.Result!.IsForgotten || verdict.Result.Result.Span.SequenceEqual(history[(int)first - 1].Result));
             }
 
-            Assert.Equal(plain.Open.Order(), Enumerable.Range(1, history.Count).Select(id => (ulong)id).Where(table.IsOpen));
+            Assert.True(plain.Open.Count() == table.Count && plain.Open.All(table.IsOpen), $"other sessions are open after entry {i + 1}");
         }
+
+        Assert.Equal(plain.Open.Order(), Enumerable.Range(1, history.Count).Select(id => (ulong)id).Where(table.IsOpen));
     });
 
     [Fact] // Members hand entries to the state machine in groups of different sizes, and begin from snapshots at different places.

@@ -44,6 +44,7 @@ public sealed class AdministrationSpec
         Assert.Equal(
             PauseOutcome.UnknownPeer, Assert.IsType<ReplicationNotPaused>(
                 await stream.PauseReplicationAsync(new NodeId(99), default)).Outcome);
+        Assert.IsType<ReplicationPaused>(await stream.PauseReplicationAsync(other, TimeSpan.Zero));
         Assert.Equal(other, Assert.IsType<LeadershipTransferred>(await stream.TransferLeadershipAsync(other, Wait)).Leader);
     }
 

@@ -48,7 +48,7 @@ public sealed class ThreeNodeSpec
     [Fact]
     public async Task Stream_must_survive_the_loss_and_return_of_its_leader()
     {
-        await using TestCluster cluster = await TestCluster.StartRemotingAsync(brief: true);
+        await using TestCluster cluster = await TestCluster.StartRemotingAsync();
         TestNode old = await cluster.Leader();
         for (int i = 0; i < 50; i++)
         {

@@ -13,7 +13,8 @@ public sealed class TwoClustersSpec
 {
     private static readonly Config InMemory = ConfigurationFactory.ParseString(
         "akka.persistence.journal.plugin = akka.persistence.journal.inmem");
-    private static readonly Config Brief = ConfigurationFactory.ParseString("election-timeout-min = 1s, election-timeout-max = 2s");
+    private static readonly Config Brief = ConfigurationFactory.ParseString(
+        "election-timeout-min = 1s, election-timeout-max = 2s, stop-timeout = 200ms");
 
     [Fact]
     public async Task New_cluster_at_the_address_of_a_lost_member_must_go_its_own_way()

@@ -290,8 +290,9 @@ public sealed class PooledProposalSpec
     [Fact]
     public async Task A_proposal_that_cannot_be_is_refused_at_once()
     {
-        await using TestCluster cluster = await TestCluster.StartInMemoryAsync();
-        TestNode leader = await cluster.Leader();
+        NodeId self = new(1);
+        await using TestNode leader = await TestNode.StartAsync(
+            TestConfig.NewStream(), self, [new Member(self, MemberKind.Voter, "localhost:1")], Akka.Configuration.Config.Empty);
         ProposalAnswer answer = await leader.Stream.ProposeValueAsync(new byte[1], new ProposeOptions { Timeout = TimeSpan.Zero });
         Assert.Equal(RefusalCode.Invalid, Assert.IsType<ProposalRefused>(answer).Code);
         ProposalOutcome outcome = await leader.Stream.ProposeOutcomeAsync(new byte[1], new ProposeOptions { Timeout = TimeSpan.Zero });

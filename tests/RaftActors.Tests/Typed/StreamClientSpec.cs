@@ -16,6 +16,7 @@ public sealed class StreamClientSpec : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
+        // The first leader starts last, so that its first vote requests find the others listening.
         foreach (Member member in _members)
         {
             int port = int.Parse(member.Address.Split(':')[1], System.Globalization.CultureInfo.InvariantCulture);
@@ -25,12 +26,18 @@ public sealed class StreamClientSpec : IAsyncLifetime
                 Id = _stream,
                 NodeId = member.Id,
                 Members = [.. _members],
+                FirstLeader = _members[^1].Id,
                 StateMachine = TypedStreams.StateMachineOf(node, () => new Accounts()),
             });
         }
     }
 
-    public Task DisposeAsync() => Task.WhenAll(_nodes.Values.Append(_elsewhere).Select(s => s.Terminate()));
+    public async Task DisposeAsync()
+    {
+        // A leader that stops together with its followers would wait for a successor.
+        await Task.WhenAll(_nodes.Values.Select(node => RaftStreams.Get(node).GetStream(_stream).StepDownAsync()));
+        await Task.WhenAll(_nodes.Values.Append(_elsewhere).Select(s => s.Terminate()));
+    }
 
     [Fact]
     public async Task Sender_must_get_results_refusals_and_answers()
@@ -67,7 +74,7 @@ public sealed class StreamClientSpec : IAsyncLifetime
 
         // A session is named by the entry that opened it, and there are few.
         RaftStream stream = RaftStreams.Get(_nodes[_members[0].Id]).GetStream(_stream);
-        ulong last = (ulong)(await stream.GetStatusAsync()).LastEntry.Index.Value;
+        ulong last = (ulong)Assert.IsType<ReadCompleted>(await stream.ReadBarrierAsync()).AppliedIndex.Value;
         for (ulong session = 1; session <= last; session++)
         {
             await stream.Ref.Ask<ProposalAnswer>(new CloseSession(session));
@@ -86,7 +93,7 @@ public sealed class StreamClientSpec : IAsyncLifetime
         Task<long>[] deposits = [.. Enumerable.Range(0, 2000).Select(_ => bank.Ask<long>(new Deposit("carl", 1)))];
         await Task.WhenAny(deposits);
         RaftStream stream = RaftStreams.Get(_nodes[_members[0].Id]).GetStream(_stream);
-        NodeId leader = (await stream.GetStatusAsync()).Leader;
+        NodeId leader = (await Poll.UntilAsync(() => stream.GetStatusAsync(), s => !s.Leader.IsNone)).Leader;
         Assert.True(_nodes.Remove(leader, out ActorSystem? gone), $"leader {leader}");
         await gone.Terminate();
 
@@ -96,20 +103,20 @@ public sealed class StreamClientSpec : IAsyncLifetime
     [Fact]
     public async Task Sender_must_be_told_at_once_when_too_much_is_open_and_in_time_when_nobody_answers()
     {
-        IActorRef bank = Client(options => options with
-        {
-            Members = [$"127.0.0.1:{FreePort.Next()}"],
-            MaxOpen = 2,
-            Timeout = TimeSpan.FromSeconds(1),
-        });
-        Task<long>[] open = [bank.Ask<long>(new Deposit("dora", 1)), bank.Ask<long>(new StreamQuery(new BalanceOf("dora")))];
-        ProposalFailedException busy = await Assert.ThrowsAsync<ProposalFailedException>(() => bank.Ask<long>(new Deposit("dora", 1)));
+        string nobody = $"127.0.0.1:{FreePort.Next()}";
+        IActorRef full = Client(options => options with { Members = [nobody], MaxOpen = 2 });
+        Task<long>[] open = Open(full);
+        ProposalFailedException busy = await Assert.ThrowsAsync<ProposalFailedException>(() => full.Ask<long>(new Deposit("dora", 1)));
         Assert.IsType<Overloaded>(busy.Answer);
         Assert.DoesNotContain(open, o => o.IsCompleted);
 
+        open = Open(Client(options => options with { Members = [nobody], Timeout = TimeSpan.FromMilliseconds(300) }));
         ProposalFailedException late = await Assert.ThrowsAsync<ProposalFailedException>(() => open[0]);
         Assert.True(late.IsCertainlyNotApplied, late.Message);
         await Assert.ThrowsAsync<QueryFailedException>(() => open[1]);
+
+        static Task<long>[] Open(IActorRef bank) =>
+            [bank.Ask<long>(new Deposit("dora", 1)), bank.Ask<long>(new StreamQuery(new BalanceOf("dora")))];
     }
 
     [Fact]

@@ -102,7 +102,7 @@ public sealed class TypedStreamSpec : IAsyncLifetime
         })));
 
         Assert.All(unaccounted, difference => Assert.Equal(0, difference));
-        Assert.Equal(0, _bank.Stream.Link.Gate.OpenRequests);
+        await Poll.UntilAsync(() => _bank.Stream.Link.Gate.OpenRequests == 0);
     }
 
     [Fact]
