@@ -16,10 +16,10 @@ internal static class NodeConfiguration
     ];
 
     /// <exception cref="RaftConfigurationException">A key is unknown, or a value has the wrong form.</exception>
-    public static void Bind(IConfiguration section, RaftNodeOptions options)
+    public static void Bind(IConfiguration section, object options)
     {
         // The binder passes over these, which would leave TLS or rights off.
-        if (section.GetChildren().FirstOrDefault(c => c.Key.Equals(nameof(options.Tls), StringComparison.OrdinalIgnoreCase)) is { } tls)
+        if (section.GetChildren().FirstOrDefault(c => c.Key.Equals("Tls", StringComparison.OrdinalIgnoreCase)) is { } tls)
         {
             if (!tls.GetChildren().Any())
             {

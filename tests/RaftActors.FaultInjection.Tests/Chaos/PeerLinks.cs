@@ -1,8 +1,6 @@
 using System.Collections.Concurrent;
-using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
-using KvServer.Client.Processes;
 
 namespace RaftActors.FaultInjection.Tests.Chaos;
 
@@ -10,7 +8,7 @@ namespace RaftActors.FaultInjection.Tests.Chaos;
 /// Stands before the peer ports of a cluster's nodes and carries what they say. What one says to another can be held back while the
 /// answers pass, as when a firewall or a cable fails in one direction; it arrives late, in order, when the link is healed.
 /// </summary>
-internal sealed class PeerLinks : IAsyncDisposable
+internal sealed partial class PeerLinks : IAsyncDisposable
 {
     private const int BufferSize = 16 << 10;
 
@@ -23,34 +21,7 @@ internal sealed class PeerLinks : IAsyncDisposable
     private readonly CancellationTokenSource _end = new();
     private readonly List<TcpListener> _listeners = [];
 
-    private PeerLinks(Dictionary<int, (int Public, int Own)> ports) => _ports = ports;
-
-    /// <summary>
-    /// Gives the nodes ports of their own behind those of the cluster file. Before their first start; each needs a configuration file of
-    /// its own.
-    /// </summary>
-    public static PeerLinks Prepare(TestCluster cluster)
-    {
-        IReadOnlyList<int> nodes = cluster.Nodes.NodeIds;
-        int[] taken = [.. nodes.Select(cluster.PeerPortOf), .. nodes.Select(n => cluster.Nodes.EndpointOf(n).Port)];
-        int[] free = [.. KvCluster.FreePorts(taken.Length + nodes.Count).Except(taken)];
-        PeerLinks links = new(nodes.Select((node, i) => (node, i)).ToDictionary(n => n.node, n => (cluster.PeerPortOf(n.node), free[n.i])));
-        foreach ((int node, (int open, int own)) in links._ports)
-        {
-            File.AppendAllText(Path.Combine(cluster.Folder, $"node{node}.conf"), string.Create(CultureInfo.InvariantCulture, $$"""
-
-                akka.remote.enabled-transports = ["raft-actors.transport.tcp"]
-                raft-actors.transport.tcp {
-                  transport-class = "RaftActors.Transport.TcpTransport, RaftActors.Transport"
-                  hostname = "127.0.0.1"
-                  port = {{own}}
-                  public-port = {{open}}
-                }
-                """));
-        }
-
-        return links;
-    }
+    public PeerLinks(Dictionary<int, (int Public, int Own)> ports) => _ports = ports;
 
     /// <summary>Connects the nodes. After their first start, at which each looks whether its port of the cluster file is free.</summary>
     public void Open()

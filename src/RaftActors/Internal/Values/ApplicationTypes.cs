@@ -68,7 +68,7 @@ internal static class ApplicationTypes
     };
 
     private static bool IsApplication(AssemblyName name) => !IsFramework(name) && name.Name is not ("RaftActors" or "RaftActors.Dcf"
-        or "RaftActors.Hosting" or "RaftActors.Journal" or "RaftActors.TestKit" or "RaftActors.Transport");
+        or "RaftActors.Coordination" or "RaftActors.Hosting" or "RaftActors.Journal" or "RaftActors.TestKit" or "RaftActors.Transport");
 
     private static Assembly[] Closure(Assembly root)
     {

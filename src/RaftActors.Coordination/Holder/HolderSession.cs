@@ -1,0 +1,408 @@
+using Akka.Coordination;
+using RaftActors.Coordination.Table;
+
+namespace RaftActors.Coordination.Holder;
+
+/// <summary>All locks of one node, without IO or a clock. It is not thread-safe.</summary>
+/// <remarks>
+/// One request is in flight at a time. It renews the session and carries the releases and acquisitions that have accumulated.
+/// <list type="bullet">
+/// <item>A request extends the validity from when it was <em>sent</em>. Every method first checks whether the validity has ended.</item>
+/// <item>A name is never both held and queued for release.</item>
+/// <item>Only what its holder has released is released. After a loss the session is left to expire, and a new one begins.</item>
+/// </list>
+/// </remarks>
+internal sealed class HolderSession(string owner, LeaseTimings timings, int maxLocks = LockLimits.LocksPerNode)
+{
+    // Well below Akka.Remote's default frame size.
+    private const int MaxRequestBytes = 48 << 10;
+    private const int MaxNamesPerRequest = 1000;
+
+    private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RepeatLossEvery = TimeSpan.FromSeconds(1);
+
+    private readonly Dictionary<string, Claim> _held = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, List<Claim>> _waiting = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, PendingRelease> _releases = new(StringComparer.Ordinal);
+    private readonly Dictionary<Claim, LeaseException> _repeated = [];
+    private List<Loss> _losses = [];
+    private Guid _id = Guid.NewGuid();
+    private long _sequence;
+    private int _waitingCount;
+    private bool _hasDueClaims;
+    private bool _isClosed;
+    private InFlight? _inFlight;
+    private string? _lastFailure;
+    private TimeSpan _validUntil;
+    private TimeSpan _renewAt;
+    private TimeSpan _retryAt;
+    private TimeSpan _repeatAt;
+    private TimeSpan _scanAt = TimeSpan.MaxValue;
+
+    /// <summary>The voters keep no lock for this session, as far as it knows.</summary>
+    public bool IsEmpty => _held.Count == 0 && _releases.Count == 0;
+
+    /// <summary>When <see cref="NextRequest"/> must be called again if nothing else happens.</summary>
+    public TimeSpan WakeAt
+    {
+        get
+        {
+            TimeSpan send = _inFlight is { } sent ? sent.At + timings.AnswerLimit
+                : _hasDueClaims || _releases.Count > 0 ? _retryAt
+                : _held.Count > 0 ? Max(_renewAt, _retryAt)
+                : TimeSpan.MaxValue;
+            TimeSpan expiry = _held.Count > 0 ? _validUntil : TimeSpan.MaxValue;
+            return Min(Min(send, expiry), Min(_scanAt, _repeated.Count > 0 ? _repeatAt : TimeSpan.MaxValue));
+        }
+    }
+
+    public void Acquire(Claim claim, TimeSpan now)
+    {
+        Advance(now);
+        string? refusal = _isClosed ? "the actor system is shutting down"
+            : _held.Count + _waitingCount >= maxLocks ? $"this node already holds or waits for {maxLocks} locks, which is the limit"
+            : null;
+        if (refusal is not null)
+        {
+            claim.State = ClaimState.Ended;
+            claim.Outcome.SetException(NotAcquired(claim, refusal));
+            return;
+        }
+
+        claim.Begin(now);
+        if (!_waiting.TryGetValue(claim.Name, out List<Claim>? claims))
+        {
+            _waiting[claim.Name] = claims = [];
+        }
+
+        claims.Add(claim);
+        _waitingCount++;
+        Examine(claim, now);
+    }
+
+    /// <summary>Ends a claim in any state. A waiting one ends with false.</summary>
+    /// <returns>True when the voters have confirmed it or there is nothing to release, false when the session was lost first.</returns>
+    public Task<bool> Release(Claim claim, TimeSpan now)
+    {
+        Advance(now);
+        _repeated.Remove(claim);
+        if (claim.State == ClaimState.Waiting)
+        {
+            Withdraw(claim);
+            claim.Outcome.SetResult(false);
+        }
+        else if (claim.State != ClaimState.Ended)
+        {
+            claim.State = ClaimState.Ended;
+            _held.Remove(claim.Name);
+            QueueRelease(claim.Name);
+            foreach (Claim next in _waiting.GetValueOrDefault(claim.Name) ?? [])
+            {
+                (next.NextTry, _hasDueClaims) = (now, true);
+            }
+        }
+
+        return _releases.TryGetValue(claim.Name, out PendingRelease? release) ? release.Confirmed.Task : Task.FromResult(true);
+    }
+
+    public ClaimState StateOf(Claim claim, TimeSpan now)
+    {
+        Advance(now);
+        return claim.State;
+    }
+
+    public long? TokenOf(string name, TimeSpan now)
+    {
+        Advance(now);
+        return _held.GetValueOrDefault(name) is { State: ClaimState.Held } claim ? claim.Token : null;
+    }
+
+    /// <summary>Refuses all waiting and later claims, and tells the holders to stop. Their releases are still sent.</summary>
+    public void Close(TimeSpan now)
+    {
+        Advance(now);
+        _isClosed = true;
+        _repeated.Clear();
+        foreach (Claim claim in _waiting.Values.SelectMany(claims => claims).ToArray())
+        {
+            Fail(claim, NotAcquired(claim, "the actor system is shutting down"));
+        }
+
+        EndHolds(ClaimState.Revoked, "the actor system is shutting down.");
+    }
+
+    /// <summary>The callbacks that are due. The caller runs them.</summary>
+    public List<Loss> TakeLosses()
+    {
+        List<Loss> losses = _losses;
+        _losses = [];
+        return losses;
+    }
+
+    /// <summary>What to send now, if anything. Its outcome goes to <see cref="Answered"/> or <see cref="Failed"/>.</summary>
+    public LockCommand.Renew? NextRequest(TimeSpan now)
+    {
+        Advance(now);
+        if (_inFlight is not null || now < _retryAt)
+        {
+            return null;
+        }
+
+        (int names, int bytes) = (0, 0);
+        string[] releases = [.. _releases.Keys.TakeWhile(Fits)];
+        Claim[] claims = _hasDueClaims ? [.. DueClaims(now).TakeWhile(claim => Fits(claim.Name))] : [];
+        _hasDueClaims = false;
+        if (releases.Length == 0 && claims.Length == 0 && (_held.Count == 0 || now < _renewAt))
+        {
+            return null;
+        }
+
+        Array.ForEach(releases, name => _releases[name].IsSent = true);
+        Array.ForEach(claims, claim => claim.MayBeGranted = true);
+        LockCommand.Renew request = new(
+            _id, ++_sequence, timings.Timeout, HoldsNothing: _held.Count == 0, owner, releases, [.. claims.Select(c => c.Name)]);
+        _inFlight = new InFlight(request, claims, now);
+        return request;
+
+        bool Fits(string name) => ++names <= MaxNamesPerRequest && (bytes += LockFormat.Utf8.GetByteCount(name) + 2) <= MaxRequestBytes;
+    }
+
+    public void Answered(LockCommand.Renew request, RenewResult result, TimeSpan now)
+    {
+        Advance(now);
+        if (_inFlight is not { } sent || !ReferenceEquals(sent.Request, request))
+        {
+            return;
+        }
+
+        (_inFlight, _lastFailure, _scanAt) = (null, null, now);
+        switch (result.Status)
+        {
+            case RenewStatus.Renewed when result.Tokens.Count == sent.Claims.Length:
+                Renewed(sent, result.Tokens, now);
+                break;
+            case RenewStatus.UnknownSession:
+                LoseSession("the voters no longer know this node's session.", now);
+                break;
+            case RenewStatus.TooManySessions:
+                string full = $"the lock stream already serves {LockLimits.Sessions} nodes, which is the limit";
+                foreach (Claim claim in sent.Claims.Where(c => c.State == ClaimState.Waiting))
+                {
+                    Fail(claim, NotAcquired(claim, full));
+                }
+
+                // The session does not exist, so it has nothing to release.
+                EndReleases(confirmed: true);
+                break;
+            default:
+                Retry($"the voters answered {result.Status}", now);
+                break;
+        }
+    }
+
+    public void Failed(LockCommand.Renew request, string reason, TimeSpan now)
+    {
+        Advance(now);
+        if (ReferenceEquals(_inFlight?.Request, request))
+        {
+            Retry(reason, now);
+        }
+    }
+
+    private void Advance(TimeSpan now)
+    {
+        if (_held.Count > 0 && now >= _validUntil)
+        {
+            string cause = _lastFailure ?? "this process was paused, or the voters did not answer";
+            LoseSession($"the session could not be renewed for {timings.Validity.TotalSeconds:0.#} s ({cause}).", now);
+        }
+
+        if (_inFlight is { } sent && now >= sent.At + timings.AnswerLimit)
+        {
+            Retry("the voters did not answer in time", now);
+        }
+
+        if (now >= _scanAt)
+        {
+            _scanAt = TimeSpan.MaxValue;
+            foreach (Claim claim in _waiting.Values.SelectMany(claims => claims).ToArray())
+            {
+                Examine(claim, now);
+            }
+        }
+
+        if (_repeated.Count > 0 && now >= _repeatAt)
+        {
+            _repeatAt = now + RepeatLossEvery;
+            _losses.AddRange(_repeated.Select(lost => new Loss([lost.Key], lost.Value, IsNews: false)));
+        }
+    }
+
+    /// <summary>Ends a waiting claim if it can be decided here, and otherwise plans its next step.</summary>
+    private void Examine(Claim claim, TimeSpan now)
+    {
+        if (now >= claim.Deadline)
+        {
+            string cause = _lastFailure ?? "the voters did not answer";
+            Fail(claim, new LeaseTimeoutException($"'{claim.Name}' was not acquired within the operation timeout: {cause}"));
+            return;
+        }
+
+        if (now >= claim.NextTry && _held.ContainsKey(claim.Name))
+        {
+            Refuse(claim, now);
+        }
+
+        if (claim.State == ClaimState.Waiting)
+        {
+            _hasDueClaims |= now >= claim.NextTry;
+            _scanAt = Min(_scanAt, now >= claim.NextTry ? claim.Deadline : Min(claim.NextTry, claim.Deadline));
+        }
+    }
+
+    private IEnumerable<Claim> DueClaims(TimeSpan now) => _waiting
+        .Where(name => !_held.ContainsKey(name.Key))
+        .Select(name => name.Value.Find(claim => claim.NextTry <= now))
+        .OfType<Claim>();
+
+    private void Renewed(InFlight sent, IReadOnlyList<long> tokens, TimeSpan now)
+    {
+        (_validUntil, _renewAt) = (sent.At + timings.Validity, sent.At + timings.RenewEvery);
+        foreach (string name in sent.Request.Releases)
+        {
+            if (_releases[name] is { IsSent: true } release)
+            {
+                _releases.Remove(name);
+                release.Confirmed.SetResult(true);
+            }
+        }
+
+        foreach ((Claim claim, long token) in sent.Claims.Zip(tokens).Where(answer => answer.First.State == ClaimState.Waiting))
+        {
+            if (token == RenewResult.Taken)
+            {
+                Array.ForEach([.. _waiting[claim.Name].Where(other => other.NextTry <= sent.At)], other => Refuse(other, now));
+            }
+            else if (token == RenewResult.TableFull)
+            {
+                claim.MayBeGranted = false;
+                Fail(claim, NotAcquired(claim, $"the lock stream already has {LockLimits.Locks} locks, which is the limit"));
+            }
+            else if (!_releases.ContainsKey(claim.Name))
+            {
+                claim.MayBeGranted = false;
+                Withdraw(claim);
+                (claim.State, claim.Token) = (ClaimState.Held, token);
+                _held.Add(claim.Name, claim);
+                claim.Outcome.SetResult(true);
+            }
+        }
+    }
+
+    private void Refuse(Claim claim, TimeSpan now)
+    {
+        claim.MayBeGranted = false;
+        if (now >= claim.WaitUntil)
+        {
+            Withdraw(claim);
+            claim.Outcome.SetResult(false);
+            return;
+        }
+
+        claim.Backoff = Min(Max(claim.Backoff * 2, MinBackoff), MaxBackoff);
+        claim.NextTry = Min(now + claim.Backoff, claim.WaitUntil);
+    }
+
+    private void Fail(Claim claim, LeaseException error)
+    {
+        Withdraw(claim);
+        claim.Outcome.SetException(error);
+    }
+
+    private void Withdraw(Claim claim)
+    {
+        claim.State = ClaimState.Ended;
+        List<Claim> claims = _waiting[claim.Name];
+        claims.Remove(claim);
+        _waitingCount--;
+        if (claims.Count == 0)
+        {
+            _waiting.Remove(claim.Name);
+        }
+
+        // Otherwise this session would keep renewing a lock that nobody here knows about.
+        if (claim.MayBeGranted && !_held.ContainsKey(claim.Name))
+        {
+            QueueRelease(claim.Name);
+        }
+    }
+
+    private void QueueRelease(string name)
+    {
+        _releases.TryAdd(name, new PendingRelease());
+
+        // A request in flight may acquire the name again after releasing it.
+        _releases[name].IsSent = false;
+    }
+
+    private void Retry(string reason, TimeSpan now) => (_inFlight, _lastFailure, _retryAt, _scanAt) = (null, reason, now + RetryAfter, now);
+
+    private void LoseSession(string reason, TimeSpan now)
+    {
+        EndHolds(ClaimState.Ended, reason);
+        _held.Clear();
+        EndReleases(confirmed: false);
+        (_id, _inFlight, _scanAt, _repeatAt) = (Guid.NewGuid(), null, now, now + RepeatLossEvery);
+    }
+
+    private void EndHolds(ClaimState state, string reason)
+    {
+        Claim[] untold = [.. _held.Values.Where(claim => claim.State == ClaimState.Held)];
+        foreach (Claim claim in _held.Values)
+        {
+            claim.State = state;
+        }
+
+        if (untold.Length > 0)
+        {
+            LeaseException error = new(reason);
+            _losses.Add(new Loss(untold, error, IsNews: !_isClosed));
+            foreach (Claim claim in untold.Where(claim => claim.RepeatsLoss && !_isClosed))
+            {
+                _repeated.Add(claim, error);
+            }
+        }
+    }
+
+    private void EndReleases(bool confirmed)
+    {
+        foreach (PendingRelease release in _releases.Values)
+        {
+            release.Confirmed.SetResult(confirmed);
+        }
+
+        _releases.Clear();
+    }
+
+    private static LeaseException NotAcquired(Claim claim, string reason) => new($"'{claim.Name}' was not acquired: {reason}.");
+
+    private static TimeSpan Min(TimeSpan a, TimeSpan b) => a < b ? a : b;
+
+    private static TimeSpan Max(TimeSpan a, TimeSpan b) => a > b ? a : b;
+
+    /// <param name="Claims">Whose callbacks are due.</param>
+    /// <param name="Reason">What the callbacks get.</param>
+    /// <param name="IsNews">False for a repetition and for a shutdown, which are not logged.</param>
+    public sealed record Loss(IReadOnlyList<Claim> Claims, LeaseException Reason, bool IsNews);
+
+    private sealed record InFlight(LockCommand.Renew Request, Claim[] Claims, TimeSpan At);
+
+    private sealed class PendingRelease
+    {
+        public TaskCompletionSource<bool> Confirmed { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public bool IsSent { get; set; }
+    }
+}

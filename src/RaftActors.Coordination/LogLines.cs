@@ -1,0 +1,23 @@
+using Akka.Event;
+using RaftActors.Logs;
+
+namespace RaftActors.Coordination;
+
+/// <summary>Every line that leases and locks log. Their numbers are 660 to 689.</summary>
+internal static class LogLines
+{
+    public static void LocksLost(ILoggingAdapter log, int count, string reason) =>
+        log.Event(660).Warning("This node has lost {Count} lease(s) and lock(s): {Reason}", count, reason);
+
+    public static void SessionExpired(ILoggingAdapter log, string owner, int count) =>
+        log.Event(661).Warning("{Owner} has stopped renewing its session. Its {Count} lease(s) and lock(s) are free again.", owner, count);
+
+    public static void VotersUnavailable(ILoggingAdapter log, string reason) =>
+        log.Event(662).Warning("A request to the voters of the lock stream failed and is retried: {Reason}", reason);
+
+    public static void CallbackFailed(ILoggingAdapter log, Exception error, string name) =>
+        log.Event(663).Error(error, "The callback for the lost lease {Name} threw an exception.", name);
+
+    public static void ExpiryFailed(ILoggingAdapter log, string owner, string reason) =>
+        log.Event(664).Debug("The session of {Owner} could not be expired yet: {Reason}", owner, reason);
+}

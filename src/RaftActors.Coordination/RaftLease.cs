@@ -1,0 +1,130 @@
+using Akka.Actor;
+using Akka.Actor.Setup;
+using Akka.Coordination;
+using Akka.Hosting;
+using Akka.Hosting.Coordination;
+using RaftActors.Coordination.Holder;
+
+namespace RaftActors.Coordination;
+
+/// <summary>Akka's <see cref="Lease"/> on the lock stream. <c>WithRaftLease</c> configures it, and Akka creates the instances.</summary>
+/// <remarks>
+/// The owner's name is ignored, because a restarted node has the same one. The owner is this instance, within the session of its actor
+/// system.
+/// </remarks>
+public sealed class RaftLease : Lease
+{
+    // Akka starts a shard or singleton on its next node while the release by the previous one may still be on its way.
+    private static readonly TimeSpan HandoverWait = TimeSpan.FromMilliseconds(500);
+
+    private readonly Lock _gate = new();
+    private readonly RaftLocks _locks;
+    private readonly bool _isSingleton;
+    private readonly bool _isShard;
+    private Claim? _claim;
+
+    /// <summary>Called by <see cref="LeaseProvider"/>. Nothing is sent before the first <see cref="Acquire()"/>.</summary>
+    /// <param name="settings">The lease's name and timeouts.</param>
+    /// <param name="system">The actor system.</param>
+    public RaftLease(LeaseSettings settings, ExtendedActorSystem system)
+        : base(settings)
+    {
+        ArgumentNullException.ThrowIfNull(settings);
+        _locks = RaftLocks.Get(system);
+        _isSingleton = ClusterLeaseNames.IsSingleton(system, settings.LeaseName);
+        _isShard = ClusterLeaseNames.IsShard(system, settings.LeaseName);
+        if (settings.TimeoutSettings.HeartbeatTimeout != _locks.Settings.Timings.Timeout)
+        {
+            throw new RaftConfigurationException(
+                "heartbeat-timeout",
+                null,
+                $"lease '{settings.LeaseName}' must have that of {CoordinationSettings.Path}, as a node's leases are renewed together");
+        }
+    }
+
+    /// <summary>For <c>LeaseImplementation</c> in Akka.Cluster.Hosting's options. Its <c>ConfigPath</c> is for HOCON.</summary>
+    public static LeaseOptionBase Option { get; } = new LeaseOption();
+
+    /// <summary>The lease's <see cref="RaftLock.FencingToken"/>, or null while it is not held.</summary>
+    public long? FencingToken => Volatile.Read(ref _claim) is { } claim && _locks.Client.IsHeld(claim) ? claim.Token : null;
+
+    /// <inheritdoc cref="Acquire(Action{Exception})"/>
+    public override Task<bool> Acquire() => Acquire(null);
+
+    /// <summary>Acquires the lease, retrying through elections for <c>lease-operation-timeout</c>. The task is never cancelled.</summary>
+    /// <param name="leaseLostCallback">Called before anybody else can acquire the lease. It must not block.</param>
+    /// <returns>False if another owner has it, or if <see cref="Release"/> was called meanwhile.</returns>
+    /// <exception cref="LeaseException">The voters did not answer, or a limit is reached. The lease is not held.</exception>
+    public override Task<bool> Acquire(Action<Exception>? leaseLostCallback)
+    {
+        if (LockClient.WhyInvalid(Settings.LeaseName) is { } reason)
+        {
+            return Task.FromException<bool>(new LeaseException(reason));
+        }
+
+        LockClient client = _locks.Client;
+        lock (_gate)
+        {
+            if (_claim is { } current)
+            {
+                if (client.TryKeep(current, leaseLostCallback))
+                {
+                    return current.Outcome.Task;
+                }
+
+                _ = client.Release(current);
+            }
+
+            TimeSpan timeout = Settings.TimeoutSettings.OperationTimeout;
+            _claim = new Claim(Settings.LeaseName, timeout > HandoverWait * 2 ? HandoverWait : TimeSpan.Zero, timeout)
+            {
+                OnLost = leaseLostCallback,
+
+                // A singleton's manager ignores a loss that overtakes the result of Acquire, and would then run without the lease.
+                RepeatsLoss = _isSingleton,
+            };
+            return client.Acquire(_claim);
+        }
+    }
+
+    /// <summary>Gives the lease up at once, and ends a pending <see cref="Acquire()"/> with false.</summary>
+    /// <returns>False if the voters could not be told, so that the next owner has to wait for the lease to expire.</returns>
+    public override Task<bool> Release()
+    {
+        Task<bool> confirmed;
+        lock (_gate)
+        {
+            confirmed = _claim is null ? Task.FromResult(true) : _locks.Client.Release(_claim);
+        }
+
+        // A stopping shard blocks its thread on this task. Many of them would exhaust the thread pool that delivers the confirmation.
+        return _isShard ? Task.FromResult(true) : WithinTimeoutAsync(confirmed);
+    }
+
+    /// <summary>Whether nobody else can hold the lease at this instant. It reads the clock, so it is right after a pause too.</summary>
+    public override bool CheckLease() => FencingToken is not null;
+
+    private async Task<bool> WithinTimeoutAsync(Task<bool> confirmed)
+    {
+        try
+        {
+            return await confirmed.WaitAsync(Settings.TimeoutSettings.OperationTimeout).ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            return false;
+        }
+    }
+
+    private sealed class LeaseOption : LeaseOptionBase
+    {
+        public override string ConfigPath => CoordinationSettings.Path;
+
+        public override Type Class => typeof(RaftLease);
+
+        // WithRaftLease writes the section.
+        public override void Apply(AkkaConfigurationBuilder builder, Setup? setup = null)
+        {
+        }
+    }
+}

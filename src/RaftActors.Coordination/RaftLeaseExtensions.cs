@@ -1,0 +1,68 @@
+using Akka.Actor;
+using Akka.Hosting;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using RaftActors.Coordination.Holder;
+using RaftActors.Coordination.Table;
+using RaftActors.Hosting;
+
+namespace RaftActors.Coordination;
+
+/// <summary>Leases and locks for applications that are set up with Akka.Hosting.</summary>
+public static class RaftLeaseExtensions
+{
+    /// <summary>
+    /// Guards cluster singletons and shards with a <see cref="RaftLease"/>, and enables <see cref="RaftLocks"/>. Without
+    /// <see cref="RaftLeaseOptions.Voters"/>, it also starts the stream <c>raft-locks</c> on this node, which needs <c>WithRaft</c>.
+    /// </summary>
+    /// <param name="builder">The actor system's builder.</param>
+    /// <param name="configure">Changes the options; null for the defaults.</param>
+    /// <exception cref="RaftConfigurationException">An option is impossible.</exception>
+    public static AkkaConfigurationBuilder WithRaftLease(this AkkaConfigurationBuilder builder, Action<RaftLeaseOptions>? configure = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        RaftLeaseOptions options = new();
+        configure?.Invoke(options);
+        builder.AddHocon(options.ToConfig(), HoconAddMode.Append);
+        if (options.GuardSingletonsAndShards)
+        {
+            // In front, because WithClustering may already have added Akka's defaults.
+            builder.AddHocon(
+                $"""
+                akka.cluster.singleton.use-lease = "{CoordinationSettings.Path}"
+                akka.cluster.sharding.use-lease = "{CoordinationSettings.Path}"
+                """,
+                HoconAddMode.Prepend);
+        }
+
+        builder.WithClientRemoting(options.Tls).WithActors((system, _) => RaftLocks.Get(system).CheckVoters());
+        return options.Voters.Count == 0 ? builder.WithRaftStream<LockStateMachine>(LockStateMachine.StreamName) : builder;
+    }
+
+    /// <summary>The same with options from the application's configuration, such as the section <c>Lease</c> of appsettings.json.</summary>
+    /// <param name="builder">The actor system's builder.</param>
+    /// <param name="section">A section with properties of <see cref="RaftLeaseOptions"/>.</param>
+    /// <exception cref="RaftConfigurationException">An option is unknown or impossible.</exception>
+    public static AkkaConfigurationBuilder WithRaftLease(this AkkaConfigurationBuilder builder, IConfiguration section)
+    {
+        ArgumentNullException.ThrowIfNull(section);
+
+        // The binder would pass over it, and this node would become a voter.
+        if (section.GetSection(nameof(RaftLeaseOptions.Voters)) is { Value.Length: > 0 } single)
+        {
+            throw new RaftConfigurationException(single.Path, single.Value, "must be a list, not one value");
+        }
+
+        return builder.WithRaftLease(options => NodeConfiguration.Bind(section, options));
+    }
+
+    /// <summary>Lets constructors and endpoints ask for <see cref="RaftLocks"/>.</summary>
+    /// <param name="services">The application's services.</param>
+    public static IServiceCollection AddRaftLocks(this IServiceCollection services)
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        services.TryAddSingleton(provider => RaftLocks.Get(provider.GetRequiredService<ActorSystem>()));
+        return services;
+    }
+}

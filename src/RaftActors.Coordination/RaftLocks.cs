@@ -1,0 +1,144 @@
+using Akka;
+using Akka.Actor;
+using Akka.Coordination;
+using Akka.Event;
+using RaftActors.Coordination.Holder;
+using RaftActors.Coordination.Table;
+
+namespace RaftActors.Coordination;
+
+/// <summary>Distributed locks with fencing tokens, for an actor system that is configured with <c>WithRaftLease</c>. Thread-safe.</summary>
+/// <remarks>A lock has one holder, also among callers in one process. Locks are neither reentrant nor fair.</remarks>
+public sealed class RaftLocks : IExtension
+{
+    private static readonly TimeSpan ShutdownLimit = TimeSpan.FromSeconds(2);
+
+    private readonly ExtendedActorSystem _system;
+    private readonly Lazy<IActorRef> _streamClient;
+    private readonly Lazy<LockClient> _client;
+
+    // The split brain resolver gets here while the cluster extension is being created, so nothing is started yet.
+    private RaftLocks(ExtendedActorSystem system)
+    {
+        _system = system;
+        Settings = CoordinationSettings.Read(system.Settings.Config);
+        _streamClient = new Lazy<IActorRef>(StartStreamClient);
+        _client = new Lazy<LockClient>(StartClient);
+    }
+
+    internal CoordinationSettings Settings { get; }
+
+    internal LockClient Client => _client.Value;
+
+    /// <summary>The locks of an actor system.</summary>
+    /// <param name="system">The actor system.</param>
+    /// <exception cref="RaftConfigurationException"><c>WithRaftLease</c> was not called.</exception>
+    public static RaftLocks Get(ActorSystem system)
+    {
+        ArgumentNullException.ThrowIfNull(system);
+        return system.WithExtension<RaftLocks, Provider>();
+    }
+
+    /// <summary>Waits until this caller holds the lock, however long another holder or an outage of the voters lasts.</summary>
+    /// <param name="name">The lock's name, 1 to 1024 bytes in UTF-8.</param>
+    /// <param name="cancellationToken">Stops waiting. The lock is then not held.</param>
+    /// <exception cref="LeaseException">A limit is reached, or the actor system is shutting down.</exception>
+    public async Task<RaftLock> AcquireAsync(string name, CancellationToken cancellationToken = default) =>
+        (await AcquireAsync(name, wait: null, timeout: null, cancellationToken).ConfigureAwait(false))!;
+
+    /// <summary>Takes the lock if it is free.</summary>
+    /// <param name="name">The lock's name, 1 to 1024 bytes in UTF-8.</param>
+    /// <param name="cancellationToken">Stops waiting. The lock is then not held.</param>
+    /// <returns>Null if somebody else holds it.</returns>
+    /// <exception cref="LeaseTimeoutException">No answer within <see cref="RaftLeaseOptions.OperationTimeout"/>.</exception>
+    /// <exception cref="LeaseException">A limit is reached, or the actor system is shutting down.</exception>
+    public Task<RaftLock?> TryAcquireAsync(string name, CancellationToken cancellationToken = default) =>
+        AcquireAsync(name, TimeSpan.Zero, Settings.OperationTimeout, cancellationToken);
+
+    /// <summary>
+    /// The fencing token of the lease under which a cluster singleton, a sharded entity or one of their descendants runs. Read it once,
+    /// when the actor starts.
+    /// </summary>
+    /// <param name="actor">The actor, usually <c>Self</c>.</param>
+    /// <exception cref="LeaseException">No lease guards the actor, or the lease has just been lost.</exception>
+    public long GetFencingToken(IActorRef actor)
+    {
+        ArgumentNullException.ThrowIfNull(actor);
+        return ClusterLeaseNames.Above(_system, actor.Path).Select(Client.TokenOf).FirstOrDefault(token => token is not null)
+            ?? throw new LeaseException(
+                $"This node holds no lease for {actor.Path}. It was lost, or the actor is no singleton or entity that uses RaftLease.");
+    }
+
+    /// <summary>Reports wrong addresses at the start instead of at the first use. No connection is opened.</summary>
+    internal void CheckVoters() => _ = _streamClient.Value;
+
+    private async Task<RaftLock?> AcquireAsync(string name, TimeSpan? wait, TimeSpan? timeout, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(name);
+        if (LockClient.WhyInvalid(name) is { } reason)
+        {
+            throw new ArgumentException(reason, nameof(name));
+        }
+
+        cancellationToken.ThrowIfCancellationRequested();
+        Claim claim = new(name, wait, timeout);
+        RaftLock held = new(Client, claim, Settings.OperationTimeout);
+        try
+        {
+            return await Client.Acquire(claim).WaitAsync(cancellationToken).ConfigureAwait(false) ? held : null;
+        }
+        catch (OperationCanceledException)
+        {
+            _ = Client.Release(claim);
+            throw;
+        }
+    }
+
+    private LockClient StartClient()
+    {
+        HolderSession session = new(_system.Provider.DefaultAddress.ToString(), Settings.Timings);
+        LockClient client = new(
+            session,
+            request => _streamClient.Value.Ask<byte[]>(request, Settings.Timings.AnswerLimit),
+            Logging.GetLogger(_system, typeof(RaftLocks)));
+
+        // After singletons and shards have been handed over, and while remoting still works.
+        CoordinatedShutdown.Get(_system).AddTask(CoordinatedShutdown.PhaseBeforeActorSystemTerminate, "raft-locks-close", async () =>
+        {
+            await client.CloseAsync(ShutdownLimit).ConfigureAwait(false);
+            return Done.Instance;
+        });
+        _ = _system.WhenTerminated.ContinueWith(_ => client.CloseAsync(TimeSpan.Zero), TaskScheduler.Default);
+        return client;
+    }
+
+    private IActorRef StartStreamClient()
+    {
+        if (_system.Provider.DefaultAddress.Port is null)
+        {
+            throw NoVoters();
+        }
+
+        IReadOnlyList<string> voters = Settings.Voters.Count > 0 ? Settings.Voters : [.. RaftStreams.Get(_system).Settings.Nodes.Values];
+        StreamClientOptions options = new() { Stream = LockStateMachine.StreamId, Members = voters, Timeout = Settings.Timings.Attempt };
+        try
+        {
+            return _system.SystemActorOf(StreamClient.Props<byte[]>(_system, options), "raft-locks");
+        }
+        catch (ArgumentException e)
+        {
+            throw voters.Count == 0 ? NoVoters() : new RaftConfigurationException(
+                nameof(RaftLeaseOptions.Voters), string.Join(", ", voters), "each must be host:port or akka.tcp://system@host:port", e);
+        }
+    }
+
+    private static RaftConfigurationException NoVoters() => new(
+        nameof(RaftLeaseOptions.Voters),
+        null,
+        "WithRaftLease needs either WithRaft, which makes this node a voter, or the addresses of the voters and WithRemoting");
+
+    private sealed class Provider : ExtensionIdProvider<RaftLocks>
+    {
+        public override RaftLocks CreateExtension(ExtendedActorSystem system) => new(system);
+    }
+}

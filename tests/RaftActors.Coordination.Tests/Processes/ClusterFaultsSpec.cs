@@ -1,0 +1,66 @@
+using RaftActors.Tests.Shared;
+using Xunit.Abstractions;
+
+namespace RaftActors.Coordination.Tests.Processes;
+
+/// <summary>Akka's own singleton, sharding and <c>lease-majority</c>, in real processes that write to a resource with their tokens.</summary>
+[Trait("Tier", "Full")]
+[Collection(Alone.Name)]
+public sealed class ClusterFaultsSpec(ITestOutputHelper output)
+{
+    [Fact]
+    public async Task With_voters_inside_an_isolated_node_must_stop_its_actors_before_they_start_elsewhere_and_down_itself()
+    {
+        await using ProcessCluster cluster = new(nodes: 3, output);
+        List<int> nodes = [1, 2, 3];
+        cluster.StartWithVotersInside();
+        await cluster.UntilServedByAsync(nodes);
+
+        int isolated = cluster.SingletonNode;
+        cluster.Isolate(isolated);
+        nodes.Remove(isolated);
+        await cluster.UntilServedByAsync(nodes);
+        await cluster.UntilAsync(() => cluster.HasExited(isolated));
+
+        Assert.Equal(1, await cluster.ReleaseResolverLeaseAsync(nodes));
+        Assert.All(cluster.Resource.Holds.Where(hold => hold.Node == isolated), hold => Assert.True(hold.HasStopped));
+        cluster.Resource.AssertOneHolderAtATime();
+    }
+
+    [Fact]
+    public async Task With_three_raftactors_nodes_a_paused_killed_or_isolated_holder_must_never_write_after_its_successor()
+    {
+        await using ProcessCluster cluster = new(nodes: 4, output);
+        List<int> nodes = [1, 2, 3, 4];
+        cluster.StartWithThreeRaftActorsNodes();
+        await cluster.UntilServedByAsync(nodes);
+
+        // SIGSTOP until everything has moved. When the node continues, its actors stop and the resource refuses their writes.
+        int paused = cluster.SingletonNode;
+        await cluster.SignalAsync(paused, "STOP");
+        nodes.Remove(paused);
+        await cluster.UntilServedByAsync(nodes);
+        FencedResource.Hold[] frozen = [.. cluster.Resource.Holds.Where(hold => hold.Node == paused && !hold.HasStopped)];
+        await cluster.SignalAsync(paused, "CONT");
+        await cluster.UntilAsync(() => cluster.Resource.Holds.All(hold => hold.Node != paused || hold.HasStopped));
+        Assert.Contains(frozen, hold => hold.Name == "billing");
+        Assert.All(frozen, hold => Assert.True(cluster.Resource.Holds.Single(h => (h.Name, h.Token) == (hold.Name, hold.Token)).Refused > 0));
+        cluster.Kill(paused);
+        Assert.Equal(1, await cluster.ReleaseResolverLeaseAsync(nodes));
+
+        // kill -9 of the next holder, and of a voter.
+        int killed = cluster.SingletonNode;
+        cluster.Kill(killed);
+        cluster.KillVoter(1);
+        nodes.Remove(killed);
+        await cluster.UntilServedByAsync(nodes);
+        Assert.Equal(1, await cluster.ReleaseResolverLeaseAsync(nodes));
+
+        // One against one, and both reach the voters: the lease decides who stays.
+        cluster.Isolate(nodes[0]);
+        await cluster.UntilAsync(() => nodes.Any(cluster.HasExited));
+        await cluster.UntilServedByAsync([Assert.Single(nodes, node => !cluster.HasExited(node))]);
+
+        cluster.Resource.AssertOneHolderAtATime(paused);
+    }
+}

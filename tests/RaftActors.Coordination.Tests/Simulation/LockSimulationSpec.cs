@@ -1,0 +1,32 @@
+using RaftActors.TestKit;
+using Xunit.Abstractions;
+
+namespace RaftActors.Coordination.Tests.Simulation;
+
+/// <summary>Holders compete on three real voters in virtual time. RAFT_SEED repeats a run.</summary>
+public sealed class LockSimulationSpec(ITestOutputHelper output)
+{
+    [Fact]
+    public void Holders_must_never_overlap_under_faults() => Run(TimeSpan.FromSeconds(100));
+
+    [Fact]
+    [Trait("Tier", "Full")]
+    public void Holders_must_never_overlap_in_a_long_run() => Run(TimeSpan.FromMinutes(20));
+
+    private void Run(TimeSpan duration)
+    {
+        using LockSimulation simulation = new();
+        output.WriteLine($"seed {simulation.Seed}");
+        try
+        {
+            simulation.RunWithFaults(duration);
+            simulation.HealAndAssertNoLockIsStuck();
+            output.WriteLine($"{simulation.Grants} grants, {simulation.Takeovers} of them after a loss or a crash");
+            Assert.True(simulation.Takeovers > 0, "No lock was taken over from a failed holder.");
+        }
+        catch (Exception e) when (e is not LocalClusterException)
+        {
+            throw new LocalClusterException(e.Message, simulation.Seed, e);
+        }
+    }
+}
