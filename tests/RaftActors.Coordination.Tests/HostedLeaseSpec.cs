@@ -9,6 +9,8 @@ namespace RaftActors.Coordination.Tests;
 /// <summary>Leases and locks as an application configures and calls them, over sockets and on disk.</summary>
 public sealed class HostedLeaseSpec : IDisposable
 {
+    private const string LongOperations = "Lease:OperationTimeout=00:01:00";
+
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(40);
 
     private readonly TemporaryFolder _folder = new();
@@ -40,12 +42,13 @@ public sealed class HostedLeaseSpec : IDisposable
         Assert.False(here.CheckLease());
         Assert.True(await there.Acquire());
         Assert.True(there.FencingToken > first);
+        Assert.True(await there.Release());
 
         // A shard blocks on its release, which must therefore not wait for the voters.
         RaftLease shard = client.Lease("shop-shard-orders-1");
         Assert.True(await shard.Acquire());
         Assert.True(shard.Release().IsCompletedSuccessfully);
-        await Poll.UntilAsync(() => voter.Lease("shop-shard-orders-1").Acquire());
+        await Poll.UntilAsync(() => voter.Lease("shop-shard-orders-1").Acquire(_ => voter.Lease("shop-shard-orders-1").Release()));
 
         RaftLock held = (await voter.Locks.TryAcquireAsync("invoices"))!;
         Assert.Null(await voter.Locks.TryAcquireAsync("invoices"));
@@ -62,7 +65,8 @@ public sealed class HostedLeaseSpec : IDisposable
         Assert.False(held.IsHeld);
         Assert.False(held.Lost.IsCancellationRequested);
         await Assert.ThrowsAsync<InvalidOperationException>(() => ledger.WriteAsync(held.FencingToken, held.Lost));
-        Assert.NotNull(await voter.Locks.TryAcquireAsync("invoices"));
+        await using RaftLock? again = await voter.Locks.TryAcquireAsync("invoices");
+        Assert.NotNull(again);
 
         string tooLong = new('ä', 513);
         Assert.Contains("1024 bytes", (await Assert.ThrowsAsync<ArgumentException>(() => voter.Locks.AcquireAsync(tooLong))).Message);
@@ -76,7 +80,7 @@ public sealed class HostedLeaseSpec : IDisposable
     public async Task Ten_thousand_leases_must_outlive_a_restart_of_the_voter_and_be_released_at_shutdown()
     {
         await using HostedNode voter = await HostedNode.StartVoterAsync(_folder, 1, _ports);
-        await using HostedNode client = await HostedNode.StartClientAsync(_ports, "Lease:Timeout=00:10:00", "Lease:OperationTimeout=00:01:00");
+        await using HostedNode client = await HostedNode.StartClientAsync(_ports, "Lease:Timeout=00:10:00", LongOperations);
         RaftLease[] leases = [.. Enumerable.Range(0, 10_000).Select(i => client.Lease($"shop-shard-orders-{i}"))];
         Assert.All(await Task.WhenAll(leases.Select(lease => lease.Acquire(_ => lease.Release()))), Assert.True);
         long token = leases[^1].FencingToken!.Value;
@@ -100,10 +104,10 @@ public sealed class HostedLeaseSpec : IDisposable
     [Trait("Tier", "Full")]
     public async Task Acquire_must_wait_for_voters_that_start_later_and_the_loss_must_be_reported_when_they_are_gone()
     {
-        await using HostedNode client = await HostedNode.StartClientAsync(_ports, "Lease:Timeout=00:00:04", "Lease:OperationTimeout=00:01:00");
+        await using HostedNode client = await HostedNode.StartClientAsync(_ports, "Lease:Timeout=00:00:05", LongOperations);
         RaftLease lease = client.Lease("lease");
-        TaskCompletionSource<bool> lost = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        Task<bool> acquired = lease.Acquire(_ => lost.SetResult(lease.CheckLease()));
+        TaskCompletionSource<(bool IsHeld, bool NeedsPool)> lost = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        Task<bool> acquired = lease.Acquire(_ => lost.SetResult((lease.CheckLease(), Thread.CurrentThread.IsThreadPoolThread)));
         await using HostedNode voter = await HostedNode.StartVoterAsync(_folder, 1, _ports);
         Assert.True(await acquired);
         Assert.True(await client.Lease("throws").Acquire(_ => throw new InvalidOperationException()));
@@ -111,7 +115,7 @@ public sealed class HostedLeaseSpec : IDisposable
 
         await voter.DisposeAsync();
 
-        Assert.False(await lost.Task.WaitAsync(Limit));
+        Assert.Equal((false, false), await lost.Task.WaitAsync(Limit));
         await Poll.UntilAsync(() => held.Lost.IsCancellationRequested);
         Assert.False(held.IsHeld);
         Assert.True(lease.Release().IsCompletedSuccessfully);
@@ -121,6 +125,7 @@ public sealed class HostedLeaseSpec : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task Acquire_must_fail_and_not_be_cancelled_when_no_voter_answers()
     {
         await using HostedNode client = await HostedNode.StartClientAsync(_ports, "Lease:OperationTimeout=00:00:01");

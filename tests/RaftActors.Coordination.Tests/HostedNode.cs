@@ -46,7 +46,10 @@ internal sealed class HostedNode(IHost host) : IAsyncDisposable
         ]);
 
     public static Task<HostedNode> StartClientAsync(int[] voters, params string[] settings) => StartAsync(
-        (akka, configuration) => akka.WithRemoting("127.0.0.1", FreePort.Next()).WithRaftLease(configuration.GetSection("Lease")),
+        (akka, configuration) => akka
+            .AddHocon("akka.remote.retry-gate-closed-for = 200ms", HoconAddMode.Prepend)
+            .WithRemoting("127.0.0.1", FreePort.Next())
+            .WithRaftLease(configuration.GetSection("Lease")),
         [.. voters.Select((port, i) => $"Lease:Voters:{i}=127.0.0.1:{port}"), .. settings]);
 
     /// <summary>Every node gives the same owner name, as a restarted node does.</summary>

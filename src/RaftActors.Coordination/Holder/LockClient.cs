@@ -1,4 +1,5 @@
 using System.Text;
+using Akka.Actor;
 using Akka.Event;
 using RaftActors.Coordination.Table;
 using RaftActors.Logs;
@@ -182,15 +183,19 @@ internal sealed class LockClient(HolderSession session, Func<byte[], Task<byte[]
         }
         catch (Exception e)
         {
+            // An unknown outcome needs no explanation here, because the next request settles it.
+            string reason = e is ProposalFailedException { IsCertainlyNotApplied: false } or AskTimeoutException
+                ? "no majority of the voters answered in time"
+                : e.Message;
             lock (_gate)
             {
-                session.Failed(request, e.Message, MonotonicClock.Read());
+                session.Failed(request, reason, MonotonicClock.Read());
                 Monitor.Pulse(_gate);
             }
 
             if (_failures.MayWrite(MonotonicClock.Read(), out _))
             {
-                LogLines.VotersUnavailable(log, e.Message);
+                LogLines.VotersUnavailable(log, reason);
             }
 
             return;

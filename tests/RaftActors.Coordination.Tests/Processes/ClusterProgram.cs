@@ -60,7 +60,7 @@ internal static class ClusterProgram
                     id => Props.Create(() => new Order(id)),
                     HashCodeMessageExtractor.Create(1000, message => message as string),
                     new ShardOptions { StateStoreMode = StateStoreMode.DData })
-                .AddHocon(Settings + configuration["Hocon"], HoconAddMode.Prepend);
+                .AddHocon(Settings, HoconAddMode.Prepend);
         });
         builder.Services.AddRaftLocks();
 
@@ -68,10 +68,13 @@ internal static class ClusterProgram
         await host.StartAsync();
         ActorSystem system = host.Services.GetRequiredService<ActorSystem>();
         IActorRef orders = ActorRegistry.For(system).Get<Order>();
+        bool wasComplete = false;
         system.Scheduler.Advanced.ScheduleRepeatedly(TimeSpan.Zero, TimeSpan.FromMilliseconds(300), () =>
         {
-            Enumerable.Range(0, Shards).ToList().ForEach(id => orders.Tell($"{id}"));
-            Console.WriteLine($"> members {Cluster.Get(system).State.Members.Count(m => m.Status == MemberStatus.Up)}");
+            int members = Cluster.Get(system).State.Members.Count(m => m.Status == MemberStatus.Up);
+            Console.WriteLine($"> members {members}");
+            wasComplete |= members == configuration.GetValue<int>("Members");
+            Enumerable.Range(0, wasComplete ? Shards : 0).ToList().ForEach(id => orders.Tell($"{id}"));
         });
         new Thread(() => Obey(system)) { IsBackground = true }.Start();
         await system.WhenTerminated;
@@ -96,7 +99,7 @@ internal static class ClusterProgram
 
     private sealed class Order(string id) : Writer($"order-{id}");
 
-    /// <summary>Writes without looking at its lease, and once more when it stops: only the token can hold a former holder off.</summary>
+    /// <summary>Writes whether it has its lease or not, and once more when it stops: only the token can hold a former holder off.</summary>
     private abstract class Writer(string resource) : UntypedActor, IWithTimers
     {
         private readonly long _token = RaftLocks.Get(Context.System).GetFencingToken(Context.Self);
@@ -110,7 +113,23 @@ internal static class ClusterProgram
 
         protected override void PostStop() => Write("stop");
 
-        // The monotonic clock is the same for all processes of a machine.
-        private void Write(string verb) => Console.WriteLine($"> {verb} {resource} {_token} {_instance} {Stopwatch.GetTimestamp()}");
+        private void Write(string verb)
+        {
+            // The monotonic clock is the same for all processes of a machine.
+            long time = Stopwatch.GetTimestamp();
+            Console.WriteLine($"> {verb} {resource} {_token} {_instance} {time} {HoldsLease()}");
+        }
+
+        private bool HoldsLease()
+        {
+            try
+            {
+                return RaftLocks.Get(Context.System).GetFencingToken(Self) == _token;
+            }
+            catch (LeaseException)
+            {
+                return false;
+            }
+        }
     }
 }

@@ -64,7 +64,7 @@ internal sealed class ProcessCluster : IAsyncDisposable
 
     public async Task UntilAsync(Func<bool> condition, [CallerArgumentExpression(nameof(condition))] string what = "")
     {
-        await Poll.UntilAsync(condition, TimeSpan.FromSeconds(90), what);
+        await Poll.UntilAsync(condition, TimeSpan.FromSeconds(60), what);
         _output.WriteLine($"{_clock.Elapsed.TotalSeconds:0.0} s: {what}");
     }
 
@@ -124,7 +124,7 @@ internal sealed class ProcessCluster : IAsyncDisposable
         {
             Start(node, "RaftActors.Coordination.Tests.dll",
             [
-                $"Port={own}", $"PublicPort={open}", $"Seed={_ports[1].Public}", $"Hocon=\nakka.cluster.min-nr-of-members = {_ports.Count}",
+                $"Port={own}", $"PublicPort={open}", $"Seed={_ports[1].Public}", $"Members={_ports.Count}",
                 "Lease:Timeout=00:00:09", "Lease:OperationTimeout=00:00:06", .. settings(node),
             ]);
         }
@@ -150,8 +150,8 @@ internal sealed class ProcessCluster : IAsyncDisposable
     {
         switch (line?.Split(' '))
         {
-            case [">", var verb, var name, var token, var instance, var time]:
-                Resource.Write(node, name, long.Parse(token), int.Parse(instance), long.Parse(time), isLast: verb == "stop");
+            case [">", var verb, var name, var token, var instance, var time, var isHeld]:
+                Resource.Write(node, name, long.Parse(token), int.Parse(instance), long.Parse(time), bool.Parse(isHeld), verb == "stop");
                 break;
             case [">", var what, var number]:
                 _reports[(node, what)] = int.Parse(number);

@@ -44,7 +44,7 @@ internal sealed class LockSimulation : IDisposable
     public void RunWithFaults(TimeSpan duration)
     {
         _hasFaults = true;
-        while (Now < duration)
+        while (Now < duration || (Takeovers == 0 && Now < duration * 10))
         {
             if (Chance(0.005))
             {

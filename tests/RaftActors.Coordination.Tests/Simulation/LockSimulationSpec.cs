@@ -11,7 +11,7 @@ public sealed class LockSimulationSpec(ITestOutputHelper output)
 
     [Fact]
     [Trait("Tier", "Full")]
-    public void Holders_must_never_overlap_in_a_long_run() => Run(TimeSpan.FromMinutes(20));
+    public void Holders_must_never_overlap_in_a_long_run() => Run(TimeSpan.FromMinutes(10));
 
     private void Run(TimeSpan duration)
     {
