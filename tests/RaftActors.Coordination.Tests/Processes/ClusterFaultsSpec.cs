@@ -3,11 +3,27 @@ using Xunit.Abstractions;
 
 namespace RaftActors.Coordination.Tests.Processes;
 
-/// <summary>Akka's own singleton, sharding and <c>lease-majority</c>, in real processes that write to a resource with their tokens.</summary>
+/// <summary>Akka's own singleton, sharding and <c>lease-majority</c>, in processes that write to a fenced resource.</summary>
 [Trait("Tier", "Full")]
 [Collection(Alone.Name)]
 public sealed class ClusterFaultsSpec(ITestOutputHelper output)
 {
+    [Fact]
+    public async Task A_node_that_shuts_down_must_hand_its_actors_over_without_waiting_for_the_timeout()
+    {
+        await using ProcessCluster cluster = new(nodes: 3, output) { LeaseTimeout = TimeSpan.FromMinutes(10) };
+        List<int> nodes = [1, 2, 3];
+        cluster.StartWithVotersInside();
+        await cluster.UntilServedByAsync(nodes);
+
+        int leaving = cluster.SingletonNode;
+        await cluster.SignalAsync(leaving, "TERM");
+        nodes.Remove(leaving);
+        await cluster.UntilServedByAsync(nodes);
+
+        cluster.Resource.AssertOneHolderAtATime();
+    }
+
     [Fact]
     public async Task With_voters_inside_an_isolated_node_must_stop_its_actors_before_they_start_elsewhere_and_down_itself()
     {
@@ -44,7 +60,8 @@ public sealed class ClusterFaultsSpec(ITestOutputHelper output)
         await cluster.SignalAsync(paused, "CONT");
         await cluster.UntilAsync(() => cluster.Resource.Holds.All(hold => hold.Node != paused || hold.HasStopped));
         Assert.Contains(frozen, hold => hold.Name == "billing");
-        Assert.All(frozen, hold => Assert.True(cluster.Resource.Holds.Single(h => (h.Name, h.Token) == (hold.Name, hold.Token)).Refused > 0));
+        Assert.All(frozen, hold => Assert.Contains(
+            cluster.Resource.Holds, resumed => (resumed.Name, resumed.Token) == (hold.Name, hold.Token) && resumed.Refused > 0));
         cluster.Kill(paused);
         Assert.Equal(1, await cluster.ReleaseResolverLeaseAsync(nodes));
 

@@ -77,7 +77,7 @@ internal static class ClusterProgram
             Enumerable.Range(0, wasComplete ? Shards : 0).ToList().ForEach(id => orders.Tell($"{id}"));
         });
         new Thread(() => Obey(system)) { IsBackground = true }.Start();
-        await system.WhenTerminated;
+        await host.WaitForShutdownAsync();
     }
 
     private static void Obey(ActorSystem system)

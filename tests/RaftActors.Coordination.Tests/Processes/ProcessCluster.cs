@@ -29,6 +29,8 @@ internal sealed class ProcessCluster : IAsyncDisposable
 
     public FencedResource Resource { get; } = new();
 
+    public TimeSpan LeaseTimeout { get; init; } = TimeSpan.FromSeconds(9);
+
     public int SingletonNode => Resource.Current.Single(hold => hold.Name == "billing").Node;
 
     public void StartWithVotersInside() => StartApplications(node =>
@@ -125,7 +127,7 @@ internal sealed class ProcessCluster : IAsyncDisposable
             Start(node, "RaftActors.Coordination.Tests.dll",
             [
                 $"Port={own}", $"PublicPort={open}", $"Seed={_ports[1].Public}", $"Members={_ports.Count}",
-                "Lease:Timeout=00:00:09", "Lease:OperationTimeout=00:00:06", .. settings(node),
+                $"Lease:Timeout={LeaseTimeout}", "Lease:OperationTimeout=00:00:06", .. settings(node),
             ]);
         }
     }
