@@ -36,12 +36,11 @@ public static class RaftCatalogExtensions
             throw new RaftConfigurationException("name of catalog", name, "must be unique, but was added twice");
         }
 
-        services.AddKeyedSingleton(name, (provider, _) =>
-        {
-            ActorSystem system = provider.GetRequiredService<ActorSystem>();
-            return new CatalogHost(
-                provider, new CatalogLink(system, name, options), typeof(TStateMachine), o => StreamClient.Props<TCommand>(system, o));
-        });
+        services.AddKeyedSingleton(name, (provider, _) => new CatalogHost(
+            provider,
+            new CatalogLink(provider.GetRequiredService<ActorSystem>(), name, options),
+            typeof(TStateMachine),
+            typeof(TCommand)));
         services.AddSingleton<IHostedService>(HostOf);
         services.AddHealthChecks().Add(new HealthCheckRegistration($"raft-catalog-{name}", HostOf, null, ["raft", "ready"]));
         services.AddKeyedSingleton(name, (provider, _) => new RaftCatalog<TCommand>(HostOf(provider)));

@@ -11,7 +11,7 @@ internal static class Program
     {
         [nameof(ShopProgram)] => ShopProgram.RunAsync(),
         [nameof(StalledApplication), .. var rest] => StalledApplication.RunAsync(rest),
-        [nameof(CatalogBenchmark)] => CatalogBenchmark.MainAsync(),
+        [nameof(CatalogBenchmark), var streams] => CatalogBenchmark.MainAsync(int.Parse(streams)),
         [nameof(BenchmarkNode), .. var rest] => BenchmarkNode.RunAsync(rest),
         _ => throw new ArgumentException($"Name a program, such as {nameof(CatalogBenchmark)}.", nameof(args)),
     };

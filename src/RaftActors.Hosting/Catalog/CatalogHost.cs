@@ -26,7 +26,7 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
     private Task _loops = Task.CompletedTask;
     private volatile string? _failure;
 
-    public CatalogHost(IServiceProvider services, CatalogLink link, Type stateMachine, Func<StreamClientOptions, Props> clientProps)
+    public CatalogHost(IServiceProvider services, CatalogLink link, Type stateMachine, Type commands)
     {
         _services = services;
         _stateMachine = TypedStreams.StateMachineOf(link.System, () => ActivatorUtilities.CreateInstance(services, stateMachine));
@@ -35,7 +35,7 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
             : Forced;
         Link = link;
         Replicas = new LocalReplicas(link, _stateMachine, _settings);
-        Router = new StreamRouter(link, clientProps);
+        Router = new StreamRouter(link, commands);
         _reconciler = new Reconciler(link, Replicas, Router);
     }
 

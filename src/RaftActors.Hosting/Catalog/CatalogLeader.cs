@@ -12,7 +12,6 @@ internal sealed class CatalogLeader(CatalogLink catalog, RaftStream stream, Term
     private static readonly TimeSpan SlowMove = TimeSpan.FromSeconds(60);
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
-    private static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(20);
 
     // A former leader's survey or plan must not be forwarded to its successor.
     private readonly ProposeOptions _inTerm = new() { ExpectedTerm = term, Forward = false };
@@ -33,7 +32,7 @@ internal sealed class CatalogLeader(CatalogLink catalog, RaftStream stream, Term
                 Task changed = catalog.View.Changed;
                 await leader.StepAsync(stopping).ConfigureAwait(false);
                 await changed.WaitAsync(Interval, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                await Task.Delay(MinInterval, stopping).ConfigureAwait(false);
+                await Task.Delay(catalog.PassInterval, stopping).ConfigureAwait(false);
             }
         }
     }

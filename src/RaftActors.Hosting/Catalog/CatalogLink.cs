@@ -31,6 +31,9 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
 
     public TimeSpan Now => system.Scheduler.MonotonicClock;
 
+    /// <summary>The least time between two passes over all streams. It grows with their number, which bounds the passes' cost.</summary>
+    public TimeSpan PassInterval => TimeSpan.FromMilliseconds(5 + (View.State.Streams.Count / 20));
+
     public Task<RaftStream> Started => _started.Task;
 
     public void OnStarted(RaftStream stream) => _started.SetResult(stream);

@@ -34,6 +34,8 @@ internal sealed class CatalogStateMachine(Action<CatalogState> publish) : IState
                 entry.Reply(Encoding.UTF8.GetBytes(refusal));
             }
         }
+
+        publish(_state);
     }
 
     /// <summary>Returns the reason if the command is refused.</summary>
@@ -52,7 +54,7 @@ internal sealed class CatalogStateMachine(Action<CatalogState> publish) : IState
             refusal = e.Message;
         }
 
-        publish(_state = _state with { Index = index });
+        _state = _state with { Index = index };
         return refusal;
     }
 

@@ -89,7 +89,7 @@ internal sealed class LocalReplicas(CatalogLink catalog, Func<IStateMachine> sta
             _started[placement.Id] = stream;
             _unconfirmed.TryRemove(placement.Id, out _);
         }
-        else if (IsLost(placement, status) && placement.Nodes.Contains(catalog.Self))
+        else if (IsLost(placement, status) && placement.Nodes.Length > 1 && placement.Nodes.Contains(catalog.Self))
         {
             await catalog.WriteAsync(new Evict(placement.Id, placement.Version, catalog.Self), stopping).ConfigureAwait(false);
         }

@@ -7,7 +7,6 @@ namespace RaftActors.Hosting.Catalog;
 internal sealed class Reconciler(CatalogLink catalog, LocalReplicas replicas, StreamRouter router)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan AfterFailure = TimeSpan.FromSeconds(5);
 
     // The result of a step is the time before which the next one should not begin.
@@ -42,7 +41,7 @@ internal sealed class Reconciler(CatalogLink catalog, LocalReplicas replicas, St
                 Task changed = catalog.View.Changed;
                 TimeSpan wait = Look(stopping) ? Interval : Timeout.InfiniteTimeSpan;
                 await changed.WaitAsync(wait, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                await Task.Delay(MinInterval, stopping).ConfigureAwait(false);
+                await Task.Delay(catalog.PassInterval, stopping).ConfigureAwait(false);
             }
         }
         finally

@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
 using Akka;
 using Akka.Actor;
+using RaftActors.Internal.Dispatch;
+using RaftActors.Internal.Typed;
 
 namespace RaftActors.Hosting.Catalog;
 
@@ -8,12 +10,13 @@ namespace RaftActors.Hosting.Catalog;
 /// Sends commands and queries to the streams of a catalog, wherever they are. Each stream that is used gets a <see cref="StreamClient"/>,
 /// which is replaced when the stream has moved. Thread-safe.
 /// </summary>
-internal sealed class StreamRouter(CatalogLink catalog, Func<StreamClientOptions, Props> clientProps)
+internal sealed class StreamRouter(CatalogLink catalog, Type commands)
 {
     /// <summary>A client answers within its timeout of 10 s, unless it is stopped before it has taken the message.</summary>
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(15);
 
     private readonly ConcurrentDictionary<uint, Client> _clients = new();
+    private readonly ObjectCodec _codec = new((ExtendedActorSystem)catalog.System);
     private readonly Lock _gate = new();
 
     /// <exception cref="StreamNotFoundException">The stream was deleted.</exception>
@@ -101,7 +104,9 @@ internal sealed class StreamRouter(CatalogLink catalog, Func<StreamClientOptions
                     catalog.System.Scheduler.ScheduleTellOnce(AnswerTimeout, client.Actor, PoisonPill.Instance, ActorRefs.NoSender);
                 }
 
-                Props props = clientProps(new StreamClientOptions { Stream = new StreamId(id), Members = best });
+                // Not StreamClient.Props, whose checks of the configuration and the types take too long to repeat for each stream.
+                StreamClientOptions options = new() { Stream = new StreamId(id), Members = best };
+                Props props = ActorProps.Of(() => new StreamClientActor(commands, options, _codec));
                 client = new Client(catalog.System.ActorOf(props), best, 0);
             }
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.ComponentModel;
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using RaftActors.Dispatch;
@@ -15,6 +16,7 @@ public sealed class RaftSettings
     internal const string Root = "raft-actors";
 
     private readonly Config _streamDefaults;
+    private readonly ConditionalWeakTable<Config, StreamSettings> _parsedOverrides = [];
     private readonly Config _referenceStreamDefaults;
 
     /// <summary>Reads and checks the settings.</summary>
@@ -139,10 +141,14 @@ public sealed class RaftSettings
             return StreamDefaults;
         }
 
-        SettingsKeys.Check(overrides, _referenceStreamDefaults, section);
-        StreamSettings settings = StreamSettings.Parse(overrides.WithFallback(_streamDefaults), section);
-        Remoting.CheckFits(settings, section);
-        return settings;
+        // Parsing takes milliseconds, and thousands of streams may share their overrides.
+        return _parsedOverrides.GetValue(overrides, _ =>
+        {
+            SettingsKeys.Check(overrides, _referenceStreamDefaults, section);
+            StreamSettings settings = StreamSettings.Parse(overrides.WithFallback(_streamDefaults), section);
+            Remoting.CheckFits(settings, section);
+            return settings;
+        });
     }
 
     private static NodeId ParseNodeId(string? text, string key, bool allowNone)

@@ -8,8 +8,10 @@ public sealed class Account : IStateMachine<Deposit>, IApply<Deposit, long>, IAn
 {
     private long _balance;
 
-    public long Apply(Deposit command) =>
-        command.Amount > 0 ? _balance += command.Amount : throw new CommandRejectedException("The amount must be positive.");
+    // An overflow is the defect with which tests stop an account.
+    public long Apply(Deposit command) => command.Amount > 0
+        ? _balance = checked(_balance + command.Amount)
+        : throw new CommandRejectedException("The amount must be positive.");
 
     public long Answer(Balance query) => _balance;
 

@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging;
 namespace RaftActors.Hosting.Tests.Catalog;
 
 /// <summary>
-/// A process of <see cref="CatalogBenchmark"/>, with default settings and a declared stream beside the catalog. It answers each line of
+/// A process of <see cref="CatalogBenchmark"/>, with a declared stream beside the catalog. It answers each line of
 /// its input with a line of JSON, and ends with its input.
 /// </summary>
 internal sealed class BenchmarkNode(RaftCatalog<Deposit> catalog, int streams)
@@ -30,7 +30,11 @@ internal sealed class BenchmarkNode(RaftCatalog<Deposit> catalog, int streams)
             .ConfigureLoggers(loggers => loggers.ClearLoggers().AddLoggerFactory().LogLevel = Akka.Event.LogLevel.WarningLevel)
             .WithRaft(builder.Configuration.GetSection("Raft"))
             .WithRaftStream<Counter>("counter"));
-        builder.Services.AddRaftCatalog<Account, Deposit>("accounts", options => options.Timeout = TimeSpan.FromMinutes(2));
+        builder.Services.AddRaftCatalog<Account, Deposit>("accounts", options =>
+        {
+            options.Settings = "heartbeat-interval = 1s, election-timeout-min = 3s, election-timeout-max = 6s, quiesce-after = 2s";
+            options.Timeout = TimeSpan.FromMinutes(2);
+        });
         using IHost host = builder.Build();
         await host.StartAsync();
         BenchmarkNode node = new(host.Services.GetRequiredService<RaftCatalog<Deposit>>(), int.Parse(builder.Configuration["Streams"]!));

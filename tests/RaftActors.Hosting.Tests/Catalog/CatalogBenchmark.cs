@@ -19,10 +19,10 @@ internal sealed class CatalogBenchmark(int streams, int clientsPerNode, TimeSpan
 
     public string Log => string.Join('\n', _log.TakeLast(40));
 
-    /// <summary>The full size, as docs/CATALOG.md reports it.</summary>
-    public static async Task MainAsync()
+    /// <summary>As docs/CATALOG.md reports it.</summary>
+    public static async Task MainAsync(int streams)
     {
-        using CatalogBenchmark benchmark = new(streams: 1000, clientsPerNode: 8, TimeSpan.FromSeconds(20), Console.WriteLine);
+        using CatalogBenchmark benchmark = new(streams, clientsPerNode: 8, TimeSpan.FromSeconds(20), Console.WriteLine);
         try
         {
             await benchmark.RunAsync();
@@ -68,11 +68,13 @@ internal sealed class CatalogBenchmark(int streams, int clientsPerNode, TimeSpan
         _clock.Restart();
         Array.ForEach([1, 2, 4, 6], Start);
         await Task.WhenAll(_nodes.Keys.Select(node => AskAsync<object>(node, "list")));
+        say($"all killed, and four restarted in {_clock.Elapsed.TotalSeconds:0.0} s");
+        _clock.Restart();
         long[] balances = await AskAsync<long[]>(6, "read");
         long[] surplus = [.. balances.Select((balance, n) => balance - writes.Sum(w => w.Acknowledged[n]))];
         int lost = surplus.Count(s => s < 0);
         int repeated = surplus.Where((s, n) => s > writes.Sum(w => w.Unknown[n])).Count();
-        say($"after kill -9 of all and a restart of four, all streams were read in {_clock.Elapsed.TotalSeconds:0.0} s: "
+        say($"all streams read in {_clock.Elapsed.TotalSeconds:0.0} s: "
             + $"{writes.Sum(w => w.Acknowledged.Sum())} writes acknowledged, {writes.Sum(w => w.Unknown.Sum())} unknown; "
             + $"{lost} streams lost a write, {repeated} repeated one");
         Assert.Equal((0, 0), (lost, repeated));
@@ -112,6 +114,14 @@ internal sealed class CatalogBenchmark(int streams, int clientsPerNode, TimeSpan
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
             RedirectStandardError = true,
+
+            // The runtime settings of the template, which this test assembly does not have.
+            Environment =
+            {
+                ["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0",
+                ["DOTNET_GCGen0MaxBudget"] = "1000000",
+                ["DOTNET_TC_CallCountingDelayMs"] = "0",
+            },
         })!;
         process.ErrorDataReceived += (_, e) => _log.Enqueue($"{node}: {e.Data}");
         process.BeginErrorReadLine();

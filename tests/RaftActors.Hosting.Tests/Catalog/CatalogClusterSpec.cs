@@ -86,29 +86,36 @@ public sealed class CatalogClusterSpec
     }
 
     [Fact]
-    public async Task Node_that_lost_its_disk_must_get_its_replicas_back_and_found_none_again()
+    public async Task Node_that_lost_its_disk_must_get_its_replicas_back()
     {
         await using HostCluster cluster = await Accounts.StartAsync(3, options => options.Timeout = Accounts.Patience);
         await cluster.ReadyAsync();
         await cluster.FillAsync(3);
         await cluster.SettledAsync();
-        await cluster.StopAsync(3);
-        Directory.Delete(cluster.DataOf(3), recursive: true);
 
-        // So quickly that the catalog may not notice the absence.
-        await cluster.StartAsync(3, join: true);
-        IStreamOperator catalog = new RaftAdmin(cluster.System(1)).OperatorOf(cluster.System(1).GetRaftStream("accounts"));
-        Member third = new(new NodeId(3), MemberKind.Voter, cluster.Address(3));
-        MembershipChange[] changes = [new MembershipChange.Remove(third.Id), new MembershipChange.Add(third)];
-        foreach (MembershipChange change in changes)
-        {
-            await Poll.UntilAsync(() => catalog.ChangeMembershipAsync(change), answer => answer is MembershipCommitted, Accounts.Patience);
-        }
+        await ReplaceDiskOfNode3Async(cluster);
 
         await cluster.SettledAsync();
         await cluster.StopAsync(1);
         Assert.Equal(new long[] { 1, 2, 3 }, await Task.WhenAll(Enumerable.Range(1, 3).Select(n => cluster.BalanceAsync(3, $"a{n}"))));
         Assert.DoesNotContain(cluster.Warnings, line => line.Contains("separately founded", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task Stream_whose_only_disk_is_lost_must_not_be_founded_again()
+    {
+        await using HostCluster cluster = await Accounts.StartAsync(3, options => options.Replicas = 1);
+        await cluster.ReadyAsync();
+        await (await cluster.Catalog(1).CreateAsync("ann", [new NodeId(3)])).ProposeAsync(new Deposit(1));
+
+        await ReplaceDiskOfNode3Async(cluster);
+
+        // A sole founder would have elected itself as part of its start.
+        RaftStream replica = (await cluster.OpenAsync(3, "ann")).Local!.Stream;
+        Assert.True(replica.Definition.Join);
+        Assert.Empty((await replica.GetStatusAsync()).Membership.Members);
+        await cluster.Catalog(1).DeleteAsync("ann");
+        Assert.Equal(2, await (await cluster.Catalog(3).CreateAsync("ann", [new NodeId(3)])).ProposeAsync(new Deposit(2)));
     }
 
     [Fact]
@@ -132,5 +139,21 @@ public sealed class CatalogClusterSpec
         await cluster.SettledAsync();
         long[] balances = await Task.WhenAll(Enumerable.Range(1, 8).Select(n => cluster.BalanceAsync(4, $"a{n}")));
         Assert.Equal(Enumerable.Range(1, 8).Select(n => (long)n), balances);
+    }
+
+    private static async Task ReplaceDiskOfNode3Async(HostCluster cluster)
+    {
+        await cluster.StopAsync(3);
+        Directory.Delete(cluster.DataOf(3), recursive: true);
+
+        // So quickly that the catalog may not notice the absence.
+        await cluster.StartAsync(3, join: true);
+        IStreamOperator catalog = new RaftAdmin(cluster.System(1)).OperatorOf(cluster.System(1).GetRaftStream("accounts"));
+        Member third = new(new NodeId(3), MemberKind.Voter, cluster.Address(3));
+        MembershipChange[] changes = [new MembershipChange.Remove(third.Id), new MembershipChange.Add(third)];
+        foreach (MembershipChange change in changes)
+        {
+            await Poll.UntilAsync(() => catalog.ChangeMembershipAsync(change), answer => answer is MembershipCommitted, Accounts.Patience);
+        }
     }
 }

@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Logging;
 using RaftActors.Tests.Shared;
 
@@ -115,6 +116,21 @@ public sealed class CatalogSpec
 
         static async Task RefusedAsync(string reason, Task call) =>
             Assert.Contains(reason, (await Assert.ThrowsAsync<CommandRejectedException>(() => call)).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Failed_stream_must_only_degrade_its_node_until_it_is_deleted()
+    {
+        await using HostCluster cluster = await Accounts.StartAsync(1);
+        await cluster.FillAsync(2);
+        RaftStream<Deposit> first = (await cluster.OpenAsync(1, "a1")).Local!;
+
+        await Assert.ThrowsAsync<ProposalFailedException>(() => first.ProposeAsync(new Deposit(long.MaxValue)));
+
+        await Poll.UntilAsync(() => cluster.ReadinessAsync(1), report => report.Status == HealthStatus.Degraded);
+        Assert.Equal(2, await cluster.BalanceAsync(1, "a2"));
+        Assert.True(await cluster.Catalog(1).DeleteAsync("a1"));
+        await cluster.ReadyAsync();
     }
 
     [Fact]
