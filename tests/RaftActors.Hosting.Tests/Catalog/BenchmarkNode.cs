@@ -30,14 +30,19 @@ internal sealed class BenchmarkNode(RaftCatalog<Deposit> catalog, int streams)
             .ConfigureLoggers(loggers => loggers.ClearLoggers().AddLoggerFactory().LogLevel = Akka.Event.LogLevel.WarningLevel)
             .WithRaft(builder.Configuration.GetSection("Raft"))
             .WithRaftStream<Counter>("counter"));
+        int streams = int.Parse(builder.Configuration["Streams"]!);
         builder.Services.AddRaftCatalog<Account, Deposit>("accounts", options =>
         {
-            options.Settings = "heartbeat-interval = 1s, election-timeout-min = 3s, election-timeout-max = 6s, quiesce-after = 2s";
+            if (streams > 100)
+            {
+                options.Settings = "heartbeat-interval = 1s, election-timeout-min = 3s, election-timeout-max = 6s, quiesce-after = 2s";
+            }
+
             options.Timeout = TimeSpan.FromMinutes(2);
         });
         using IHost host = builder.Build();
         await host.StartAsync();
-        BenchmarkNode node = new(host.Services.GetRequiredService<RaftCatalog<Deposit>>(), int.Parse(builder.Configuration["Streams"]!));
+        BenchmarkNode node = new(host.Services.GetRequiredService<RaftCatalog<Deposit>>(), streams);
         while (await Task.Run(Console.ReadLine) is { } line)
         {
             Console.WriteLine("=" + JsonSerializer.Serialize(await node.AnswerAsync(line.Split(' '))));
