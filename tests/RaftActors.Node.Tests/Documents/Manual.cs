@@ -32,9 +32,13 @@ internal static partial class Manual
     /// <summary>The blocks of one language, with the document that has them.</summary>
     public static IEnumerable<(string File, string Block)> Blocks(string language) =>
         from file in Files
-        from Match block in Fence().Matches(Text(file))
+        from block in BlocksOf(Text(file), language)
+        select (file, block);
+
+    public static IEnumerable<string> BlocksOf(string text, string language) =>
+        from Match block in Fence().Matches(text)
         where block.Groups["language"].Value == language
-        select (file, block.Groups["text"].Value);
+        select block.Groups["text"].Value;
 
     // Blocks of a shell, and lines that are indented as code; a backslash at the end joins the next line.
     private static string CommandLines(string text)

@@ -10,6 +10,7 @@ namespace RaftActors.Node.Tests.Documents;
 public sealed partial class TutorialSpec
 {
     private const string Page = "docs/TUTORIAL.md";
+    private const string LastChapter = "\n## 9. ";
     private static readonly string Example = Path.Combine(Repository.Root, "examples", "Tutorial");
 
     // Such as bin/Release/net10.0: the examples are built like this project.
@@ -77,7 +78,34 @@ public sealed partial class TutorialSpec
         Assert.Contains("expect 'Seat A1 is taken.'", await RunAsync(folder.Path, "bash", "-c", script), StringComparison.Ordinal);
     }
 
-    private static IEnumerable<string> Blocks(string language) => Manual.Blocks(language).Where(b => b.File == Page).Select(b => b.Block);
+    [Fact]
+    public async Task Commands_of_the_last_chapter_must_give_the_output_that_the_page_shows()
+    {
+        using TemporaryFolder folder = new();
+        string project = Path.Combine(Repository.Root, "examples", "Reservations");
+        string program = Path.Combine(project, Output, "Reservations.dll");
+        Dictionary<string, int> ports = [];
+        int PortFor(string address) => ports.TryGetValue(address, out int port) ? port : ports[address] = FreePort.Next();
+        string WithFreePorts(string text) => AnyPort().Replace(text, address => $"localhost:{PortFor(address.Value)}");
+        await File.WriteAllTextAsync(folder.File("appsettings.json"), WithFreePorts(Text(Path.Combine(project, "appsettings.json"))));
+        IEnumerable<string> lines = Blocks("sh", ofLastChapter: true).SelectMany(block => block.Split('\n'))
+            .Select(line => Promise().Replace(WithFreePorts(line), "{ ${command}; } > output || true; expect '${output}'"))
+            .Select(line => line.Replace("run --project examples/Reservations", $"'{program}' &"));
+
+        // The nodes inherit the output, so RunAsync returns only if they stop when their launcher is killed.
+        string script = $$"""
+            set -ex
+            trap 'kill -9 $(jobs -p)' EXIT
+            expect() { cat output; [[ $(< output) == *"$1"* ]]; }
+            {{string.Join('\n', lines)}}
+            """;
+
+        Assert.Contains("Node 3 is process", await RunAsync(folder.Path, "bash", "-c", script), StringComparison.Ordinal);
+    }
+
+    // The last chapter is about examples/Reservations, and prints only excerpts of it.
+    private static IEnumerable<string> Blocks(string language, bool ofLastChapter = false) =>
+        Manual.BlocksOf(Manual.Text(Page).Split(LastChapter)[ofLastChapter ? 1 : 0], language);
 
     private static string Text(string file) => Manual.Text(Path.Combine(Example, file));
 
@@ -103,6 +131,9 @@ public sealed partial class TutorialSpec
 
     [GeneratedRegex(@"^(?<command>.+?) +# (?<output>.+)$")]
     private static partial Regex Promise();
+
+    [GeneratedRegex(@"localhost:\d+")]
+    private static partial Regex AnyPort();
 
     [GeneratedRegex(@"localhost:400\d")]
     private static partial Regex RaftPort();

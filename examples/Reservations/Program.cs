@@ -1,0 +1,71 @@
+using Akka.Hosting;
+using Microsoft.AspNetCore.Mvc;
+using RaftActors;
+using RaftActors.Hosting;
+using Reservations;
+
+WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
+if (builder.Configuration["Raft:NodeId"] is not { } node)
+{
+    await Launcher.RunAsync(builder.Configuration, args);
+    return;
+}
+
+builder.Services.AddAkka("reservations", akka => akka
+    .ConfigureLoggers(loggers => loggers.ClearLoggers().AddLoggerFactory())
+    .WithRaft(builder.Configuration.GetSection("Raft")));
+builder.Services.AddRaftCatalog<Venue, IVenueCommand>("venues");
+builder.Services.AddRaftLeaderService<SalesReport>("venues");
+builder.Services.AddHostedService<Projection>();
+builder.Services.AddKeyedSingleton("projection", (_, _) => new Database($"data/projection{node}.db", Projection.Schema));
+builder.Services.AddKeyedSingleton("report", (_, _) => new Database("data/report.db", SalesReport.Schema));
+
+WebApplication app = builder.Build();
+RaftCatalog<IVenueCommand> venues = app.Services.GetRequiredService<RaftCatalog<IVenueCommand>>();
+app.Use(async (context, next) =>
+{
+    try
+    {
+        await next(context);
+    }
+    catch (Exception e) when (e is RaftActorsException or TimeoutException or ArgumentException or KeyNotFoundException)
+    {
+        await Results.Text(e.Message, statusCode: e switch
+        {
+            ArgumentException => 400,
+            KeyNotFoundException or StreamNotFoundException => 404,
+            CommandRejectedException => 409,
+            ProposalFailedException { Answer: ProposalRefused { Code: RefusalCode.IdempotencyKeyReused } } => 422,
+            _ => 503,
+        }).ExecuteAsync(context);
+    }
+});
+
+app.MapPut("/venues/{venue}", async (string venue) => (await venues.CreateAsync(venue)).Name);
+app.MapDelete("/venues/{venue}", (string venue) => venues.DeleteAsync(venue));
+app.MapGet("/venues/{venue}", async (string venue) => await (await FindAsync(venue)).QueryAsync(new AllSeats()));
+app.MapPost(
+    "/venues/{venue}/{seat}/hold/{customer}",
+    (string venue, string seat, string customer, [FromHeader(Name = "Idempotency-Key")] string key, int seconds = 900) =>
+        OnceAsync(venue, customer, key, new Hold(seat, customer, seconds)));
+app.MapPost(
+    "/venues/{venue}/{seat}/buy/{customer}",
+    (string venue, string seat, string customer, [FromHeader(Name = "Idempotency-Key")] string key) =>
+        OnceAsync(venue, customer, key, new Buy(seat, customer)));
+app.MapGet("/tickets/{customer}", (string customer, [FromKeyedServices("projection")] Database db) => db.Read<string>(
+    "SELECT name || '/' || seat FROM seats JOIN venues ON id = venue WHERE sold AND customer = @customer ORDER BY 1", new { customer }));
+app.MapGet("/sales", ([FromKeyedServices("report")] Database db) => db.Read<object>("SELECT * FROM sales ORDER BY venue"));
+app.MapRaftHealthChecks("/health");
+app.MapRaftDashboard("/raft");
+app.StopWithLauncher();
+app.Run();
+
+async Task<CatalogStream<IVenueCommand>> FindAsync(string venue) =>
+    await venues.FindAsync(venue) ?? throw new KeyNotFoundException($"There is no venue {venue}.");
+
+// All callers of a stream share its keys, so each customer gets a prefix.
+async Task<T> OnceAsync<T>(string venue, string customer, string key, ICommand<T> command)
+{
+    ArgumentException.ThrowIfNullOrWhiteSpace(key, "Idempotency-Key");
+    return await (await FindAsync(venue)).ProposeOnceAsync($"{customer}/{key}", command);
+}
