@@ -11,9 +11,6 @@ namespace RaftActors.FaultInjection.Tests.Reservations;
 /// <summary>Three processes of examples/Reservations, connected through links that can be cut.</summary>
 internal sealed class ReservationNodes : IAsyncDisposable
 {
-    /// <summary>This node keeps almost no log. The others keep all of it, so that a rebuild cannot hide a wrong projection there.</summary>
-    public const int Compacting = 3;
-
     public static readonly int[] All = [1, 2, 3];
     public static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
 
@@ -35,6 +32,9 @@ internal sealed class ReservationNodes : IAsyncDisposable
     }
 
     public PeerLinks Links { get; }
+
+    /// <summary>The node that keeps almost no log from its next start on. The others keep all of it.</summary>
+    public int? Compacting { get; set; }
 
     public ConcurrentQueue<string> Log { get; } = new();
 

@@ -45,6 +45,7 @@ public sealed class ReservationsSpec(ITestOutputHelper output) : IAsyncLifetime
             await IsolateLeaderAsync(customers);
             await KillLeaderAndReplaceVenueAsync(customers);
             await KillAllAsync(customers);
+            await LoseProjectionAsync(customers);
         }
 
         Note($"{customers.Requests.Count} requests, {customers.Holds.Count} holds, {customers.Purchases.Count} purchases");
@@ -69,7 +70,7 @@ public sealed class ReservationsSpec(ITestOutputHelper output) : IAsyncLifetime
                 $"the projection of node {node} equals the streams");
         }
 
-        Assert.Contains(_nodes.Log, line => line.StartsWith($"{Compacting}: ", StringComparison.Ordinal) && line.Contains("was rebuilt"));
+        Assert.Contains(_nodes.Log, line => line.StartsWith("3: ", StringComparison.Ordinal) && line.Contains("was rebuilt"));
         foreach (string venue in Venues)
         {
             await ReportAsync(venue, report => report.Sold == customers.Purchases.Count(purchase => purchase.Venue == venue));
@@ -148,10 +149,21 @@ public sealed class ReservationsSpec(ITestOutputHelper output) : IAsyncLifetime
 
     private async Task KillAllAsync(Customers customers)
     {
+        // A rebuild would hide a projection that has gone wrong, so no log is compacted before this point.
+        Assert.DoesNotContain(_nodes.Log, line => line.Contains("was rebuilt"));
         Note("killing all nodes");
         await _nodes.KillAsync(All);
-        _nodes.DeleteProjection(Compacting);
+        _nodes.Compacting = 3;
         await _nodes.StartAsync(All);
+        await customers.ProgressAsync(30);
+    }
+
+    private async Task LoseProjectionAsync(Customers customers)
+    {
+        Note("killing node 3, and deleting its projection");
+        await _nodes.KillAsync(3);
+        _nodes.DeleteProjection(3);
+        await _nodes.StartAsync(3);
         await customers.ProgressAsync();
     }
 
