@@ -145,8 +145,9 @@ internal sealed class LeaderServiceHost(ActorSystem system, IServiceScopeFactory
         }
     }
 
+    // A stream that is stopping refuses requests while it still leads, until it has transferred leadership.
     private static bool IsOver(LeaderContext leader, CancellationToken lost) =>
-        lost.IsCancellationRequested || leader.Stream.Link.Status.Leading.Current != leader.Term;
+        lost.IsCancellationRequested || leader.Stream.Link.Gate.IsStopping || leader.Stream.Link.Status.Leading.Current != leader.Term;
 
     private async Task RunOnceAsync(LeaderContext leader, CancellationToken lost)
     {

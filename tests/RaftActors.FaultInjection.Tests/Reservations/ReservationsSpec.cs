@@ -76,6 +76,8 @@ public sealed class ReservationsSpec(ITestOutputHelper output) : IAsyncLifetime
             await ReportAsync(venue, report => report.Sold == customers.Purchases.Count(purchase => purchase.Venue == venue));
         }
 
+        // Deleting a venue is no failure of its leader service.
+        Assert.DoesNotContain(_nodes.Log, line => line.Contains("EventId=631") && line.Contains("being stopped"));
         Note("verified");
     }
 
