@@ -11,6 +11,9 @@ namespace KvServer.Hosting;
 /// </summary>
 internal static class SqliteFile
 {
+    // An old copy of one member lacks entries that it has acknowledged.
+    private const string Remedy = "Let the node join again as a new member, with an empty folder. Do not restore it from a copy.";
+
     /// <summary>For the journal plugin; a name with a semicolon stands in quotes.</summary>
     public static string ConnectionString(string file) => new SqliteConnectionStringBuilder { DataSource = file }.ConnectionString;
 
@@ -30,7 +33,7 @@ internal static class SqliteFile
                 throw new StartException(
                     ExitCode.Storage,
                     $"The journal {file} is {(File.Exists(file) ? "empty" : "missing")}, although this node has been started in this folder before. Without it the node has forgotten its votes and what it acknowledged. "
-                    + "Restore the whole folder from a copy that was made while the node was stopped, or let the node join again as a new member, with an empty folder.");
+                    + Remedy);
             }
 
             // Held by the stream as long as it runs; here only to say so in one line.
@@ -92,10 +95,10 @@ internal static class SqliteFile
         command.CommandText = "SELECT persistence_id FROM journal ORDER BY ordering LIMIT 1";
         if (command.ExecuteScalar() is string writer && !JournalOwner.OtherThan(new NodeId(node), [writer]).IsNone)
         {
-            throw new StartException(ExitCode.Storage, $"The journal {file} is that of '{writer}', not of node {node}. It was not changed. Every node has a journal of its own: restore this node's from a copy, or let the node join again as a new member.");
+            throw new StartException(ExitCode.Storage, $"The journal {file} is that of '{writer}', not of node {node}. It was not changed. {Remedy}");
         }
     }
 
     private static StartException Damaged(string file, string found, Exception? inner = null) =>
-        new(ExitCode.Storage, $"The journal {file} is damaged or no SQLite database ({found.ReplaceLineEndings(" ")}). It was not changed. Restore it from a copy, or let the node join again as a new member.", inner);
+        new(ExitCode.Storage, $"The journal {file} is damaged or no SQLite database ({found.ReplaceLineEndings(" ")}). It was not changed. {Remedy}", inner);
 }
