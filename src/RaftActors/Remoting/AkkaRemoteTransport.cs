@@ -21,7 +21,9 @@ public sealed class AkkaRemoteTransport : IPeerTransport
 
     private readonly ExtendedActorSystem _system;
     private readonly PeerLogFilter? _logFilter;
-    private readonly ConcurrentDictionary<Address, Connection> _connections = new();
+
+    // Lazy, because streams start concurrently: a second Open would hand the negotiation a bundler that nobody sends through.
+    private readonly ConcurrentDictionary<Address, Lazy<Connection>> _connections = new();
     private readonly int _maxBundleBytes;
     private IActorRef _receiver = ActorRefs.Nobody;
     private IActorRef _reachability = ActorRefs.Nobody;
@@ -73,7 +75,7 @@ public sealed class AkkaRemoteTransport : IPeerTransport
 
     /// <inheritdoc/>
     public IPeerConnection Connect(string address) =>
-        _connections.GetOrAdd(PeerAddress.Resolve(address, _system.Provider.DefaultAddress), Open);
+        _connections.GetOrAdd(PeerAddress.Resolve(address, _system.Provider.DefaultAddress), peer => new(() => Open(peer))).Value;
 
     private Connection Open(Address peer)
     {
