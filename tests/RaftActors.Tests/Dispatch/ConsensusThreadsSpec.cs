@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
 using Akka.Dispatch;
 using RaftActors.Internal.Dispatch;
 using Xunit;
@@ -50,6 +51,8 @@ public sealed class ConsensusThreadsSpec : IDisposable
         using BlockingCollection<string> ran = [];
         _threads.Execute(new Work(() =>
         {
+            // Keeps the watch away: it gives the chain to other threads when user code loses the processor for 5 ms.
+            IsWatched(ConsensusThreads.Current!) = true;
             Assert.True(ConsensusThreads.Current!.TryAdd(UserCode(() => ran.Add("last")), last: true));
             Assert.True(Scheduling.TryRunHere(
                 UserCode(() =>
@@ -155,7 +158,9 @@ public sealed class ConsensusThreadsSpec : IDisposable
     public void User_code_that_never_ends_must_not_take_all_threads()
     {
         ConsensusThreads threads = new("one", 1, Long);
-        using ManualResetEventSlim end = new();
+
+        // Not disposed: the user code may begin to wait only after the test is over, and an exception there would end the process.
+        ManualResetEventSlim end = new();
         using BlockingCollection<string> ran = [];
         Join(UserCode(() =>
         {
@@ -275,6 +280,9 @@ public sealed class ConsensusThreadsSpec : IDisposable
         Assert.True(ran.TryTake(out T? item, Long), "it did not run");
         return item;
     }
+
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_isWatched")]
+    private static extern ref bool IsWatched(WorkChain chain);
 
     private static MeasuredWork UserCode(Action run) => new(new Work(run), _ => Assert.Fail("It went home."), TimeProvider.System);
 
