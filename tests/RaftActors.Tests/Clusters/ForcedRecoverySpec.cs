@@ -14,9 +14,16 @@ public sealed class ForcedRecoverySpec
     public async Task Survivor_must_go_on_alone_and_the_old_members_be_fenced_for_good()
     {
         await using TestCluster cluster = await TestCluster.StartRemotingAsync(brief: true);
-        TestNode survivor = await cluster.Follower();
+        TestNode leader = await cluster.Leader();
+        TestNode survivor = cluster.Nodes.First(n => n != leader);
         NodeId id = survivor.Stream.NodeId;
-        await survivor.Write("acknowledged");
+
+        // In a session, because a pause can depose the leader when election timeouts are this short.
+        await using (RaftSession session = await survivor.Stream.OpenSessionAsync())
+        {
+            Assert.IsType<ProposalCommitted>(await session.ProposeAsync("acknowledged"u8.ToArray()));
+        }
+
         await cluster.Converged();
         NodeId[] gone = [.. cluster.Members.Select(m => m.Id).Where(m => m != id)];
         foreach (NodeId member in gone)
@@ -59,7 +66,8 @@ public sealed class ForcedRecoverySpec
     [Fact]
     public async Task Survivor_that_came_back_elsewhere_must_stand_in_the_members_with_its_new_address()
     {
-        await using TestCluster cluster = await TestCluster.StartRemotingAsync(brief: true);
+        await using TestCluster cluster = await TestCluster.StartRemotingAsync(
+            settings: ConfigurationFactory.ParseString("stop-timeout = 200ms"));
         await (await cluster.Leader()).Write("acknowledged");
         await cluster.Converged();
         Member before = cluster.Members[0];
