@@ -18,8 +18,9 @@ public sealed class JournalInMemorySpec : Akka.TestKit.Xunit2.TestKit
     public async Task Journal_in_memory_must_be_told_once_for_all_streams()
     {
         Sys.EventStream.Subscribe(TestActor, typeof(Warning));
-        await StartAsync(1);
-        await StartAsync(2);
+        StreamId first = TestConfig.NewStream();
+        await StartAsync(first);
+        await StartAsync(TestConfig.NewStream());
 
         // Warnings come in the order in which they were written.
         Sys.EventStream.Publish(new Warning("test", typeof(JournalInMemorySpec), "end"));
@@ -29,13 +30,13 @@ public sealed class JournalInMemorySpec : Akka.TestKit.Xunit2.TestKit
             warnings.Add((await ExpectMsgAsync<Warning>()).Message.ToString()!);
         }
 
-        Assert.Single(warnings, w => w.Contains("Stream 1 node 1: its journal is in memory", StringComparison.Ordinal));
+        Assert.Single(warnings, w => w.Contains($"Stream {first} node 1: its journal is in memory", StringComparison.Ordinal));
         Assert.Single(warnings, w => w.Contains("journal is in memory", StringComparison.Ordinal));
     }
 
-    private Task StartAsync(uint id) => RaftStreams.Get(Sys).StartStreamAsync(new StreamDefinition
+    private Task StartAsync(StreamId id) => RaftStreams.Get(Sys).StartStreamAsync(new StreamDefinition
     {
-        Id = new StreamId(id),
+        Id = id,
         NodeId = new NodeId(1),
         Members = [new Member(new NodeId(1), MemberKind.Voter, $"127.0.0.1:{Port}")],
         StateMachine = () => new ChainedHashStateMachine(),
