@@ -30,10 +30,7 @@ public sealed class AdminQuestionSpec : Akka.TestKit.Xunit2.TestKit
         TestProbe node = CreateTestProbe();
         Ask(node);
 
-        for (int second = 0; second < 50; second++)
-        {
-            Time.Advance(TimeSpan.FromSeconds(1));
-        }
+        await WaitUnansweredAsync(node, seconds: 50);
 
         Assert.False(_answer.Task.IsCompleted);
         node.Reply(new AdminReply(true, ["done"]));
@@ -79,13 +76,10 @@ public sealed class AdminQuestionSpec : Akka.TestKit.Xunit2.TestKit
     [Fact]
     public async Task Node_that_speaks_but_does_not_answer_must_be_given_up_at_the_deadline()
     {
-        Ask(CreateTestProbe());
+        TestProbe node = CreateTestProbe();
+        Ask(node);
 
-        for (int second = 0; second < 60; second++)
-        {
-            Assert.False(_answer.Task.IsCompleted);
-            Time.Advance(TimeSpan.FromSeconds(1));
-        }
+        await WaitUnansweredAsync(node, seconds: 60);
 
         await AssertLost("did not answer within 60 s");
     }
@@ -116,12 +110,26 @@ public sealed class AdminQuestionSpec : Akka.TestKit.Xunit2.TestKit
         Assert.Equal("verb", node.ExpectMsg<AdminRequest>(Wait).Verb);
     }
 
-    // Nearly everything runs on the thread of the test. What does not is the event stream, which begins to watch who subscribes: while its thread is in the actor, what a step leads to waits for that. No time
-    // goes by meanwhile, as the actor knows it.
     private void Ask(ActorSelection node)
     {
         _question = ActorOfAsTestActorRef<AdminQuestion>(AdminQuestion.Props(node, Peer, "verb", Timeout, _answer).WithDispatcher(CallingThreadDispatcher.Id));
         Watch(_question);
+    }
+
+    // Both actors run on the caller's thread, unless another one is in their mailbox: the guardian that starts them, or the event stream
+    // that begins to watch. Virtual time must not run on meanwhile, or the node seems silent.
+    private async Task WaitUnansweredAsync(TestProbe node, int seconds)
+    {
+        for (int second = 0; second < seconds; second++)
+        {
+            foreach (IActorRef actor in new[] { _question, node.Ref, _question })
+            {
+                await actor.Ask<ActorIdentity>(new Identify("idle"), Wait);
+            }
+
+            Assert.False(_answer.Task.IsCompleted);
+            Time.Advance(TimeSpan.FromSeconds(1));
+        }
     }
 
     private async Task AssertLost(string why)
