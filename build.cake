@@ -41,14 +41,13 @@ Task("Test").IsDependentOn("Build").Does(() =>
     if (System.IO.Directory.Exists(results)) System.IO.Directory.Delete(results, true);
     int passed = 0, failed = 0, skipped = 0;
     var broken = new List<string>();
+    // Test processes, and the nodes that they start, end before profile-guided compilation pays for its instrumentation.
+    System.Environment.SetEnvironmentVariable("DOTNET_TieredPGO", "0");
     foreach (var path in TestProjects())
     {
         var name = System.IO.Path.GetFileNameWithoutExtension(path);
         var clock = Stopwatch.StartNew();
         Console.WriteLine($"--- {name}");
-        // Nodes that are killed after seconds end before it pays to watch what they run and to compile it again.
-        bool startsProcesses = name.Contains("FaultInjection") || name.Contains("Hosting") || name.Contains("Node");
-        System.Environment.SetEnvironmentVariable("DOTNET_TieredPGO", startsProcesses ? "0" : null);
         var exit = Dotnet($"test {path} -c {configuration} --no-build --nologo -v quiet --results-directory \"{results}\" --logger \"trx;LogFileName={name}.trx\" --blame-hang-timeout 10m"
             + (filter is "" ? "" : $" --filter \"{filter}\""), mayFail: true);
         var trx = System.IO.Path.Combine(results, name + ".trx");
