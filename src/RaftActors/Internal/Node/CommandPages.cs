@@ -11,6 +11,7 @@ internal sealed class CommandPages(INode node, Applying applying, MachineTraits 
     private const int MaxBatchesFromMemory = 256;
 
     private readonly List<PendingCommandPage> _waiting = [];
+    private int _pruneAt;
 
     public void Take(PendingCommandPage request)
     {
@@ -25,8 +26,7 @@ internal sealed class CommandPages(INode node, Applying applying, MachineTraits 
         }
         else if (!TryServe(request))
         {
-            _waiting.RemoveAll(static cancelled => cancelled.IsAnswered);
-            _waiting.Add(request);
+            Wait(request);
         }
     }
 
@@ -44,6 +44,18 @@ internal sealed class CommandPages(INode node, Applying applying, MachineTraits 
         _waiting.ForEach(static request => request.TimeOut());
         _waiting.Clear();
         journal.AbandonPages();
+    }
+
+    // An idle stream never serves cancelled requests. They are pruned whenever the list has doubled, which takes constant time on average.
+    private void Wait(PendingCommandPage request)
+    {
+        if (_waiting.Count >= _pruneAt)
+        {
+            _waiting.RemoveAll(static cancelled => cancelled.IsAnswered);
+            _pruneAt = 2 * _waiting.Count;
+        }
+
+        _waiting.Add(request);
     }
 
     private bool TryServe(PendingCommandPage request)
