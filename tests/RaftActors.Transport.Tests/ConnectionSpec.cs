@@ -144,10 +144,13 @@ public sealed class ConnectionSpec
             {
                 Socket socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
                 queued.Add(socket);
-                using CancellationTokenSource timeout = new(200);
+                using CancellationTokenSource timeout = new();
                 try
                 {
-                    await socket.ConnectAsync(IPAddress.Loopback, address.Port!.Value, timeout.Token);
+                    // The time runs from the attempt on, or a pause before it would pass for a full queue.
+                    ValueTask connected = socket.ConnectAsync(IPAddress.Loopback, address.Port!.Value, timeout.Token);
+                    timeout.CancelAfter(200);
+                    await connected;
                 }
                 catch (OperationCanceledException)
                 {

@@ -40,7 +40,9 @@ public sealed class RemotingSpec
         byte[] large = new byte[19 * 1024 * 1024];
         new Random(2).NextBytes(large);
 
-        byte[] answer = await caller.AskAsync(other, large);
+        // Sent once: on a slow machine, repeating it after two seconds would only put each copy behind the one before.
+        await caller.AskAsync(other, "connected");
+        byte[] answer = await caller.EchoOf(other).Ask<byte[]>(large, TestNode.Long);
 
         Assert.True(large.AsSpan().SequenceEqual(answer));
     }
@@ -73,13 +75,15 @@ public sealed class RemotingSpec
               unreachable-nodes-reaper-interval = 100 ms
             }
             """;
-        await using TestNode watcher = TestNode.Start(Quick);
-        TestNode other = TestNode.Start(Quick);
-        Task<IActorRef> stopped = await WatchAsync(watcher, other, "first");
+        await using TestNode patient = TestNode.Start();
+        TestNode other = TestNode.Start();
+        Task<IActorRef> stopped = await WatchAsync(patient, other, "first");
         other.System.Stop(await other.System.ActorSelection("/user/first").ResolveOne(TestNode.Long));
         Assert.Equal("first", (await stopped.WaitAsync(TestNode.Long)).Path.Name);
 
-        Task<IActorRef> lost = await WatchAsync(watcher, other, "second");
+        // Only now a quick one: it may take a pause of the process for the node's death, and would not talk to it again.
+        await using TestNode quick = TestNode.Start(Quick);
+        Task<IActorRef> lost = await WatchAsync(quick, other, "second");
         await other.DisposeAsync();
         Assert.Equal("second", (await lost.WaitAsync(TestNode.Long)).Path.Name);
     }

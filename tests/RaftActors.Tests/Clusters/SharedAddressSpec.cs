@@ -10,12 +10,17 @@ namespace RaftActors.Tests.Clusters;
 /// <summary>Several members of a stream behind one port (braft: a PeerId with an index).</summary>
 public sealed class SharedAddressSpec
 {
+    // The first leader campaigns at once and hands over when it stops, so nobody waits for these timeouts. No pause is as long.
+    private static readonly Config Steady = ConfigurationFactory.ParseString(
+        "raft-actors.stream-defaults { election-timeout-min = 5s, election-timeout-max = 10s }");
+
     [Fact]
     public async Task Members_that_share_an_actor_system_must_elect_replicate_and_replace_each_other()
     {
         int port = FreePort.Next();
         StreamId id = TestConfig.NewStream();
-        ActorSystem system = ActorSystem.Create("one-process", TestConfig.Remoting(port).WithFallback(TestConfig.Fast));
+        Config config = Steady.WithFallback(TestConfig.Remoting(port)).WithFallback(TestConfig.Fast);
+        ActorSystem system = ActorSystem.Create("one-process", config);
         try
         {
             RaftStreams streams = RaftStreams.Get(system);
@@ -30,9 +35,17 @@ public sealed class SharedAddressSpec
 
             await streams.StopStreamAsync(id, new NodeId(2));
             Assert.Throws<StreamNotFoundException>(() => streams.GetStream(id, new NodeId(2)));
+
+            // A member that has not heard of the successor yet would forward to the stopped leader, and never learn the outcome.
+            RaftStream[] left = [handles[0], handles[2]];
+            await Poll.UntilAsync(
+                () => Task.WhenAll(left.Select(m => m.GetStatusAsync())), all => all.All(s => s.Leader.Value is 1 or 3));
             await WriteAsync(streams.GetStream(id, new NodeId(1)), "to two");
             await WriteAsync(streams.GetStream(id, new NodeId(3)), "to two again");
-            await UntilSameAsync(handles[0], handles[2]);
+            await UntilSameAsync(left);
+
+            // A leader that stops together with its follower would wait for a successor.
+            await Task.WhenAll(left.Select(m => m.StepDownAsync()));
         }
         finally
         {

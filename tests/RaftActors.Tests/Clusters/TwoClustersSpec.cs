@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text;
 using Akka.Configuration;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Support;
@@ -20,7 +21,7 @@ public sealed class TwoClustersSpec
     public async Task New_cluster_at_the_address_of_a_lost_member_must_go_its_own_way()
     {
         await using TestCluster a = await TestCluster.StartRemotingAsync(InMemory, brief: true);
-        await (await a.Leader()).Write("a1");
+        await Write(await a.Leader(), "a1");
         await a.Converged();
         Member gone = a.Members[2];
         await a.Stop(gone.Id);
@@ -40,8 +41,9 @@ public sealed class TwoClustersSpec
         await using TestNode four = await Start(a.Stream, ofB, 1);
         await using TestNode five = await Start(a.Stream, ofB, 2);
         StreamStatus formed = await three.Until(s => s.Identity.IsGiven && ofB.Any(m => m.Id == s.Leader));
-        await three.Write("b1");
-        await (await a.Leader()).Write("a2");
+        await Write(three, "b1");
+        await Write(await a.Leader(), "a2");
+        await a.Converged();
         await Task.WhenAll(new[] { three, four, five }.Select(n => n.Until(_ => n.Machine.Applied.SequenceEqual(["b1"]))));
         Assert.All(a.Nodes, n => Assert.DoesNotContain("b1", n.Machine.Applied));
         StreamStatus statusOfA = await (await a.Leader()).Stream.GetStatusAsync();
@@ -52,8 +54,15 @@ public sealed class TwoClustersSpec
         TestNode last = await a.Leader();
         await a.Stop(a.Nodes.First(n => n != last).Stream.NodeId);
         await last.Until(s => s.Role != Role.Leader);
-        await three.Write("b2");
+        await Write(three, "b2");
         Assert.Equal(["a1", "a2"], last.Machine.Applied);
+    }
+
+    // In a session, because with these election timeouts a pause of the process can depose the leader during the write.
+    private static async Task Write(TestNode node, string text)
+    {
+        await using RaftSession session = await node.Stream.OpenSessionAsync();
+        Assert.IsType<ProposalCommitted>(await session.ProposeAsync(Encoding.UTF8.GetBytes(text)));
     }
 
     private static Member NewMember(uint id) => new(new NodeId(id), MemberKind.Voter, $"127.0.0.1:{FreePort.Next()}");

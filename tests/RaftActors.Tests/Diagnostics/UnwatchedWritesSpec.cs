@@ -3,11 +3,14 @@ using System.Diagnostics.Metrics;
 using RaftActors.Configuration;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Tests.Shared;
 using Xunit;
 
 namespace RaftActors.Tests.Diagnostics;
 
 /// <summary>Metrics and traces cost a write something only while somebody listens.</summary>
+/// <remarks>Its listeners are process-wide: the streams of other tests would trace their writes, and send frames about them.</remarks>
+[Collection(Alone.Name)]
 public sealed class UnwatchedWritesSpec : IDisposable
 {
     private const int Writes = 1000;

@@ -29,6 +29,9 @@ public sealed class PeerLogSpec
         system.ActorSelection($"akka.tcp://log@127.0.0.1:{strangers}/user/x").Tell("hello");
         await UntilAsync(() => ports[1..].All(p => FailedAttempts(p) >= 4) && FailedAttempts(strangers) > 0, unfiltered);
         string[] about = [.. lines.Where(l => ports[1..].Any(p => l.Contains($":{p}", StringComparison.Ordinal) || l.Contains($"%3A{p}", StringComparison.Ordinal)))];
+
+        // After four election timeouts, which a slow run may take, the stream also advises once to check the address.
+        about = [.. about.Where(l => !l.Contains("no other address is known", StringComparison.Ordinal))];
         Assert.True(about.Length == 2, string.Join('\n', about));
         Assert.Contains(lines, l => l.Contains($":{strangers}", StringComparison.Ordinal) && l.Contains("Tried to associate", StringComparison.Ordinal));
 

@@ -19,13 +19,17 @@ public sealed class ReplicatorActorSpec : Akka.TestKit.Xunit2.TestKit
     private static readonly NodeId Me = new(1);
     private static readonly NodeId Peer = new(2);
 
+    // In real time the pause after a lost connection, or the wait for acknowledged fragments, could end between two lines of a test.
+    private static readonly Config TimeStandsStill = ConfigurationFactory.ParseString(
+        "akka.scheduler.implementation = \"Akka.TestKit.TestScheduler, Akka.TestKit\"\nakka.loglevel = OFF");
+
     private readonly Wire _wire = new();
     private readonly PeerTraffic _traffic = new();
     private readonly StreamLink _link;
     private readonly IActorRef _replicator;
 
     public ReplicatorActorSpec()
-        : base(ConfigurationFactory.ParseString("akka.loglevel = OFF").WithFallback(RaftSettings.Reference()))
+        : base(TimeStandsStill.WithFallback(RaftSettings.Reference()))
     {
         RaftSettings settings = new(RaftSettings.Reference());
         Member peer = new(Peer, MemberKind.Voter, "peer:1");
@@ -38,7 +42,8 @@ public sealed class ReplicatorActorSpec : Akka.TestKit.Xunit2.TestKit
         };
         _link = new StreamLink(definition, settings.StreamDefaults with { Compression = CompressionAlgorithm.Lz4 });
         _link.Gate.Stream = TestActor;
-        NodeEnvironment environment = new(settings, _wire, _traffic, new RaftClock(Sys.Scheduler, calendar: false), MaxFrame, string.Empty, string.Empty);
+        RaftClock clock = new(Sys.Scheduler, calendar: true);
+        NodeEnvironment environment = new(settings, _wire, _traffic, clock, MaxFrame, string.Empty, string.Empty);
 
         // On the calling thread: when a tell returns, everything that follows from it has happened.
         _replicator = ActorOfAsTestActorRef<UntypedActor>(Props.Create(() => new ReplicatorActor(_link, peer, environment)).WithDispatcher(CallingThreadDispatcher.Id), TestActor);
