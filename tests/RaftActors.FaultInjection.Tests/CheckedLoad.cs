@@ -48,8 +48,7 @@ internal sealed class CheckedLoad(KvCluster cluster, int clients, int keysPerCli
         {
             for (int k = 0; k < keysPerClient; k++)
             {
-                RespReply reply = await client.SendAsync("GET", $"c{c}:k{k}");
-                Assert.False(reply.IsError, reply.Text);
+                RespReply reply = await client.AcknowledgedAsync("GET", $"c{c}:k{k}");
                 long value = reply.Kind == RespReplyKind.Nil ? 0 : long.Parse(reply.Text, CultureInfo.InvariantCulture);
                 if (value < _acknowledged[c, k] || value > _attempted[c, k])
                 {
@@ -58,7 +57,7 @@ internal sealed class CheckedLoad(KvCluster cluster, int clients, int keysPerCli
             }
         }
 
-        RespReply count = await client.SendAsync("GET", "count");
+        RespReply count = await client.AcknowledgedAsync("GET", "count");
         long counted = count.Kind == RespReplyKind.Nil ? 0 : long.Parse(count.Text, CultureInfo.InvariantCulture);
         if (counted < _countAcknowledged || counted > _countAcknowledged + _countUnknown)
         {

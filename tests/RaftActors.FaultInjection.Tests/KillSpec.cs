@@ -1,4 +1,6 @@
 using KvServer.Client;
+using KvServer.Client.Processes;
+using RaftActors.Tests.Shared;
 using Xunit.Abstractions;
 
 namespace RaftActors.FaultInjection.Tests;
@@ -72,7 +74,7 @@ public sealed class KillSpec(ITestOutputHelper output)
         int leader = await cluster.Nodes.WaitForLeaderAsync(TestCluster.Patience);
         int[] others = [.. cluster.Nodes.NodeIds.Where(n => n != leader)];
         await using RespClient client = await cluster.ConnectAsync(leader);
-        Assert.True((await client.TryAsync("SET", "a", "1")).IsAcknowledged);
+        await client.AcknowledgedAsync("SET", "a", "1");
         await Task.WhenAll(others.Select(cluster.Nodes.KillAsync));
 
         // The first may catch a leader that does not know yet; it cannot be acknowledged.
@@ -80,6 +82,8 @@ public sealed class KillSpec(ITestOutputHelper output)
         Assert.True(first.Kind is OutcomeKind.Unknown || first.Code == "NOLEADER", first.ToString());
         Outcome second = await client.TryAsync("SET", "a", "3");
         Assert.True(second.Kind is OutcomeKind.Unknown || second.Code == "NOLEADER", second.ToString());
+        await Poll.UntilAsync(
+            () => KvStatus.TryAskAsync(cluster.Nodes.EndpointOf(leader)), status => status is { Role: not "leader" }, TestCluster.Patience);
         Outcome third = await client.TryAsync("SET", "b", "3");
         Assert.Equal("NOLEADER", third.Code);
         Assert.Equal("NOLEADER", (await client.TryAsync("GET", "a")).Code);
@@ -88,8 +92,8 @@ public sealed class KillSpec(ITestOutputHelper output)
 
         await cluster.Nodes.StartAsync(others[0], TestCluster.Patience);
         await cluster.Nodes.WaitForLeaderAsync(TestCluster.Patience);
-        Assert.True((await client.TryAsync("SET", "c", "1")).IsAcknowledged);
+        await client.AcknowledgedAsync("SET", "c", "1");
         await client.SendAsync("RAFT", "READ", "linearizable");
-        Assert.Equal(RespReplyKind.Nil, (await client.SendAsync("GET", "b")).Kind);
+        Assert.Equal(RespReplyKind.Nil, (await client.AcknowledgedAsync("GET", "b")).Kind);
     }
 }

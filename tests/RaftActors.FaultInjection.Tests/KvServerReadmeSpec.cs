@@ -96,7 +96,12 @@ public sealed class KvServerReadmeSpec : IAsyncLifetime, IAsyncDisposable
     {
         await using RespClient client = await RespClient.ConnectAsync(EndpointOf(words[0]));
         string fourth = string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{_peers[3]}");
-        RespReply reply = await client.SendAsync([.. words[1..].Select(word => word == "127.0.0.1:4414" ? fourth : word)]);
-        return reply.Text;
+        string[] command = [.. words[1..].Select(word => word == "127.0.0.1:4414" ? fourth : word)];
+
+        // Two nodes are a quorum, so the third may hear of its leader only after the first write.
+        return await Poll.UntilAsync(
+            async () => (await client.AcknowledgedAsync(command)).Text,
+            answer => !answer.Contains("\"ready\":false", StringComparison.Ordinal),
+            TestCluster.Patience);
     }
 }

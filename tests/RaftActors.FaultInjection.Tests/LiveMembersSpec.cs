@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using KvServer.Client;
 using KvServer.Client.Processes;
+using RaftActors.Tests.Shared;
 using Xunit.Abstractions;
 
 namespace RaftActors.FaultInjection.Tests;
@@ -24,8 +25,16 @@ public sealed class LiveMembersSpec(ITestOutputHelper output)
         await using KvCluster owned = fourth;
         await load.LeaveRoomAsync(fourth.StartAsync(4, TestCluster.Patience));
         await UntilDoneAsync(cluster, other, "RAFT", "ADD", "4", address);
-        await UntilDoneAsync(cluster, other, "RAFT", "TRANSFER", "4");
-        Assert.Equal(4, (await fourth.WaitForLeaderAsync(TestCluster.Patience)));
+
+        // A node that has just started can pause for an election timeout, and lose the leadership before it is asked.
+        await Poll.UntilAsync(
+            async () =>
+            {
+                await UntilDoneAsync(cluster, other, "RAFT", "TRANSFER", "4");
+                return await fourth.LeaderAsync();
+            },
+            leads => leads == 4,
+            TestCluster.Patience);
         await load.ProgressAsync(300, TestCluster.Patience);
 
         await fourth.KillAsync(4);
@@ -51,8 +60,8 @@ public sealed class LiveMembersSpec(ITestOutputHelper output)
         output.WriteLine(members);
 
         // Through a node that need not lead: what cannot be is refused for a reason, what is so already is acknowledged.
-        Assert.Equal("REFUSED", (await SettledAsync(atFourth, "RAFT", "TRANSFER", "9")).Code);
-        Assert.True((await SettledAsync(atFourth, "RAFT", "REMOVE", leaves.ToString(CultureInfo.InvariantCulture))).IsAcknowledged);
+        Assert.Equal("REFUSED", (await atFourth.SettledAsync("RAFT", "TRANSFER", "9")).Code);
+        Assert.True((await atFourth.SettledAsync("RAFT", "REMOVE", leaves.ToString(CultureInfo.InvariantCulture))).IsAcknowledged);
 
         // The others fetch it back, with the log that it still has.
         await load.LeaveRoomAsync(cluster.Nodes.StartAsync(leaves, TestCluster.Patience));
@@ -122,23 +131,6 @@ public sealed class LiveMembersSpec(ITestOutputHelper output)
         return (fourth, $"127.0.0.1:{ports[0]}");
     }
 
-    // What a node answers when somebody leads.
-    private async Task<Outcome> SettledAsync(RespClient client, params string[] words)
-    {
-        DateTime end = DateTime.UtcNow + TestCluster.Patience;
-        while (true)
-        {
-            Outcome outcome = await client.TryAsync(words);
-            output.WriteLine($"{string.Join(' ', words)}: {outcome}");
-            if ((!outcome.MayRetry && outcome.Kind != OutcomeKind.Unknown) || DateTime.UtcNow > end)
-            {
-                return outcome;
-            }
-
-            await Task.Delay(200);
-        }
-    }
-
     // A change may be refused for the moment, or its outcome be unknown, while leaders change; asking for the same again does no harm.
     private async Task UntilDoneAsync(TestCluster cluster, int via, params string[] words)
     {
@@ -151,6 +143,12 @@ public sealed class LiveMembersSpec(ITestOutputHelper output)
             if (outcome.IsAcknowledged)
             {
                 return;
+            }
+
+            // A node that may have removed itself no longer hears who leads.
+            if (outcome.Kind == OutcomeKind.Unknown && words is ["RAFT", "REMOVE", string id] && id == $"{via}")
+            {
+                via = cluster.Nodes.NodeIds.First(n => n != via);
             }
 
             Assert.True(DateTime.UtcNow < end, outcome.Reason);

@@ -8,7 +8,9 @@ public sealed class OutsideClientSpec
     [Fact]
     public async Task StackExchange_Redis_must_find_what_it_wrote_and_go_on_without_the_leader()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(3);
+        // The first writes cannot be repeated, so nodes that are still being compiled must keep their leader.
+        await using TestCluster cluster = await TestCluster.StartAsync(
+            3, "raft-actors.stream-defaults { election-timeout-min = 2500ms, election-timeout-max = 3s }");
         ConfigurationOptions options = new() { AbortOnConnectFail = false };
         foreach (int node in cluster.Nodes.NodeIds)
         {

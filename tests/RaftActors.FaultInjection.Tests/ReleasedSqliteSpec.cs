@@ -11,11 +11,14 @@ public sealed class ReleasedSqliteSpec
 {
     private const long LastApplied = 210;
 
+    // The data names them, and they are in the range of KvCluster.FreePorts.
+    private static readonly int[] PeerPorts = [21201, 21202, 21203];
+
     [Fact]
     public async Task Everything_that_an_earlier_release_stored_must_be_there_and_stay()
     {
         using ReleasedFolders data = new("e286768-kv-sqlite.tar.gz");
-        int[] ports = KvCluster.FreePorts(3);
+        int[] ports = [.. KvCluster.FreePorts(6).Except(PeerPorts)];
         await using KvCluster cluster = new(Enumerable.Range(1, 3).Select(id => new KvNodeSettings
         {
             NodeId = id,
@@ -28,7 +31,7 @@ public sealed class ReleasedSqliteSpec
         await using (RespClient client = await RespClient.ConnectAsync(cluster.EndpointOf(leader)))
         {
             await ExpectAllAsync(client, keys: 202);
-            Assert.True((await client.TryAsync("SET", "since", "now")).IsAcknowledged);
+            await client.AcknowledgedAsync("SET", "since", "now");
         }
 
         // One state on all three, and nothing was applied that had been before.
@@ -45,14 +48,14 @@ public sealed class ReleasedSqliteSpec
 
     private static async Task ExpectAllAsync(RespClient client, int keys)
     {
-        Assert.Equal(keys.ToString(CultureInfo.InvariantCulture), (await client.SendAsync("DBSIZE")).ToString());
-        Assert.Equal("1", (await client.SendAsync("GET", "first")).Text);
-        Assert.Equal("5", (await client.SendAsync("GET", "session-counter")).Text);
-        Assert.Equal("yes", (await client.SendAsync("GET", "after-snapshot")).Text);
-        Assert.Equal("0", (await client.SendAsync("EXISTS", "key7")).ToString());
+        Assert.Equal(keys.ToString(CultureInfo.InvariantCulture), (await client.AcknowledgedAsync("DBSIZE")).ToString());
+        Assert.Equal("1", (await client.AcknowledgedAsync("GET", "first")).Text);
+        Assert.Equal("5", (await client.AcknowledgedAsync("GET", "session-counter")).Text);
+        Assert.Equal("yes", (await client.AcknowledgedAsync("GET", "after-snapshot")).Text);
+        Assert.Equal("0", (await client.AcknowledgedAsync("EXISTS", "key7")).ToString());
         foreach (int n in Enumerable.Range(1, 200).Where(n => n != 7))
         {
-            Assert.Equal(n <= 150 ? $"value-{n}-ÄÖ雪" : $"value-{n}", (await client.SendAsync("GET", $"key{n}")).Text);
+            Assert.Equal(n <= 150 ? $"value-{n}-ÄÖ雪" : $"value-{n}", (await client.AcknowledgedAsync("GET", $"key{n}")).Text);
         }
     }
 }

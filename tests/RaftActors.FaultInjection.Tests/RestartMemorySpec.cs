@@ -60,7 +60,7 @@ public sealed class RestartMemorySpec(ITestOutputHelper output)
         await using RespClient again = await cluster.ConnectAsync(1);
         for (int i = Writes - Keys; i < Writes; i++)
         {
-            Assert.Equal(Value(i), (await again.SendAsync("GET", Key(i))).Text);
+            Assert.Equal(Value(i), (await again.AcknowledgedAsync("GET", Key(i))).Text);
         }
 
         Assert.True(bytes < Writes * (long)ValueBytes, $"{bytes} bytes are on disk for a state of {Keys * ValueBytes}.");

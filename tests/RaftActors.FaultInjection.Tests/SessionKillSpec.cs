@@ -35,7 +35,7 @@ public sealed class SessionKillSpec(ITestOutputHelper output)
         await cluster.Nodes.WaitForAgreementAsync(TestCluster.Patience);
         output.WriteLine($"{numbers.Count} increments, {repeated} sent again");
         await using RespClient reader = await cluster.ConnectAsync(1);
-        Assert.Equal($"{numbers.Count}", (await reader.SendAsync("GET", "counter")).Text);
+        Assert.Equal($"{numbers.Count}", (await reader.AcknowledgedAsync("GET", "counter")).Text);
         Assert.Equal(Enumerable.Range(1, numbers.Count).Select(n => (long)n), numbers.Order());
 
         async Task CountAsync(int client)

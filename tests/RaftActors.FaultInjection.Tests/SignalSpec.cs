@@ -8,7 +8,8 @@ public sealed class SignalSpec(ITestOutputHelper output)
     [Fact]
     public async Task Terminated_node_must_end_with_code_0_and_lose_nothing()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(3);
+        // The node must still lead when the signal comes, and it has only one election timeout for the transfer.
+        await using TestCluster cluster = await TestCluster.StartAsync(3, TestCluster.OneLeader);
         CheckedLoad load = new(cluster.Nodes, clients: 4);
         load.Start();
         for (int round = 0; round < 3; round++)

@@ -83,7 +83,8 @@ public sealed class BenchCommandSpec : IDisposable
     public async Task Streams_with_ports_of_their_own()
     {
         JsonElement result = Assert.Single(await BenchAsync(
-            ExitCode.Ok, "--own-ports", "--streams", "3", "--clients", "6", "--seconds", "1", "--warm-up", "0", "--runs", "1"));
+            ExitCode.Ok,
+            ["--own-ports", "--streams", "3", "--clients", "6", "--seconds", "1", "--warm-up", "0", "--runs", "1", .. OneLeader]));
 
         Assert.Equal("6 clients, 128 B, 3 streams with ports of their own", result.GetProperty("load").GetString());
         Assert.Equal(0, result.GetProperty("errors").GetInt64());
@@ -146,7 +147,8 @@ public sealed class BenchCommandSpec : IDisposable
     [Fact]
     public async Task A_node_that_starts_again_replays_and_applies_all_of_its_log()
     {
-        JsonElement[] results = await BenchAsync(ExitCode.Ok, "--recovery", "--entries", "2000", "--batch-entries", "1", "--runs", "1");
+        JsonElement[] results = await BenchAsync(
+            ExitCode.Ok, ["--recovery", "--entries", "2000", "--batch-entries", "1", "--runs", "1", .. OneLeader]);
         Assert.Equal(
             ["recovery of 2000 entries, 128 B, at most 1 in one event, after stop", "recovery of 2000 entries, 128 B, at most 1 in one event, after kill -9"],
             results.Select(r => r.GetProperty("load").GetString()));

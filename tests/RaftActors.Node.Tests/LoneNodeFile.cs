@@ -18,6 +18,8 @@ internal static class LoneNodeFile
             raft-actors {
               node-id = 1
               nodes { 1 = "127.0.0.1:{{port}}" }
+              # The only voter does not wait for these, but a write that takes as long would make its health "slow disk".
+              stream-defaults { election-timeout-min = 20s, election-timeout-max = 30s }
               streams = [
             {{streams}}
               ]

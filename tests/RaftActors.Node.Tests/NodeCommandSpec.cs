@@ -118,13 +118,13 @@ public sealed class NodeCommandSpec : IDisposable
     {
         int port = FreePort.Next();
         using Run node = new("node", "--config", Write(port));
-        await UntilAsync(async () => await Run.StatusAsync(port) is not null, node);
+        await UntilAsync(async () => await Run.StatusAsync(port) is { } status && status.GetProperty("ready").GetBoolean(), node);
 
         foreach (string mode in (string[])["on", "off"])
         {
             (int code, string output, string errors) = await Run.ToEndAsync("readonly", mode, "--node", $"127.0.0.1:{port}", "--stream", "1");
             Assert.True(code == ExitCode.Ok, output + errors);
-            (_, output, _) = await Run.ToEndAsync("status", "--nodes", $"127.0.0.1:{port}");
+            (_, output, _) = await Run.ToEndAsync("status", "--nodes", $"127.0.0.1:{port}", "--timeout", "60");
             Assert.Equal(mode == "on", JsonDocument.Parse(output.Trim()).RootElement.GetProperty("read_only").GetBoolean());
         }
 

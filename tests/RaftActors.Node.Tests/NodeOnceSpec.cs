@@ -62,8 +62,12 @@ public sealed class NodeOnceSpec : IDisposable
                     && status.GetProperty("leader").GetInt32() > 0);
             int leader = status.GetProperty("leader").GetInt32() - 1;
 
+            // The leader waits for its followers, so the second signal finds it stopping, and not about to exit with its handlers gone.
+            Run[] followers = [.. nodes.Where(node => node != nodes[leader])];
+            Array.ForEach(followers, node => node.Signal("STOP"));
             nodes[leader].Terminate();
             nodes[leader].Terminate();
+            Array.ForEach(followers, node => node.Signal("CONT"));
 
             Assert.Equal(ExitCode.Ok, await nodes[leader].WaitAsync());
             await nodes[(leader + 1) % 3].UntilAsync(
@@ -93,6 +97,8 @@ public sealed class NodeOnceSpec : IDisposable
               node-id = {{node}}
               nodes { {{members}} }
               streams = [ { id = 1, name = "events", state-machine = "RaftActors.ChainedHashStateMachine, RaftActors" } ]
+              # The leader must still lead when it gets its signal.
+              stream-defaults { election-timeout-min = 3s, election-timeout-max = 4s }
               journal.wal.directory = "{{_folder.File($"{node}/wal")}}"
               snapshot-store.file.directory = "{{_folder.File($"{node}/snapshots")}}"
             }

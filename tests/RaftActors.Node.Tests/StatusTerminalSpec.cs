@@ -25,7 +25,8 @@ public sealed class StatusTerminalSpec : IDisposable
         using CancellationTokenSource late = new(Patience);
         await node.UntilAsync(async () => await Run.StatusAsync(_port) is { } status && status.GetProperty("ready").GetBoolean());
 
-        (int code, string shown) = await OnTerminalAsync($"status --nodes 127.0.0.1:{_port},127.0.0.1:{_silent}");
+        // The default timeout includes the compilation of both sides. A port at which nobody listens is reported at once.
+        (int code, string shown) = await OnTerminalAsync($"status --timeout 60 --nodes 127.0.0.1:{_port},127.0.0.1:{_silent}");
         Assert.Equal(ExitCode.Unreachable, code);
         Assert.Contains("orders", shown, StringComparison.Ordinal);
         Assert.Contains("leader", shown, StringComparison.Ordinal);
@@ -33,7 +34,7 @@ public sealed class StatusTerminalSpec : IDisposable
         Assert.Contains("did not", shown, StringComparison.Ordinal);
         Assert.DoesNotContain("{", shown, StringComparison.Ordinal);
 
-        (code, shown) = await OnTerminalAsync($"status --json --nodes 127.0.0.1:{_port}");
+        (code, shown) = await OnTerminalAsync($"status --json --timeout 60 --nodes 127.0.0.1:{_port}");
         Assert.Equal(ExitCode.Ok, code);
         Assert.Contains("{\"stream_id\":1,\"stream\":\"orders\",", shown, StringComparison.Ordinal);
 

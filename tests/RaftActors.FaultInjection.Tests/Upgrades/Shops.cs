@@ -65,9 +65,28 @@ internal sealed class Shops(int nodes) : IAsyncDisposable
     /// <summary>Whether the node refuses to take more than there is, with the state machine's own reason.</summary>
     public async Task<bool> RejectsAsync(int node, string item)
     {
-        using HttpResponseMessage answer = await _http.PostAsync(UrlOf(node, item, "/-1000000"), null);
-        return answer.StatusCode == HttpStatusCode.Conflict && (await answer.Content.ReadAsStringAsync()).Contains("not enough");
+        bool rejects = false;
+        await UntilAsync($"node {node} answers for {item}", async () =>
+        {
+            using HttpResponseMessage answer = await _http.PostAsync(UrlOf(node, item, "/-1000000"), null);
+            rejects = answer.StatusCode == HttpStatusCode.Conflict && (await answer.Content.ReadAsStringAsync()).Contains("not enough");
+            return answer.StatusCode < HttpStatusCode.InternalServerError; // Not during an election.
+        });
+        return rejects;
     }
+
+    /// <summary>Waits until a running node has these bytes in a snapshot. It writes snapshots in the background.</summary>
+    public Task UntilInSnapshotAsync(int node, byte[] bytes) => UntilAsync($"node {node} writes a snapshot", () =>
+    {
+        try
+        {
+            return Task.FromResult(HasStored(node, "snapshots", bytes));
+        }
+        catch (IOException)
+        {
+            return Task.FromResult(false); // A file is being written or replaced.
+        }
+    });
 
     /// <summary>Whether a file in one of the node's data folders has these bytes.</summary>
     public bool HasStored(int node, string folder, ReadOnlySpan<byte> bytes)

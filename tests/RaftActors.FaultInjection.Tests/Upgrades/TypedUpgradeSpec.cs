@@ -53,8 +53,10 @@ public sealed class TypedUpgradeSpec
         await SetAsync(shops, 1, "cafe\u0301", 3);
         await WriteAsync(shops, 1);
         await WriteAsync(shops, 1);
+        byte[] key = Encoding.UTF8.GetBytes("\"caf\u00e9\":");
+        await shops.UntilInSnapshotAsync(1, key);
         await shops.KillAsync(1);
-        Assert.True(shops.HasStored(1, "snapshots", Encoding.UTF8.GetBytes("\"caf\u00e9\":")));
+        Assert.True(shops.HasStored(1, "snapshots", key));
 
         shops.Start(1, today);
         await AssertStockAsync(shops, 1);

@@ -94,7 +94,7 @@ public sealed class UpgradeSpec(ITestOutputHelper output)
         Say($"{load.Acknowledged} acknowledged, {load.Refused} refused, {load.Unknown} unknown");
         await using (RespClient client = await cluster.ConnectAsync(1))
         {
-            Assert.Equal("OK", (await client.SendAsync("RAFT", "CLOCK", "SET")).Text);
+            Assert.Equal("OK", (await client.AcknowledgedAsync("RAFT", "CLOCK", "SET")).Text);
         }
 
         await cluster.Nodes.WaitForAgreementAsync(TestCluster.Patience);

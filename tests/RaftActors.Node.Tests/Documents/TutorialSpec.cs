@@ -64,6 +64,7 @@ public sealed partial class TutorialSpec
         // The first block installs the packages, and the lines that begin with "dotnet" build what is built already.
         IEnumerable<string> lines = Blocks("sh").Skip(1).SelectMany(block => block.Split('\n'))
             .Where(line => !line.StartsWith("dotnet ", StringComparison.Ordinal))
+            .Select(line => line.Replace("raftactors status ", "raftactors status --timeout 60 ")) // The default is for an idle machine.
             .Select(line => Promise().Replace(line, "{ ${command}; } > output || true; expect '${output}'"))
             .Select(line => WebPort().Replace(WithFreePorts(line), "localhost:$${web[$1]}").Replace("Tickets.dll", "Tickets?.dll"));
         string script = $$"""
