@@ -21,6 +21,7 @@ public sealed partial class RaftAdmin
         List<NodeId> silent = [];
         HashSet<NodeId> members = [];
         HashSet<NodeId> voters = [];
+        HashSet<NodeId> notApplying = [];
         NodeId leader = NodeId.None;
         Task<JsonElement?>[] asked =
             [.. survivors.Select(s => ReportAsync(s.Key, s.Value, systemName, stream, timeout, cancellationToken))];
@@ -36,6 +37,12 @@ public sealed partial class RaftAdmin
                 id,
                 new EntryId(new Term(Long(status, "last_term")), new LogIndex(Long(status, "last_index"))),
                 Long(status, "commit_term") == 0 ? EntryId.Zero : new EntryId(new Term(Long(status, "commit_term")), new LogIndex(Long(status, "commit")))));
+            if (HasHealth(status, StreamHealth.NeedsUpgrade, StreamHealth.Diverged, StreamHealth.CatchingUp))
+            {
+                // Its log counts against a shorter one, but the stream could not be served from it.
+                notApplying.Add(id);
+            }
+
             JsonElement membership = status.GetProperty("membership");
             foreach (string kind in (string[])["voters", "outgoing", "learners", "loggers"])
             {
@@ -47,6 +54,8 @@ public sealed partial class RaftAdmin
             NodeId heard = new((uint)Long(status, "leader"));
             leader = heard.IsNone ? leader : heard;
         }
+
+        voters.ExceptWith(notApplying);
 
         // Anyone who knows most to be committed first: a longer log beside it may hold what was never committed.
         NodeId furthest = reports.Where(r => voters.Contains(r.Id)).OrderByDescending(r => r.Last.Term).ThenByDescending(r => r.Last.Index).Select(r => r.Id).FirstOrDefault();
@@ -79,7 +88,8 @@ public sealed partial class RaftAdmin
         NodeId target = on ?? plan.Furthest;
         if (!survivors.TryGetValue(target, out string? address))
         {
-            throw new NodeUnreachableException("No voter among the survivors answered: there is no member to force the recovery on.");
+            throw new NodeUnreachableException(
+                "No voter among the survivors answered and can serve: there is no member to force the recovery on.");
         }
 
         SurvivorReport[] others = [.. plan.Reports.Where(r => r.Id != target)];
@@ -107,6 +117,9 @@ public sealed partial class RaftAdmin
 
     private static long Long(JsonElement status, string name) => status.GetProperty(name).GetInt64();
 
+    private static bool HasHealth(JsonElement status, params StreamHealth[] any) =>
+        any.Select(StreamStatusJson.WordFor).Contains(status.GetProperty("health").GetString(), StringComparer.Ordinal);
+
     private async Task<JsonElement?> ReportAsync(
         NodeId id, string address, string systemName, StreamId stream, TimeSpan timeout, CancellationToken cancellationToken)
     {
@@ -117,7 +130,7 @@ public sealed partial class RaftAdmin
                 using JsonDocument parsed = JsonDocument.Parse(line);
                 JsonElement status = parsed.RootElement;
                 bool isIt = Long(status, "stream_id") == stream.Value && Long(status, "node_id") == id.Value;
-                if (isIt && status.GetProperty("health").GetString() is "healthy" or "noleader")
+                if (isIt && !HasHealth(status, StreamHealth.Starting, StreamHealth.Stopped, StreamHealth.Failed, StreamHealth.Removed))
                 {
                     return status.Clone();
                 }
