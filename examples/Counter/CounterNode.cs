@@ -42,20 +42,23 @@ internal sealed record CounterNode(ActorSystem System, RaftStream Stream)
     /// <returns>How many are committed.</returns>
     public async Task<int> IncrementAsync(int times)
     {
-        ProposalAnswer[] answers = await Task.WhenAll(Enumerable.Range(0, times).Select(_ => Stream.ProposeAsync(BitConverter.GetBytes(1L))));
+        // A session repeats a write whose leader leaves, and still has it applied only once.
+        await using RaftSession session = await Stream.OpenSessionAsync();
+        ProposalAnswer[] answers = await Task.WhenAll(
+            Enumerable.Range(0, times).Select(_ => session.ProposeAsync(BitConverter.GetBytes(1L))));
         return answers.OfType<ProposalCommitted>().Count();
     }
 
-    /// <summary>A write that is on its way to a leader while it leaves has an unknown outcome, and repeating it could count twice. So: not yet.</summary>
-    public async Task WaitForLeaderAsync(int otherThan)
+    /// <summary>Returns the id of the leader, as soon as this member knows one.</summary>
+    public async Task<int> FindLeaderAsync()
     {
         NodeId leader;
-        do
+        while ((leader = (await Stream.GetStatusAsync()).Leader).IsNone)
         {
             await Task.Delay(10);
-            leader = (await Stream.GetStatusAsync()).Leader;
         }
-        while (leader.IsNone || leader.Value == otherThan);
+
+        return (int)leader.Value;
     }
 
     /// <summary>Reads the count on this member, with everything in it that was committed before.</summary>
