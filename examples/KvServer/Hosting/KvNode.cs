@@ -17,6 +17,9 @@ internal static class KvNode
 {
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(10);
 
+    // Kept until the process exits: otherwise a signal after an orderly stop would change the exit code.
+    private static readonly List<PosixSignalRegistration> Signals = [];
+
     /// <summary>Runs until a signal comes or the stream fails.</summary>
     /// <returns>The exit code.</returns>
     /// <exception cref="StartException">The node could not be started; everything is as it was before.</exception>
@@ -24,8 +27,8 @@ internal static class KvNode
     {
         // The first thing: a signal during the start must not kill the process half way.
         TaskCompletionSource<Ending> ending = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        using PosixSignalRegistration terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, c => Stop(c, ending));
-        using PosixSignalRegistration interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, c => Stop(c, ending));
+        Signals.Add(PosixSignalRegistration.Create(PosixSignal.SIGTERM, c => Stop(c, ending)));
+        Signals.Add(PosixSignalRegistration.Create(PosixSignal.SIGINT, c => Stop(c, ending)));
         if (options.StopWithInput)
         {
             _ = WatchInputAsync(ending);

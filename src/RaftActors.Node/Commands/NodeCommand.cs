@@ -24,6 +24,9 @@ internal static class NodeCommand
     // Longer than the default stop-timeout, which the streams that do run may need, and shorter than the 10 s of "docker stop".
     private static readonly TimeSpan StopTimeoutWhileStarting = TimeSpan.FromSeconds(5);
 
+    // Kept until the process exits: otherwise a signal after an orderly stop would change the exit code.
+    private static readonly List<PosixSignalRegistration> Signals = [];
+
     public static Command Create()
     {
         Option<string> config = new("--config") { Description = "HOCON file of the node; includes are looked up beside it.", Required = true };
@@ -65,8 +68,8 @@ internal static class NodeCommand
         // One answer for the three ways to end: a signal, a failed stream, somebody terminating the system. Signals from the first moment on, so that none ends the process half way.
         // A second one changes nothing: the end is under way, and every part of it has a time limit.
         TaskCompletionSource<int> end = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        using PosixSignalRegistration term = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
-        using PosixSignalRegistration interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
+        Signals.Add(PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop));
+        Signals.Add(PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop));
         ActorSystem? system = null;
         try
         {
