@@ -151,8 +151,8 @@ internal sealed class BenchCluster : IAsyncDisposable
                 throw new BenchException("No free ports were found.");
             }
 
-            // Below the ports that the system hands out to clients, so that no connection takes one in between.
-            int port = Random.Shared.Next(10_000, 31_000);
+            // Below the ports that the system hands out to clients, so that no connection takes one meanwhile, and above the tests' ports.
+            int port = Random.Shared.Next(22_000, 31_000);
             if (!ports.Exists(p => Math.Abs(p - port) < each || Math.Abs(Math.Abs(p - port) - BenchNodeOptions.CommandPortOffset) < each)
                 && Enumerable.Range(port, each).Append(port + BenchNodeOptions.CommandPortOffset).All(IsFree))
             {

@@ -8,8 +8,9 @@ namespace RaftActors.Tests.Shared;
 /// the use, and a node that a test has stopped finds its port taken by a connection of another test.</remarks>
 internal static class FreePort
 {
+    // Below 22,000, distances included: from there on the load generator picks its own, while other tests run.
     private const int First = 10_000;
-    private const int Count = 21_000;
+    private const int Count = 10_000;
 
     private static readonly HashSet<int> Given = [];
 
