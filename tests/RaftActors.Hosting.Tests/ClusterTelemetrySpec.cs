@@ -83,10 +83,6 @@ public sealed partial class ClusterTelemetrySpec(ClusterTelemetrySpec.Cluster cl
     /// <summary>Three nodes in this process, so that one collector hears them all.</summary>
     public sealed class Cluster : IAsyncLifetime
     {
-        // The leader stays when the process pauses, and does not wait for a successor when all nodes stop.
-        private const string Steady =
-            "raft-actors.stream-defaults { election-timeout-min = 5s, election-timeout-max = 10s, stop-timeout = 200ms }";
-
         private readonly TemporaryFolder _data = new();
 
         internal CounterApp[] Nodes { get; private set; } = [];
@@ -94,7 +90,8 @@ public sealed partial class ClusterTelemetrySpec(ClusterTelemetrySpec.Cluster cl
         public async Task InitializeAsync()
         {
             int[] ports = [FreePort.Next(), FreePort.Next(), FreePort.Next()];
-            Nodes = await Task.WhenAll(Enumerable.Range(1, 3).Select(id => CounterApp.StartAsync(id, ports, _data.Path, Steady)));
+            Nodes = await Task.WhenAll(
+                Enumerable.Range(1, 3).Select(id => CounterApp.StartAsync(id, ports, _data.Path, CounterApp.Steady)));
             await Nodes[0].ElectAsync();
             await Task.WhenAll(Nodes.Select(n => n.ReadyAsync()));
         }

@@ -15,6 +15,10 @@ namespace RaftActors.Hosting.Tests;
 /// <summary>One web server of a replicated counter, written as the README says.</summary>
 internal sealed class CounterApp : IAsyncDisposable
 {
+    /// <summary>The leader stays when the process pauses, and does not wait for a successor when all nodes stop.</summary>
+    public const string Steady =
+        "raft-actors.stream-defaults { election-timeout-min = 5s, election-timeout-max = 10s, stop-timeout = 200ms }";
+
     private readonly WebApplication _app;
 
     private CounterApp(WebApplication app) => _app = app;

@@ -18,13 +18,11 @@ internal sealed class CounterServers : IAsyncDisposable
     public async Task MustCountTogetherAsync()
     {
         await Task.WhenAll(_web.Select(port => _servers.UntilAsync(port, "health")));
-        Assert.Equal(5, await _servers.AddAsync(_web[0], 5));
-        Assert.Equal(5, await _servers.GetAsync<long>(_web[2]));
+        Assert.Equal(5, await _servers.AddOnceAsync(_web[0], 5));
+        Assert.Equal(5, await _servers.TotalAsync(_web[2]));
 
-        // What is on its way to a leader that dies has an unknown outcome, and a count would show it. A query that is answered has a new leader.
         _servers.Kill(_web[0]);
-        await _servers.UntilAsync(_web[1], "");
-        Assert.Equal(12, await _servers.AddAsync(_web[1], 7));
+        Assert.Equal(12, await _servers.AddOnceAsync(_web[1], 7));
     }
 
     public ValueTask DisposeAsync() => _servers.DisposeAsync();

@@ -22,6 +22,9 @@ internal sealed class HostCluster(int founders, Action<HostApplicationBuilder> s
         raft-actors.stream-defaults { election-timeout-min = 400ms, election-timeout-max = 800ms, quiesce-after = 1s }
         """;
 
+    // A sole voter elects itself at once. Short timeouts would only make it fail its requests when a write takes 1.2 s.
+    private const string Lone = "raft-actors.stream-defaults.quiesce-after = 1s";
+
     private readonly TemporaryFolder _data = new();
     private readonly ConcurrentDictionary<int, int> _ports = new();
     private readonly ConcurrentDictionary<int, IHost> _hosts = new();
@@ -50,7 +53,7 @@ internal sealed class HostCluster(int founders, Action<HostApplicationBuilder> s
             new("Raft:NodeId", $"{node}"),
             new("Raft:DataPath", DataOf(node)),
             new("Raft:Join", $"{join || node > founders}"),
-            new("Raft:Hocon", Fast),
+            new("Raft:Hocon", founders == 1 ? Lone : Fast),
             .. Enumerable.Range(1, founders).Union([node]).Select(n => new KeyValuePair<string, string?>($"Raft:Nodes:{n}", Address(n))),
         ]);
         services(builder);

@@ -19,10 +19,11 @@ public sealed class HostingSpec : IDisposable
     [Fact]
     public async Task Three_web_servers_must_share_a_counter_and_keep_it_when_they_are_stopped_and_started()
     {
-        await using (CounterApp one = await StartAsync(1))
-        await using (CounterApp two = await StartAsync(2))
-        await using (CounterApp three = await StartAsync(3))
+        await using (CounterApp one = await StartAsync(1, CounterApp.Steady))
+        await using (CounterApp two = await StartAsync(2, CounterApp.Steady))
+        await using (CounterApp three = await StartAsync(3, CounterApp.Steady))
         {
+            await one.ElectAsync();
             await Task.WhenAll(one.ReadyAsync(), two.ReadyAsync(), three.ReadyAsync());
             Assert.Equal(2, await AddAsync(one, 2));
             Assert.Equal(5, await AddAsync(two, 3));
@@ -31,8 +32,9 @@ public sealed class HostingSpec : IDisposable
         }
 
         // What was acknowledged is on the disks of two of the three, anyone who comes back.
-        await using CounterApp again = await StartAsync(1);
-        await using CounterApp other = await StartAsync(3);
+        await using CounterApp again = await StartAsync(1, CounterApp.Steady);
+        await using CounterApp other = await StartAsync(3, CounterApp.Steady);
+        await again.ElectAsync();
         await again.ReadyAsync();
         Assert.Equal(6, await AddAsync(again, 1));
     }

@@ -11,6 +11,9 @@ namespace RaftActors.Hosting.Tests;
 [Trait("Tier", "Full")]
 public sealed class TypedApplicationSpec : IAsyncLifetime
 {
+    // The nodes stop together, so their leader would wait in vain.
+    private const string NoSuccessor = "stop-timeout = 200ms";
+
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
 
     private readonly TemporaryFolder _data = new();
@@ -117,7 +120,7 @@ public sealed class TypedApplicationSpec : IAsyncLifetime
             HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
             builder.Services.AddRaftStream<IStockCommand>("stock").AddAkka("raft-app", akka => akka
                 .WithRaft(node => (node.NodeId, node.Nodes, node.DataPath) = (uint.Parse(id), nodes, Path.Combine(data, id)))
-                .WithRaftStream<TMachine>("stock"));
+                .WithRaftStream<TMachine>("stock", stream => stream.Settings = NoSuccessor));
             _hosts.Add(builder.Build());
         }
 

@@ -23,8 +23,11 @@ public sealed class WebClusterSpec : IDisposable
             string[] members = (await answer.Content.ReadFromJsonAsync<string[]>())!;
             return members.Count(m => m.EndsWith(" Up", StringComparison.Ordinal)) == 4;
         });
+
+        // Akka.Cluster can be complete long before the stream has a leader.
+        Assert.Equal(0, await servers.TotalAsync(own));
         Assert.Equal(5, await servers.AddAsync(own, 5));
-        Assert.Equal(5, await servers.GetAsync<long>(nodes[0]));
+        Assert.Equal(5, await servers.TotalAsync(nodes[0]));
         await servers.UntilAsync(nodes[0], "metrics", async answer =>
             (await answer.Content.ReadAsStringAsync()).Contains("raftactors_term", StringComparison.Ordinal));
 
@@ -32,6 +35,6 @@ public sealed class WebClusterSpec : IDisposable
         Task<long>[] adds = [.. Enumerable.Range(0, 20).Select(_ => servers.AddAsync(own, 1))];
         servers.Kill(nodes[0]);
         await Task.WhenAll(adds);
-        Assert.Equal(25, await servers.GetAsync<long>(own));
+        Assert.Equal(25, await servers.TotalAsync(own));
     }
 }

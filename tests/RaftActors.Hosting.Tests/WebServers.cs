@@ -27,7 +27,8 @@ internal sealed class WebServers(string program, string data) : IAsyncDisposable
     public int Start(params string[] options)
     {
         int port = FreePort.Next();
-        _servers[port] = Process.Start(new ProcessStartInfo("dotnet", [program, "--urls", $"http://localhost:{port}", .. options, .. _nodes]))!;
+        string[] arguments = [program, "--urls", $"http://localhost:{port}", "--Logging:LogLevel:Default", "Warning"];
+        _servers[port] = Process.Start(new ProcessStartInfo("dotnet", [.. arguments, .. options, .. _nodes]))!;
         return port;
     }
 
@@ -45,7 +46,37 @@ internal sealed class WebServers(string program, string data) : IAsyncDisposable
         return await answer.Content.ReadFromJsonAsync<long>();
     }
 
-    public async Task<T> GetAsync<T>(int port, string path = "") => (await _client.GetFromJsonAsync<T>($"http://localhost:{port}/{path}"))!;
+    /// <summary>
+    /// For a program without sessions, whose write fails when a pause causes an election. It is repeated only if a later write shows that
+    /// it was lost, so nobody else may write meanwhile.
+    /// </summary>
+    public async Task<long> AddOnceAsync(int port, long amount)
+    {
+        long before = await TotalAsync(port);
+        long? total = await TryAddAsync(amount);
+        await Poll.UntilAsync(async () => (total ??= await SettleAsync()) is not null, TimeSpan.FromSeconds(90));
+        return total!.Value;
+
+        async Task<long?> SettleAsync() => await TryAddAsync(0) is var now && now == before ? await TryAddAsync(amount) : now;
+
+        async Task<long?> TryAddAsync(long by)
+        {
+            using HttpResponseMessage answer = await _client.PostAsync($"http://localhost:{port}/add/{by}", null);
+            return answer.IsSuccessStatusCode ? await answer.Content.ReadFromJsonAsync<long>() : null;
+        }
+    }
+
+    /// <summary>The first total that the server answers.</summary>
+    public async Task<long> TotalAsync(int port)
+    {
+        long total = 0;
+        await UntilAsync(port, "", async answer =>
+        {
+            total = await answer.Content.ReadFromJsonAsync<long>();
+            return true;
+        });
+        return total;
+    }
 
     /// <summary>Refused connections and a stream without a leader are what a start and a failover look like.</summary>
     public async Task UntilAsync(int port, string path, Func<HttpResponseMessage, Task<bool>>? holds = null)

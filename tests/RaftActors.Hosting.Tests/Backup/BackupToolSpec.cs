@@ -73,8 +73,12 @@ public sealed class BackupToolSpec
         return streams;
     }
 
-    private static Task<long> AddAsync(ActorSystem node, string stream, long amount) =>
-        node.GetRaftStream<Add, long>(stream).ProposeAsync(new Add(amount), Site.Long);
+    // In a session, because a pause can cause an election.
+    private static async Task<long> AddAsync(ActorSystem node, string stream, long amount)
+    {
+        await using RaftSession<Add, long> session = await node.GetRaftStream<Add, long>(stream).OpenSessionAsync(Sessions.Patient);
+        return await session.ProposeAsync(new Add(amount), Site.Long);
+    }
 
     private static string Settings(Site site, object raft)
     {

@@ -60,7 +60,8 @@ internal sealed class CatalogBenchmark(int streams, int clientsPerNode, TimeSpan
         say($"replicas: {JsonSerializer.Serialize(replicas)}");
         Assert.Equal([1, 2, 4, 5, 6], replicas.Keys);
         Assert.Equal(3 * streams, replicas.Values.Sum());
-        (int _, string status) = await CounterProcesses.ToolAsync($"status --nodes {Address(6)} --system {HostCluster.SystemName} --json");
+        (int _, string status) = await CounterProcesses.ToolAsync(
+            $"status --nodes {Address(6)} --system {HostCluster.SystemName} --json --timeout 60");
         Assert.Contains("\"voters\":[1,2,4,5,6]", status.Split('\n').First(l => l.Contains("\"counter\"")), StringComparison.Ordinal);
 
         // Node 5 stays down, so the streams that it shares with node 6 need the new replicas.

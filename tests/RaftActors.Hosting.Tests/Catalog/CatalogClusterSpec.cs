@@ -73,7 +73,9 @@ public sealed class CatalogClusterSpec
         Assert.Empty(cluster.Replicas(drained));
         await cluster.StopAsync(drained);
         await cluster.SettledAsync();
-        Assert.All(cluster.Running, node => Assert.InRange(cluster.Replicas(node).Length, 7, 8));
+
+        // A node that seemed away during the drain has got too few replicas, and later moves even that out.
+        await Poll.UntilAsync(() => cluster.Running.All(node => cluster.Replicas(node).Length is 7 or 8), Accounts.Patience);
         Assert.Equal(20, await handles[0].ProposeOnceAsync("key", new Deposit(8)));
         Assert.Equal(20, await handles[0].QueryAsync(new Balance()));
         Assert.Equal(4, (await cluster.System(1).GetRaftStream("accounts").GetStatusAsync()).Membership.Members.Length);

@@ -20,7 +20,6 @@ public sealed class CatalogSpec
         using TemporaryFolder data = new();
         WebApplicationBuilder builder = WebApplication.CreateBuilder(new WebApplicationOptions
         {
-            // The tests' own folder has the appsettings.json of an example.
             ContentRootPath = data.Path,
             Args = ["--Raft:NodeId=1", $"--Raft:Nodes:1=127.0.0.1:{FreePort.Next()}", $"--Raft:DataPath={data.Path}"],
         });

@@ -2,6 +2,7 @@ using System.Data.Common;
 using Akka.Actor;
 using RaftActors.Hosting.Tests.Operations;
 using RaftActors.Journal;
+using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests.Health;
 
@@ -72,7 +73,9 @@ public sealed class HealthTableSpec
         await node.AddAsync(100);
         node.Faults.JournalWrite = Errors[error];
         await node.FailToAddAsync();
-        Assert.Equal(expected, await node.ProbesAtAsync(StreamHealth.Failed));
+
+        // The supervisor, which decides on liveness, hears of the failure after the status shows it.
+        await Poll.UntilAsync(() => node.ProbesAtAsync(StreamHealth.Failed), probes => probes == expected, what: expected);
 
         node.Faults.JournalWrite = null;
         await RaftStreams.Get(node.System).StartStreamAsync(node.Stream.Definition);

@@ -58,7 +58,7 @@ internal sealed class SupervisedNode(WebApplication app, Faults faults) : IAsync
     public async Task<long> AddAsync(long amount)
     {
         await ReadyAsync();
-        await using RaftSession<Add, long> session = await System.GetRaftStream<Add, long>("counter").OpenSessionAsync();
+        await using RaftSession<Add, long> session = await System.GetRaftStream<Add, long>("counter").OpenSessionAsync(Sessions.Patient);
         return await session.ProposeAsync(new Add(amount), TimeSpan.FromMinutes(1));
     }
 

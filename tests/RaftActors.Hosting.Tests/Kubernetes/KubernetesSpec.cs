@@ -36,7 +36,7 @@ public sealed partial class KubernetesSpec : IDisposable
         await using WebServers servers = new(Path.Combine(AppContext.BaseDirectory, "WebCounter.dll"), _data.Path);
         int[] pods = [Start(1), Start(2), Start(3)];
         await Task.WhenAll(pods.Select(p => servers.UntilAsync(p, _manifest.PathOf("readinessProbe"))));
-        Assert.Equal(5, await servers.AddAsync(pods[0], 5));
+        Assert.Equal(5, await servers.AddOnceAsync(pods[0], 5));
 
         servers.Kill(pods[1]);
         await servers.EndedAsync(pods[1]);
@@ -55,7 +55,7 @@ public sealed partial class KubernetesSpec : IDisposable
         }
 
         await servers.UntilAsync(again, _manifest.PathOf("readinessProbe"));
-        Assert.Equal(5, await servers.GetAsync<long>(again));
+        Assert.Equal(5, await servers.TotalAsync(again));
 
         int Start(int node) => servers.Start(
         [

@@ -23,7 +23,7 @@ public sealed class LeaderServiceSpec
         await cluster.StartAllAsync();
 
         RecordedService first = await runs.OnlyAsync();
-        await using (RaftSession<Add, object?> session = await first.Leader.Typed<Add>().OpenSessionAsync())
+        await using (RaftSession<Add, object?> session = await first.Leader.Typed<Add>().OpenSessionAsync(Sessions.Patient))
         {
             await session.ProposeAsync(new Add(7), TimeSpan.FromSeconds(30));
         }
@@ -89,6 +89,7 @@ public sealed class LeaderServiceSpec
         RecordedService first = await runs.OnlyAsync();
 
         await first.Leader.Stream.StepDownAsync();
+        await first.Leader.Stream.TriggerElectionAsync();
         await Poll.UntilAsync(() => first.Leader.Stream.GetStatusAsync(), s => s.IsReady && s.Term > first.Leader.Term);
         await first.Leader.Typed<Add>().ProposeAsync(new Add(1));
         int started = runs.All.Count;

@@ -96,7 +96,7 @@ public sealed class EditedConfigurationSpec : IAsyncLifetime
 
             await MoreWritesAsync(Three);
             int leader = 0;
-            string status = $"status --nodes {_nodes.Address(1)} --system counter";
+            string status = $"status --nodes {_nodes.Address(1)} --system counter --timeout 60";
             await _nodes.UntilAsync("a leader is known", async () =>
                 (leader = (int)JsonNode.Parse(await MustRunAsync(status))!["leader"]!) != 0);
             await _nodes.KillAsync(leader);

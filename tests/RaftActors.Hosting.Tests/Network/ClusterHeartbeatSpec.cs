@@ -21,7 +21,7 @@ public sealed class ClusterHeartbeatSpec
         ActorSystem[] nodes = [.. hosts.Select(host => host.GetRequiredService<ActorSystem>())];
         await Poll.UntilAsync(() => nodes.All(n => Cluster.Get(n).State.Members.Count(m => m.Status == MemberStatus.Up) == 3), Site.Long);
         RaftStream<byte[], int> stream = nodes[await Site.LeaderAsync(nodes)].GetRaftStream<byte[], int>(Site.Stream);
-        RaftSession<byte[], int> session = await stream.OpenSessionAsync();
+        RaftSession<byte[], int> session = await stream.OpenSessionAsync(Sessions.Patient);
 
         // Akka.Cluster's failure detector needs less than 5 s without a heartbeat.
         Stopwatch load = Stopwatch.StartNew();
@@ -35,7 +35,7 @@ public sealed class ClusterHeartbeatSpec
             byte[] command = new byte[16 << 10];
             do
             {
-                Assert.Equal(command.Length, await session.ProposeAsync(command));
+                Assert.Equal(command.Length, await session.ProposeAsync(command, Site.Long));
             }
             while (load.Elapsed < TimeSpan.FromSeconds(7));
         }

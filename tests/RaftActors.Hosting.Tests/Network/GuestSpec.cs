@@ -23,7 +23,7 @@ public sealed class GuestSpec
         ActorSystem[] nodes = await site.NodesAsync(
             more: a => a.WithCustomSerializer("slow", [typeof(Slow)], s => new SlowSerializer(s, Block)));
         ActorSystem leader = nodes[await Site.LeaderAsync(nodes)];
-        RaftSession<Add, long> session = await leader.GetRaftStream<Add, long>(Site.Stream).OpenSessionAsync();
+        RaftSession<Add, long> session = await leader.GetRaftStream<Add, long>(Site.Stream).OpenSessionAsync(Sessions.Patient);
         ActorSelection[] links = [.. nodes.SelectMany(from => nodes.Where(to => to != from).Select(to => Site.EchoOf(from, to)))];
         await Task.WhenAll(links.Select(ConnectAsync));
         try
@@ -38,7 +38,7 @@ public sealed class GuestSpec
 
             for (int i = 1; i <= 50; i++)
             {
-                Assert.Equal(i, await session.ProposeAsync(new Add(1)).WaitAsync(Site.Long));
+                Assert.Equal(i, await session.ProposeAsync(new Add(1), Site.Long));
             }
 
             Assert.False(onThreadPool);

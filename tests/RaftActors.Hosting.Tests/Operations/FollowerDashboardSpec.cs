@@ -26,10 +26,12 @@ public sealed class FollowerDashboardSpec
         Assert.Equal([1, 2, 3], healthy["peers"]!.AsArray().Select(p => (int)p!["node"]!));
 
         await nodes[stopped].DisposeAsync();
-        RaftSession<Add, long> session = await nodes[shown].System.GetRaftStream<Add, long>(Site.Stream).OpenSessionAsync();
-        await Task.WhenAll(Enumerable.Range(0, 7).Select(async _ => await session.ProposeAsync(new Add(1))));
-        JsonNode degraded = await UntilAsync(s => (int?)s["toleratedFailures"] == 0 && LagOf(s, stopped) >= 7 && LagOf(s, shown) == 0);
-        Assert.Equal("Unreachable", (string?)degraded["peers"]![stopped]!["trouble"]);
+        RaftSession<Add, long> session = await nodes[shown].System.GetRaftStream<Add, long>(Site.Stream).OpenSessionAsync(Sessions.Patient);
+        await Task.WhenAll(Enumerable.Range(0, 7).Select(async _ => await session.ProposeAsync(new Add(1), Site.Long)));
+
+        // The page can say NotRunning first: a node that stops still answers for a moment after its stream has ended.
+        await UntilAsync(s => (int?)s["toleratedFailures"] == 0 && LagOf(s, stopped) >= 7 && LagOf(s, shown) == 0
+            && (string?)s["peers"]![stopped]!["trouble"] == "Unreachable");
 
         await nodes[leader].DisposeAsync();
         await UntilAsync(s => (int?)s["toleratedFailures"] == -1);

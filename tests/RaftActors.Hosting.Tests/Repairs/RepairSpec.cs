@@ -114,7 +114,8 @@ public sealed class RepairSpec : IAsyncLifetime
 
     private async Task<WebApplication> StartAsync(int node)
     {
-        string settings = HostedNode.Configure(_folder.Path, node, _ports, "raft-actors.stream-defaults.state-check-interval = 1s");
+        string settings = HostedNode.Configure(
+            _folder.Path, node, _ports, "raft-actors.stream-defaults { state-check-interval = 1s, stop-timeout = 200ms }");
         WebApplicationBuilder builder = WebApplication.CreateBuilder(
             new WebApplicationOptions { ContentRootPath = Path.GetDirectoryName(settings) });
         builder.WebHost.UseUrls("http://127.0.0.1:0");
