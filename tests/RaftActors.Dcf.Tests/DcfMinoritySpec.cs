@@ -21,6 +21,7 @@ public sealed class DcfMinoritySpec : IDisposable
         TestNode survivor = nodes[0];
         TestNode leader = await LeaderAsync(nodes);
         Assert.True((await leader.Dcf.WriteAsync(One, "kept"u8.ToArray())).IsCommitted);
+        await Poll.UntilAsync(() => survivor.Committed.Count + survivor.Written.Count == 1);
         await TestNode.UntilAsync(() => survivor.Dcf.CheckIfAllLogsAppliedAsync(One), "all have applied");
         DcfAdminResult early = await survivor.Dcf.SetWorkModeAsync(One, DcfWorkMode.Minority, 1);
         Assert.False(early.Success);
@@ -28,7 +29,15 @@ public sealed class DcfMinoritySpec : IDisposable
 
         await nodes[1].DisposeAsync();
         await nodes[2].DisposeAsync();
-        await TestNode.UntilAsync(async () => (await survivor.Dcf.QueryLeaderInfoAsync(One)).Node.IsNone, "nobody leads");
+        await TestNode.UntilAsync(
+            async () =>
+            {
+                // Whether it leads or follows by now, it need not wait for an election timeout to find that it is alone.
+                await survivor.Dcf.DemoteFollowerAsync(One);
+                await survivor.Dcf.TimeoutNotifyAsync(One);
+                return (await survivor.Dcf.QueryLeaderInfoAsync(One)).Node.IsNone;
+            },
+            "nobody leads");
         DcfAdminResult tooFew = await survivor.Dcf.SetWorkModeAsync(One, DcfWorkMode.Minority, 2);
         Assert.Contains("vote_num is 2", tooFew.Reason, StringComparison.Ordinal);
         DcfAdminResult forced = await survivor.Dcf.SetWorkModeAsync(One, DcfWorkMode.Minority, 1);
@@ -67,15 +76,12 @@ public sealed class DcfMinoritySpec : IDisposable
         Assert.True(await follower.Dcf.GetConnStatusAsync(One, 1) && !await follower.Dcf.GetConnStatusAsync(One, 9));
         await TestNode.UntilAsync(() => follower.Dcf.CheckIfAllLogsAppliedAsync(One), "all have applied");
         LogIndex committed = await follower.Dcf.GetDataCommitIndexAsync(One);
-        Assert.True(await follower.Dcf.GetClusterMinAppliedIndexAsync(One) >= committed);
+        await Poll.UntilAsync(() => follower.Dcf.GetClusterMinAppliedIndexAsync(One), least => least >= committed);
         Assert.True((await follower.Dcf.GetLeaderLastIndexAsync(One))!.Value.Last >= (await follower.Dcf.GetLastIndexAsync(One)).OnDisk);
         Assert.StartsWith("[{\"stream_id\":1", await follower.Dcf.QueryClusterInfoAsync(), StringComparison.Ordinal);
         Assert.Equal(Role.Follower, (await follower.Dcf.GetCurrentTermAndRoleAsync(One)).Role);
         Assert.Equal("x", Encoding.UTF8.GetString(Assert.IsType<CommittedEntryFound>(await follower.Dcf.ReadAsync(One, committed)).Data.Span));
-        foreach (TestNode node in nodes)
-        {
-            await node.DisposeAsync();
-        }
+        await Task.WhenAll(nodes.Select(n => n.DisposeAsync().AsTask()));
     }
 
     private async Task<(TestNode[] Nodes, string Json)> StartAsync()

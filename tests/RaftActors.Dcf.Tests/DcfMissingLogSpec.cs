@@ -73,8 +73,10 @@ public sealed class DcfMissingLogSpec : IAsyncLifetime
         DcfMissingLogException missing = Assert.IsType<DcfMissingLogException>(_nodes[2].Exceptions.First());
         Assert.Equal((One, had.Next, last.Previous), (missing.Stream, missing.First, missing.Last));
         await WriteAsync("later", 1);
-        StreamStatus status = await _nodes[2].Dcf.GetStream(One).GetStatusAsync();
-        Assert.Equal(StreamHealth.Failed, status.Health);
+
+        // The application is told before the status changes.
+        RaftStream lacking = _nodes[2].Dcf.GetStream(One);
+        StreamStatus status = await Poll.UntilAsync(() => lacking.GetStatusAsync(), s => s.Health == StreamHealth.Failed);
         Assert.Contains("ResumeAsync", status.FailureReason, StringComparison.Ordinal);
         Assert.Empty(_nodes[2].Committed);
 

@@ -48,6 +48,12 @@ public sealed class DcfMovedNodesSpec : IAsyncLifetime
 
         await StartAsync(moved);
         Assert.All(moved, id => Assert.Equal(_ports, _nodes[id].Dcf.Cluster!.Nodes.Select(n => n.Port)));
+        if (moved.Contains(1u))
+        {
+            // The leader was among them.
+            await _nodes[1].ElectAsync(One);
+        }
+
         DcfWriteResult written = default!;
         await TestNode.UntilAsync(async () => (written = await WriteAsync(moved[0], "after")).IsCommitted, "a write is committed");
         foreach (TestNode node in _nodes.Values)

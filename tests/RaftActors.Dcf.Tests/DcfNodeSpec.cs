@@ -99,7 +99,9 @@ public sealed class DcfNodeSpec : IDisposable
         Assert.True((await fourth.Dcf.WriteAsync(One, "by the fourth"u8.ToArray())).IsCommitted);
 
         await fourth.Dcf.DemoteFollowerAsync(One);
-        await TestNode.UntilAsync(async () => (await follower.Dcf.GetStream(One).GetStatusAsync()).Leader is { IsNone: false } id && id != new NodeId(4), "another node leads");
+
+        // One of the first three leads again. The follower alone may still name the leader from before node 4.
+        await cluster.LeaderAsync(One);
         DcfAdminResult passive = await follower.Dcf.ChangeMemberRoleAsync(One, 4, DcfRole.Passive, waitTimeout: TimeSpan.FromSeconds(60));
         Assert.True(passive.Success, passive.Reason);
         DcfAdminResult removed = await follower.Dcf.RemoveMemberAsync(One, 4, TimeSpan.FromSeconds(60));

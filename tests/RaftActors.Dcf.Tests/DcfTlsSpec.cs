@@ -37,6 +37,9 @@ public sealed class DcfTlsSpec : IAsyncLifetime
         await StartAsync(1);
         await StartAsync(2);
         await StartAsync(3);
+
+        // Node 3 is refused, and a new stream would wait election timeouts for it.
+        await _nodes[0].ElectAsync(One);
         await TestNode.UntilAsync(async () => (await _nodes[1].Dcf.QueryLeaderInfoAsync(One)).Node == new NodeId(1), "node 1 leads");
         Assert.True((await _nodes[1].Dcf.UniversalWriteAsync(One, "secret"u8.ToArray())).IsCommitted);
         Assert.Equal("akka.ssl.tcp", ((Akka.Actor.ExtendedActorSystem)_nodes[0].Dcf.System).Provider.DefaultAddress.Protocol);

@@ -25,6 +25,9 @@ internal sealed class TestNode : IAsyncDisposable
             Config = ConfigurationFactory.ParseString(more).WithFallback(ConfigurationFactory.ParseString($$"""
                 akka.loglevel = WARNING
                 akka.remote.retry-gate-closed-for = 200 ms
+
+                # The first segment is filled with zeroes and synced, which holds up the disk for all other nodes.
+                raft-actors.journal.wal.segment-size = 1m
                 raft-actors.stream-defaults {
                   election-timeout-min = {{(alone ? "10 s" : "2 s")}}
                   election-timeout-max = {{(alone ? "20 s" : "4 s")}}
