@@ -21,9 +21,10 @@ public sealed class DamageSpec : IDisposable
     public async Task A_tail_torn_at_any_byte_must_lose_the_last_write_only()
     {
         (string file, int start, int end) = await WriteAsync(closed: false);
+        byte[] bytes = CopySegment(file);
         for (int at = start; at < end; at++)
         {
-            _origin.CopyTo(_copy);
+            Overwrite(_copy, file, 0, bytes);
             Overwrite(_copy, file, at, new byte[end - at]);
             await using WriteAheadLog log = await _copy.OpenAsync(_unsynced);
             if (at >= start + RecordFormat.EventLength(100))
@@ -70,6 +71,7 @@ public sealed class DamageSpec : IDisposable
     public async Task A_flipped_byte_anywhere_must_never_be_silently_wrong(bool closed)
     {
         (string file, int last, int end) = await WriteAsync(closed);
+        byte[] bytes = CopySegment(file);
         for (int at = 0; at < end; at++)
         {
             if (at is >= 64 and < SegmentHeader.Length)
@@ -77,8 +79,7 @@ public sealed class DamageSpec : IDisposable
                 continue;
             }
 
-            _origin.CopyTo(_copy);
-            byte[] bytes = File.ReadAllBytes(Path.Combine(_copy.Log, file));
+            Overwrite(_copy, file, 0, bytes);
             Overwrite(_copy, file, at, [(byte)(bytes[at] ^ 0x41)]);
             List<(long, string)> expected = [.. TestFolder.Numbers(1, 10).Select(n => (n, TestFolder.Text(n)))];
             try
@@ -178,6 +179,14 @@ public sealed class DamageSpec : IDisposable
 
         CutMark(_origin);
         return (last.File, (int)last.Offset, (int)mark.Offset);
+    }
+
+    // The log's only segment. Writing it back in place is much faster than making the folder anew for each byte.
+    private byte[] CopySegment(string file)
+    {
+        _origin.CopyTo(_copy);
+        Assert.Single(Directory.GetFiles(_copy.Log));
+        return File.ReadAllBytes(Path.Combine(_copy.Log, file));
     }
 
     private static List<JournalRecord> Dump(TestFolder folder)

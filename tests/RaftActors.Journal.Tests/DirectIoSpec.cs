@@ -47,23 +47,20 @@ public sealed class DirectIoSpec(ITestOutputHelper output) : IDisposable
     {
         await using WriteAheadLog log = await TestFolder.OpenAsync(_folder.Settings with { SegmentSize = 1024 * 1024 });
         const int Events = 3000;
-        long acknowledged = 0;
-        Task[] readers = [.. Enumerable.Range(0, 2).Select(_ => Task.Run(async () =>
-        {
-            for (long seen = 0; seen < Events; seen = Volatile.Read(ref acknowledged))
-            {
-                long from = Math.Max(1, seen - 20);
-                List<(long Number, string Text)> read = await TestFolder.ReadAsync(log, "a", from, seen);
-                Assert.Equal(TestFolder.Numbers(from, seen).Select(n => (n, TestFolder.Text(n))), read);
-            }
-        }))];
         for (long n = 1; n <= Events; n++)
         {
-            await TestFolder.WriteAsync(log, "a", n);
-            Volatile.Write(ref acknowledged, n);
+            // Each write has a read of its block beside it, and the next read shows whether that left an old block in the cache.
+            await Task.WhenAll(TestFolder.WriteAsync(log, "a", n), ReadUpToAsync(n - 1));
         }
 
-        await Task.WhenAll(readers);
+        await ReadUpToAsync(Events);
+
+        async Task ReadUpToAsync(long acknowledged)
+        {
+            long from = Math.Max(1, acknowledged - 20);
+            List<(long Number, string Text)> read = await TestFolder.ReadAsync(log, "a", from, acknowledged);
+            Assert.Equal(TestFolder.Numbers(from, acknowledged).Select(n => (n, TestFolder.Text(n))), read);
+        }
     }
 
     [BlocksFact]

@@ -196,6 +196,7 @@ public sealed class FullDiskSpec
                     akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{members[i].Address.Split(':')[1]}} }
                     akka.remote.retry-gate-closed-for = 200ms
                     raft-actors.journal.wal.spare-segments = 0
+                    raft-actors.stream-defaults.stop-timeout = 200ms
                     raft-actors.stream-defaults { restart-backoff-max = 1s, election-timeout-min = 2s, election-timeout-max = 3s, heartbeat-interval = 50ms }
                     """)).WithFallback(Plugins.Config(folders[i])));
                 systems.Add(system);

@@ -59,6 +59,21 @@ internal sealed class OneNode : IAsyncDisposable
 
     public Task<ProposalAnswer> WriteAsync(int bytes = 100) => Stream.ProposeAsync(Encoding.UTF8.GetBytes(new string('x', bytes)));
 
+    /// <summary>Writes until the status tells of a failure. One alone is easily missed: the stream soon restarts.</summary>
+    public Task<StreamStatus> WriteUntilFailedAsync(int bytes) => Poll.UntilAsync(
+        async () =>
+        {
+            ProposalAnswer answer;
+            do
+            {
+                answer = await WriteAsync(bytes);
+            }
+            while (answer is ProposalCommitted);
+            return await Stream.GetStatusAsync();
+        },
+        status => status.Health == StreamHealth.Failed,
+        Patience);
+
     public Task<StreamStatus> UntilAsync(string what, Func<StreamStatus, bool> holds) =>
         Poll.UntilAsync(() => Stream.GetStatusAsync(), holds, Patience, what);
 

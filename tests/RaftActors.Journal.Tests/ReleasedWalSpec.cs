@@ -33,6 +33,7 @@ public sealed class ReleasedWalSpec
                     akka.actor.provider = remote
                     akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{21401 + i}} }
                     akka.remote.retry-gate-closed-for = 200ms
+                    raft-actors.stream-defaults.stop-timeout = 200ms
                     raft-actors.journal.wal.directory = "{{data.Path}}/old-walbench/n{{i}}/journal"
                     """).WithFallback(Plugins.Config(Path.Combine(data.Path, "unused"))));
                 systems.Add(system);

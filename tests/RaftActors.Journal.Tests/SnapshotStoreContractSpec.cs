@@ -75,7 +75,9 @@ public abstract class SnapshotStoreContractSpec : PluginContractSpec
         byte[] large = new byte[5_000_001];
         new Random(1).NextBytes(large);
         Save(3, large);
-        Assert.Equal(large, Load(Id, SnapshotSelectionCriteria.Latest)!.Snapshot);
+
+        // Compared as an object, each byte would be boxed, which takes seconds.
+        Assert.True(large.AsSpan().SequenceEqual(Assert.IsType<byte[]>(Load(Id, SnapshotSelectionCriteria.Latest)!.Snapshot)));
     }
 
     protected SnapshotMetadata Save(long number, object snapshot)
@@ -127,9 +129,9 @@ public sealed class FileSnapshotStoreSpec : SnapshotStoreContractSpec
         {
             byte[] bad = [.. good];
             bad[at] ^= 0x10;
-            File.WriteAllBytes(newest, bad);
+            Overwrite(newest, bad);
             Assert.Equal("before", Load(Id, SnapshotSelectionCriteria.Latest)!.Snapshot);
-            File.WriteAllBytes(newest, good[..at]);
+            Overwrite(newest, good[..at]);
             Assert.Equal("before", Load(Id, SnapshotSelectionCriteria.Latest)!.Snapshot);
         }
 
@@ -143,6 +145,14 @@ public sealed class FileSnapshotStoreSpec : SnapshotStoreContractSpec
         Save(1, "only");
         File.WriteAllBytes(Directory.GetFiles(Folder!, "*.snap", SearchOption.AllDirectories).Single(), [1, 2, 3]);
         Assert.IsType<LoadSnapshotFailed>(Ask(new LoadSnapshot(Id, SnapshotSelectionCriteria.Latest, long.MaxValue)));
+    }
+
+    // In place: ext4 sends a file that was emptied and written again to the disk at once.
+    private static void Overwrite(string path, byte[] bytes)
+    {
+        using FileStream file = File.OpenWrite(path);
+        file.Write(bytes);
+        file.SetLength(bytes.Length);
     }
 }
 

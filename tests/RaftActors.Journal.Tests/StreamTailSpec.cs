@@ -104,7 +104,7 @@ public sealed class StreamTailSpec : IDisposable
                   sql {
                     class = "Akka.Persistence.Sql.Journal.SqlWriteJournal, Akka.Persistence.Sql"
                     provider-name = "SQLite.MS"
-                    connection-string = "Data Source={{path}}/journal.db;Pooling=false"
+                    connection-string = "Data Source={{path}}/journal.db"
                     auto-initialize = true
                     replay-filter.mode = fail
                   }

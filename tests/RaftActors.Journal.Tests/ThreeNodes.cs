@@ -96,8 +96,15 @@ internal sealed class ThreeNodes(Func<int, Config> plugins) : IAsyncDisposable
     public async Task<ulong> HashAndStopAsync(RaftStream leader)
     {
         Assert.IsType<ReadCompleted>(await leader.ReadBarrierAsync());
-        ulong hash = (await leader.GetStatusAsync()).StateHash;
+        StreamStatus status = await leader.GetStatusAsync();
+
+        // A commit needs two nodes only, and tests look at the files of all three.
+        foreach ((_, RaftStream stream) in _running)
+        {
+            await Poll.UntilAsync(() => stream.GetStatusAsync(), s => s.DurableIndex >= status.CommitIndex);
+        }
+
         await DisposeAsync();
-        return hash;
+        return status.StateHash;
     }
 }

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using RaftActors.Journal.Storage;
 using RaftActors.Journal.Wal;
+using RaftActors.Tests.Shared;
 
 namespace RaftActors.Journal.Tests;
 
@@ -283,10 +284,18 @@ public sealed class WriteAheadLogSpec : IDisposable
 
         await stop.CancelAsync();
         await reader;
+
+        // A slow reader holds segments back. The next deletion drops them, and the one after it rewrites what has gathered meanwhile.
+        for (long n = 10_001; n <= 10_002; n++)
+        {
+            await TestFolder.WriteAsync(log, "a", n);
+            await log.DeleteAsync("a", n);
+        }
+
         Assert.Equal(500, (await TestFolder.ReadAsync(log, "kept")).Count);
 
         // What is alive, and as many as are kept to be used again; without deletion it would be several times that.
         int bound = 10 + _folder.Settings.SpareSegments;
-        Assert.True(log.SegmentCount < bound, $"{log.SegmentCount} segments, {bound} or more would be too many");
+        await Poll.UntilAsync(() => Task.FromResult(log.SegmentCount), segments => segments < bound);
     }
 }

@@ -47,11 +47,12 @@ public sealed class PostgreSqlServer : IAsyncLifetime, IDisposable
     {
         _server?.Dispose();
         string[] given = [.. settings.SelectMany(s => new[] { "-c", s })];
-        _server = Process.Start(Quiet(AsServer(
+        ProcessStartInfo start = Quiet(AsServer(
             "postgres",
             [
                 "-D", Data, "-p", _port.ToString(CultureInfo.InvariantCulture), "-c", "listen_addresses=127.0.0.1", "-c", $"unix_socket_directories={_directory}", "-c", "logging_collector=on", .. given,
-            ])));
+            ]));
+        _server = Process.Start(start)!;
         Stopwatch waited = Stopwatch.StartNew();
         while (true)
         {
@@ -64,6 +65,13 @@ public sealed class PostgreSqlServer : IAsyncLifetime, IDisposable
             catch (NpgsqlException) when (waited.Elapsed < TimeSpan.FromSeconds(60))
             {
                 await Task.Delay(50);
+                if (_server.HasExited)
+                {
+                    // A killed process that is still in a sync keeps the shared memory, and no server starts until it has ended.
+                    Assert.Contains("shared memory block", await _server.StandardError.ReadToEndAsync(), StringComparison.Ordinal);
+                    _server.Dispose();
+                    _server = Process.Start(start)!;
+                }
             }
         }
     }
@@ -124,10 +132,7 @@ public sealed class PostgreSqlServer : IAsyncLifetime, IDisposable
     public void Dispose()
     {
         _server?.Dispose();
-        if (Directory.Exists(_directory))
-        {
-            Directory.Delete(_directory, recursive: true);
-        }
+        TemporaryFolder.Delete(_directory);
     }
 
     private string Data => Path.Combine(_directory, "data");

@@ -162,14 +162,7 @@ public sealed class PostgreSqlSpec(PostgreSqlServer server, ITestOutputHelper ou
         {
             Assert.IsType<ProposalCommitted>(await node.WriteAsync());
             disk.Fill();
-            string? reason = null;
-            for (int i = 0; reason is null && i < 10_000; i++)
-            {
-                bool isWritten = await node.WriteAsync(1000) is ProposalCommitted;
-                reason = isWritten ? null : (await node.UntilAsync("it says why", s => s.Health == StreamHealth.Failed)).FailureReason;
-            }
-
-            Assert.Contains("the disk is full", reason, StringComparison.Ordinal);
+            Assert.Contains("the disk is full", (await node.WriteUntilFailedAsync(1000)).FailureReason, StringComparison.Ordinal);
             disk.Free();
             await node.UntilAsync("it leads again", s => s is { Role: Role.Leader, IsReady: true, Health: StreamHealth.Healthy });
             Assert.IsType<ProposalCommitted>(await node.WriteAsync());

@@ -103,13 +103,7 @@ public sealed class SqliteSpec : IDisposable
         await using OneNode node = await OneNode.StartAsync(PluginsOf(Path.Combine(disk.Path, "journal.db"), Path.Combine(_folder.Path, "snapshots")));
         Assert.IsType<ProposalCommitted>(await node.WriteAsync());
         disk.Fill();
-        string? reason = null;
-        for (int i = 0; reason is null && i < 1000; i++)
-        {
-            reason = await node.WriteAsync(10_000) is ProposalCommitted ? null : (await node.UntilAsync("it says why", s => s.Health == StreamHealth.Failed)).FailureReason;
-        }
-
-        Assert.Contains("the disk is full", reason, StringComparison.Ordinal);
+        Assert.Contains("the disk is full", (await node.WriteUntilFailedAsync(10_000)).FailureReason, StringComparison.Ordinal);
         disk.Free();
         await node.UntilAsync("it leads again", s => s is { Role: Role.Leader, IsReady: true, Health: StreamHealth.Healthy });
         Assert.IsType<ProposalCommitted>(await node.WriteAsync(10_000));
