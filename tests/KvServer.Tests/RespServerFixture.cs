@@ -43,8 +43,8 @@ public abstract class RespServerFixture : IAsyncLifetime
     internal virtual ServerOptions Configure(ServerOptions options) => options with
     {
         Limits = new RespLimits { MaxArgument = 1000, MaxRequest = 3000, MaxKey = 100 },
-        // Many times what the refused proposals of a test take, so that a busy machine does not end their wait.
-        LeaderWait = TimeSpan.FromSeconds(2),
+        // Real time: no pause of a busy machine may end the wait of a refused proposal.
+        LeaderWait = TimeSpan.FromMinutes(1),
         RetryDelay = TimeSpan.FromMilliseconds(5),
         Time = Time,
         Warn = text =>

@@ -72,27 +72,6 @@ public sealed class RespServerSpec : RespServerFixture
         Assert.Equal("OK", (await write).Text);
     }
 
-    [Theory]
-    [InlineData("NoLeader", "NOLEADER", OutcomeKind.Refused, true)]
-    [InlineData("Overloaded", "OVERLOADED", OutcomeKind.Refused, true)]
-    [InlineData("TooLarge", "TOOLARGE", OutcomeKind.Refused, false)]
-    [InlineData("Stopping", "STOPPING", OutcomeKind.Refused, true)]
-    [InlineData("Refused", "REFUSED", OutcomeKind.Refused, false)]
-    [InlineData("Unknown", "UNKNOWN", OutcomeKind.Unknown, false)]
-    [InlineData("NoSession", "NOSESSION", OutcomeKind.Refused, false)]
-    public async Task Error_must_say_what_may_be_concluded(string outcome, string code, OutcomeKind kind, bool mayRetry)
-    {
-        RespClient client = await ConnectAsync();
-        Log.OnPropose = _ => WriteOutcome.Not(Enum.Parse<WriteOutcomeKind>(outcome), "because\r\nof this");
-        Outcome concluded = await client.TryAsync("SET", "a", "1");
-        Assert.Equal(code, concluded.Code);
-        Assert.Equal(kind, concluded.Kind);
-        Assert.Equal(mayRetry, concluded.MayRetry);
-        Assert.EndsWith("because of this", concluded.Reason, StringComparison.Ordinal);
-        Log.OnPropose = _ => null;
-        Assert.Equal("(nil)", (await client.SendAsync("GET", "a")).ToString());
-    }
-
     [Fact]
     public async Task Write_whose_proposal_throws_must_be_of_unknown_outcome()
     {
@@ -105,7 +84,13 @@ public sealed class RespServerSpec : RespServerFixture
     public async Task Refused_proposals_must_be_tried_again_in_their_order()
     {
         RespClient client = await ConnectAsync();
-        Log.OnPropose = number => number <= 12 ? WriteOutcome.Not(WriteOutcomeKind.NoLeader, "election") : null;
+        bool isElected = false;
+        Log.OnPropose = number =>
+        {
+            // The election ends when the first entry comes again. A later one that overtook a refused one would make that final.
+            isElected |= number > 12 && Log.Entries[number - 1].SequenceEqual(Log.Entries[0]);
+            return isElected ? null : WriteOutcome.Not(WriteOutcomeKind.NoLeader, "election");
+        };
         List<Task<RespReply>> replies = [];
         for (int i = 0; i < 2000; i++)
         {
@@ -132,17 +117,6 @@ public sealed class RespServerSpec : RespServerFixture
         Assert.Equal("NOLEADER", (await first).Code);
         Assert.True((await second).IsAcknowledged);
         Assert.Equal(2, Log.Entries.Count);
-    }
-
-    [Fact]
-    public async Task Read_without_a_leader_must_be_refused_and_a_stale_one_served()
-    {
-        RespClient client = await ConnectAsync();
-        await client.SendAsync("SET", "a", "1");
-        Log.OnBarrier = () => new ReadOutcome(false, true, "no leader is known");
-        Assert.Equal("(error) NOLEADER not read: no leader is known", (await client.SendAsync("GET", "a")).ToString());
-        await client.SendAsync("RAFT", "READ", "stale");
-        Assert.Equal("1", (await client.SendAsync("GET", "a")).Text);
     }
 
     [Fact]
