@@ -304,11 +304,8 @@ internal sealed class RespConnection
 
     private void Progress()
     {
-        if (Volatile.Read(ref _progress) is { } waiting)
-        {
-            Volatile.Write(ref _progress, null);
-            waiting.TrySetResult();
-        }
+        // In one step: between a read and a write, the reading side could have begun another wait.
+        Interlocked.Exchange(ref _progress, null)?.TrySetResult();
     }
 
     private async ValueTask SendAsync(RespOutput output)
