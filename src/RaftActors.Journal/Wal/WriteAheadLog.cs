@@ -101,7 +101,7 @@ internal sealed class WriteAheadLog : IAsyncDisposable
     private void ReadPages(string persistenceId, long from, long to, long max, Action<StoredEvent> visit)
     {
         List<(long SequenceNr, RecordLocation Location)> page = new(ReadPage);
-        byte[] window = new byte[ReadWindow];
+        byte[] window = [];
         long next = from;
         while (max > 0)
         {
