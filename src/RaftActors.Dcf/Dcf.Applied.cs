@@ -64,6 +64,13 @@ public sealed partial class Dcf
             }
 
             SnapshotAnswer snapshot = await handle.TakeSnapshotAsync(cancellationToken).ConfigureAwait(false);
+            if (snapshot is SnapshotFailed { IsNothingNew: true }
+                || (snapshot is SnapshotCompleted taken && taken.Index < firstIndexKept.Previous))
+            {
+                // The request may have joined a snapshot that began before the release. The next one begins after it.
+                snapshot = await handle.TakeSnapshotAsync(cancellationToken).ConfigureAwait(false);
+            }
+
             LogIndex covered = (await handle.GetStatusAsync(cancellationToken).ConfigureAwait(false)).SnapshotIndex;
             if (snapshot is SnapshotFailed failed && (covered == LogIndex.Zero || !failed.IsNothingNew))
             {
