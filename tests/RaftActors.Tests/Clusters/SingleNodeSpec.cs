@@ -82,23 +82,19 @@ public sealed class SingleNodeSpec
     }
 
     [Fact]
-    public async Task Restarted_stream_must_recover_what_was_acknowledged()
+    public void Restarted_stream_must_recover_what_was_acknowledged()
     {
-        StreamId stream = TestConfig.NewStream();
-        ulong hash;
-        LogIndex last;
-        await using (TestNode node = await StartAsync(stream))
-        {
-            await node.Write("one");
-            last = (await node.Write("two")).Index;
-            hash = (await node.Stream.GetStatusAsync()).StateHash;
-        }
+        using VirtualCluster cluster = new(members: 1);
+        VirtualNode node = cluster.Nodes.Single();
+        node.Write("one");
+        LogIndex last = node.Write("two").Index;
+        ulong hash = node.Status().StateHash;
 
-        await using TestNode again = await StartAsync(stream);
-        StreamStatus status = await again.Until(s => s.AppliedIndex >= last);
-        Assert.Equal(hash, status.StateHash);
-        Assert.Equal("2", await again.Read("count"));
-        await again.Write("three");
+        VirtualNode again = cluster.Restart(node.Id);
+
+        Assert.Equal(hash, again.Until(s => s.AppliedIndex >= last).StateHash);
+        Assert.Equal("2", again.Read("count"));
+        again.Write("three");
         Assert.Equal(["one", "two", "three"], again.Machine.Applied);
     }
 

@@ -68,7 +68,7 @@ internal sealed class VirtualNode(VirtualCluster cluster, LocalMember member)
     }
 
     /// <summary>Delivers a frame as if that peer had sent it.</summary>
-    public void Receive(NodeId from, PeerFrame frame) => Streams.Supervisor.Tell(frame, _run.ReturnPaths[from]);
+    public void Receive(NodeId from, PeerFrame frame) => Streams.Supervisor.Tell(frame, LocalNetwork.ReturnPath(_run, from));
 
     /// <summary>Acts as if the state machine or the observer blocked its thread.</summary>
     public void BlockStateMachine() => _run.Block(Child("node/fsm-caller"));

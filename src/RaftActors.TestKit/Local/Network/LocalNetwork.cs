@@ -114,12 +114,18 @@ internal sealed class LocalNetwork(LocalCluster cluster, ClusterRandom random, L
 
         cluster.Note(to, $"<- n{from} {text}");
         cluster.Mirror.Recorder?.Add(TraceKind.Delivered, to, from, what, sent);
+        receiver.Tell(frame, ReturnPath(run, from));
+    }
+
+    /// <summary>The sender of the frames that <paramref name="run"/> gets from a peer.</summary>
+    internal static IActorRef ReturnPath(MemberRun run, NodeId from)
+    {
         if (!run.ReturnPaths.TryGetValue(from, out IActorRef? back))
         {
             back = run.System!.ActorOf(Props.Create(() => new ReturnPathActor(run, from)), ReturnPathActor.NameOf(from));
             run.ReturnPaths.Add(from, back);
         }
 
-        receiver.Tell(frame, back);
+        return back;
     }
 }
