@@ -108,7 +108,10 @@ public sealed class RandomOperators(CoreCluster cluster)
     {
         SimulatedMember[] up = [.. cluster.Members.Where(m => m.IsUp)];
         RaftCore? furthest = up.MaxBy(m => m.Core!.CommitIndex)?.Core;
+
+        // Before the first commit nobody is removed, whatever an edited member list says.
         return furthest is not null
+            && (furthest.CommitIndex > LogIndex.Zero || cluster.InitialMembership.Find(member.Id) is null)
             && furthest.CommitIndex == cluster.History.HighestIndex
             && furthest.MembershipAt(furthest.CommitIndex) is { Members.IsEmpty: false } committed
             && committed.Find(member.Id) is null
