@@ -41,7 +41,7 @@ public sealed class CatalogStream<TCommand>
     private Placement? Placement => _host.Link.View.State.Find(Id.Value);
 
     /// <summary>Sends a command to the leader. It is retried through elections and moves for 10 seconds, and applied once.</summary>
-    /// <param name="command">The command.</param>
+    /// <param name="command">The command. It is encoded before this method returns.</param>
     /// <param name="cancellationToken">Stops waiting; the command may still be applied.</param>
     /// <exception cref="CommandRejectedException">The state machine refused it.</exception>
     /// <exception cref="ProposalFailedException">There is no result; the exception says whether the command may be applied.</exception>
@@ -85,7 +85,7 @@ public sealed class CatalogStream<TCommand>
         object query, ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(query);
-        return _host.Router.AskAsync<TAnswer>(Id.Value, Name, new StreamQuery(query, consistency), cancellationToken);
+        return _host.Router.QueryAsync<TAnswer>(Id.Value, Name, query, consistency, cancellationToken);
     }
 
     /// <inheritdoc cref="QueryAsync{TAnswer}(object, ReadConsistency, CancellationToken)"/>
@@ -100,7 +100,7 @@ public sealed class CatalogStream<TCommand>
     {
         ArgumentNullException.ThrowIfNull(command);
         return command is TCommand
-            ? _host.Router.AskAsync<T>(Id.Value, Name, key is null ? command : new IdempotentCommand(key, command), cancellationToken)
+            ? _host.Router.ProposeAsync<T>(Id.Value, Name, key is null ? command : new IdempotentCommand(key, command), cancellationToken)
             : throw new ArgumentException($"{command.GetType().Name} is not a {typeof(TCommand).Name}.", nameof(command));
     }
 }

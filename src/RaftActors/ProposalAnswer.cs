@@ -57,7 +57,11 @@ public sealed record Overloaded(string Reason) : ProposalAnswer;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record OutcomeUnknown(string Reason) : ProposalAnswer;
 
-/// <summary>Certainly not accepted, and trying the same again will not help.</summary>
+/// <summary>
+/// This attempt was not applied, and repeating it at once will not help. With <see cref="RefusalCode.SessionExpired"/> or
+/// <see cref="RefusalCode.SessionSerialTooOld"/> an earlier attempt may have been applied, and with
+/// <see cref="RefusalCode.SessionResultForgotten"/> one was. With any other code the command is certainly not applied.
+/// </summary>
 /// <param name="Code">Why, for programs.</param>
 /// <param name="Reason">Why, for people.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]

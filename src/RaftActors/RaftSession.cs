@@ -1,7 +1,9 @@
 using System.ComponentModel;
-using Akka.Actor;
+using System.Diagnostics;
 using RaftActors.Configuration;
 using RaftActors.Internal.Clients;
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Retries;
 using RaftActors.Internal.Sessions;
 
 namespace RaftActors;
@@ -20,15 +22,14 @@ public sealed class RaftSession : IAsyncDisposable
 {
     private readonly StreamLink _link;
     private readonly RaftClock _clock;
-    private readonly IActorRef _actor;
-    private readonly SessionFate _fate;
+    private readonly RetryHandle _actor;
+    private volatile bool _isOver;
 
-    internal RaftSession(StreamLink link, RaftClock clock, IActorRef actor, SessionFate fate, SessionGrant grant)
+    internal RaftSession(StreamLink link, RaftClock clock, RetryHandle actor, SessionGrant grant)
     {
         _link = link;
         _clock = clock;
         _actor = actor;
-        _fate = fate;
         Grant = grant;
     }
 
@@ -42,7 +43,7 @@ public sealed class RaftSession : IAsyncDisposable
     public SessionGrant Grant { get; }
 
     /// <summary>True when the session is known to be gone: nothing more is accepted.</summary>
-    public bool IsOver => _fate.IsOver;
+    public bool IsOver => _isOver;
 
     /// <summary>
     /// Proposes a command and repeats it until its outcome is certain or the time is up. <see cref="OutcomeUnknown"/> is answered only when the time is up, the session is over, or the stream stops here, and an attempt may
@@ -59,17 +60,19 @@ public sealed class RaftSession : IAsyncDisposable
             return Task.FromResult<ProposalAnswer>(refusal);
         }
 
-        SessionCommand command = new(data.ToArray(), key) { Deadline = _clock.Now + (timeout ?? _link.Settings.ClientTimeout) };
-        if (cancellationToken.IsCancellationRequested)
+        AwaitedCall<ProposalAnswer> command = new(CallKind.Command, data.ToArray())
         {
-            command.Cancel(cancellationToken);
-        }
-        else if (_link.Gate.TryCount(command))
+            Key = key,
+            Deadline = _clock.Now + (timeout ?? _link.Settings.ClientTimeout),
+            Span = RaftTrace.IsOn && Activity.Current is { } caller ? caller.Context : default,
+        };
+        Task<ProposalAnswer> answer = command.WaitAsync(cancellationToken);
+        if (!command.IsAnswered && _link.Gate.TryCount(command))
         {
-            Tell(command);
+            _actor.Send(command);
         }
 
-        return cancellationToken.CanBeCanceled ? Cancellable(command, cancellationToken) : command.Task;
+        return answer;
     }
 
     /// <summary>
@@ -78,7 +81,7 @@ public sealed class RaftSession : IAsyncDisposable
     public Task CloseAsync()
     {
         PendingSessionClose close = new() { Deadline = _clock.Now + _link.Settings.ClientTimeout };
-        Tell(close);
+        _actor.Send(close);
         return close.Task;
     }
 
@@ -88,38 +91,5 @@ public sealed class RaftSession : IAsyncDisposable
     /// <inheritdoc/>
     public override string ToString() => $"session {Id} of stream {_link.Id}";
 
-    // An asynchronous method: its task ends as cancelled and yet carries the exception.
-    private static async Task<ProposalAnswer> Cancellable(SessionCommand command, CancellationToken cancellationToken)
-    {
-        CancellationTokenRegistration registration = cancellationToken.UnsafeRegister(static (c, token) => ((SessionCommand)c!).Cancel(token), command);
-        try
-        {
-            return await command.Task.ConfigureAwait(false);
-        }
-        finally
-        {
-            registration.Unregister();
-        }
-    }
-
-    private void Tell(ClientRequest request)
-    {
-        if (_fate is { IsOver: true, HasEnded: false } && request is SessionCommand)
-        {
-            // The actor is about to stop, and its mailbox would give another reason.
-            request.Abandon("the session is over", RefusalCode.SessionExpired);
-            return;
-        }
-
-        if (!_fate.HasEnded)
-        {
-            _actor.Tell(request, ActorRefs.NoSender);
-        }
-
-        // Its actor may have ended before the request arrived.
-        if (_fate.HasEnded)
-        {
-            request.Abandon(_fate.Reason, _fate.Code);
-        }
-    }
+    internal void MarkOver() => _isOver = true;
 }

@@ -37,6 +37,8 @@ public sealed partial class RaftStream : IStreamOperator
 
     internal StreamLink Link => _link;
 
+    internal RaftClock Clock => _clock;
+
     /// <summary>
     /// Asks to replicate and apply <paramref name="data"/>. The answer says what may be concluded; the task fails only with
     /// <see cref="ProposalCanceledException"/>, which says whether the proposal was still in a queue (then it is certainly not proposed) or may be in a log.
@@ -279,7 +281,7 @@ public sealed partial class RaftStream : IStreamOperator
     }
 
     /// <summary>Shared by all ways to propose, which differ only in how they deliver the answer. Null if it was submitted.</summary>
-    internal ProposalRefused? Submit(CopiedProposal proposal, ReadOnlyMemory<byte> data, ProposeOptions? options)
+    private ProposalRefused? Submit(CopiedProposal proposal, ReadOnlyMemory<byte> data, ProposeOptions? options)
     {
         options ??= ProposeOptions.Default;
         if (ProposalCheck.Refusal(data.Length, options.ExpectedTerm, options.Timeout, _link.Settings, options.Session) is { } refusal)

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using RaftActors.Configuration;
+using RaftActors.Internal.Sessions;
 using RaftActors.Internal.Typed;
 
 namespace RaftActors;
@@ -39,7 +40,7 @@ public static class StreamClient
         SystemDefaults.AddTo(system);
         ObjectCodec codec = new((ExtendedActorSystem)system);
         codec.Check(typeof(TCommand));
-        return Akka.Actor.Props.Create(() => new StreamClientActor(typeof(TCommand), options, codec));
+        return Akka.Actor.Props.Create(() => new StreamClientActor(typeof(TCommand), options, codec, null));
     }
 }
 

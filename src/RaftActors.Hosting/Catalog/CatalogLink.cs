@@ -2,16 +2,17 @@ using System.Collections.Concurrent;
 using System.Text;
 using Akka.Actor;
 using Akka.Event;
+using RaftActors.Internal.Retries;
+using RaftActors.Internal.Sessions;
 
 namespace RaftActors.Hosting.Catalog;
 
 /// <summary>This node's member of a catalog's stream, for the parts that read and write it. Thread-safe.</summary>
 internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOptions options)
 {
-    private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(100);
-
     private readonly TaskCompletionSource<RaftStream> _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ConcurrentDictionary<uint, string> _firstAddresses = new();
+    private RetryHandle? _client;
 
     public ActorSystem System => system;
 
@@ -36,7 +37,11 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
 
     public Task<RaftStream> Started => _started.Task;
 
-    public void OnStarted(RaftStream stream) => _started.SetResult(stream);
+    public void OnStarted(RaftStream stream)
+    {
+        _client = RetryActor.StartPinned(system, stream);
+        _started.SetResult(stream);
+    }
 
     /// <summary>The configured address comes first, unless the membership has changed it since this node started.</summary>
     public Member MemberOf(CatalogNode node)
@@ -47,42 +52,45 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
     }
 
     /// <summary>A linearizable read. Retries until it is cancelled.</summary>
-    public async Task<CatalogState> ReadAsync(CancellationToken cancellationToken)
-    {
-        RaftStream stream = await Started.WaitAsync(cancellationToken).ConfigureAwait(false);
-        while (await stream.ReadBarrierAsync(cancellationToken: cancellationToken).ConfigureAwait(false) is not ReadCompleted)
-        {
-            await Task.Delay(RetryAfter, cancellationToken).ConfigureAwait(false);
-        }
-
-        return View.State;
-    }
+    /// <exception cref="QueryFailedException">The actor system has stopped.</exception>
+    public async Task<CatalogState> ReadAsync(CancellationToken cancellationToken) =>
+        await SendAsync<ReadAnswer>(CallKind.Barrier, default, cancellationToken).ConfigureAwait(false) is ReadFailed failed
+            ? throw new QueryFailedException(failed)
+            : View.State;
 
     /// <summary>Returns a state that includes the command. Retries until it is cancelled.</summary>
     /// <exception cref="CommandRejectedException">The catalog refused it.</exception>
+    /// <exception cref="ProposalFailedException">The actor system has stopped, or the stream will never take the command.</exception>
     public async Task<CatalogState> WriteAsync(CatalogCommand command, CancellationToken cancellationToken)
     {
-        while (!await TryWriteAsync(command, null, cancellationToken).ConfigureAwait(false))
-        {
-            await Task.Delay(RetryAfter, cancellationToken).ConfigureAwait(false);
-        }
-
-        return View.State;
+        byte[] entry = CatalogStateMachine.Encode(command);
+        ProposalAnswer answer = await SendAsync<ProposalAnswer>(CallKind.IdempotentCommand, entry, cancellationToken).ConfigureAwait(false);
+        return await AppliedAsync(answer as ProposalCommitted ?? throw new ProposalFailedException(answer), cancellationToken)
+            .ConfigureAwait(false);
     }
 
-    /// <summary>True when the view includes the command.</summary>
+    /// <summary>One attempt, for a command that its sender plans again if it is lost.</summary>
     /// <exception cref="CommandRejectedException">The catalog refused it.</exception>
-    public async Task<bool> TryWriteAsync(CatalogCommand command, ProposeOptions? how, CancellationToken cancellationToken)
+    public async Task TryWriteAsync(CatalogCommand command, ProposeOptions how, CancellationToken cancellationToken)
     {
         RaftStream stream = await Started.WaitAsync(cancellationToken).ConfigureAwait(false);
-        byte[] entry = CatalogStateMachine.Encode(command);
-        ProposalAnswer answer = await stream.ProposeAsync(entry, how, cancellationToken).ConfigureAwait(false);
-        if (answer is not ProposalCommitted committed)
+        if (await stream.ProposeAsync(CatalogStateMachine.Encode(command), how, cancellationToken).ConfigureAwait(false)
+            is ProposalCommitted committed)
         {
-            return false;
+            await AppliedAsync(committed, cancellationToken).ConfigureAwait(false);
         }
+    }
 
-        await View.UntilAsync(state => state.Index >= committed.Index.Value, cancellationToken).ConfigureAwait(false);
-        return committed.Result.IsEmpty ? true : throw new CommandRejectedException(Encoding.UTF8.GetString(committed.Result.Span));
+    private async Task<TAnswer> SendAsync<TAnswer>(CallKind kind, ReadOnlyMemory<byte> data, CancellationToken cancellationToken)
+    {
+        await Started.WaitAsync(cancellationToken).ConfigureAwait(false);
+        AwaitedCall<TAnswer> call = new(kind, data) { Deadline = TimeSpan.MaxValue };
+        return await _client!.SendAsync(call, cancellationToken).ConfigureAwait(false);
+    }
+
+    private async Task<CatalogState> AppliedAsync(ProposalCommitted committed, CancellationToken cancellationToken)
+    {
+        CatalogState state = await View.UntilAsync(s => s.Index >= committed.Index.Value, cancellationToken).ConfigureAwait(false);
+        return committed.Result.IsEmpty ? state : throw new CommandRejectedException(Encoding.UTF8.GetString(committed.Result.Span));
     }
 }

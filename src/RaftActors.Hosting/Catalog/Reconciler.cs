@@ -79,7 +79,7 @@ internal sealed class Reconciler(CatalogLink catalog, LocalReplicas replicas, St
 
         // Read after the steps above have ended, so it includes what they wrote.
         CatalogState state = catalog.View.State;
-        router.CloseDeleted(state);
+        router.Update();
         foreach (uint id in state.Nodes[catalog.Self].Obsolete.Where(id => !_steps.ContainsKey(id)))
         {
             _steps[id] = RunStepAsync(id, () => replicas.DeleteAsync(id, stopping), stopping);

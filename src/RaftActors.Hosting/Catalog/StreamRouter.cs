@@ -1,121 +1,147 @@
 using System.Collections.Concurrent;
-using Akka;
+using System.Diagnostics;
 using Akka.Actor;
+using RaftActors.Internal.Common;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
+using RaftActors.Internal.Retries;
+using RaftActors.Internal.Sessions;
 using RaftActors.Internal.Typed;
+using RaftActors.Internal.Values;
 
 namespace RaftActors.Hosting.Catalog;
 
 /// <summary>
-/// Sends commands and queries to the streams of a catalog, wherever they are. Each stream that is used gets a <see cref="StreamClient"/>,
-/// which is replaced when the stream has moved. Thread-safe.
+/// Sends commands and queries to the streams of a catalog, wherever they are. Each stream that is used gets a
+/// <see cref="StreamClientActor"/>, which is told when the stream moves or a node is away. Thread-safe.
 /// </summary>
 internal sealed class StreamRouter(CatalogLink catalog, Type commands)
 {
-    /// <summary>A client answers within its timeout of 10 s, unless it is stopped before it has taken the message.</summary>
-    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(15);
+    private static readonly StreamClientOptions Defaults = new() { Stream = default, Members = [] };
 
     private readonly ConcurrentDictionary<uint, Client> _clients = new();
     private readonly ObjectCodec _codec = new((ExtendedActorSystem)catalog.System);
+    private readonly Shape _commands = Shape.Of(commands);
     private readonly Lock _gate = new();
+    private long _updatedAt;
 
+    /// <summary>Encodes the command before it returns, so the caller may then change it.</summary>
     /// <exception cref="StreamNotFoundException">The stream was deleted.</exception>
-    public async Task<T> AskAsync<T>(uint id, string name, object message, CancellationToken cancellationToken)
+    public async Task<T> ProposeAsync<T>(uint id, string name, object command, CancellationToken cancellationToken)
     {
-        bool isCommand = message is not StreamQuery;
-        if (cancellationToken.IsCancellationRequested)
-        {
-            throw isCommand ? new ProposalCanceledException(true, cancellationToken) : new OperationCanceledException(cancellationToken);
-        }
-
-        IActorRef client = ClientOf(id) ?? throw Deleted();
-        object answer;
+        byte[] data = _codec.EncodeCommand(command, _commands);
+        Activity? span = RaftTrace.BeginCommand(new StreamId(id));
+        string? error = null;
         try
         {
-            answer = await client.Ask<object>(message, AnswerTimeout, cancellationToken).ConfigureAwait(false);
-        }
-        catch (OperationCanceledException) when (isCommand)
-        {
-            throw new ProposalCanceledException(isCertainlyNotProposed: false, cancellationToken);
-        }
-        catch (Exception e) when (e is AskTimeoutException or ProposalFailedException or QueryFailedException && IsDeleted())
-        {
-            throw Deleted();
-        }
-        catch (AskTimeoutException)
-        {
-            const string Reason = "no member answered in time";
-            throw isCommand
-                ? new ProposalFailedException(new OutcomeUnknown(Reason))
-                : new QueryFailedException(new ReadFailed(Reason, NodeId.None, CanRetry: true));
-        }
-
-        return answer switch
-        {
-            Status.Failure failure => throw failure.Cause,
-            Done when typeof(T) != typeof(Done) && default(T) is null => default!,
-            T result => result,
-            _ => throw new RaftSerializationException(
-                $"The request was carried out, but its reply is {answer.GetType().Name}, not {typeof(T).Name}.")
+            AwaitedCall<ProposalAnswer> call = new(CallKind.Command, data)
             {
-                IsApplied = true,
-            },
-        };
-
-        bool IsDeleted() => catalog.View.State.Find(id) is null;
-
-        StreamNotFoundException Deleted() => new(new StreamId(id), $"Stream '{name}' of catalog '{catalog.Name}' was deleted.");
+                Deadline = catalog.Now + Defaults.Timeout,
+                Span = span is { Recorded: true } ? span.Context : default,
+            };
+            return TypedAnswers.ResultOf<T>(_codec, await SendAsync(id, name, call, cancellationToken).ConfigureAwait(false));
+        }
+        catch (Exception e) when (span is not null)
+        {
+            error = ProposalMeasure.ErrorOf(e);
+            throw;
+        }
+        finally
+        {
+            RaftTrace.End(span, error);
+        }
     }
 
-    public void CloseDeleted(CatalogState state)
+    /// <inheritdoc cref="ProposeAsync"/>
+    public async Task<T> QueryAsync<T>(uint id, string name, object query, ReadConsistency consistency, CancellationToken cancellationToken)
     {
-        // A client may be newer than this state.
-        foreach ((uint id, Client client) in _clients)
+        AwaitedCall<ReadAnswer> call = new(CallKind.Query, _codec.EncodeQuery(query))
         {
-            if (id < state.NextId && state.Find(id) is null && _clients.TryRemove(id, out _))
+            Consistency = consistency,
+            Deadline = catalog.Now + Defaults.Timeout,
+        };
+        return TypedAnswers.AnswerOf<T>(_codec, await SendAsync(id, name, call, cancellationToken).ConfigureAwait(false));
+    }
+
+    /// <summary>Tells the clients where their streams are now, and stops those of deleted streams.</summary>
+    public void Update()
+    {
+        lock (_gate)
+        {
+            CatalogState state = catalog.View.State;
+            if (state.Index == _updatedAt)
             {
-                catalog.System.Stop(client.Actor);
+                return;
+            }
+
+            _updatedAt = state.Index;
+            foreach ((uint id, Client client) in _clients)
+            {
+                if (state.Find(id) is not { } stream)
+                {
+                    _clients.TryRemove(id, out _);
+                    catalog.System.Stop(client.Handle.Actor);
+                }
+                else if (AddressesOf(state, stream) is var members && !members.SequenceEqual(client.Members))
+                {
+                    client.Members = members;
+                    client.Handle.Actor.Tell(new StreamClientActor.MembersChanged(members), ActorRefs.NoSender);
+                }
             }
         }
     }
 
-    private IActorRef? ClientOf(uint id)
+    private async Task<TAnswer> SendAsync<TAnswer>(uint id, string name, AwaitedCall<TAnswer> call, CancellationToken cancellationToken)
     {
-        if (_clients.TryGetValue(id, out Client? client) && client.CheckedAt == catalog.View.State.Index)
+        if (!IsDeleted() && ClientOf(id) is { } client)
         {
-            return client.Actor;
+            TAnswer answer = await client.Handle.SendAsync(call, cancellationToken).ConfigureAwait(false);
+            if (answer is ProposalCommitted or ReadCompleted || !IsDeleted())
+            {
+                return answer;
+            }
+        }
+
+        throw new StreamNotFoundException(new StreamId(id), $"Stream '{name}' of catalog '{catalog.Name}' was deleted.");
+
+        bool IsDeleted() => catalog.View.State.Find(id) is null;
+    }
+
+    private Client? ClientOf(uint id)
+    {
+        if (_clients.TryGetValue(id, out Client? known))
+        {
+            return known;
         }
 
         lock (_gate)
         {
             CatalogState state = catalog.View.State;
-            if (state.Find(id) is not { } stream)
+            if (_clients.TryGetValue(id, out known) || state.Find(id) is not { } stream)
             {
-                return null;
+                return known;
             }
 
-            string[] all = AddressesOf(stream.Holders);
-            string[] best = AddressesOf(stream.Holders.Where(node => state.Nodes[node].IsUp)) is [_, ..] up ? up : all;
-            client = _clients.GetValueOrDefault(id);
-            if (client is null || client.Members.Except(all).Any() || (stream.IsSettled && best.Except(client.Members).Any()))
-            {
-                if (client is not null)
-                {
-                    catalog.System.Scheduler.ScheduleTellOnce(AnswerTimeout, client.Actor, PoisonPill.Instance, ActorRefs.NoSender);
-                }
-
-                // Not StreamClient.Props, whose checks of the configuration and the types take too long to repeat for each stream.
-                StreamClientOptions options = new() { Stream = new StreamId(id), Members = best };
-                Props props = ActorProps.Of(() => new StreamClientActor(commands, options, _codec));
-                client = new Client(catalog.System.ActorOf(props), best, 0);
-            }
-
-            _clients[id] = client with { CheckedAt = state.Index };
-            return client.Actor;
-
-            string[] AddressesOf(IEnumerable<uint> nodes) => [.. nodes.Select(node => catalog.MemberOf(state.Nodes[node]).Address)];
+            // Not StreamClient.Props, whose checks of the configuration and the types take too long to repeat for each stream.
+            Client client = new() { Members = AddressesOf(state, stream) };
+            client.Handle = RetryHandle.Start(catalog.System, handle => ActorProps
+                .Of(() => new StreamClientActor(commands, Defaults with { Stream = new(id), Members = client.Members }, _codec, handle))
+                .WithMailbox(NodeEnvironment.TwoLanes));
+            return _clients[id] = client;
         }
     }
 
-    private sealed record Client(IActorRef Actor, string[] Members, long CheckedAt);
+    // This node is never away from itself, whatever the catalog's leader sees.
+    private string[] AddressesOf(CatalogState state, Placement stream)
+    {
+        uint[] up = [.. stream.Holders.Where(node => state.Nodes[node].IsUp || node == catalog.Self)];
+        return [.. (up.Length > stream.Nodes.Length / 2 ? up : stream.Holders).Select(node => catalog.MemberOf(state.Nodes[node]).Address)];
+    }
+
+    private sealed class Client
+    {
+        public required string[] Members { get; set; }
+
+        public RetryHandle Handle { get; set; } = null!;
+    }
 }

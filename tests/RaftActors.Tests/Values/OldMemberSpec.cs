@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Akka.Actor.Dsl;
-using RaftActors.Internal.Typed;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Support;
 
@@ -41,7 +40,7 @@ public sealed class OldMemberSpec
         OpenSession => new ProposalCommitted(new(1), new(1), SessionGrant.Encode(new SessionLimits(TimeSpan.FromMinutes(1), 10, 10, 999))),
         Propose { Data.Span: [1, ..] } propose => new ProposalCommitted(new(2), new(1), propose.Data),
         Query { Request.Span: [1, ..] } query => new ReadCompleted(query.Request, new(2)),
-        Query => new ReadFailed($"the query failed: {ObjectCodec.NotTyped}", NodeId.None, CanRetry: false),
+        Query => new ReadFailed("the query failed, in whatever words", NodeId.None, CanRetry: false),
         _ => new ProposalRefused(RefusalCode.Invalid, "this would have stopped the node"),
     };
 }

@@ -27,8 +27,8 @@ internal static class RaftTrace
     }
 
     /// <summary>
-    /// Begins the span of a command that goes to a member elsewhere. The first of its trace: what an actor is told comes without the
-    /// activity of the sender.
+    /// Begins the span of a command that may go to a member elsewhere, below this thread's current activity. An actor has none, so there
+    /// it is the first of its trace.
     /// </summary>
     /// <param name="stream">The stream; the client does not know its name.</param>
     public static Activity? BeginCommand(StreamId stream)

@@ -3,266 +3,208 @@ using RaftActors.Configuration;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Common;
 using RaftActors.Internal.Dispatch;
-using RaftActors.Internal.Typed;
+using RaftActors.Internal.Retries;
 
 namespace RaftActors.Internal.Sessions;
 
 /// <summary>
-/// One session of a client of this process: gives its commands their serials, repeats each until its outcome is certain or its time is up, and keeps the session while there is nothing to do. What makes
-/// repeating safe is in the replicated <see cref="SessionTable"/>, not here.
+/// Behind a <see cref="RaftSession"/>: opens the session on the local member, keeps it alive while it is idle, and closes it. What makes
+/// retries safe is the replicated <see cref="SessionTable"/>.
 /// </summary>
-internal sealed partial class SessionActor : UntypedActor, IWithTimers
+internal sealed class SessionActor : RetryActor
 {
-    private static readonly object SweepKey = new();
-    private static readonly object KeepKey = new();
-    private static readonly TimeSpan SweepEvery = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan FirstBackoff = TimeSpan.FromMilliseconds(10);
+    private static readonly object KeepAliveDue = new();
+    private static readonly ProposalRefused Over = new(RefusalCode.SessionExpired, "the session is over");
 
     private readonly StreamLink _link;
     private readonly RaftClock _clock;
     private readonly PendingSession _opening;
-    private readonly SessionFate _fate = new();
-    private readonly Queue<SessionCommand> _waiting = new();
-    private readonly SortedDictionary<ulong, SessionCommand> _underWay = [];
+    private readonly RetryHandle _handle;
     private readonly List<PendingSessionClose> _closing = [];
-    private readonly TimeSpan _longestBackoff;
-    private SessionGrant? _grant;
-    private SessionAttempt? _control;
-    private TimeSpan _controlRetryAt;
-    private TimeSpan _controlSentAt;
-    private TimeSpan _controlBackoff;
+    private RaftSession? _session;
+    private Call? _control;
     private TimeSpan _usedAt;
-    private ulong _nextSerial;
-    private bool _sweeping;
+    private bool _isOver;
 
-    public SessionActor(StreamLink link, RaftClock clock, PendingSession opening)
+    private SessionActor(StreamLink link, RaftClock clock, PendingSession opening, RetryHandle handle)
+        : base(new RetryEngine(PolicyOf(link.Settings, opening.Options), members: null), clock, handle)
     {
-        _link = link;
-        _clock = clock;
-        _opening = opening;
-        _nextSerial = opening.NextSerial;
-        _longestBackoff = link.Settings.ElectionTimeoutMin / 2;
-        _controlBackoff = FirstBackoff;
+        (_link, _clock, _opening, _handle) = (link, clock, opening, handle);
+        handle.Actor = Self;
     }
 
-    public ITimerScheduler Timers { get; set; } = null!;
-
-    private TimeSpan Now => _clock.Now;
-
-    private bool IsClosing => _closing.Count > 0;
+    protected override ProposalRefused WhyStopped => _isOver ? Over : new(_link.Gate.WhyClosed.Code, _link.Gate.WhyClosed.Reason);
 
     public static Props Props(StreamLink link, RaftClock clock, PendingSession opening) =>
-        ActorProps.Of(() => new SessionActor(link, clock, opening))
+        ActorProps.Of(() => new SessionActor(link, clock, opening, new RetryHandle()))
             .WithDispatcher(NodeEnvironment.Consensus)
             .WithMailbox(NodeEnvironment.TwoLanes);
 
-    protected override void PreStart() => SendControl();
+    protected override void PreStart()
+    {
+        Control(
+            _opening.Resume is { } old ? new KeepSessionAlive(old.SessionId) : new OpenSession(_opening.Options.Timeout),
+            _opening.Deadline);
+        CarryOut();
+    }
 
     protected override void PostStop()
     {
-        (string reason, RefusalCode code) = _fate.IsOver ? ("the session is over", RefusalCode.SessionExpired) : _link.Gate.WhyClosed;
-        _fate.End(reason, code);
-        _opening.Abandon(reason, code);
-        foreach (SessionCommand command in _underWay.Values.Concat(_waiting))
-        {
-            command.Abandon(reason, code);
-        }
-
-        foreach (PendingSessionClose close in _closing)
-        {
-            close.Done();
-        }
+        ProposalRefused why = WhyStopped;
+        _session?.MarkOver();
+        base.PostStop();
+        _opening.Abandon(why.Reason, why.Code);
+        _closing.ForEach(close => close.Done());
     }
 
-    protected override void OnReceive(object message)
+    protected override void Handle(object message)
     {
         switch (message)
         {
-            case SessionCommand command:
-                Take(command);
-                break;
-            case AttemptEnded { Attempt.Command: { } command } ended:
-                OnEnded(command, ended);
-                break;
-            case AttemptEnded ended when ReferenceEquals(ended.Attempt, _control):
-                OnControlEnded(ended.Answer);
+            case Call command when _isOver || _closing.Count > 0:
+                command.Answer(_isOver ? Over : Over with { Reason = "the session is being closed" });
                 break;
             case PendingSessionClose close:
                 _closing.Add(close);
                 CloseWhenIdle();
                 break;
+            case var _ when ReferenceEquals(message, KeepAliveDue):
+                KeepAlive();
+                break;
             default:
-                if (ReferenceEquals(message, SweepKey))
-                {
-                    Sweep();
-                }
-                else if (ReferenceEquals(message, KeepKey))
-                {
-                    Keep();
-                }
-
+                base.Handle(message);
                 break;
         }
     }
 
-    private void Take(SessionCommand command)
+    // Not counted against max-open-requests: the command already is.
+    protected override void Send(Attempt attempt) => _link.Gate.Hand(LocalRequest(attempt, attempt.Call.Data, _link.Settings, Now));
+
+    protected override void OnAnswer(Attempt attempt, object? answer)
     {
-        if (_fate.IsOver || IsClosing)
+        RequestGate gate = _link.Gate;
+        RefusalCode? code = (answer as ProposalRefused)?.Code;
+        bool isMemberGone = gate.Ended || (code == RefusalCode.StreamFailed ? gate.Node is null : gate.IsStopping);
+        if (code == RefusalCode.SessionExpired && _session is not null && !_isOver)
         {
-            command.Answer(new ProposalRefused(RefusalCode.SessionExpired, IsClosing ? "the session is being closed" : "the session is over"));
-            return;
+            MarkOver();
+            Engine.EndSession(Over);
+
+            // Its client may never dispose it. This request queues behind the commands in the mailbox, so they learn the true reason.
+            Self.Tell(new PendingSessionClose());
         }
 
-        _waiting.Enqueue(command);
-        Pump();
+        Engine.OnAnswer(attempt, answer, Now, isMemberGone && code != RefusalCode.ReadOnly);
     }
 
-    /// <summary>Lets commands go that may: bounded in number, and in the distance to the lowest whose answer is still wanted, because the session remembers no more.</summary>
-    private void Pump()
+    protected override void OnOutcome(Call call, object answer)
     {
-        while (_grant is { } grant && !_fate.IsOver && _waiting.TryPeek(out SessionCommand? command) && (command.IsAnswered || HasRoom(grant)))
+        call.Answer(answer);
+        if (answer is ProposalCommitted && call.SentAt > _usedAt)
         {
-            _waiting.Dequeue();
-            if (!command.IsAnswered && command.TryBegin())
+            _usedAt = call.SentAt;
+        }
+
+        if (call == _control)
+        {
+            _control = null;
+            if (_session is null)
             {
-                command.Serial = _nextSerial++;
-                command.Backoff = FirstBackoff;
-                command.Patience = _link.Settings.LongestSilence;
-                _underWay.Add(command.Serial, command);
-                Send(command);
+                OnOpened((ProposalAnswer)answer);
+            }
+            else if (call.Request is CloseSession)
+            {
+                // Whatever the answer: a session that is not closed expires.
+                MarkOver();
+            }
+            else
+            {
+                ScheduleKeepAlive(answer is ProposalCommitted ? TimeSpan.Zero : _link.Settings.ElectionTimeoutMin / 2);
             }
         }
 
-        SweepIfNeeded();
         CloseWhenIdle();
     }
 
-    private bool HasRoom(SessionGrant grant)
+    private static RetryPolicy PolicyOf(StreamSettings settings, SessionOptions options) => new()
     {
-        if (_underWay.Count == 0)
-        {
-            return true;
-        }
-
-        ulong lowest = _underWay.First().Key;
-        return _underWay.Count < Math.Max(1, _opening.Options.MaxPipelined) && _nextSerial - lowest < (ulong)grant.MaxResults;
-    }
-
-    private void Send(SessionCommand command)
-    {
-        TimeSpan now = Now;
-        TimeSpan latest = now + command.Patience;
-        command.RetryAt = null;
-        command.SentAt = now;
-        command.Attempt = new SessionAttempt(command.Data, command.Key, command, Self)
-        {
-            Session = new SessionSerial(_grant!.SessionId, command.Serial),
-            Deadline = latest < command.Deadline ? latest : command.Deadline,
-        };
-        _link.Gate.Hand(command.Attempt);
-    }
-
-    private void OnEnded(SessionCommand command, AttemptEnded ended)
-    {
-        if (!ReferenceEquals(command.Attempt, ended.Attempt))
-        {
-            return;
-        }
-
-        command.Attempt = null;
-        switch (ended.Answer)
-        {
-            case ProposalCommitted:
-                _usedAt = command.SentAt > _usedAt ? command.SentAt : _usedAt;
-                End(command, ended.Answer);
-                break;
-            case ProposalRefused refused when IsFinal(refused) && !(refused.Code == RefusalCode.ReadOnly && command.MayBeApplied):
-                End(command, RepeatedCommand.Refused(refused, command.MayBeApplied));
-                if (refused.Code == RefusalCode.SessionExpired)
-                {
-                    Expire();
-                }
-
-                break;
-            default:
-                // Certain or not: the same serial may go out again. Read-only mode hides what became of an earlier attempt; when it ends in time, or another leads, that can be known. A state machine that has failed somewhere says nothing about the others.
-                command.MayBeApplied |= ended.Answer is OutcomeUnknown or CommittedNotApplied;
-                command.LastAnswer = ended.Answer;
-                RetryLater(command);
-                break;
-        }
-
-        Pump();
-    }
-
-    private bool IsFinal(ProposalRefused refused) => refused.Code switch
-    {
-        // Another member may be asked, or this one again when it has started.
-        RefusalCode.Stopping or RefusalCode.StateMachineFailed => _link.Gate.IsStopping || _link.Gate.Ended,
-        RefusalCode.StreamFailed => _link.Gate.Ended || _link.Gate.Node is null,
-        _ => true,
+        AttemptTimeout = settings.LongestSilence,
+        MaxBackoff = settings.ElectionTimeoutMin / 2,
+        MaxPipelined = options.MaxPipelined,
+        HasExplicitSession = true,
     };
 
-    private void RetryLater(SessionCommand command)
+    private void Control(SessionRequest request, TimeSpan deadline) =>
+        Engine.Submit(_control = new Call(CallKind.Session) { Request = request, Deadline = deadline }, Now);
+
+    private void OnOpened(ProposalAnswer answer)
     {
-        TimeSpan now = Now;
-        if (command.IsAnswered || now >= command.Deadline)
+        if ((answer is ProposalCommitted ? _opening.Resume ?? SessionGrant.Of(answer) : null) is not { } grant)
         {
-            command.TimeOut();
-            _underWay.Remove(command.Serial);
+            _opening.Refuse(answer.ToString()!, answer);
+            MarkOver();
+            Context.Stop(Self);
             return;
         }
 
-        command.RetryAt = now + command.Backoff;
-        command.Backoff = Longer(command.Backoff);
-        command.Patience = RepeatedCommand.NextPatience(command.Patience, now - command.SentAt);
+        Engine.UseSession(grant, _opening.NextSerial, Now);
+        _session = new RaftSession(_link, _clock, _handle, grant);
+        if (_opening.Answer(_session))
+        {
+            ScheduleKeepAlive(TimeSpan.Zero);
+        }
+        else
+        {
+            // The caller has stopped waiting, so nobody would ever close it.
+            _closing.Add(new PendingSessionClose { Deadline = Now + _link.Settings.ClientTimeout });
+        }
     }
 
-    private void End(SessionCommand command, ProposalAnswer answer)
+    /// <summary>A third of the timeout after the last use that is known to have arrived.</summary>
+    private void ScheduleKeepAlive(TimeSpan atLeast)
     {
-        _underWay.Remove(command.Serial);
-        command.Answer(answer);
+        TimeSpan rest = _usedAt + (_session!.Timeout / 3) - Now;
+        long ticks = Math.Max(Math.Max(rest.Ticks, atLeast.Ticks), 10 * TimeSpan.TicksPerMillisecond);
+        Timers.StartSingleTimer(KeepAliveDue, KeepAliveDue, TimeSpan.FromTicks(ticks));
     }
 
-    private void SweepIfNeeded()
+    private void KeepAlive()
     {
-        bool needed = _waiting.Count > 0 || _underWay.Count > 0 || (_control is null && _controlRetryAt > TimeSpan.Zero);
-        if (needed && !_sweeping)
+        if (_isOver || _closing.Count > 0)
         {
-            _sweeping = true;
-            Timers.StartSingleTimer(SweepKey, SweepKey, SweepEvery);
+            return;
+        }
+
+        if (Now >= _usedAt + (_session!.Timeout / 3))
+        {
+            Control(new KeepSessionAlive(_session.Id), Now + _link.Settings.ClientTimeout);
+        }
+        else
+        {
+            ScheduleKeepAlive(TimeSpan.Zero);
         }
     }
 
-    private void Sweep()
+    private void CloseWhenIdle()
     {
-        _sweeping = false;
-        TimeSpan now = Now;
-        foreach (SessionCommand command in _underWay.Values.Concat(_waiting).Where(c => !c.IsAnswered && c.Attempt is null && now >= c.Deadline))
+        if (_closing.Count == 0 || Engine.OpenCalls.Count > 0 || Engine.Outcomes.Count > 0)
         {
-            command.TimeOut();
+            return;
         }
 
-        foreach (SessionCommand command in _underWay.Values.ToArray())
+        if (_isOver)
         {
-            if (command.IsAnswered)
-            {
-                // Its client does not want to know any more.
-                _underWay.Remove(command.Serial);
-            }
-            else if (command.RetryAt <= now)
-            {
-                Send(command);
-            }
+            Context.Stop(Self);
         }
-
-        if (_control is null && _controlRetryAt > TimeSpan.Zero && now >= _controlRetryAt)
+        else
         {
-            SendControl();
+            Control(new CloseSession(_session!.Id), _closing[0].Deadline);
         }
-
-        Pump();
     }
 
-    private TimeSpan Longer(TimeSpan backoff) => backoff * 2 < _longestBackoff ? backoff * 2 : _longestBackoff;
+    private void MarkOver()
+    {
+        _isOver = true;
+        _session?.MarkOver();
+    }
 }

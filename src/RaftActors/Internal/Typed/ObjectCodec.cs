@@ -14,7 +14,6 @@ namespace RaftActors.Internal.Typed;
 /// </summary>
 internal sealed class ObjectCodec(ExtendedActorSystem system)
 {
-    /// <summary>Release 0.2.0 answers a query in the current format with these words, by which clients recognize it.</summary>
     public const string NotTyped = "These bytes were not written by a typed stream: all clients of the stream must use the typed API.";
 
     private const byte Null = 0;

@@ -1,0 +1,117 @@
+using Akka.Actor;
+using RaftActors.Configuration;
+
+namespace RaftActors.Internal.Retries;
+
+/// <summary>
+/// Which member a client asks. A member in its own process comes first, because it always knows the leader and forwards in batches. Then
+/// comes the leader as far as it is known, and otherwise one member after the other.
+/// </summary>
+internal sealed class MemberRotation
+{
+    private const int MaxLearned = 8;
+
+    private static readonly TimeSpan ForwardFor = TimeSpan.FromMinutes(1);
+
+    // A stalled local member costs a whole attempt each time that it is tried again.
+    private static readonly TimeSpan AvoidLocalFor = TimeSpan.FromSeconds(10);
+
+    private readonly Dictionary<Address, bool> _hasEverAnswered = [];
+    private readonly Address _self;
+    private List<Address> _members = [];
+    private Address _current;
+    private bool _hasLocal;
+    private int _configured;
+    private int _turn;
+    private TimeSpan _forwardUntil;
+    private TimeSpan _avoidLocalUntil;
+
+    /// <param name="members">At least one.</param>
+    /// <param name="self">The address of the client's own actor system.</param>
+    /// <param name="first">Any number that is not negative. It keeps clients that start together from asking the same member.</param>
+    public MemberRotation(IReadOnlyList<Address> members, Address self, int first)
+    {
+        (_self, _turn, _current) = (self, first, members[first % members.Count]);
+        Replace(members);
+    }
+
+    /// <summary>The addresses that take turns.</summary>
+    public IReadOnlyList<Address> All => _members;
+
+    public Address Choose(TimeSpan now) => _hasLocal && now >= _avoidLocalUntil ? _self : _current;
+
+    /// <summary>The same for a call that has excluded some members, but not all.</summary>
+    public Address Choose(TimeSpan now, Dictionary<Address, ReadFailed?> excluded)
+    {
+        Address member = Choose(now);
+        for (int i = 1; i <= _members.Count && excluded.ContainsKey(member); i++)
+        {
+            member = _members[(_turn + i) % _members.Count];
+        }
+
+        return member;
+    }
+
+    /// <summary>Remote members forward only while the leader cannot be reached from here, as behind a forwarded port.</summary>
+    public bool ShouldForward(Address member, TimeSpan now) => now < _forwardUntil || member.Equals(_self);
+
+    /// <summary>The members have changed. Returns the addresses that no longer take turns.</summary>
+    public Address[] Replace(IReadOnlyList<Address> members)
+    {
+        Address[] gone = [.. _members.Except(members)];
+        _hasEverAnswered.Clear();
+        _members = [.. members.Distinct()];
+        (_configured, _hasLocal) = (_members.Count, _members.Contains(_self));
+        _turn %= _members.Count;
+        _current = _members.Contains(_current) ? _current : _members[_turn];
+        return gone;
+    }
+
+    /// <summary>An attempt has ended, with an answer or without.</summary>
+    public void Record(Address member, bool hasAnswered)
+    {
+        bool hadAnswered = _hasEverAnswered.GetValueOrDefault(member);
+        _hasEverAnswered[member] = hasAnswered || hadAnswered;
+
+        // Members move and are replaced while a client runs, so the leaders that it was sent to take turns too.
+        if (hasAnswered && !hadAnswered && !_members.Contains(member))
+        {
+            if (_members.Count == _configured + MaxLearned)
+            {
+                _hasEverAnswered.Remove(_members[_configured]);
+                _members.RemoveAt(_configured);
+            }
+
+            _members.Add(member);
+        }
+    }
+
+    /// <summary>A member has named the leader.</summary>
+    public void Follow(string leader, Address member, TimeSpan now)
+    {
+        AvoidIfLocal(member, now);
+
+        // Members know each other by host and port; their actor system may have another name than this one.
+        _current = PeerAddress.IsValid(leader) ? PeerAddress.Resolve(leader, member) : member;
+        if (!_hasEverAnswered.GetValueOrDefault(_current, true))
+        {
+            (_current, _forwardUntil) = (member, now + ForwardFor);
+        }
+    }
+
+    /// <summary>That member was of no help: the next one is asked, unless another answer has already led elsewhere.</summary>
+    public void Leave(Address member, TimeSpan now)
+    {
+        AvoidIfLocal(member, now);
+
+        // A leader is asked out of turn, so the next in turn may be that very member.
+        for (int tried = 0; tried < _members.Count && member.Equals(_current); tried++)
+        {
+            _turn = (_turn + 1) % _members.Count;
+            _current = _members[_turn];
+        }
+    }
+
+    private void AvoidIfLocal(Address member, TimeSpan now) =>
+        _avoidLocalUntil = member.Equals(_self) ? now + AvoidLocalFor : _avoidLocalUntil;
+}

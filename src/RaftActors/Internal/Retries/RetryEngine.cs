@@ -1,0 +1,369 @@
+using Akka.Actor;
+
+namespace RaftActors.Internal.Retries;
+
+/// <summary>
+/// Decides when, where and under which serial a call is sent, and what its caller is told. It has no actors, clock or IO: its owner passes
+/// the time in, and takes <see cref="Attempts"/> and <see cref="Outcomes"/> out after each input.
+/// </summary>
+/// <remarks>The one rule, in <see cref="Fail"/>: a write is "not applied" only if none of its attempts can have reached a log.</remarks>
+/// <param name="policy">The settings.</param>
+/// <param name="members">Null pins the engine to the local member, which forwards to the leader.</param>
+internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
+{
+    private const int MaxHops = 3;
+
+    private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan MaxAttemptTimeout = TimeSpan.FromMinutes(10);
+
+    // Waiting commands have deadlines in any order, so finding the overdue ones is a scan.
+    private static readonly TimeSpan MinScanInterval = TimeSpan.FromMilliseconds(20);
+
+    private readonly CommandQueue _commands = new(policy.MaxPipelined);
+    private readonly HashSet<Call> _open = [];
+    private readonly PriorityQueue<Call, TimeSpan> _backoffs = new();
+    private Call? _opening;
+    private ProposalAnswer? _whyNoSession;
+    private TimeSpan _scanAt = TimeSpan.MaxValue;
+
+    /// <summary>What to send. The end of each must be reported, also when no answer comes.</summary>
+    public Queue<Attempt> Attempts { get; } = new();
+
+    /// <summary>The calls that are over, with their answers.</summary>
+    public Queue<(Call Call, object Answer)> Outcomes { get; } = new();
+
+    /// <summary>When <see cref="OnTime"/> is due; <see cref="TimeSpan.MaxValue"/> for never.</summary>
+    public TimeSpan WakeAt => _backoffs.TryPeek(out _, out TimeSpan retryAt) ? Min(retryAt, _scanAt) : _scanAt;
+
+    public IReadOnlyCollection<Call> OpenCalls => _open;
+
+    public SessionGrant? Session => _commands.Session;
+
+    /// <summary>Whom the next attempt would go to.</summary>
+    public Address? Member(TimeSpan now) => members?.Choose(now);
+
+    public void Submit(Call call, TimeSpan now)
+    {
+        int open = _open.Count - (_opening is null ? 0 : 1);
+        if (open >= policy.MaxOpen)
+        {
+            string reason = $"{open} commands and queries are open on this client";
+            Outcomes.Enqueue((call, call.IsRead ? new ReadFailed(reason, NodeId.None, CanRetry: true) : new Overloaded(reason)));
+            return;
+        }
+
+        Begin(call, now);
+        Pump(now);
+    }
+
+    /// <summary>Gives the engine its explicit session.</summary>
+    public void UseSession(SessionGrant session, ulong nextSerial, TimeSpan now)
+    {
+        _commands.Begin(session, nextSerial);
+        Pump(now);
+    }
+
+    /// <summary>Further commands get a new session. True if the current one is idle, and so can be closed.</summary>
+    public bool RetireSession() => _commands.Retire();
+
+    /// <summary>An attempt has ended.</summary>
+    /// <param name="attempt">The attempt.</param>
+    /// <param name="answer">The member's answer; null if none came.</param>
+    /// <param name="now">The time.</param>
+    /// <param name="isMemberGone">The member that this engine is pinned to will not serve again.</param>
+    public void OnAnswer(Attempt attempt, object? answer, TimeSpan now, bool isMemberGone = false)
+    {
+        Call call = attempt.Call;
+        if (attempt != call.Attempt)
+        {
+            return;
+        }
+
+        call.Attempt = null;
+        members?.Record(attempt.Member!, answer is not null);
+        if (answer is ProposalCommitted or ReadCompleted)
+        {
+            End(call, answer);
+            if (call == _opening && SessionGrant.Of((ProposalAnswer)answer) is { } session)
+            {
+                _commands.Begin(session, 1);
+            }
+        }
+        else
+        {
+            OnFailure(attempt, answer, isMemberGone, now);
+        }
+
+        Pump(now);
+    }
+
+    /// <summary>The connection to a member is lost, so its answers need not be waited for.</summary>
+    public void OnUnreachable(Address member, TimeSpan now)
+    {
+        members!.Leave(member, now);
+        foreach (Attempt attempt in _open.Select(call => call.Attempt).OfType<Attempt>().Where(a => member.Equals(a.Member)).ToArray())
+        {
+            OnAnswer(attempt, null, now);
+        }
+    }
+
+    public void OnMembersChanged(IReadOnlyList<Address> current, TimeSpan now) =>
+        Array.ForEach(members!.Replace(current), gone => OnUnreachable(gone, now));
+
+    public void OnTime(TimeSpan now)
+    {
+        while (_backoffs.TryPeek(out Call? call, out TimeSpan retryAt) && retryAt <= now)
+        {
+            _backoffs.Dequeue();
+            Send(call, now);
+        }
+
+        if (now >= _scanAt)
+        {
+            foreach (Call late in _commands.Waiting.Where(call => call.Deadline <= now || call.IsAnswered).ToArray())
+            {
+                TimeOut(late);
+            }
+
+            TimeSpan next = _commands.Waiting.Count == 0 ? TimeSpan.MaxValue : _commands.Waiting.Min(call => call.Deadline);
+            _scanAt = next > now + MinScanInterval ? next : now + MinScanInterval;
+        }
+
+        Pump(now);
+    }
+
+    /// <summary>Refuses the commands that wait, and sends no more in the current session. Those in flight get their own answers.</summary>
+    public void EndSession(ProposalRefused why)
+    {
+        _commands.Retire();
+        Array.ForEach([.. _commands.Waiting], command => Fail(command, why));
+    }
+
+    /// <summary>Ends every call.</summary>
+    /// <param name="why">The reason.</param>
+    /// <param name="tryWithdraw">Takes an attempt in flight back; true only if it is certain that it will never reach a log.</param>
+    public void Stop(ProposalRefused why, Func<Attempt, bool> tryWithdraw)
+    {
+        _backoffs.Clear();
+        foreach (Call call in _open.ToArray())
+        {
+            call.IsUncertain |= !call.IsRead && call.Attempt is { } attempt && !tryWithdraw(attempt);
+            call.Attempt = null;
+            Fail(call, why);
+        }
+    }
+
+    private static TimeSpan Min(TimeSpan a, TimeSpan b) => a < b ? a : b;
+
+    private void Begin(Call call, TimeSpan now)
+    {
+        _open.Add(call);
+        (call.AttemptTimeout, call.Backoff) = (policy.AttemptTimeout, MinBackoff);
+        if (call.Kind == CallKind.Command)
+        {
+            _commands.Add(call);
+            _scanAt = Min(_scanAt, call.Deadline);
+        }
+        else
+        {
+            Send(call, now);
+        }
+    }
+
+    private void Pump(TimeSpan now)
+    {
+        while (_commands.TryTake(out Call? command))
+        {
+            Send(command, now);
+        }
+
+        _opening = _opening is not null && _open.Contains(_opening) ? _opening : null;
+        if (_opening is null && Session is null && !policy.HasExplicitSession && _commands.LastWaiting?.Deadline > now)
+        {
+            _opening = new Call(CallKind.Session) { Request = new OpenSession(), Deadline = _commands.LastWaiting.Deadline };
+            Begin(_opening, now);
+        }
+
+        _whyNoSession = Session is null ? _whyNoSession : null;
+    }
+
+    private void Send(Call call, TimeSpan now)
+    {
+        if (now >= call.Deadline || call.IsAnswered || !call.TrySend())
+        {
+            TimeOut(call);
+            return;
+        }
+
+        Address? member = Choose(call, now);
+        bool forward = members?.ShouldForward(member!, now) ?? true;
+        call.SentAt = now;
+        Attempts.Enqueue(call.Attempt = new Attempt(call, member, Min(call.AttemptTimeout, call.Deadline - now), forward));
+    }
+
+    private Address? Choose(Call call, TimeSpan now) =>
+        call.Excluded is { } excluded ? members!.Choose(now, excluded) : Member(now);
+
+    private void OnFailure(Attempt attempt, object? answer, bool isMemberGone, TimeSpan now)
+    {
+        Call call = attempt.Call;
+        call.IsUncertain |= answer is not (NotLeader or Overloaded or ProposalRefused);
+        call.LastAnswer = answer ?? call.LastAnswer;
+        if (call == _opening && answer is NotLeader or Overloaded or ProposalRefused)
+        {
+            _whyNoSession = (ProposalAnswer)answer;
+        }
+
+        if (answer is ProposalRefused refused && (isMemberGone || IsFinal(call, refused.Code)))
+        {
+            OnRefused(call, refused);
+        }
+        else if (call.IsRead && FinalRefusal(attempt, answer) is { } failed)
+        {
+            End(call, failed);
+        }
+        else
+        {
+            Retry(attempt, answer, now);
+        }
+    }
+
+    // A member that stops or has failed says nothing about the others, or about itself after a restart.
+    private bool IsFinal(Call call, RefusalCode code) => call.Request is CloseSession || code switch
+    {
+        RefusalCode.Stopping or RefusalCode.StreamFailed or RefusalCode.StateMachineFailed or RefusalCode.StreamNotFound => false,
+
+        // The mode hides what became of an earlier attempt. If it ends in time, that can still be learned.
+        RefusalCode.ReadOnly => policy.HasExplicitSession && !(call.Kind == CallKind.Command && call.IsUncertain),
+        _ => true,
+    };
+
+    private void OnRefused(Call call, ProposalRefused refused)
+    {
+        bool hasExpired = refused.Code == RefusalCode.SessionExpired && call.Kind == CallKind.Command && !policy.HasExplicitSession;
+        if (hasExpired && call.Serial.Session == Session?.SessionId)
+        {
+            _commands.Retire();
+        }
+
+        if (hasExpired && !call.IsUncertain)
+        {
+            call.LastAnswer = null;
+            _commands.Return(call);
+            _scanAt = Min(_scanAt, call.Deadline);
+            return;
+        }
+
+        Fail(call, refused);
+        if (call == _opening)
+        {
+            EndSession(refused);
+        }
+    }
+
+    /// <summary>
+    /// A member that refuses a read for good may be the only one to do so: it may have diverged, or run a build without that query. So
+    /// the read fails only when a second member agrees and all others have been asked.
+    /// </summary>
+    private ReadFailed? FinalRefusal(Attempt attempt, object? answer)
+    {
+        Call call = attempt.Call;
+        ReadFailed? refusal = answer is ReadFailed { CanRetry: false } failed ? failed : null;
+        if (members is null || (refusal is null && call.Excluded is null))
+        {
+            return null;
+        }
+
+        Dictionary<Address, ReadFailed?> excluded = call.Excluded ??= [];
+        excluded[attempt.Member!] = refusal;
+        if (!members.All.All(excluded.ContainsKey))
+        {
+            return null;
+        }
+
+        // Those that failed for now get another turn.
+        call.Excluded = excluded.Where(member => member.Value is not null).ToDictionary();
+        return call.Excluded.Count >= Math.Min(2, members.All.Count) ? call.Excluded.Values.Last() : null;
+    }
+
+    private void Retry(Attempt attempt, object? answer, TimeSpan now)
+    {
+        Call call = attempt.Call;
+
+        // A slow disk is not made faster by asking again, so an attempt that has used most of its time gives the next one more. Silence
+        // may come from a dead address, and counts only when all members were silent in turn.
+        call.Silences = answer is null ? call.Silences + 1 : 0;
+        if (now - call.SentAt > call.AttemptTimeout / 2 && (answer is not null || call.Silences >= (members?.All.Count ?? 1)))
+        {
+            call.AttemptTimeout = Min(call.AttemptTimeout * 2, MaxAttemptTimeout);
+        }
+
+        // Overloaded comes from the leader: another member could only send the call back there.
+        if (members is not null && answer is not Overloaded && MoveOn(members, attempt, answer, now))
+        {
+            call.Hops++;
+            Send(call, now);
+            return;
+        }
+
+        call.Hops = 0;
+        _backoffs.Enqueue(call, Min(now + call.Backoff, call.Deadline));
+        call.Backoff = Min(call.Backoff * 2, policy.MaxBackoff);
+    }
+
+    /// <summary>Turns to another member. True if that one is worth asking at once.</summary>
+    private bool MoveOn(MemberRotation rotation, Attempt attempt, object? answer, TimeSpan now)
+    {
+        bool mayHop = attempt.Call.Hops < MaxHops;
+        if (mayHop && answer is NotLeader { LeaderAddress: { } leader })
+        {
+            rotation.Follow(leader, attempt.Member!, now);
+            return true;
+        }
+
+        rotation.Leave(attempt.Member!, now);
+        bool concernsThatMember = answer is null or ProposalRefused { Code: not RefusalCode.ReadOnly } or ReadFailed { CanRetry: false };
+        return mayHop && concernsThatMember && !attempt.Member!.Equals(Choose(attempt.Call, now));
+    }
+
+    private void TimeOut(Call call)
+    {
+        const string Silent = "no member has answered. Check the addresses, the actor system's name and TLS";
+        if (call.IsRead)
+        {
+            // Not every member has refused it, so another try may succeed.
+            End(call, call.LastAnswer is ReadFailed last ? last with { CanRetry = true } : new ReadFailed(Silent, NodeId.None, true));
+        }
+        else if (call.IsUncertain)
+        {
+            End(call, new OutcomeUnknown("the request timed out"));
+        }
+        else
+        {
+            bool wasQueued = call.Kind == CallKind.Command && Session is not null;
+            Fail(call, call.LastAnswer as ProposalAnswer ?? _whyNoSession ?? (wasQueued
+                ? new Overloaded("the session's pipeline was full until the timeout")
+                : new NotLeader(NodeId.None, null) { Reason = Silent }));
+        }
+    }
+
+    /// <summary>A refusal concerns the last attempt alone, unless the session says that the command was applied.</summary>
+    private void Fail(Call call, ProposalAnswer refusal) => End(call, refusal switch
+    {
+        ProposalRefused refused when call.IsRead => new ReadFailed(refused.Reason, NodeId.None, CanRetry: true),
+        ProposalRefused { Code: not RefusalCode.SessionResultForgotten } refused when call.IsUncertain && call.Kind != CallKind.Session =>
+            new OutcomeUnknown($"an attempt may have been applied, and no further one is possible: {refused.Reason}"),
+        _ => refusal,
+    });
+
+    private void End(Call call, object answer)
+    {
+        _open.Remove(call);
+        if (call.Kind == CallKind.Command)
+        {
+            CommandQueue.Remove(call);
+        }
+
+        Outcomes.Enqueue((call, answer));
+    }
+}

@@ -1,0 +1,34 @@
+namespace RaftActors.Hosting.Tests.Contract;
+
+public sealed record Write(List<long> Values) : ICommand<int>;
+
+public sealed record ReadAll : IQuery<long[]>;
+
+public sealed record Throw : IQuery<int>;
+
+/// <summary>Makes one node's replicas differ from the others.</summary>
+public sealed class Skew
+{
+    public long By { get; set; }
+}
+
+/// <summary>Keeps every value that was applied, so a test can check what callers were told.</summary>
+public sealed class Logbook(Skew skew)
+    : IStateMachine<Write>, IApply<Write, int>, IAnswer<ReadAll, long[]>, IAnswer<Throw, int>, ISnapshotOf<List<long>>
+{
+    private List<long> _values = [];
+
+    public int Apply(Write command)
+    {
+        _values.AddRange(command.Values.Count > 0 ? command.Values.Select(v => v + skew.By) : throw new CommandRejectedException("Empty."));
+        return command.Values.Count;
+    }
+
+    public long[] Answer(ReadAll query) => [.. _values];
+
+    public int Answer(Throw query) => throw new InvalidOperationException("This query is broken.");
+
+    public List<long> Save() => _values;
+
+    public void Load(List<long> state) => _values = state;
+}
