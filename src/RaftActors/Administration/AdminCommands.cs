@@ -26,8 +26,8 @@ internal static class AdminCommands
     /// <summary>Has to stand at the end of a request for a recovery.</summary>
     public const string LossAccepted = "LOSS-ACCEPTED";
 
-    /// <summary>What every version answers to a request that it cannot read.</summary>
-    public const string NotKnown = "is not known or not complete";
+    /// <summary>Tools up to release 0.3.0 look for these words.</summary>
+    private const string NotKnown = "is not known or not complete";
 
     private const string Usage =
         "allowed: status; recover STREAM ID,.. ID:TERM:INDEX:TERM:INDEX,..|- strict|shorter [ID=ADDRESS,..] LOSS-ACCEPTED; "

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.IO.Pipelines;
+using System.Text.Json;
 using Akka.Actor;
 
 namespace RaftActors.Administration;
@@ -22,8 +23,9 @@ internal sealed class BackupDownload(ActorSystem system, Address node, TimeSpan 
         AdminReply begun = await AskAsync(BackupRequests.Begin(streams), cancellationToken).ConfigureAwait(false);
         if (begun is not { Accepted: true, Lines: [var id, ..] })
         {
-            string reason = string.Join(' ', begun.Lines);
-            reason = reason.Contains("is not known", StringComparison.Ordinal) ? "its release of RaftActors has no backups" : reason;
+            string reason = await HasBackupsAsync(cancellationToken).ConfigureAwait(false)
+                ? string.Join(' ', begun.Lines)
+                : "its release of RaftActors has no backups";
             throw new NodeUnreachableException($"{node} refused: {reason.TrimEnd('.')}.") { HasAnswered = true };
         }
 
@@ -41,6 +43,18 @@ internal sealed class BackupDownload(ActorSystem system, Address node, TimeSpan 
                 new AdminRequest(BackupRequests.End(id)), BackupRequests.MaxWait, CancellationToken.None);
             await ended.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+    }
+
+    /// <summary>True also if the node does not say.</summary>
+    private async Task<bool> HasBackupsAsync(CancellationToken cancellationToken)
+    {
+        if (await AskAsync(AdminRequest.Status, cancellationToken).ConfigureAwait(false) is not { Accepted: true, Lines: [var first, ..] })
+        {
+            return true;
+        }
+
+        using JsonDocument status = JsonDocument.Parse(first);
+        return NodeRelease.HasBackups(status.RootElement);
     }
 
     private async Task CopyAsync(string read, PipeWriter to, CancellationToken cancellationToken)

@@ -95,24 +95,14 @@ public sealed partial class RaftAdmin
         SurvivorReport[] others = [.. plan.Reports.Where(r => r.Id != target)];
         string how = acceptShorterLog ? "shorter" : "strict";
         string verb = $"{AdminCommands.Recover} {stream} {RecoveryWords.Write(plan.Survivors)} {RecoveryWords.Write(others)} {how}";
-        try
-        {
-            // The members may have moved since the log named their addresses: they are where they answered.
-            return await ForceAsync($"{verb} {RecoveryWords.Write(survivors)}").ConfigureAwait(false);
-        }
-        catch (NodeUnreachableException e) when (e.Message.Contains(AdminCommands.NotKnown, StringComparison.Ordinal))
-        {
-            // A node of an older version takes no addresses, and has done nothing.
-            return await ForceAsync(verb).ConfigureAwait(false);
-        }
 
-        async Task<RecoveryAnswer> ForceAsync(string words)
-        {
-            string line = await AskOnceAsync(
-                address, systemName, $"{words} {AdminCommands.LossAccepted}", timeout, cancellationToken).ConfigureAwait(false);
-            using OperatorAnswerReader answer = new(line);
-            return answer.Recovery();
-        }
+        // The members may have moved since the log named their addresses: they are where they answered.
+        JsonElement? status = await ReportAsync(target, address, systemName, stream, timeout, cancellationToken).ConfigureAwait(false);
+        verb = status is { } known && !NodeRelease.TakesRecoveryAddresses(known) ? verb : $"{verb} {RecoveryWords.Write(survivors)}";
+        string line = await AskOnceAsync(
+            address, systemName, $"{verb} {AdminCommands.LossAccepted}", timeout, cancellationToken).ConfigureAwait(false);
+        using OperatorAnswerReader answer = new(line);
+        return answer.Recovery();
     }
 
     private static long Long(JsonElement status, string name) => status.GetProperty(name).GetInt64();

@@ -1,0 +1,79 @@
+using System.Text.Json.Nodes;
+using Akka.Actor;
+using Akka.Actor.Dsl;
+using RaftActors.Administration;
+using RaftActors.Configuration;
+using RaftActors.TestKit;
+using RaftActors.Tests.Shared;
+using RaftActors.Tests.Support;
+
+namespace RaftActors.Tests.Clusters;
+
+/// <summary>The operator's side recognizes a node's release by the keys of its status, whatever the words of its refusals.</summary>
+public sealed class OlderNodeSpec : IAsyncLifetime
+{
+    private const string Refusal = "stream 'x' is not known or not complete";
+
+    private readonly int _port = FreePort.Next();
+    private readonly TaskCompletionSource<string> _request = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly ActorSystem _node;
+    private readonly ActorSystem _operator = ActorSystem.Create("tool", TestConfig.Remoting(0));
+
+    public OlderNodeSpec() =>
+        _node = ActorSystem.Create("tests", TestConfig.Remoting(_port).WithFallback(RaftSettings.Serializers()));
+
+    private string Address => $"127.0.0.1:{_port}";
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() => Task.WhenAll(_operator.Terminate(), _node.Terminate());
+
+    [Theory]
+    [InlineData("state_machine_version", "has no backups")]
+    [InlineData("", Refusal)]
+    public async Task Refused_backup_must_blame_the_release_only_if_it_has_no_backups(string missingKey, string expected)
+    {
+        StartStandIn(missingKey);
+        using TemporaryFolder folder = new();
+
+        NodeUnreachableException e = await Assert.ThrowsAsync<NodeUnreachableException>(
+            () => new RaftAdmin(_operator).BackupAsync(Address, "tests", folder.File("backup")));
+
+        Assert.Contains(expected, e.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("identity", false)]
+    [InlineData("", true)]
+    public async Task Recovery_must_name_addresses_only_to_a_release_that_takes_them(string missingKey, bool hasAddresses)
+    {
+        StartStandIn(missingKey);
+        Dictionary<NodeId, string> survivors = new() { [new NodeId(1)] = Address };
+
+        await Assert.ThrowsAsync<NodeUnreachableException>(
+            () => new RaftAdmin(_operator).RecoverAsync(survivors, "tests", LocalCluster.Stream, TimeSpan.FromSeconds(30)));
+
+        Assert.Equal(hasAddresses, (await _request.Task).Contains(Address, StringComparison.Ordinal));
+    }
+
+    private static string StatusWithout(string key)
+    {
+        using VirtualCluster cluster = new(members: 1);
+        JsonObject status = JsonNode.Parse(StreamStatusJson.Write(cluster.Leader().Status()))!.AsObject();
+        status.Remove(key);
+        return status.ToJsonString();
+    }
+
+    private void StartStandIn(string missingKey)
+    {
+        AdminReply status = new(true, [StatusWithout(missingKey)]);
+        _node.ActorOf(
+            raft => raft.Receive<AdminRequest>((request, context) =>
+            {
+                bool isStatus = request.Verb == AdminRequest.Status;
+                _ = isStatus || _request.TrySetResult(request.Verb);
+                context.Sender.Tell(isStatus ? status : new AdminReply(false, [Refusal]));
+            }),
+            "raft");
+    }
+}
