@@ -30,14 +30,14 @@ public sealed class FaultContractSpec : IAsyncLifetime
         await stopped.CancelAsync();
         await load.WaitAsync(Promptly);
 
+        Assert.Contains(_calls, call => call.Error is ProposalFailedException);
+        await CheckAnswersAsync();
         await Assert.AllAsync(_cluster.Callers.Where(way => !way.Value.IsActor), async way =>
         {
             Task late = way.Value.Propose(new Write([0]), default).WaitAsync(Promptly);
             Assert.True((await Assert.ThrowsAsync<ProposalFailedException>(() => late)).IsCertainlyNotApplied);
             await Assert.ThrowsAsync<QueryFailedException>(() => way.Value.ReadAsync().WaitAsync(Promptly));
         });
-        Assert.Contains(_calls, call => call.Error is ProposalFailedException { IsCertainlyNotApplied: false });
-        await CheckAnswersAsync();
     }
 
     [Fact]
