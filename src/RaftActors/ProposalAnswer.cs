@@ -58,9 +58,9 @@ public sealed record Overloaded(string Reason) : ProposalAnswer;
 public sealed record OutcomeUnknown(string Reason) : ProposalAnswer;
 
 /// <summary>
-/// This attempt was not applied, and repeating it at once will not help. With <see cref="RefusalCode.SessionExpired"/> or
+/// There is no result, and repeating the request at once will not help. With <see cref="RefusalCode.SessionExpired"/> or
 /// <see cref="RefusalCode.SessionSerialTooOld"/> an earlier attempt may have been applied, and with
-/// <see cref="RefusalCode.SessionResultForgotten"/> one was. With any other code the command is certainly not applied.
+/// <see cref="RefusalCode.SessionResultForgotten"/> the command was. With any other code the command is certainly not applied.
 /// </summary>
 /// <param name="Code">Why, for programs.</param>
 /// <param name="Reason">Why, for people.</param>
@@ -105,7 +105,7 @@ public enum RefusalCode : byte
     /// </summary>
     SessionSerialTooOld = 9,
 
-    /// <summary>The command was applied exactly once, by an earlier attempt, but its result was too large to be remembered.</summary>
+    /// <summary>The command was applied once, but its result was too large to be remembered, or to be sent to a remote client.</summary>
     SessionResultForgotten = 10,
 
     /// <summary>The leader is in read-only mode (<see cref="RaftStream.EnterReadOnlyModeAsync"/>): an operator wants no writes for now.</summary>

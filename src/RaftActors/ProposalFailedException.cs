@@ -23,6 +23,7 @@ public sealed class ProposalFailedException : RaftActorsException
         NotLeader { Reason: { } reason } => $"Not applied: {reason}",
         NotLeader => "Not applied: no leader is known.",
         Overloaded overloaded => $"Not applied, try again later: {overloaded.Reason}",
+        ProposalRefused { Code: RefusalCode.SessionResultForgotten } applied => $"Applied, without a result: {applied.Reason}",
         ProposalRefused refused => $"Refused: {refused.Reason}",
         CommittedNotApplied failed => $"Committed, but this member has not applied it: {failed.Reason}",
         OutcomeUnknown unknown => $"Outcome unknown, the command may still be applied: {unknown.Reason}",

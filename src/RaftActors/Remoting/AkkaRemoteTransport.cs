@@ -34,8 +34,7 @@ public sealed class AkkaRemoteTransport : IPeerTransport
     {
         _system = system;
         Config config = system.Settings.Config;
-        string key = config.GetStringList(TransportsKey, []).FirstOrDefault("akka.remote.dot-netty.tcp") + ".maximum-frame-size";
-        long frame = config.HasPath(key) ? config.GetByteSize(key, null) ?? 128_000 : 128_000;
+        long frame = FrameSizeOf(config, out string key);
         if (frame < EnvelopeBytes * 2)
         {
             throw new RaftConfigurationException(key, config.GetString(key), $"must be at least {EnvelopeBytes * 2} bytes for frames between members");
@@ -76,6 +75,12 @@ public sealed class AkkaRemoteTransport : IPeerTransport
     /// <inheritdoc/>
     public IPeerConnection Connect(string address) =>
         _connections.GetOrAdd(PeerAddress.Resolve(address, _system.Provider.DefaultAddress), peer => new(() => Open(peer))).Value;
+
+    internal static long FrameSizeOf(Config config, out string key)
+    {
+        key = config.GetStringList(TransportsKey, []).FirstOrDefault("akka.remote.dot-netty.tcp") + ".maximum-frame-size";
+        return config.HasPath(key) ? config.GetByteSize(key, null) ?? 128_000 : 128_000;
+    }
 
     private Connection Open(Address peer)
     {

@@ -1,6 +1,8 @@
 namespace RaftActors.Hosting.Tests.Contract;
 
-public sealed record Write(List<long> Values) : ICommand<int>;
+public sealed record Write(List<long> Values, string? Padding = null) : ICommand<int>;
+
+public sealed record Text(int Length) : IQuery<string>;
 
 public sealed record ReadAll : IQuery<long[]>;
 
@@ -14,7 +16,8 @@ public sealed class Skew
 
 /// <summary>Keeps every value that was applied, so a test can check what callers were told.</summary>
 public sealed class Logbook(Skew skew)
-    : IStateMachine<Write>, IApply<Write, int>, IAnswer<ReadAll, long[]>, IAnswer<Throw, int>, ISnapshotOf<List<long>>
+    : IStateMachine<Write>, IApply<Write, int>, IAnswer<ReadAll, long[]>, IAnswer<Throw, int>, IAnswer<Text, string>,
+      ISnapshotOf<List<long>>
 {
     private List<long> _values = [];
 
@@ -25,6 +28,8 @@ public sealed class Logbook(Skew skew)
     }
 
     public long[] Answer(ReadAll query) => [.. _values];
+
+    public string Answer(Text query) => new('x', query.Length);
 
     public int Answer(Throw query) => throw new InvalidOperationException("This query is broken.");
 

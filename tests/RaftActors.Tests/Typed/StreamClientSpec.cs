@@ -128,6 +128,27 @@ public sealed class StreamClientSpec : IAsyncLifetime
         Assert.Equal(1, await deposit);
     }
 
+    [Fact]
+    public async Task Result_larger_than_a_frame_must_be_reported_as_applied()
+    {
+        StreamId id = TestConfig.NewStream();
+        ActorSystem node = _nodes[_members[0].Id];
+        await RaftStreams.Get(node).StartStreamAsync(new StreamDefinition
+        {
+            Id = id,
+            NodeId = _members[0].Id,
+            Members = [_members[0]],
+            StateMachine = TypedStreams.StateMachineOf(node, () => new Repeater()),
+        });
+        IActorRef client = _elsewhere.ActorOf(StreamClient.Props<int>(
+            _elsewhere, new() { Stream = id, Members = [_members[0].Address], Timeout = TimeSpan.FromSeconds(60) }));
+
+        ProposalFailedException e = await Assert.ThrowsAsync<ProposalFailedException>(() => client.Ask<string>(200_000));
+
+        Assert.False(e.IsCertainlyNotApplied);
+        Assert.Matches("^Applied.*maximum-frame-size", e.Message);
+    }
+
     private IActorRef Client(Func<StreamClientOptions, StreamClientOptions>? change = null)
     {
         StreamClientOptions options = new()
@@ -137,6 +158,11 @@ public sealed class StreamClientSpec : IAsyncLifetime
             Timeout = TimeSpan.FromSeconds(60),
         };
         return _elsewhere.ActorOf(StreamClient.Props<IAccountCommand>(_elsewhere, change?.Invoke(options) ?? options));
+    }
+
+    private sealed class Repeater : IStateMachine<int, string>
+    {
+        public string Apply(int command) => new('x', command);
     }
 
     private sealed record Unwritable(object Amount) : IAccountCommand;

@@ -248,10 +248,19 @@ internal sealed class ActorProposal(Propose propose, IActorRef replyTo, IActorRe
     /// <summary>The span of the client that sent it.</summary>
     public ActivityContext ClientSpan { get; init; }
 
+    /// <summary>The largest result that can reach the sender.</summary>
+    public int MaxResultBytes { get; init; } = int.MaxValue;
+
     protected override ActivityContext Caller => ClientSpan;
 
     protected override void Deliver(ProposalAnswer answer)
     {
+        if (answer is ProposalCommitted { Result.Length: var bytes } && bytes > MaxResultBytes)
+        {
+            string why = RemotePayload.TooLarge("result", bytes, MaxResultBytes);
+            answer = new ProposalRefused(RefusalCode.SessionResultForgotten, $"the command was applied, but {why}");
+        }
+
         ReplyTo.Tell(answer, self);
         if (CancellationId != 0)
         {

@@ -33,6 +33,9 @@ internal class Call(CallKind kind, ReadOnlyMemory<byte> data = default) : Client
     /// <summary>The span that its attempts belong to. They begin on other threads, where it is not the current one.</summary>
     public ActivityContext Span { get; init; }
 
+    /// <summary>It is too large for a remote member, so it stays with the local one if there is any.</summary>
+    public bool NeedsLocal { get; set; }
+
     /// <summary>The attempt that is in flight.</summary>
     public Attempt? Attempt { get; set; }
 

@@ -38,6 +38,9 @@ internal sealed class MemberRotation
     /// <summary>The addresses that take turns.</summary>
     public IReadOnlyList<Address> All => _members;
 
+    /// <summary>The client's own address, if that is a member's.</summary>
+    public Address? Local => _hasLocal ? _self : null;
+
     public Address Choose(TimeSpan now) => _hasLocal && now >= _avoidLocalUntil ? _self : _current;
 
     /// <summary>The same for a call that has excluded some members, but not all.</summary>

@@ -202,7 +202,9 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
     }
 
     private Address? Choose(Call call, TimeSpan now) =>
-        call.Excluded is { } excluded ? members!.Choose(now, excluded) : Member(now);
+        call.Excluded is { } excluded ? members!.Choose(now, excluded)
+        : call.NeedsLocal && members?.Local is { } local ? local
+        : Member(now);
 
     private void OnFailure(Attempt attempt, object? answer, bool isMemberGone, TimeSpan now)
     {

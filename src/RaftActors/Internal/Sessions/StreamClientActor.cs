@@ -3,6 +3,7 @@ using Akka;
 using Akka.Actor;
 using Akka.Remote;
 using RaftActors.Configuration;
+using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Retries;
 using RaftActors.Internal.Typed;
@@ -25,6 +26,8 @@ internal sealed class StreamClientActor(Type commands, StreamClientOptions optio
     private (Address Member, ActorSelection Stream)? _last;
 
     private Address OwnAddress => codec.System.Provider.DefaultAddress;
+
+    private int MaxRemoteBytes { get; } = RemotePayload.LimitOf(codec.System);
 
     protected override void PostStop()
     {
@@ -64,7 +67,7 @@ internal sealed class StreamClientActor(Type commands, StreamClientOptions optio
         }
         else if (!attempt.Member!.Equals(OwnAddress) || !codec.System.TryGetExtension(out RaftStreams streams))
         {
-            _ = AskAsync(attempt, data).PipeTo(Self, success: answer => Ended(attempt, answer), failure: _ => Ended(attempt, null));
+            SendRemotely(attempt, data);
         }
         else if (streams.TryGetStream(options.Stream, out RaftStream? stream))
         {
@@ -74,9 +77,6 @@ internal sealed class StreamClientActor(Type commands, StreamClientOptions optio
         {
             OnAnswer(attempt, attempt.Call.IsRead ? new ReadFailed(NotHere.Reason, NodeId.None, CanRetry: true) : NotHere);
         }
-
-        static AttemptEnded Ended(Attempt attempt, object? answer) =>
-            new(attempt, attempt.Call.IsRead ? answer as ReadAnswer : answer as ProposalAnswer);
     }
 
     protected override void OnAnswer(Attempt attempt, object? answer)
@@ -127,6 +127,7 @@ internal sealed class StreamClientActor(Type commands, StreamClientOptions optio
             CloseSession(old);
         }
 
+        call.NeedsLocal = call.Data.Length > MaxRemoteBytes;
         Engine.Submit(call, Now);
     }
 
@@ -137,6 +138,22 @@ internal sealed class StreamClientActor(Type commands, StreamClientOptions optio
         {
             SelectionOf(Engine.Member(Now)!).Tell(new CloseSession(session.SessionId), ActorRefs.NoSender);
         }
+    }
+
+    private void SendRemotely(Attempt attempt, ReadOnlyMemory<byte> data)
+    {
+        bool isRead = attempt.Call.IsRead;
+        if (data.Length <= MaxRemoteBytes)
+        {
+            _ = AskAsync(attempt, data).PipeTo(
+                Self,
+                success: answer => new AttemptEnded(attempt, isRead ? answer as ReadAnswer : answer as ProposalAnswer),
+                failure: _ => new AttemptEnded(attempt, null));
+            return;
+        }
+
+        string why = RemotePayload.TooLarge(isRead ? "query" : "command", data.Length, MaxRemoteBytes);
+        OnAnswer(attempt, isRead ? new ReadFailed(why, NodeId.None, CanRetry: false) : new ProposalRefused(RefusalCode.EntryTooLarge, why));
     }
 
     private Task<object> AskAsync(Attempt attempt, ReadOnlyMemory<byte> data)

@@ -34,6 +34,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
     private bool _hasRun;
     private bool _isNodeStarting;
     private bool _retries;
+    private int? _maxRemoteBytes;
 
     public StreamActor(StreamLink link, NodeEnvironment environment)
     {
@@ -45,6 +46,9 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
     public ITimerScheduler Timers { get; set; } = null!;
 
     private TimeSpan Now => _environment.Clock.Now;
+
+    private int MaxReplyBytes =>
+        Sender.Path.Address.HasGlobalScope ? _maxRemoteBytes ??= RemotePayload.LimitOf(Context.System) : int.MaxValue;
 
     public static Props Props(StreamLink link, NodeEnvironment environment) =>
         ActorProps.Of(() => new StreamActor(link, environment))
@@ -79,7 +83,11 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
                 Take(propose);
                 break;
             case Query query:
-                _link.Gate.Submit(new ActorRead(query, Sender, Self) { Deadline = Now + (query.Timeout ?? _link.Settings.ClientTimeout) });
+                _link.Gate.Submit(new ActorRead(query, Sender, Self)
+                {
+                    Deadline = Now + (query.Timeout ?? _link.Settings.ClientTimeout),
+                    MaxResultBytes = MaxReplyBytes,
+                });
                 break;
             case PendingSession session:
                 Open(session);
@@ -169,6 +177,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
             Session = propose.Session,
             Deadline = Now + (propose.Timeout ?? _link.Settings.ClientTimeout),
             ClientSpan = _traces.Take(propose.Session),
+            MaxResultBytes = MaxReplyBytes,
         };
         if (propose.CancellationId != 0)
         {
