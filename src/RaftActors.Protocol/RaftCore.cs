@@ -371,6 +371,10 @@ public sealed partial class RaftCore
                 _recovery.OnForce(force);
                 break;
 
+            case RaftInput.TransferLeadership { IsFinal: true }:
+                _state.IsShuttingDown = true;
+                break;
+
             case RaftInput.TransferLeadership transfer:
                 _transfers.OnTransfer(transfer);
                 break;

@@ -149,8 +149,8 @@ internal sealed class ElectionLogic
             return false;
         }
 
-        // A leader that is a full voter is at least as useful as a member that cannot serve.
-        bool isOfNoUse = !CanServe && _state.Membership.MayLead(from);
+        // A leader that is a full voter is at least as useful as a member that cannot serve, or soon will not.
+        bool isOfNoUse = _state.Fitness == Fitness.Stopped && _state.Membership.MayLead(from);
         if (request.Term < _state.Term || _state.Role == Role.Leader || !MayStand || isOfNoUse)
         {
             return true;
@@ -348,7 +348,7 @@ internal sealed class ElectionLogic
     /// </summary>
     private bool LeaseMayBeHeld => _state.Options.LeaseReads && _state.Role != Role.Leader && _state.Now - _state.LeaderContactAt < _state.Options.ElectionTimeoutMin;
 
-    private bool CanServe => _state.Fitness != Fitness.Stopped;
+    private bool CanServe => _state.CanServe;
 
     private bool StandsByItself => MayStand && CanServe && (!_state.Options.ManualElection || IsToOpen);
 
@@ -414,10 +414,11 @@ internal sealed class ElectionLogic
     /// </summary>
     /// <remarks>
     /// A state machine that is still busy an election timeout after the leader fell silent is far behind. Its member goes last, as does one
-    /// that could not read its storage.
+    /// that could not read its storage or is shutting down.
     /// </remarks>
     private bool IsMyTurn() =>
-        _turnsWaited++ >= Math.Min(_state.HasBacklog || _state.IsImpaired ? PrioritiesAbove(int.MinValue) : Preferred(), MostTurnsWaited);
+        _turnsWaited++ >= Math.Min(
+            _state.HasBacklog || _state.IsImpaired || _state.IsShuttingDown ? PrioritiesAbove(int.MinValue) : Preferred(), MostTurnsWaited);
 
     /// <summary>How many priorities there are above this member's.</summary>
     private int Preferred()

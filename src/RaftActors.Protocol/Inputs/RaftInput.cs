@@ -92,6 +92,12 @@ public abstract partial record RaftInput
     {
         /// <summary>The transfer takes place only if clients will not notice it, as balancing requires.</summary>
         public bool IsOptional { get; init; }
+
+        /// <summary>
+        /// The member is shutting down, whether it leads or not. From now on it transfers leadership whenever another voter can serve,
+        /// accepts no transfer, and campaigns last. The other properties are ignored.
+        /// </summary>
+        public bool IsFinal { get; init; }
     }
 }
 

@@ -12,6 +12,6 @@ public enum Fitness : byte
     /// <summary>It serves clients, but could not read what a follower needed when it last led.</summary>
     Impaired = 1,
 
-    /// <summary>Its state machine has stopped. It votes and stores the log, but serves no clients.</summary>
+    /// <summary>Its state machine has stopped, or it is shutting down. It votes and stores the log, but is not asked to lead.</summary>
     Stopped = 2,
 }

@@ -37,8 +37,7 @@ internal sealed class LeaderReview(RaftState state, Succession succession, Leade
     /// <returns>True when a transfer has begun.</returns>
     public bool YieldIfUnfit(Leadership leadership)
     {
-        Fitness own = state.Fitness;
-        return own != Fitness.Fit && leadership.Transfer is null && YieldToFitter(leadership, own);
+        return state.Fitness != Fitness.Fit && leadership.Transfer is null && YieldToFitter(leadership);
     }
 
     /// <summary>No successor can be brought up to date. The others hold every committed entry and do better without this leader.</summary>
@@ -47,10 +46,14 @@ internal sealed class LeaderReview(RaftState state, Succession succession, Leade
         && succession.Best(leadership, peer => state.IsHeard(peer) && peer.Flow.TimesUnreadable == 0) is null
         && succession.IsReplaceable(leadership);
 
-    private bool YieldToFitter(Leadership leadership, Fitness own) => own == Fitness.Stopped
-        ? Yield(leadership, "its state machine has failed", peer =>
-            peer.State == PeerState.Replicating && state.IsHeard(peer) && peer.Match >= state.CommitIndex)
-        : Yield(leadership, Unreadable, peer => succession.IsFit(leadership, peer));
+    private bool YieldToFitter(Leadership leadership) => state switch
+    {
+        { CanServe: false } => Yield(leadership, "its state machine has failed", peer =>
+            peer.State == PeerState.Replicating && state.IsHeard(peer) && peer.Match >= state.CommitIndex),
+        { IsShuttingDown: true } => Yield(leadership, "it is shutting down", peer =>
+            peer.State == PeerState.Replicating && succession.CanServe(leadership, peer)),
+        _ => Yield(leadership, Unreadable, peer => succession.IsFit(leadership, peer)),
+    };
 
     /// <summary>
     /// A leader whose state machine hangs or is far behind makes every client wait. It transfers when it has still not applied what
@@ -85,7 +88,7 @@ internal sealed class LeaderReview(RaftState state, Succession succession, Leade
     private bool Yield(Leadership leadership, string reason, Func<PeerProgress, bool> qualifies)
     {
         // Clients wait during a transfer, so a leader that still serves them pauses between attempts.
-        if (state.Now < _nextAttempt && state.Fitness != Fitness.Stopped)
+        if (state.Now < _nextAttempt && state.CanServe)
         {
             return false;
         }

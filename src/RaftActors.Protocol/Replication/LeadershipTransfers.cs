@@ -40,7 +40,12 @@ internal sealed class LeadershipTransfers(RaftState state, RoleTransitions roles
     /// <summary>The leader itself has decided that this peer should lead.</summary>
     public void Begin(Leadership leadership, PeerProgress target, string? reason = null)
     {
-        PendingTransfer transfer = new(0, target.Id, state.Now + state.Options.ElectionTimeoutMax) { Reason = reason };
+        // The target may be shutting down too, and only its next acknowledgement says so.
+        PendingTransfer transfer = new(0, target.Id, state.Now + state.Options.ElectionTimeoutMax)
+        {
+            Reason = reason,
+            IsToAny = state.IsShuttingDown,
+        };
         Advance(leadership, Draining(transfer), mayRepeat: false);
     }
 
@@ -158,8 +163,12 @@ internal sealed class LeadershipTransfers(RaftState state, RoleTransitions roles
         ? target.Flow.LastToken >= probe && succession.IsFit(leadership, target) && succession.IsPrompt(leadership, target)
         : transfer.IsToAny || succession.CanServe(leadership, target);
 
-    private PendingTransfer Draining(PendingTransfer transfer) =>
-        transfer with { IsWaiting = false, DrainsUntil = state.Now + (2 * state.Options.HeartbeatInterval) };
+    /// <summary>A shutdown is routine, so it waits out a slow write instead of leaving its clients with unknown outcomes.</summary>
+    private PendingTransfer Draining(PendingTransfer transfer) => transfer with
+    {
+        IsWaiting = false,
+        DrainsUntil = state.Now + (state.IsShuttingDown ? state.Options.ElectionTimeoutMin : 2 * state.Options.HeartbeatInterval),
+    };
 
     private void GiveUp(Leadership leadership, PendingTransfer transfer, TransferOutcome outcome)
     {

@@ -5,7 +5,7 @@ namespace RaftActors.Protocol;
 /// </summary>
 internal sealed class Succession(RaftState state)
 {
-    /// <summary>A full voter whose state machine runs, as far as the leader knows.</summary>
+    /// <summary>A full voter whose state machine runs and that is not shutting down, as far as the leader knows.</summary>
     public bool MayLead(PeerProgress peer) => IsElectable(peer) && peer.Flow.Fitness != Fitness.Stopped;
 
     /// <summary>It would serve clients as soon as it led: it answers, and its state machine is as far as the leader's.</summary>

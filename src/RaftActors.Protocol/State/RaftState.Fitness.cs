@@ -5,7 +5,13 @@ internal sealed partial class RaftState
 {
     private TimeSpan _impairedUntil = TimeSpan.MinValue;
 
-    public Fitness Fitness => _applyingEnded ? Fitness.Stopped : IsImpaired ? Fitness.Impaired : Fitness.Fit;
+    public Fitness Fitness => _applyingEnded || IsShuttingDown ? Fitness.Stopped : IsImpaired ? Fitness.Impaired : Fitness.Fit;
+
+    /// <summary>Its state machine runs.</summary>
+    public bool CanServe => !_applyingEnded;
+
+    /// <summary>It still serves, but not for long.</summary>
+    public bool IsShuttingDown { get; set; }
 
     public bool IsImpaired => Now < _impairedUntil;
 
