@@ -11,12 +11,16 @@ public partial class RaftStream<TCommand, TResult>
     /// The commands that took effect after an index, in order and without gaps: first from this member's log, then as they are applied.
     /// Rejected, repeated and skipped commands are left out. Nothing is read ahead but one page, so a slow reader slows nobody else.
     /// </summary>
-    /// <remarks>It waits while the member restarts or applies nothing, and ends when the stream is stopped on this node.</remarks>
+    /// <remarks>
+    /// It waits while the member restarts or applies nothing. It ends when the stream is stopped on this node, or its host begins to stop.
+    /// </remarks>
     /// <param name="after">The index of the last command that the reader has processed; zero for all commands.</param>
     /// <param name="cancellationToken">Ends the subscription.</param>
     /// <exception cref="LogCompactedException">The log no longer has the next command.</exception>
     /// <exception cref="ArgumentOutOfRangeException">The index is beyond the end of the stream.</exception>
-    /// <exception cref="RaftActorsException">The journal cannot be read, or this member has no typed state machine.</exception>
+    /// <exception cref="RaftActorsException">
+    /// The journal cannot be read, or this member has no typed state machine, has failed for good or was removed.
+    /// </exception>
     public async IAsyncEnumerable<AppliedCommand<TCommand>> SubscribeAsync(
         LogIndex after = default, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
@@ -27,6 +31,11 @@ public partial class RaftStream<TCommand, TResult>
             foreach ((LogIndex index, CommandEnvelope entry) in page.Commands())
             {
                 cancellationToken.ThrowIfCancellationRequested();
+                if (subscription.IsOver)
+                {
+                    yield break;
+                }
+
                 TCommand command = Subscription.Decode<TCommand>(_codec, index, entry.Command);
                 yield return new(index, command, entry.Time is { } time ? new DateTimeOffset(time, TimeSpan.Zero) : null);
             }

@@ -30,6 +30,7 @@ public sealed partial class RaftStreams : IExtension
     private readonly StreamDatabases _databases;
     private readonly TaskCompletionSource _supervisorEnded = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile bool _stopping;
+    private volatile bool _isShuttingDown;
     private uint _nodeId;
     private bool _saidMemory;
 
@@ -196,6 +197,18 @@ public sealed partial class RaftStreams : IExtension
 
     internal BackupRequests Backups { get; }
 
+    internal bool IsShuttingDown => _isShuttingDown;
+
+    /// <summary>
+    /// The first step of a shutdown, for a host whose open requests still need the streams. All members here, also those that start later,
+    /// keep serving but are not ready, move their leaderships away and end their subscriptions. It cannot be undone.
+    /// </summary>
+    internal void BeginShutdown()
+    {
+        _isShuttingDown = true;
+        Supervisor.Tell(Internal.Node.BeginShutdown.Instance, ActorRefs.NoSender);
+    }
+
     internal void SupervisorEnded() => _supervisorEnded.TrySetResult();
 
     /// <summary>Called by the supervisor alone.</summary>
@@ -314,7 +327,7 @@ public sealed partial class RaftStreams : IExtension
 
     private async Task<Done> StopForShutdown()
     {
-        _stopping = true;
+        _isShuttingDown = _stopping = true;
         await StopAllAsync().ConfigureAwait(false);
         return Done.Instance;
     }

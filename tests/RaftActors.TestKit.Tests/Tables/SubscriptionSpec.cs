@@ -238,6 +238,29 @@ public sealed class SubscriptionSpec
         Assert.False(await more.WaitAsync(Seconds(30)));
     }
 
+    [Theory]
+    [InlineData("has failed on this node")]
+    [InlineData("was removed")]
+    public async Task Waiting_subscription_must_fail_with_the_reason_when_its_member_gets_no_more_entries(string reason)
+    {
+        using LocalCluster cluster = Open(11);
+        cluster.Do(new Write("first"));
+        NodeId member = cluster.Follower();
+        Task more = TakeAsync(cluster, member, default, int.MaxValue);
+
+        if (reason == "was removed")
+        {
+            Assert.IsType<MembershipCommitted>(cluster.RemoveMember(member));
+        }
+        else
+        {
+            cluster.FailJournal(member);
+            cluster.Do(new Write("second"));
+        }
+
+        Assert.Contains(reason, (await Assert.ThrowsAsync<RaftActorsException>(() => cluster.FinishAsync(more))).Message);
+    }
+
     [Fact]
     public async Task Member_without_typed_state_must_refuse_a_subscription()
     {

@@ -11,9 +11,13 @@ namespace RaftActors.Internal.Clients;
 /// </summary>
 internal sealed class RequestGate(StreamContext context)
 {
+    // Never disposed: it has no timer, and callers may hold its token.
+    private readonly CancellationTokenSource _finished = new();
     private volatile NodeRun? _run;
     private volatile StreamEnd? _end;
     private volatile bool _isStopping;
+    private volatile bool _isShuttingDown;
+    private string? _whyFinished;
     private int _open;
 
     public StreamContext Context => context;
@@ -48,6 +52,19 @@ internal sealed class RequestGate(StreamContext context)
         set => _isStopping = value;
     }
 
+    /// <summary>The member will stop soon. It still serves requests, but is not ready, avoids leading, and ends subscriptions.</summary>
+    public bool IsShuttingDown
+    {
+        get => _isShuttingDown;
+        set => _isShuttingDown = value;
+    }
+
+    /// <summary>Cancelled when no new request can succeed any more: the stream is being stopped, or has failed for good.</summary>
+    public CancellationToken Finished => _finished.Token;
+
+    /// <summary>Why that is; null before. It continues "the stream".</summary>
+    public string? WhyFinished => Volatile.Read(ref _whyFinished);
+
     /// <summary>The stream's actors are gone.</summary>
     public bool Ended => _end is not null;
 
@@ -72,7 +89,20 @@ internal sealed class RequestGate(StreamContext context)
     }
 
     /// <summary>The stream's own actor ends: nobody will answer any more.</summary>
-    public void End(string reason, RefusalCode code) => _end = new StreamEnd(reason, code);
+    public void End(string reason, RefusalCode code)
+    {
+        _end = new StreamEnd(reason, code);
+        Finish(null);
+    }
+
+    /// <summary>Cancels <see cref="Finished"/>, whose callbacks run on the thread pool. The first reason stands.</summary>
+    /// <param name="failure">Null for a stop.</param>
+    public void Finish(string? failure)
+    {
+        string why = failure is null ? "has been stopped on this node" : $"has failed on this node: {failure}";
+        Interlocked.CompareExchange(ref _whyFinished, why, null);
+        _ = _finished.CancelAsync();
+    }
 
     /// <summary>Hands a request to the actors, or answers it here when there is nobody to hand it to.</summary>
     public void Submit(ClientRequest request)

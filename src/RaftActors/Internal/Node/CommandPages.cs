@@ -13,6 +13,9 @@ internal sealed class CommandPages(INode node, Applying applying, MachineTraits 
     private readonly List<PendingCommandPage> _waiting = [];
     private int _pruneAt;
 
+    // A catalog stops such a replica by itself, which ends its subscriptions normally.
+    private string? WhyNoMoreEntries => node.Link.Definition.Catalog is null ? MemberHealth.WhyItTakesNoPart(node.Core) : null;
+
     public void Take(PendingCommandPage request)
     {
         if (machine.Typed is null || node.Core.Membership.Find(node.Link.Self) is { Kind: MemberKind.LogOnly })
@@ -20,7 +23,11 @@ internal sealed class CommandPages(INode node, Applying applying, MachineTraits 
             string why = machine.Typed is null ? "its state machine takes bytes, not typed commands" : "a log-only member applies nothing";
             request.Answer(new PendingCommandPage.Failed(why, MayPass: false));
         }
-        else if (!request.Waits && request.After > node.Core.AppliedIndex)
+        else if (node.Link.Gate.IsShuttingDown)
+        {
+            request.TimeOut();
+        }
+        else if (!request.Waits && request.After > node.Core.AppliedIndex && WhyNoMoreEntries is null)
         {
             request.Answer(new PendingCommandPage.NotReached());
         }
@@ -30,7 +37,8 @@ internal sealed class CommandPages(INode node, Applying applying, MachineTraits 
         }
     }
 
-    public void OnApplied()
+    /// <summary>Answers the waiting requests that can be answered now.</summary>
+    public void Review()
     {
         if (_waiting.Count > 0)
         {
@@ -38,11 +46,17 @@ internal sealed class CommandPages(INode node, Applying applying, MachineTraits 
         }
     }
 
-    /// <summary>The node ends. Subscriptions ask its successor.</summary>
-    public void Abandon()
+    /// <summary>Sends the waiting subscriptions back to their gate, which says whether there is more to wait for.</summary>
+    public void EndWaits()
     {
         _waiting.ForEach(static request => request.TimeOut());
         _waiting.Clear();
+    }
+
+    /// <summary>The node ends. Subscriptions ask its successor.</summary>
+    public void Abandon()
+    {
+        EndWaits();
         journal.AbandonPages();
     }
 
@@ -62,6 +76,12 @@ internal sealed class CommandPages(INode node, Applying applying, MachineTraits 
     {
         RaftCore core = node.Core;
         LogIndex first = request.After.Next;
+
+        if (first > core.AppliedIndex && core.AppliedIndex >= core.CommitIndex && WhyNoMoreEntries is { } why)
+        {
+            request.Answer(new PendingCommandPage.Failed(why, MayPass: true));
+            return true;
+        }
 
         // What a diverged member has rejected or accepted cannot be trusted.
         if (first > core.AppliedIndex || applying is { Failure: not null, FailureHealth: StreamHealth.Diverged or StreamHealth.CatchingUp })

@@ -63,7 +63,7 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
     }
 
     /// <summary>Passes the leader's answers on.</summary>
-    /// <returns>What that member did not take, because it does not lead: certainly in no log, so another may get it.</returns>
+    /// <returns>What that member did not take, because it does not lead or is stopping: in no log, so another may get it.</returns>
     public IReadOnlyList<PendingProposal> OnAnswers(ForwardedAnswers answers)
     {
         if (answers.Inquiry is { } inquiry)
@@ -79,7 +79,7 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
                 continue;
             }
 
-            if (answer is NotLeader)
+            if (answer is NotLeader or ProposalRefused { Code: RefusalCode.Stopping })
             {
                 forwarded.Proposal.PutBack();
                 returned.Add(forwarded.Proposal);

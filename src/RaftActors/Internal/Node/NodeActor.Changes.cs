@@ -42,6 +42,11 @@ internal sealed partial class NodeActor
             _replicas.OnRoleChanged();
         }
 
+        if (lostTerm)
+        {
+            _formerFollowers.OnLeadershipLost(_lastRole!.Term);
+        }
+
         _lastRole = change;
         _link.Status.Leading.SetElected(change.Role == Role.Leader ? change.Term : Term.Zero, Context.System.EventStream);
         if (!change.Leader.IsNone && (change.Leader, change.Term) != (_link.Status.Leader?.Leader, _link.Status.Leader?.Term))

@@ -17,7 +17,7 @@ internal sealed partial class NodeActor
     private static readonly TimeSpan LastCalls = TimeSpan.FromSeconds(1);
 
     private TimeSpan _stopBy;
-    private bool _isHandingOver;
+    private TimeSpan? _handOverBy;
     private bool _isEnding;
 
     private void OnStarting(NodeStart start, object message)
@@ -67,6 +67,9 @@ internal sealed partial class NodeActor
             case JournalFailed failed:
                 Fail(failed.Reason, failed.Cause);
                 break;
+            case BeginShutdown:
+                ShutDownIfAsked();
+                break;
             case StopNode:
                 OnStop();
                 break;
@@ -88,9 +91,19 @@ internal sealed partial class NodeActor
         _snapshots.Start(start);
         _environment.Watcher?.OnStarted(core);
         Step(new RaftInput.Start());
+        ShutDownIfAsked();
         _link.Gate.Open(Self, _channels.Actors);
         _missing.Start();
         Context.Parent.Tell(NodeStarted.Instance);
+    }
+
+    private void ShutDownIfAsked()
+    {
+        if (_start is null && _link.Gate.IsShuttingDown)
+        {
+            Step(new RaftInput.TransferLeadership(0, NodeId.None, TimeSpan.Zero) { IsFinal = true });
+            _pages.EndWaits();
+        }
     }
 
     private void OnStop()
@@ -103,6 +116,7 @@ internal sealed partial class NodeActor
         _stopBy = Now + _link.Settings.StopTimeout;
         _proposals.Stop();
         _reads.Flush();
+        ShutDownIfAsked();
         EndWhenDrained();
     }
 
@@ -124,14 +138,15 @@ internal sealed partial class NodeActor
 
         if (isRunning && _core.Role == Role.Leader)
         {
-            // A handover takes a round trip, an election without one several; but a stop does not wait for members that do not answer.
-            if (!_isHandingOver)
+            // If the core has found no successor that can serve, it takes the best there is: a handover takes a round trip, an election
+            // without one several. But a stop does not wait long for members that do not answer.
+            if (_handOverBy is null)
             {
-                _isHandingOver = true;
+                _handOverBy = Now + _link.Settings.ElectionTimeoutMin;
                 Step(new RaftInput.TransferLeadership(0, NodeId.None, _link.Settings.ElectionTimeoutMin));
             }
 
-            if (_core.Role == Role.Leader && !_core.TransferTarget.IsNone && Now < _stopBy)
+            if (_core.Role == Role.Leader && !_core.TransferTarget.IsNone && Now < _stopBy && Now < _handOverBy)
             {
                 EnsureSweep();
                 return;
@@ -141,6 +156,11 @@ internal sealed partial class NodeActor
             // would show as dead letters.
             EndTimersAndTransfers();
             Step(new RaftInput.StepDown());
+        }
+        else if (isRunning && Now < _stopBy && !_formerFollowers.Drain())
+        {
+            EnsureSweep();
+            return;
         }
 
         Context.Parent.Tell(NodeDrained.Instance);

@@ -177,7 +177,7 @@ internal sealed partial class NodeActor
             Health = health,
             HealthReason = why,
             FailureReason = health == StreamHealth.Failed ? why : null,
-            IsReady = _health.Serves(health) && !_proposals.IsStopping && (_core.Role != Role.Leader || _core.IsReady),
+            IsReady = _health.Serves(health) && !_link.Gate.IsShuttingDown && (_core.Role != Role.Leader || _core.IsReady),
             LastPeerActivity = _link.Status.LastPeerActivity,
             TimerLag = _timerLag.Worst(Now),
             Queues = new QueueSizes

@@ -52,6 +52,7 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
     private readonly Applying _applying;
     private readonly Proposals _proposals;
     private readonly ForwardedProposals _forwarded;
+    private readonly FormerFollowers _formerFollowers;
     private readonly Reads _reads;
     private readonly SessionTime _sessionTime;
     private readonly CommitNotice _commitNotice;
@@ -95,6 +96,7 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
         _health = new MemberHealth(this, _applying, _disk);
         _sessionTime = new SessionTime(this);
         _forwarded = new ForwardedProposals(this, _openProposals, _channels, environment.Randomness.Next());
+        _formerFollowers = new FormerFollowers(this, _channels);
         bool isWatched = environment.Watcher is not null;
         _proposals = new Proposals(this, _openProposals, _applying, _channels, _forwarded, _sessionTime, _traces, isWatched);
         _reads = new Reads(this, _health, _applying, _stateMachine);
@@ -250,6 +252,13 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
             case ForwardedAnswers answers:
                 _proposals.OnForwardedAnswers(answers);
                 break;
+            case PeerDrained drained:
+                if (_formerFollowers.OnDrained(drained.Peer))
+                {
+                    EndWhenDrained();
+                }
+
+                break;
             case TracedEntries traced:
                 _traces.Expect(traced);
                 break;
@@ -265,6 +274,7 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
             case LookForMembers:
                 _missing.Look();
                 _health.LogChange();
+                _pages.Review();
                 break;
             case SweepRequests:
                 Sweep();
@@ -462,7 +472,7 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
         _health.OnApplied();
         _snapshots.TakeWhenDue();
         _commitNotice.OnApplied();
-        _pages.OnApplied();
+        _pages.Review();
         _replicas.OnApplied();
         if (_replicas.Gate.IsHolding)
         {

@@ -3,6 +3,12 @@ using RaftActors.Remoting;
 
 namespace RaftActors.Internal.Node;
 
+/// <summary>To the supervisor, each stream and its node: a stop will follow, so move leadership away while requests are served.</summary>
+internal sealed record BeginShutdown
+{
+    public static BeginShutdown Instance { get; } = new();
+}
+
 /// <summary>To a node: answer what is open, step down, end.</summary>
 internal sealed record StopNode
 {

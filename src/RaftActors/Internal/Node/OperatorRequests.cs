@@ -254,7 +254,7 @@ internal sealed class OperatorRequests(INode node, MemberChannels channels, Snap
         TransferOutcome.NotLeader => "this member does not lead",
         TransferOutcome.NoTarget when ended.Target.IsNone => "no other member can lead",
         TransferOutcome.NoTarget when node.Core.Membership.MayLead(ended.Target) =>
-            $"member {ended.Target} cannot lead: its state machine has stopped, or it has lost its journal",
+            $"member {ended.Target} cannot lead: its state machine has stopped, it is shutting down, or it has lost its journal",
         TransferOutcome.NoTarget => $"member {ended.Target} cannot lead",
         _ => "another transfer is in progress",
     };

@@ -25,6 +25,12 @@ internal sealed record AskAboutForwarded(IReadOnlyList<ulong> Tokens, long Inqui
 /// <summary>From a replicator: the peer's answers to what this member forwarded. With the number of an inquiry: everything else that it named is in the peer's hands.</summary>
 internal sealed record ForwardedAnswers(NodeId From, IReadOnlyList<(ulong Token, ProposalAnswer Answer)> Answers, long? Inquiry = null);
 
+/// <summary>To a replicator: this member no longer leads, knows this term, and is about to end.</summary>
+internal sealed record DrainPeer(Term Term);
+
+/// <summary>From a replicator: its peer has the answers to all that it forwarded, and forwards no more.</summary>
+internal sealed record PeerDrained(NodeId Peer);
+
 /// <summary>To a replicator: a frame from its peer.</summary>
 internal sealed record InboundFrame(PeerFrame Frame);
 

@@ -18,6 +18,9 @@ internal sealed class PeersProposals(TokenWindow seen, int maxFrameBytes, int ma
     /// <summary>Answers that no frame has taken yet.</summary>
     public IReadOnlyList<(ulong Token, ProposalAnswer Answer)> Answers => _answers;
 
+    /// <summary>Every proposal so far is answered, and every answer is sent.</summary>
+    public bool IsIdle => _inHand.Count == 0 && _answers.Count == 0;
+
     /// <summary>The proposals that come next belong to these traces; those before them that are still here were lost on the way.</summary>
     public void Expect(IEnumerable<TracedWrite> traces)
     {

@@ -20,6 +20,10 @@ namespace RaftActors.Internal.Peers;
 internal sealed class ProposalForwarder(
     StreamLink link, NodeId peer, PeersProposals proposals, IActorRef self, IActorRef node, Action<PeerFrame> send)
 {
+    private Term _drainTerm;
+    private ulong _probes;
+    private bool _isProbeValid;
+
     private FrameIdentity Identity => link.Status.Identity.OfStream;
 
     public static bool Handles(PeerFrameType type) => type is PeerFrameType.ForwardPropose or PeerFrameType.ForwardSessionPropose
@@ -67,6 +71,47 @@ internal sealed class ProposalForwarder(
             send(ForwardBody.Encode(answers, Term.Zero, link.Id, link.Self, peer, identity: Identity));
             proposals.Sent(answers.Count);
         }
+
+        if (_drainTerm != Term.Zero && !_isProbeValid)
+        {
+            Drain(_drainTerm);
+        }
+    }
+
+    /// <summary>
+    /// Probes the peer with a read index request, which every release answers. It teaches the peer the newer term, so the peer forwards
+    /// nothing after its reply; and it follows the answers on the connection, so the peer has those when it replies. A proposal that
+    /// arrives in between needs another probe.
+    /// </summary>
+    public void Drain(Term term)
+    {
+        _drainTerm = term;
+        if (proposals.IsIdle)
+        {
+            _probes += _isProbeValid ? 0UL : 1;
+            _isProbeValid = true;
+            send(PeerBody.Encode(new ReadIndexRequest(term, _probes), link.Id, link.Self, peer, link.Status.Identity));
+        }
+    }
+
+    /// <summary>False for a reply to the core, whose contexts begin at a random number of 63 bits.</summary>
+    public bool TakeProbeReply(ReadIndexReply reply)
+    {
+        if (_isProbeValid && reply.Context == _probes)
+        {
+            node.Tell(new PeerDrained(peer));
+        }
+
+        return reply.Context <= _probes && _probes > 0;
+    }
+
+    /// <summary>The stream no longer runs on the peer's node.</summary>
+    public void OnPeerStopped()
+    {
+        if (_drainTerm != Term.Zero)
+        {
+            node.Tell(new PeerDrained(peer));
+        }
     }
 
     /// <summary>The replicator restarts. Its mailbox survives, so unsent answers go back there.</summary>
@@ -105,6 +150,7 @@ internal sealed class ProposalForwarder(
             return error;
         }
 
+        _isProbeValid = false;
         foreach (ForwardedProposal proposal in forwarded)
         {
             if (!proposals.TryTake(proposal.Token, out ActivityContext trace))

@@ -130,6 +130,9 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
             case AskAboutForwarded ask:
                 _forwarder.Inquire(ask);
                 break;
+            case DrainPeer drain:
+                _forwarder.Drain(drain.Term);
+                break;
             case SendUserMessage user:
                 Send(UserMessageBody.Encode(_nextToken++, user.Data, _link.Id, _link.Self, _peer, Identity.OfStream), FrameLane.Free, user);
                 break;
@@ -295,6 +298,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 OnFragmentReceived();
                 break;
             case PeerFrameType.UnknownStream:
+                _forwarder.OnPeerStopped();
                 if (_lacking.MayWrite(Now, out long suppressed))
                 {
                     LogLines.PeerLacksStream(_log, _link.Id, _link.Self, _peer, suppressed);
@@ -304,6 +308,11 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
             default:
                 if (PeerBody.TryDecode(header, body, out PeerMessage? message, out error, MostPlainBytes))
                 {
+                    if (message is ReadIndexReply reply && _forwarder.TakeProbeReply(reply))
+                    {
+                        break;
+                    }
+
                     _can.Learn(message, body.Span);
                     Context.Parent.Tell(new RaftInput.Received(_peer, message)
                     {

@@ -6,6 +6,7 @@ using RaftActors.Internal.Clients;
 using RaftActors.Internal.Common;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
+using RaftActors.Internal.Node;
 using RaftActors.Internal.NodeParts;
 using RaftActors.Internal.Peers;
 using RaftActors.Internal.Quiescence;
@@ -86,6 +87,13 @@ internal sealed class RaftSupervisor : UntypedActor
                 break;
             case RemoveStream remove:
                 Remove(remove);
+                break;
+            case BeginShutdown:
+                foreach (IActorRef stream in _byActor.Keys)
+                {
+                    stream.Tell(message);
+                }
+
                 break;
             case StreamUp up:
                 if (_byActor.TryGetValue(Sender, out Entry? entry))
@@ -283,6 +291,7 @@ internal sealed class RaftSupervisor : UntypedActor
             Context.ActorOf(DispatcherKeeper.Props(add.Link.Settings.StateMachineDispatcher));
         }
 
+        add.Link.Gate.IsShuttingDown = _streams.IsShuttingDown;
         Entry entry = new(add.Link, add.Started);
         string name = _entries.TryGetValue(add.Link.Id, out Entry? first) ? $"stream-{add.Link.Id}-{add.Link.Self}" : $"stream-{add.Link.Id}";
         IActorRef stream = Context.ActorOf(StreamActor.Props(add.Link, _environment), name);
@@ -310,6 +319,8 @@ internal sealed class RaftSupervisor : UntypedActor
             return;
         }
 
+        // The stop waits for a state machine that is still loading its snapshot. Whoever waits for the start need not.
+        entry.Report(new StreamStartException(remove.Id, "it was stopped"));
         entry.WaitForStop(remove.Stopped);
         entry.Link.Gate.Stream.Tell(StopStream.Instance);
     }

@@ -141,6 +141,10 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
             case NodeDrained:
                 _link.Gate.IsStopping = true;
                 break;
+            case BeginShutdown:
+                _link.Gate.IsShuttingDown = true;
+                _node?.Tell(message);
+                break;
             case StopStream:
                 Stop();
                 break;
@@ -238,6 +242,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
         _retries = remedy == Remedy.Retry;
         if (!_retries)
         {
+            _link.Gate.Finish(reason);
             LogLines.NodeFailed(_log, cause, _link.Id, _link.Self, reason);
         }
         else if (StorageTrouble.IsFull(cause))
@@ -260,7 +265,8 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
 
     private void Stop()
     {
-        _link.Gate.IsStopping = true;
+        _link.Gate.IsShuttingDown = _link.Gate.IsStopping = true;
+        _link.Gate.Finish(null);
         Timers.Cancel(RestartKey);
         if (_node is null)
         {

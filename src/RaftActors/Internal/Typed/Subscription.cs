@@ -14,6 +14,9 @@ internal sealed class Subscription(RaftStream stream, LogIndex after)
     private LogIndex _position = after;
     private bool _isPositionChecked;
 
+    /// <summary>A subscription never ends by itself, so it must not be among the requests that a stopping host waits for.</summary>
+    public bool IsOver => stream.Link.Gate is { IsShuttingDown: true } or { Ended: true };
+
     public static TCommand Decode<TCommand>(ObjectCodec codec, LogIndex index, ReadOnlyMemory<byte> command)
     {
         try
@@ -26,7 +29,7 @@ internal sealed class Subscription(RaftStream stream, LogIndex after)
         }
     }
 
-    /// <summary>Waits for applied entries; null when the stream has been stopped.</summary>
+    /// <summary>Waits for applied entries; null when the subscription is over.</summary>
     public async Task<CommandPage?> NextPageAsync(CancellationToken cancellationToken)
     {
         RequestGate gate = stream.Link.Gate;
@@ -34,9 +37,15 @@ internal sealed class Subscription(RaftStream stream, LogIndex after)
         while (true)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            if (gate.IsStopping || gate.Ended)
+            string? finished = gate.WhyFinished;
+            if (IsOver)
             {
                 return null;
+            }
+
+            if (finished is not null)
+            {
+                throw new RaftActorsException($"The subscription to {stream} has failed after index {_position}: the stream {finished}.");
             }
 
             switch (await AskAsync(gate, cancellationToken).ConfigureAwait(false))
