@@ -256,6 +256,22 @@ public sealed class BackupSpec
     }
 
     [Fact]
+    public async Task A_backup_that_waits_for_a_quorum_must_end_when_its_stream_is_stopped()
+    {
+        await using BackupSite site = new();
+        ActorSystem node = site.Node(1, "raft-actors.stream-defaults { client-timeout = 1m, stop-timeout = 100ms }");
+        await StartAsync(node, Voters(1, 2), () => new Ledger(true));
+        Task backup = RaftBackup.WriteAsync(node, site.File);
+        await Poll.UntilAsync(() => RaftStreams.Get(node).GetStream(BackupSite.Stream).Link.Gate.OpenRequests > 0);
+
+        await RaftStreams.Get(node).StopAllAsync();
+
+        BackupException ended = await Assert.ThrowsAsync<BackupException>(() => backup.WaitAsync(TimeSpan.FromSeconds(30)));
+        Assert.Contains("has been stopped on this node", ended.Message, StringComparison.Ordinal);
+        Assert.Empty(Directory.GetFiles(site.Folder.Path));
+    }
+
+    [Fact]
     public async Task A_log_only_member_must_refuse()
     {
         await using BackupSite site = new();

@@ -31,17 +31,19 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
         BackupWriter writer = new(to, cancellation);
         foreach (RaftStream stream in streams)
         {
+            using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, stream.Link.Gate.Finished);
             try
             {
-                StreamBackup backup = await WriteAsync(stream, writer, cancellation).ConfigureAwait(false);
+                StreamBackup backup = await WriteAsync(stream, writer, either.Token).ConfigureAwait(false);
                 BackupLogLines.BackedUp(StreamLog.Of(system, this, stream.Definition), stream.NodeId, backup);
             }
             catch (Exception e) when (!cancellation.IsCancellationRequested)
             {
                 // Journal and snapshot store plugins may throw anything.
-                BackupLogLines.Failed(StreamLog.Of(system, this, stream.Definition), stream.Id, stream.NodeId, e.Message);
+                string reason = stream.Link.Gate.WhyFinished is { } why ? $"the stream {why}" : e.Message;
+                BackupLogLines.Failed(StreamLog.Of(system, this, stream.Definition), stream.Id, stream.NodeId, reason);
                 throw new BackupException(
-                    $"Node {stream.NodeId} cannot back up stream {stream.Definition.Label}: {e.Message.TrimEnd('.')}.", e);
+                    $"Node {stream.NodeId} cannot back up stream {stream.Definition.Label}: {reason.TrimEnd('.')}.", e);
             }
         }
 
@@ -78,7 +80,7 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
         await log.CopyAsync(writer, cancellation).ConfigureAwait(false);
         if (snapshot is not null)
         {
-            await CopyAsync(storage.Value, snapshot, writer).ConfigureAwait(false);
+            await CopyAsync(storage.Value, snapshot, writer, cancellation).ConfigureAwait(false);
         }
 
         return backup;
@@ -144,17 +146,18 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
         await StatusAsync(stream, s => s.DurableIndex >= last, cancellation).ConfigureAwait(false);
         return new Contents(
             status,
-            snapshot == LogIndex.Zero ? null : await storage.Value.LoadHeaderAsync(snapshot).ConfigureAwait(false),
+            snapshot == LogIndex.Zero ? null : await storage.Value.LoadHeaderAsync(snapshot).WaitAsync(cancellation).ConfigureAwait(false),
             new CommittedLog(system, environment.JournalPlugin, PersistenceIds.Of(stream.Id, stream.NodeId), snapshot.Next, last));
     }
 
-    private static async Task CopyAsync(SnapshotStorage storage, StoredSnapshotHeader snapshot, BackupWriter writer)
+    private static async Task CopyAsync(
+        SnapshotStorage storage, StoredSnapshotHeader snapshot, BackupWriter writer, CancellationToken cancellation)
     {
         uint checksum = 0;
         SnapshotBlocks blocks = new(storage, snapshot);
         while (blocks.TryNext(out Task<StoredSnapshotBlock>? next))
         {
-            StoredSnapshotBlock block = await next.ConfigureAwait(false);
+            StoredSnapshotBlock block = await next.WaitAsync(cancellation).ConfigureAwait(false);
             checksum = Crc32C.Compute(block.Data.Span, checksum);
             await writer.WriteSnapshotAsync(block.Data).ConfigureAwait(false);
         }
