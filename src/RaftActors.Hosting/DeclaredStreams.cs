@@ -29,14 +29,13 @@ internal sealed class DeclaredStreams : Setup
     public static RaftStream<TCommand, TResult> Resolve<TCommand, TResult>(ActorSystem system, string name)
         where TCommand : notnull =>
         system.Settings.Setup.Get<DeclaredStreams>() is { HasValue: true } declared
-        && declared.Value._starts.GetValueOrDefault(name) is { Task.IsCompleted: false } start
-            ? UntilTerminated(start, system, name).Typed<TCommand, TResult>(system)
+        && declared.Value._starts.GetValueOrDefault(name) is { Task.IsCompletedSuccessfully: false } start
+            ? UnlessAbandoned(start, system, name).Typed<TCommand, TResult>(system)
             : system.GetRaftStream<TCommand, TResult>(name);
 
-    private static Task<RaftStream> UntilTerminated(TaskCompletionSource<RaftStream> start, ActorSystem system, string name)
+    private static Task<RaftStream> UnlessAbandoned(TaskCompletionSource<RaftStream> start, ActorSystem system, string name)
     {
-        system.RegisterOnTermination(
-            () => start.TrySetException(new RaftActorsException($"The host stopped before stream {name} started.")));
+        HostShutdown.Of(system).Start.OnAbandoned($"stream {name}", reason => start.TrySetException(reason));
         return start.Task;
     }
 }

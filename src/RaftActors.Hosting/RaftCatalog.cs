@@ -8,8 +8,8 @@ namespace RaftActors.Hosting;
 
 /// <summary>Creates, finds and deletes named streams for the whole cluster, from any node. Thread-safe.</summary>
 /// <remarks>
-/// Calls retry through elections, and throw <see cref="TimeoutException"/> after <see cref="RaftCatalogOptions.Timeout"/>. All of them are
-/// safe to repeat.
+/// Calls retry through elections, and throw <see cref="TimeoutException"/> after <see cref="RaftCatalogOptions.Timeout"/>. They throw
+/// <see cref="RaftActorsException"/> at once when the catalog has stopped or failed on this node. All of them are safe to repeat.
 /// </remarks>
 /// <typeparam name="TCommand">The base type of all commands.</typeparam>
 public sealed class RaftCatalog<TCommand>
@@ -127,12 +127,8 @@ public sealed class RaftCatalog<TCommand>
     /// <param name="node">The node.</param>
     /// <param name="cancellationToken">Stops waiting, not the moves.</param>
     /// <exception cref="CommandRejectedException">There is no such node, or fewer nodes than replicas would remain.</exception>
-    public async Task DrainAsync(NodeId node, CancellationToken cancellationToken = default)
-    {
-        await _host.BeginDrainAsync(node, cancellationToken).ConfigureAwait(false);
-        using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _host.Stopped);
-        await Link.View.UntilAsync(state => state.RemainingOn(node.Value) == 0, either.Token).ConfigureAwait(false);
-    }
+    /// <exception cref="RaftActorsException">The host is stopping. The moves continue.</exception>
+    public Task DrainAsync(NodeId node, CancellationToken cancellationToken = default) => _host.DrainAsync(node, cancellationToken);
 
     private static void CheckName(string name)
     {

@@ -50,6 +50,6 @@ public static class RaftClientExtensions
             builder.AddHocon(tls.ToConfig([]).WithFallback(RaftSettings.Serializers()), HoconAddMode.Append);
         }
 
-        return builder.WithActors((system, _) => RemotingCheck.Check(system.Settings.Config));
+        return HostShutdown.AddTo(builder).WithActors((system, _) => RemotingCheck.Check(system.Settings.Config));
     }
 }

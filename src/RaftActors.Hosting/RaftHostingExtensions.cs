@@ -16,7 +16,7 @@ public static class RaftHostingExtensions
     /// <summary>
     /// Makes this actor system a node that can run streams: remoting at its address, a write-ahead log and snapshot files below its data path, health checks "raft-live" and "raft-ready".
     /// What the application configures itself wins; docs/HOSTING.md lists every change.
-    /// When the host stops, the node finishes what is open and hands over leadership.
+    /// When the host stops, readiness fails, leaderships move, open requests finish, and the actor system stops last.
     /// </summary>
     /// <param name="builder">The actor system's builder.</param>
     /// <param name="configure">Sets the node's id, the nodes and the data path.</param>
@@ -56,19 +56,18 @@ public static class RaftHostingExtensions
         RaftStreamOptions options = new();
         configure?.Invoke(options);
         TaskCompletionSource<RaftStream> started = DeclaredStreams.Declare(builder, name);
-        return builder.AddStartup(async (system, _) =>
+        return HostShutdown.AddTo(builder).AddStartup(async (system, _) =>
         {
             IServiceProvider services = ((ServiceProviderDependencyResolver)DependencyResolver.For(system).Resolver).ServiceProvider;
-            RaftStreams streams = RaftStreams.Get(system);
             Func<IStateMachine> machine = TypedStreams.StateMachineOf(system, () => ActivatorUtilities.CreateInstance<TStateMachine>(services));
-            StreamDefinition definition = options.Define(name, streams.Settings, machine);
-            started.TrySetResult(await InterruptedStart.StartAsync(streams, definition, services).ConfigureAwait(false));
+            started.TrySetResult(await HostShutdown.Of(system).Start
+                .StartAsync(streams => options.Define(name, streams.Settings, machine)).ConfigureAwait(false));
         });
     }
 
     /// <summary>The health checks alone, for applications that configure their node in another way.</summary>
     /// <param name="builder">The actor system's builder.</param>
-    public static AkkaConfigurationBuilder WithRaftHealthChecks(this AkkaConfigurationBuilder builder) => builder
+    public static AkkaConfigurationBuilder WithRaftHealthChecks(this AkkaConfigurationBuilder builder) => HostShutdown.AddTo(builder)
         .WithHealthCheck("raft-live", RaftHealth.IsLiveAsync, tags: ["raft", "live"])
         .WithHealthCheck("raft-ready", RaftHealth.IsReadyAsync, tags: ["raft", "ready"]);
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Net.Http.Json;
+using RaftActors.Hosting.Tests.Operations;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests;
@@ -36,6 +37,14 @@ internal sealed class WebServers(string program, string data) : IAsyncDisposable
     public string AddressOf(int node) => _nodes[(2 * node) - 1];
 
     public void Kill(int port) => _servers[port].Kill();
+
+    /// <summary>Sends SIGTERM, and returns the exit code.</summary>
+    public async Task<int> TerminateAsync(int port)
+    {
+        (await Child.RunAsync(data, "kill", "-TERM", _servers[port].Id.ToString(CultureInfo.InvariantCulture))).MustBe(0);
+        await EndedAsync(port).WaitAsync(TimeSpan.FromMinutes(1));
+        return _servers[port].ExitCode;
+    }
 
     public Task EndedAsync(int port) => _servers[port].WaitForExitAsync();
 

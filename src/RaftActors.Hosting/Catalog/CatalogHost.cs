@@ -3,8 +3,8 @@ using Akka.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
-using RaftActors.Hosting.Health;
 using RaftActors.Hosting.Leaders;
+using RaftActors.Internal.Clients;
 using RaftActors.Internal.Common;
 
 namespace RaftActors.Hosting.Catalog;
@@ -15,20 +15,19 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
     // The catalog already guarantees that a stream is founded once, so creating one need not wait for a node that is down.
     private static readonly Config Forced = ConfigurationFactory.ParseString("wait-for-all-founders = off");
 
-    private readonly IServiceProvider _services;
+    private readonly HostShutdown _host;
     private readonly Func<IStateMachine> _stateMachine;
     private readonly Config _settings;
     private readonly Reconciler _reconciler;
 
     // Never disposed: they have no timers, and callers may hold their tokens.
     private readonly CancellationTokenSource _stopping = new();
-    private readonly CancellationTokenSource _stopped = new();
-    private Task _loops = Task.CompletedTask;
-    private volatile string? _failure;
+    private readonly CancellationTokenSource _ended = new();
+    private string? _whyEnded;
 
     public CatalogHost(IServiceProvider services, CatalogLink link, Type stateMachine, Type commands)
     {
-        _services = services;
+        _host = HostShutdown.Of(link.System);
         _stateMachine = TypedStreams.StateMachineOf(link.System, () => ActivatorUtilities.CreateInstance(services, stateMachine));
         _settings = NodeConfiguration.Parse(link.Options.Settings, $"Settings of catalog {link.Name}") is { } own
             ? Forced.WithFallback(own)
@@ -37,6 +36,13 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
         Replicas = new LocalReplicas(link, _stateMachine, _settings);
         Router = new StreamRouter(link, commands);
         _reconciler = new Reconciler(link, Replicas, Router);
+        _host.Start.OnAbandoned("the catalog", reason =>
+        {
+            if (!link.Started.IsCompleted)
+            {
+                End(reason.Message);
+            }
+        });
     }
 
     public CatalogLink Link { get; }
@@ -45,9 +51,7 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
 
     public StreamRouter Router { get; }
 
-    public string? WhyNotReady => _failure ?? _reconciler.WhyNotReady;
-
-    public CancellationToken Stopped => _stopped.Token;
+    public string? WhyNotReady => Volatile.Read(ref _whyEnded) ?? _reconciler.WhyNotReady;
 
     /// <summary>Runs before any declared stream starts, so none can open the data of one of this catalog's streams.</summary>
     public Task StartingAsync(CancellationToken cancellationToken)
@@ -62,41 +66,40 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
     public async Task StartAsync(CancellationToken cancellationToken)
     {
         RaftStreamOptions options = new() { Join = Link.Options.Join };
-        StreamDefinition definition = options.Define(Link.Name, Link.Streams.Settings, () => new CatalogStateMachine(Link.View.Publish));
-        RaftStream stream = await InterruptedStart.StartAsync(Link.Streams, definition with { IsCatalog = true }, _services)
+        RaftStream stream = await _host.Start.StartAsync(streams =>
+            options.Define(Link.Name, streams.Settings, () => new CatalogStateMachine(Link.View.Publish)) with { IsCatalog = true })
             .ConfigureAwait(false);
         Link.OnStarted(stream);
         IActorRef listener = LeaderListener.Subscribe(Link.System, _ => Link.View.Pulse());
         _stopping.Token.Register(() => listener.Tell(PoisonPill.Instance));
+        RequestGate gate = stream.Link.Gate;
+        gate.Finished.Register(() => End($"its stream {gate.WhyFinished}"));
+        Task loops = Task.WhenAll(
+            RunAsync(() => _reconciler.RunAsync(stream, _stopping.Token)),
+            RunAsync(() => CatalogLeader.RunAsync(Link, stream, _stopping.Token)));
 
-        // A signal may shut the actor system down before the host tells its services.
+        // Not with this service: those that stop after it may still use the catalog.
         CoordinatedShutdown shutdown = CoordinatedShutdown.Get(Link.System);
         shutdown.AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, $"raft-catalog-{Link.FirstId}", async () =>
         {
             await _stopping.CancelAsync().ConfigureAwait(false);
+            await loops.ConfigureAwait(false);
             return Akka.Done.Instance;
         });
-        _loops = Task.WhenAll(
-            RunAsync(() => _reconciler.RunAsync(stream, _stopping.Token)),
-            RunAsync(() => CatalogLeader.RunAsync(Link, stream, _stopping.Token)));
     }
 
     public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    public async Task StopAsync(CancellationToken cancellationToken)
-    {
-        await _stopping.CancelAsync().ConfigureAwait(false);
-        await _loops.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-    }
+    public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    public Task StoppedAsync(CancellationToken cancellationToken) => _stopped.CancelAsync();
+    public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public void Dispose()
     {
         _stopping.Cancel();
-        _stopped.Cancel();
+        End("the host has stopped");
     }
 
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>
@@ -108,14 +111,14 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
     public async Task<T> CallAsync<T>(string what, Func<CancellationToken, Task<T>> call, CancellationToken cancellationToken)
     {
         TimeSpan timeout = Link.Options.Timeout;
-        using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, Stopped);
+        using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _ended.Token);
         limit.CancelAfter(timeout);
         try
         {
             await Link.View.UntilAsync(_ => WhyNotReady is null, limit.Token).ConfigureAwait(false);
             return await call(limit.Token).ConfigureAwait(false);
         }
-        catch (OperationCanceledException) when (!Stopped.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
+        catch (OperationCanceledException) when (!_ended.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {
             string? health = Link.Started.IsCompleted
                 ? (await (await Link.Started.ConfigureAwait(false)).GetStatusAsync(cancellationToken).ConfigureAwait(false)).HealthReason
@@ -128,7 +131,22 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
         catch (OperationCanceledException)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            throw new RaftActorsException($"The host stopped before catalog '{Link.Name}' could {what}.");
+            throw CouldNot(what);
+        }
+    }
+
+    /// <summary>It has no time limit, so it must not be among the requests that a stopping host waits for.</summary>
+    public async Task DrainAsync(NodeId node, CancellationToken cancellationToken)
+    {
+        await BeginDrainAsync(node, cancellationToken).ConfigureAwait(false);
+        using CancellationTokenSource any = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _ended.Token, _host.Stopping);
+        try
+        {
+            await Link.View.UntilAsync(state => state.RemainingOn(node.Value) == 0, any.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            throw CouldNot($"wait until node {node} is drained");
         }
     }
 
@@ -159,17 +177,33 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
     private static bool IsSurveyed(CatalogState state, StreamStatus status) =>
         status.Membership.Members.All(m => m.Kind == MemberKind.LogOnly || state.Nodes.GetValueOrDefault(m.Id.Value) is { IsMember: true });
 
+    private RaftActorsException CouldNot(string what) =>
+        new($"Catalog '{Link.Name}' could not {what}: {Volatile.Read(ref _whyEnded)?.TrimEnd('.') ?? "the host is stopping"}.");
+
+    /// <summary>No call can succeed on this node any more. The first reason stands.</summary>
+    private void End(string reason)
+    {
+        Interlocked.CompareExchange(ref _whyEnded, reason, null);
+        _ = _ended.CancelAsync();
+    }
+
     private async Task RunAsync(Func<Task> loop)
     {
         try
         {
             await Task.Run(loop, _stopping.Token).ConfigureAwait(false);
+
+            // A loop returns only when it has given up.
+            if (_reconciler.WhyNotReady is { } why)
+            {
+                End(why);
+            }
         }
         catch (Exception e)
         {
             if (!_stopping.IsCancellationRequested)
             {
-                _failure = $"it has stopped working on this node; restart the process: {e.Message}";
+                End($"it has stopped working on this node; restart the process: {e.Message}");
                 CatalogLogLines.Crashed(Link.Log, e, Link.Name);
             }
         }

@@ -1,34 +1,75 @@
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
+using Akka.Actor;
 
 namespace RaftActors.Hosting.Health;
 
-/// <summary>Lets a host stop cleanly while a stream recovers, which can take minutes with a large snapshot.</summary>
+/// <summary>
+/// A host's start that does not finish, because it fails or the host is told to stop: loading a large snapshot can take minutes.
+/// </summary>
 /// <remarks>
-/// When a host is stopped during its start, <c>Run</c> throws <see cref="OperationCanceledException"/>. Few programs catch it, so the
-/// process would abort with exit code 134, and its supervisor would report a crash. A program that does catch it is not affected.
+/// When a host is stopped during its start, <c>Run</c> throws the <see cref="OperationCanceledException"/> of whichever service was
+/// starting. Few programs catch it, so the process would abort with exit code 134, and its supervisor would report a crash. A program that
+/// does catch it is not affected.
 /// </remarks>
-internal static class InterruptedStart
+internal sealed class InterruptedStart
 {
-    /// <summary>Starts a stream, and stops waiting for it when the host is told to stop.</summary>
-    public static async Task<RaftStream> StartAsync(RaftStreams streams, StreamDefinition definition, IServiceProvider services)
+    private readonly ActorSystem _system;
+    private readonly CancellationToken _stopping;
+    private readonly TaskCompletionSource<Exception> _cause = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    public InterruptedStart(ActorSystem system, CancellationToken stopping, CancellationToken started)
     {
-        CancellationToken stopping = services.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? CancellationToken.None;
+        _system = system;
+        _stopping = stopping;
+        stopping.Register(() => _cause.TrySetResult(new OperationCanceledException(stopping)));
+        _ = system.WhenTerminated.ContinueWith(_ => _cause.TrySetResult(new OperationCanceledException()), TaskScheduler.Default);
+        ExitCleanly(stopping, started);
+    }
+
+    /// <summary>Starts a stream, and stops waiting for it when the host is told to stop.</summary>
+    public async Task<RaftStream> StartAsync(Func<RaftStreams, StreamDefinition> define)
+    {
         try
         {
-            return await streams.StartStreamAsync(definition, stopping).ConfigureAwait(false);
+            _stopping.ThrowIfCancellationRequested();
+            RaftStreams streams = RaftStreams.Get(_system);
+            return await streams.StartStreamAsync(define(streams), _stopping).ConfigureAwait(false);
         }
-        catch (OperationCanceledException e) when (stopping.IsCancellationRequested)
+        catch (Exception e)
         {
-            OperationCanceledException stopped = new($"The host was stopped while stream {definition.Label} started.", e, stopping);
-            AppDomain.CurrentDomain.UnhandledException += (_, unhandled) =>
-            {
-                if (ReferenceEquals(unhandled.ExceptionObject, stopped))
-                {
-                    Environment.Exit(Environment.ExitCode);
-                }
-            };
-            throw stopped;
+            _cause.TrySetResult(e);
+            throw;
         }
     }
+
+    /// <summary>Calls back with the reason once a stream that has not started yet never will.</summary>
+    /// <param name="what">What waits for its start, such as "stream stock".</param>
+    /// <param name="abandon">Also called for what has started long ago, and must then do nothing.</param>
+    public void OnAbandoned(string what, Action<RaftActorsException> abandon) => _ = _cause.Task.ContinueWith(
+        cause => abandon(new RaftActorsException(
+            cause.Result is OperationCanceledException
+                ? $"The host stopped before {what} started."
+                : $"The host failed before {what} started: {cause.Result.Message}",
+            cause.Result)),
+        TaskScheduler.Default);
+
+    // Static, so that the process keeps nothing of a host that has never started.
+    private static void ExitCleanly(CancellationToken stopping, CancellationToken started)
+    {
+        UnhandledExceptionEventHandler exit = (_, unhandled) =>
+        {
+            if (stopping.IsCancellationRequested && IsCancellation(unhandled.ExceptionObject as Exception))
+            {
+                Environment.Exit(Environment.ExitCode);
+            }
+        };
+        AppDomain.CurrentDomain.UnhandledException += exit;
+        started.Register(() => AppDomain.CurrentDomain.UnhandledException -= exit);
+    }
+
+    private static bool IsCancellation(Exception? e) => e switch
+    {
+        OperationCanceledException => true,
+        AggregateException all => all.InnerExceptions.All(IsCancellation),
+        _ => e is not null && IsCancellation(e.InnerException),
+    };
 }

@@ -22,6 +22,11 @@ internal static class RaftHealth
         ActorSystem system, ActorRegistry registry, CancellationToken cancellationToken)
     {
         RaftStreams streams = RaftStreams.Get(system);
+        if (streams.IsShuttingDown)
+        {
+            return HealthCheckResult.Unhealthy("the node is shutting down");
+        }
+
         IReadOnlyList<StreamStatus> all = await streams.GetStatusAsync(cancellationToken).ConfigureAwait(false);
 
         // Streams of a catalog come and go, and other nodes route around a replica that cannot serve. They can only degrade a node.

@@ -3,7 +3,7 @@ using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests.Health;
 
-/// <summary>SIGTERM arrives while a snapshot loads at the start.</summary>
+/// <summary>SIGTERM arrives during the start, for instance while a snapshot loads.</summary>
 [Trait("Tier", "Full")]
 public sealed class InterruptedStartSpec : IDisposable
 {
@@ -32,14 +32,27 @@ public sealed class InterruptedStartSpec : IDisposable
     }
 
     [Fact]
-    public Task Hosted_application_must_exit_with_0() => MustExitAsync(() => Programs.Start(
+    public Task Hosted_application_must_exit_with_0() => MustExitAsync(() => StartApplication($"--Raft:Hocon={SnapshotAtOnce}"));
+
+    [Theory]
+    [InlineData(StalledApplication.BeforeAkka)]
+    [InlineData(StalledApplication.InAkka)]
+    [InlineData(StalledApplication.BeforeKestrel)]
+    public async Task Hosted_application_must_exit_with_0_wherever_its_start_waits(string place)
+    {
+        using Child application = StartApplication($"--Stall={place}");
+        await application.PrintsAsync(StalledApplication.Waiting);
+        Assert.Empty((await application.TerminateAsync()).MustBe(0).Errors);
+    }
+
+    private Child StartApplication(string option) => Programs.Start(
         _folder.Path,
         "RaftActors.Hosting.Tests.dll",
         nameof(StalledApplication),
         "--urls=http://127.0.0.1:0",
         "--Raft:NodeId=1",
         $"--Raft:Nodes:1=127.0.0.1:{_port}",
-        $"--Raft:Hocon={SnapshotAtOnce}"));
+        option);
 
     private static async Task MustExitAsync(Func<Child> start)
     {

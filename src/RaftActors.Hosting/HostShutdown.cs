@@ -1,0 +1,101 @@
+using Akka.Actor;
+using Akka.DependencyInjection;
+using Akka.Event;
+using Akka.Hosting;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
+using RaftActors.Hosting.Health;
+
+namespace RaftActors.Hosting;
+
+/// <summary>
+/// Lets the .NET host decide the order of a stop: readiness fails and leaderships move when it is told to stop, then it stops Kestrel and
+/// the other hosted services, and the actor system last.
+/// </summary>
+/// <remarks>
+/// It is an extension of the actor system, not a hosted service, because <c>WithRaft</c> and <c>WithRaftClient</c> run when the container
+/// has already been built.
+/// </remarks>
+internal sealed class HostShutdown : IExtension
+{
+    // Akka's own handler of SIGTERM would close remoting while requests are still open.
+    private const string NoSignalHandler = "akka.coordinated-shutdown.run-by-clr-shutdown-hook = off";
+
+    private readonly ActorSystem _system;
+    private readonly IServiceProvider _services;
+    private bool _isOrdered;
+
+    private HostShutdown(ActorSystem system)
+    {
+        _system = system;
+        _services = ((ServiceProviderDependencyResolver)DependencyResolver.For(system).Resolver).ServiceProvider;
+        IHostApplicationLifetime? lifetime = _services.GetService<IHostApplicationLifetime>();
+        Stopping = lifetime?.ApplicationStopping ?? CancellationToken.None;
+        Start = new InterruptedStart(system, Stopping, lifetime?.ApplicationStarted ?? CancellationToken.None);
+        TimeSpan timeout = (_services.GetService<IOptions<HostOptions>>()?.Value ?? new HostOptions()).ShutdownTimeout;
+        Stopping.Register(() => _ = StopAsync(timeout));
+    }
+
+    /// <summary>The host has been told to stop. Streams still serve.</summary>
+    public CancellationToken Stopping { get; }
+
+    public InterruptedStart Start { get; }
+
+    public static HostShutdown Of(ActorSystem system) => system.WithExtension<HostShutdown, Provider>();
+
+    /// <summary>May be called more than once.</summary>
+    public static AkkaConfigurationBuilder AddTo(AkkaConfigurationBuilder builder) =>
+        builder.AddHocon(NoSignalHandler, HoconAddMode.Append).WithActors((system, _) => Of(system).StopAkkaLast());
+
+    /// <summary>
+    /// The host stops its services in the reverse order of an array that the container has cached, and has no API to change that order.
+    /// This runs while Akka starts, so the host has already passed the elements that move, and they still start as registered.
+    /// </summary>
+    private void StopAkkaLast()
+    {
+        if (Interlocked.Exchange(ref _isOrdered, true))
+        {
+            return;
+        }
+
+        IHostedService[] services = HostedServices();
+        int akka = Array.FindIndex(services, service => service is AkkaHostedService);
+        if (akka > 0 && ReferenceEquals(services, HostedServices()))
+        {
+            IHostedService[] reordered = [services[akka], .. services[..akka]];
+            reordered.CopyTo(services, 0);
+        }
+        else if (akka > 0)
+        {
+            Logging.GetLogger(_system, this).Event(720).Warning(
+                "The hosted services {Services} stop after the actor system, and cannot use streams then. Register them after AddAkka.",
+                string.Join(", ", services[..akka].Select(service => service.GetType().Name)));
+        }
+
+        IHostedService[] HostedServices() => _services.GetServices<IHostedService>() is var all && all is IHostedService[] array
+            ? array
+            : [.. all];
+    }
+
+    private async Task StopAsync(TimeSpan timeout)
+    {
+        // A process with only clients has no streams.
+        if (_system.TryGetExtension(out RaftStreams streams))
+        {
+            streams.BeginShutdown();
+        }
+
+        // For a program that starts its host and then waits for the actor system, and so never stops the host.
+        await _system.WhenTerminated.WaitAsync(timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!_system.WhenTerminated.IsCompleted)
+        {
+            await CoordinatedShutdown.Get(_system).Run(CoordinatedShutdown.ClrExitReason.Instance).ConfigureAwait(false);
+        }
+    }
+
+    private sealed class Provider : ExtensionIdProvider<HostShutdown>
+    {
+        public override HostShutdown CreateExtension(ExtendedActorSystem system) => new(system);
+    }
+}

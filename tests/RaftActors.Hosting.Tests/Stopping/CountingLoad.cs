@@ -1,0 +1,82 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Globalization;
+
+namespace RaftActors.Hosting.Tests.Stopping;
+
+/// <summary>
+/// HTTP clients that each add to a counter of their own and read it back, so every answer has one right value. None repeats a request that
+/// was answered. One that got no answer counts as not accepted; if it was applied all the same, the next answer is wrong.
+/// </summary>
+internal sealed class CountingLoad : IAsyncDisposable
+{
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(10);
+
+    private readonly HttpClient _http = new();
+    private readonly ConcurrentDictionary<int, int> _answers = new();
+    private readonly ConcurrentBag<(TimeSpan Wait, string Request)> _waits = [];
+    private readonly Stopwatch _clock = Stopwatch.StartNew();
+    private readonly List<Task> _clients = [];
+    private volatile bool _isStopped;
+
+    public ConcurrentQueue<string> Failures { get; } = new();
+
+    /// <summary>The acknowledged additions, by the counter's path.</summary>
+    public ConcurrentDictionary<string, int> Counts { get; } = new();
+
+    public int Requests => _waits.Count;
+
+    public (TimeSpan Wait, string Request) Longest => _waits.Max();
+
+    public TimeSpan Now => _clock.Elapsed;
+
+    public int AnswersOf(int port) => _answers.GetValueOrDefault(port);
+
+    /// <summary>Starts a client. It keeps asking its server, whether that is ready, stopping or down.</summary>
+    public void Add(int port, string counter) => _clients.Add(Task.Run(async () =>
+    {
+        for (int count = Counts[counter] = 0; !_isStopped; await Task.Delay(Pause))
+        {
+            Counts[counter] = count = await SendAsync(HttpMethod.Post, port, $"{counter}/1", count + 1) ?? count;
+            await SendAsync(HttpMethod.Get, port, counter, count);
+        }
+    }));
+
+    public Task StopAsync()
+    {
+        _isStopped = true;
+        return Task.WhenAll(_clients);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await StopAsync();
+        _http.Dispose();
+    }
+
+    private async Task<int?> SendAsync(HttpMethod method, int port, string path, int expected)
+    {
+        TimeSpan began = Now;
+        using HttpRequestMessage request = new(method, $"http://127.0.0.1:{port}/{path}");
+        try
+        {
+            using HttpResponseMessage answer = await _http.SendAsync(request);
+            string what = $"{method} {request.RequestUri} at {began.TotalSeconds:0.000} s";
+            _waits.Add((Now - began, what));
+            _answers.AddOrUpdate(port, 1, (_, answers) => answers + 1);
+            string body = await answer.Content.ReadAsStringAsync();
+            int? value = answer.IsSuccessStatusCode ? int.Parse(body, CultureInfo.InvariantCulture) : null;
+            if (value != expected)
+            {
+                Failures.Enqueue($"{what}: {answer.StatusCode} '{body}' instead of {expected}");
+            }
+
+            return value;
+        }
+        catch (HttpRequestException)
+        {
+            await Task.Delay(2 * Pause);
+            return null;
+        }
+    }
+}

@@ -1,0 +1,199 @@
+using Akka.Actor;
+using Akka.Hosting;
+using Akka.Remote.Hosting;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using RaftActors.Hosting.Catalog;
+using RaftActors.Hosting.Tests.Catalog;
+using RaftActors.Tests.Shared;
+
+namespace RaftActors.Hosting.Tests.Stopping;
+
+/// <summary>What still works while a host stops, and what ends. <see cref="HostCluster"/> registers services before Akka.</summary>
+public sealed class StopOrderSpec
+{
+    private static readonly TimeSpan Soon = TimeSpan.FromSeconds(15);
+
+    [Fact]
+    public async Task Stopping_node_must_be_unready_and_lead_nothing_while_it_still_serves()
+    {
+        await using HostCluster cluster = new(3, AddCatalog, akka => akka.WithRaftStream<Counter>("counter"));
+        await cluster.StartAllAsync();
+        CatalogStream<Deposit> account = await Accounts(cluster[1]).CreateAsync("ann");
+        RaftStreams streams = RaftStreams.Get(cluster.System(1));
+        await Poll.UntilAsync(async () =>
+        {
+            foreach (int other in (int[])[2, 3])
+            {
+                RaftStreams there = RaftStreams.Get(cluster.System(other));
+                await Task.WhenAll(there.Streams.Select(id => there.GetStream(id).TransferLeadershipAsync(new NodeId(1))));
+            }
+
+            return (await streams.GetStatusAsync()).Count(s => s.Role == Role.Leader) == 3;
+        });
+
+        cluster[1].GetRequiredService<IHostApplicationLifetime>().StopApplication();
+
+        HealthReport report = await cluster[1].GetRequiredService<HealthCheckService>().CheckHealthAsync();
+        Assert.Equal(HealthStatus.Unhealthy, report.Entries["raft-ready"].Status);
+        Assert.Equal(HealthStatus.Healthy, report.Entries["raft-live"].Status);
+        await Poll.UntilAsync(() => streams.GetStatusAsync(), all => all.All(s => s.Leader.Value > 1));
+        Assert.Equal(5, await account.ProposeAsync(new Deposit(5)));
+    }
+
+    [Fact]
+    public async Task Service_that_is_registered_before_Akka_must_still_use_streams_and_catalogs_when_it_stops()
+    {
+        long[] results = [];
+        await using HostCluster cluster = new(
+            1,
+            host =>
+            {
+                host.Services.AddHostedService(services => new LastWords(async () => results =
+                [
+                    await services.GetRequiredService<ActorSystem>().GetRaftStream<Add, long>("counter").ProposeAsync(new Add(3)),
+                    await (await Accounts(services).CreateAsync("last")).ProposeAsync(new Deposit(4)),
+                ]));
+                AddCatalog(host);
+            },
+            akka => akka.WithRaftStream<Counter>("counter"));
+        await cluster.StartAllAsync();
+        ActorSystem system = cluster.System(1);
+
+        await cluster.StopAsync(1);
+
+        Assert.Equal([3, 4], results);
+        Assert.True(system.WhenTerminated.IsCompleted);
+    }
+
+    [Fact]
+    public async Task Process_with_only_a_client_must_stop_its_actor_system_last()
+    {
+        await using HostCluster cluster = new(1, _ => { }, akka => akka.WithRaftStream<Counter>("counter"));
+        await cluster.StartAllAsync();
+        long total = 0;
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddHostedService(services => new LastWords(async () =>
+            total = await services.GetRequiredService<IRequiredActor<Add>>().ActorRef.Ask<long>(new Add(7), Soon)));
+        builder.Services.AddAkka(HostCluster.SystemName, akka => akka
+            .WithRemoting("127.0.0.1", FreePort.Next())
+            .WithRaftClient<Add>("counter", client => client.Members = [cluster.Address(1)]));
+        using IHost host = builder.Build();
+        await host.StartAsync();
+
+        await host.StopAsync();
+
+        Assert.Equal(7, total);
+    }
+
+    [Fact]
+    public async Task Program_that_never_stops_its_host_must_still_lose_its_actor_system_after_the_shutdown_timeout()
+    {
+        await using HostCluster cluster = new(
+            1, host => host.Services.Configure<HostOptions>(options => options.ShutdownTimeout = TimeSpan.FromMilliseconds(100)));
+        await cluster.StartAllAsync();
+
+        cluster[1].GetRequiredService<IHostApplicationLifetime>().StopApplication();
+
+        await cluster.System(1).WhenTerminated.WaitAsync(Soon);
+    }
+
+    [Fact]
+    public async Task Streamed_subscription_and_open_dashboard_must_not_hold_up_the_stop()
+    {
+        LoneNode node = await LoneNode.StartAsync("counter", app =>
+        {
+            app.MapRaftDashboard("/raft");
+            app.MapGet("/adds", (ActorSystem system, CancellationToken aborted) =>
+                TypedResults.ServerSentEvents(system.GetRaftStream<Add, long>("counter").SubscribeAsync(default, aborted)));
+        });
+        await node.Counter("counter").ProposeAsync(new Add(1));
+        using HttpClient browser = new() { BaseAddress = node.Client.BaseAddress };
+        using StreamReader adds = new(await browser.GetStreamAsync("adds"));
+        using StreamReader dashboard = new(await browser.GetStreamAsync("raft/events"));
+
+        await node.DisposeAsync().AsTask().WaitAsync(Soon);
+
+        // An aborted response would throw.
+        Assert.Contains("\"amount\":1", await adds.ReadToEndAsync(), StringComparison.Ordinal);
+        Assert.Contains("event: status", await dashboard.ReadToEndAsync(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Calls_that_wait_for_a_start_that_fails_must_say_why()
+    {
+        using TemporaryFolder data = new();
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddRaftStream<Add, long>("broken").AddRaftStream<Deposit>("later").AddAkka(HostCluster.SystemName, akka => akka
+            .WithRaft(node => (node.NodeId, node.Nodes["1"], node.DataPath) = (1, $"127.0.0.1:{FreePort.Next()}", data.Path))
+            .WithRaftStream<Broken>("broken")
+            .WithRaftStream<Account>("later"));
+        AddCatalog(builder);
+        using IHost host = builder.Build();
+        RaftStream<Add, long> broken = host.Services.GetRequiredService<RaftStream<Add, long>>();
+        Task[] calls =
+        [
+            broken.ProposeAsync(new Add(1)),
+            broken.SubscribeAsync().AnyAsync().AsTask(),
+            broken.HoldLogAsync("reader", LogIndex.Zero),
+            host.Services.GetRequiredService<RaftStream<Deposit>>().QueryAsync(new Balance()),
+            Accounts(host.Services).ListAsync(),
+        ];
+
+        await Assert.ThrowsAsync<StreamStartException>(() => host.StartAsync());
+
+        foreach (Task call in calls)
+        {
+            RaftActorsException e = await Assert.ThrowsAnyAsync<RaftActorsException>(() => call.WaitAsync(Soon));
+            Assert.Contains(Broken.Reason, e.Message, StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
+    public async Task Catalog_calls_must_end_when_the_stream_of_the_catalog_has_stopped_here()
+    {
+        await using HostCluster cluster = new(3, AddCatalog);
+        await cluster.StartAsync(1);
+        Task withoutQuorum = Accounts(cluster[1]).CreateAsync("ann");
+
+        await RaftStreams.Get(cluster.System(1)).StopAllAsync();
+
+        RaftActorsException e = await Assert.ThrowsAsync<RaftActorsException>(() => withoutQuorum.WaitAsync(Soon));
+        Assert.Contains("stopped on this node", e.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Drain_must_not_hold_up_the_stop()
+    {
+        await using HostCluster cluster = new(3, host => host.Services.AddRaftCatalog<Account, Deposit>("accounts", c => c.Replicas = 1));
+        await cluster.StartAllAsync();
+        CatalogView view = cluster[1].GetRequiredKeyedService<CatalogHost>("accounts").Link.View;
+        await Poll.UntilAsync(() => view.State.Nodes.Count == 3);
+        CatalogStream<Deposit> account = await Accounts(cluster[1]).CreateAsync("ann", [new NodeId(3)]);
+        await cluster.StopAsync(3);
+
+        // Its only replica is down, so it cannot move.
+        Task drain = Accounts(cluster[1]).DrainAsync(new NodeId(3));
+        await Poll.UntilAsync(() => account.IsMoving);
+        cluster[1].GetRequiredService<IHostApplicationLifetime>().StopApplication();
+
+        RaftActorsException e = await Assert.ThrowsAsync<RaftActorsException>(() => drain.WaitAsync(Soon));
+        Assert.Contains("host is stopping", e.Message, StringComparison.Ordinal);
+    }
+
+    private static void AddCatalog(HostApplicationBuilder host) => host.Services.AddRaftCatalog<Account, Deposit>("accounts");
+
+    private static RaftCatalog<Deposit> Accounts(IServiceProvider services) => services.GetRequiredService<RaftCatalog<Deposit>>();
+
+    private sealed class Broken : IStateMachine<Add, long>
+    {
+        public const string Reason = "the price list is missing";
+
+        public Broken() => throw new InvalidOperationException(Reason);
+
+        public long Apply(Add command) => command.Amount;
+    }
+}
