@@ -68,7 +68,7 @@ spec:
     metadata:
       labels: { app: counter }
     spec:
-      # A member that is told to stop finishes what is open and hands over leadership.
+      # The pause below, then up to 30 s for open requests, then the actor system.
       terminationGracePeriodSeconds: 60
       securityContext: { runAsNonRoot: true, runAsUser: 1654, fsGroup: 1654 }
       topologySpreadConstraints:
@@ -101,6 +101,10 @@ spec:
           ports:
             - { name: http, containerPort: 8080 }
             - { name: raft, containerPort: 4001 }
+          # Kestrel stops listening at SIGTERM, and the Service needs a moment to stop sending requests here.
+          lifecycle:
+            preStop:
+              sleep: { seconds: 5 }
           # A long log takes its time to be read.
           startupProbe:
             httpGet: { path: /health/live, port: http }
