@@ -14,7 +14,6 @@ internal sealed class CountingLoad : IAsyncDisposable
 
     private readonly HttpClient _http = new();
     private readonly ConcurrentDictionary<int, int> _answers = new();
-    private readonly ConcurrentBag<(TimeSpan Wait, string Request)> _waits = [];
     private readonly Stopwatch _clock = Stopwatch.StartNew();
     private readonly List<Task> _clients = [];
     private volatile bool _isStopped;
@@ -24,9 +23,7 @@ internal sealed class CountingLoad : IAsyncDisposable
     /// <summary>The acknowledged additions, by the counter's path.</summary>
     public ConcurrentDictionary<string, int> Counts { get; } = new();
 
-    public int Requests => _waits.Count;
-
-    public (TimeSpan Wait, string Request) Longest => _waits.Max();
+    public ConcurrentQueue<Request> Answered { get; } = new();
 
     public TimeSpan Now => _clock.Elapsed;
 
@@ -61,8 +58,8 @@ internal sealed class CountingLoad : IAsyncDisposable
         try
         {
             using HttpResponseMessage answer = await _http.SendAsync(request);
-            string what = $"{method} {request.RequestUri} at {began.TotalSeconds:0.000} s";
-            _waits.Add((Now - began, what));
+            Request what = new(method, port, path, began, Now);
+            Answered.Enqueue(what);
             _answers.AddOrUpdate(port, 1, (_, answers) => answers + 1);
             string body = await answer.Content.ReadAsStringAsync();
             int? value = answer.IsSuccessStatusCode ? int.Parse(body, CultureInfo.InvariantCulture) : null;
@@ -79,4 +76,6 @@ internal sealed class CountingLoad : IAsyncDisposable
             return null;
         }
     }
+
+    public sealed record Request(HttpMethod Method, int Port, string Path, TimeSpan Began, TimeSpan Ended);
 }

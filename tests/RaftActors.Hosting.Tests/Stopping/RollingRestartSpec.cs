@@ -50,6 +50,7 @@ public sealed class RollingRestartSpec(ITestOutputHelper output) : IDisposable
         }
 
         await ServeAsync(load);
+        List<(int Port, TimeSpan From, TimeSpan Ready)> starts = [];
         foreach (int node in Enumerable.Repeat(Nodes, Rolls).SelectMany(roll => roll))
         {
             TimeSpan signalled = load.Now;
@@ -57,6 +58,7 @@ public sealed class RollingRestartSpec(ITestOutputHelper output) : IDisposable
             TimeSpan ended = load.Now;
             Start(node);
             await ReadyAsync(node);
+            starts.Add((_ports[node].Web, ended, load.Now));
             output.WriteLine(
                 $"node {node}: SIGTERM at {signalled.TotalSeconds:0.0} s, exit at {ended.TotalSeconds:0.0} s, "
                 + $"ready at {load.Now.TotalSeconds:0.0} s");
@@ -64,9 +66,12 @@ public sealed class RollingRestartSpec(ITestOutputHelper output) : IDisposable
 
         await ServeAsync(load);
         await load.StopAsync();
-        output.WriteLine($"{load.Requests} requests, {load.Failures.Count} failed, longest wait {load.Longest}");
+        CountingLoad.Request slowest = load.Answered.MaxBy(WaitOf)!;
+        output.WriteLine(
+            $"{load.Answered.Count} requests, {load.Failures.Count} failed, longest wait {WaitOf(slowest).TotalSeconds:0.00} s; "
+            + $"{load.Answered.Max(request => request.Ended - request.Began).TotalSeconds:0.00} s with the time until a node was ready");
         Assert.True(load.Failures.IsEmpty, string.Join('\n', load.Failures.Take(20)));
-        Assert.True(load.Longest.Wait < TimeSpan.FromSeconds(2), $"The longest wait was {load.Longest}.");
+        Assert.True(WaitOf(slowest) < TimeSpan.FromSeconds(2), $"{slowest} waited {WaitOf(slowest)}.");
         foreach (int node in Nodes)
         {
             foreach ((string counter, int count) in load.Counts)
@@ -79,6 +84,12 @@ public sealed class RollingRestartSpec(ITestOutputHelper output) : IDisposable
         await Task.WhenAll(_runs.Where(run => !run.Process.HasEnded).Select(async run => (await run.Process.TerminateAsync()).MustBe(0)));
         Assert.All(Nodes, node => Assert.Equal(
             load.AnswersOf(_ports[node].Web) + load.Counts.Count, _runs.Where(run => run.Node == node).Sum(run => AcceptedBy(run.Process))));
+
+        // A load balancer would send a starting node nothing. These clients do, and must not fail, but their time counts from when the
+        // node is ready: how long a process needs to compile its code depends on the machine.
+        TimeSpan WaitOf(CountingLoad.Request request) => request.Ended - starts
+            .Where(start => start.Port == request.Port && request.Began >= start.From && request.Began < start.Ready)
+            .Select(start => start.Ready).FirstOrDefault(request.Began);
     }
 
     private static int AcceptedBy(Child process) =>
