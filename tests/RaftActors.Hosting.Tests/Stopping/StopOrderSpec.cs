@@ -70,6 +70,17 @@ public sealed class StopOrderSpec
     }
 
     [Fact]
+    public async Task Services_that_cannot_be_stopped_before_Akka_must_be_named()
+    {
+        await using HostCluster cluster = new(
+            1, host => host.Services.AddTransient<IHostedService>(_ => new LastWords(() => Task.CompletedTask)));
+
+        await cluster.StartAllAsync();
+
+        await cluster.LoggedAsync($"{nameof(LastWords)} stop after the actor system");
+    }
+
+    [Fact]
     public async Task Process_with_only_a_client_must_stop_its_actor_system_last()
     {
         await using HostCluster cluster = new(1, _ => { }, akka => akka.WithRaftStream<Counter>("counter"));
