@@ -107,7 +107,7 @@ public sealed class GuestSpec
 
         Assert.All(Keys(node.Root.GetChildObject("akka").GetChildObject("remote")),
             k => Assert.Contains($"{k}`", manual, StringComparison.Ordinal));
-        Assert.Equal(["transport-class"], Keys(client.Root));
+        Assert.Equal(["run-by-clr-shutdown-hook", "transport-class"], Keys(client.Root));
 
         static IEnumerable<string> Keys(Akka.Configuration.Hocon.HoconValue section) =>
             section.GetObject().Items.SelectMany(item => item.Value.IsObject() ? Keys(item.Value) : [item.Key]);
