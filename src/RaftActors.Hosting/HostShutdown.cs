@@ -87,7 +87,7 @@ internal sealed class HostShutdown : IExtension
         }
 
         // For a program that starts its host and then waits for the actor system, and so never stops the host.
-        await _system.WhenTerminated.WaitAsync(timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _system.WhenTerminated.WaitAsync(timeout, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!_system.WhenTerminated.IsCompleted)
         {
             await CoordinatedShutdown.Get(_system).Run(CoordinatedShutdown.ClrExitReason.Instance).ConfigureAwait(false);

@@ -139,7 +139,8 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
     public async Task DrainAsync(NodeId node, CancellationToken cancellationToken)
     {
         await BeginDrainAsync(node, cancellationToken).ConfigureAwait(false);
-        using CancellationTokenSource any = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _ended.Token, _host.Stopping);
+        using CancellationTokenSource any =
+            CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _ended.Token, _host.Stopping);
         try
         {
             await Link.View.UntilAsync(state => state.RemainingOn(node.Value) == 0, any.Token).ConfigureAwait(false);

@@ -7,7 +7,7 @@ using Xunit.Abstractions;
 
 namespace RaftActors.Hosting.Tests.Stopping;
 
-/// <summary>The rolling restart of docs/OPERATIONS.md, with default settings. <c>RAFT_ROLLS</c> says how often each node restarts.</summary>
+/// <summary>The rolling restart of docs/OPERATIONS.md, with default settings. Each node restarts <c>RAFT_ROLLS</c> times.</summary>
 [Trait("Tier", "Full")]
 [Collection(Alone.Name)]
 public sealed class RollingRestartSpec(ITestOutputHelper output) : IDisposable
@@ -83,7 +83,8 @@ public sealed class RollingRestartSpec(ITestOutputHelper output) : IDisposable
         // A request that a node accepted and then dropped would look like a refused connection to its client.
         await Task.WhenAll(_runs.Where(run => !run.Process.HasEnded).Select(async run => (await run.Process.TerminateAsync()).MustBe(0)));
         Assert.All(Nodes, node => Assert.Equal(
-            load.AnswersOf(_ports[node].Web) + load.Counts.Count, _runs.Where(run => run.Node == node).Sum(run => AcceptedBy(run.Process))));
+            load.AnswersOf(_ports[node].Web) + load.Counts.Count,
+            _runs.Where(run => run.Node == node).Sum(run => AcceptedBy(run.Process))));
 
         // A load balancer would send a starting node nothing. These clients do, and must not fail, but their time counts from when the
         // node is ready: how long a process needs to compile its code depends on the machine.
