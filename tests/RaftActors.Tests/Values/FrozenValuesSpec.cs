@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using RaftActors.Internal.Values;
 
@@ -30,6 +31,17 @@ public sealed class FrozenValuesSpec(Codecs codecs) : IClassFixture<Codecs>
 
         Assert.Equal(frozen, written);
         Assert.All(frozen[..values.Length], line => Assert.Equal(line, Text(codecs.Decode<object>(Codecs.Stored(line)))));
+    }
+
+    [Fact]
+    public void Definitions_of_time_zones_and_cultures_must_be_read_as_in_the_sample()
+    {
+        string[] frozen = File.ReadAllLines(Path.Combine(AppContext.BaseDirectory, "Formats", "typed-definitions.txt"));
+        TimeZoneInfo zone = codecs.Decode<TimeZoneInfo>(Codecs.Stored(frozen[0]));
+        CultureInfo culture = codecs.Decode<CultureInfo>(Codecs.Stored(frozen[1]));
+
+        Assert.Equal(("Europe/Berlin", TimeSpan.FromHours(2)), (zone.Id, zone.GetUtcOffset(new DateTime(2020, 7, 1))));
+        Assert.Equal(("de-DE", "1.234,50"), (culture.Name, 1234.5m.ToString("N2", culture)));
     }
 
     private string Text(object value) => Encoding.UTF8.GetString(codecs.Encode(value).AsSpan(1));

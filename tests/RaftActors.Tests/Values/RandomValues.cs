@@ -2,13 +2,17 @@ using System.Collections;
 using System.Collections.Concurrent;
 using System.Collections.Frozen;
 using System.Collections.Immutable;
+using System.Collections.ObjectModel;
 using System.Numerics;
 using System.Runtime.CompilerServices;
+using Newtonsoft.Json.Linq;
 
 namespace RaftActors.Tests.Values;
 
 /// <summary>Random types and values of them, and a rendering that uses only their public API, not the codec.</summary>
-internal sealed class RandomValues(Random random)
+/// <param name="random">The source of all choices.</param>
+/// <param name="withViews">Also shapes that arrive as another type, such as <c>Keys</c> and LINQ queries, and rarer collections.</param>
+internal sealed class RandomValues(Random random, bool withViews = false)
 {
     private static readonly string[] Texts =
     [
@@ -24,6 +28,8 @@ internal sealed class RandomValues(Random random)
         DateTime time => $"{time.Ticks} {time.Kind}",
         DateTimeOffset or TimeOnly => ((IFormattable)value).ToString("O", null),
         ReadOnlyMemory<byte> bytes => Convert.ToHexString(bytes.Span),
+        _ when value.GetType().Name is "LinkedListNode`1" => Show(value.GetType().GetProperty("List")!.GetValue(value)),
+        JToken token => token.ToString(),
         ITuple tuple => Show(tuple[0]) + Show(tuple[1]),
         IEnumerable items when value.GetType().Name.StartsWith("ConcurrentDictionary") =>
             string.Concat(items.Cast<object>().Select(Show).Order(StringComparer.Ordinal)),
@@ -41,6 +47,22 @@ internal sealed class RandomValues(Random random)
     {
         T[] Many() => [.. Enumerable.Range(0, random.Next(4)).Select(_ => one())];
         Dictionary<string, T> Map() => Many().Select(v => (Text(), v)).DistinctBy(p => p.Item1).ToDictionary();
+        if (withViews && random.Next(2) == 0)
+        {
+            return Pick<Delegate>(
+            [
+                () => (IReadOnlyCollection<T>)Map().Values, () => (ICollection<T>)Map().Values, () => (object)Map().Values,
+                () => (IReadOnlyCollection<Hidden<T>>)Many().ToDictionary(v => new Hidden<T>(v)).Keys, () => Many().Select(v => v),
+                () => Map().ToImmutableDictionary().Values, () => new SortedList<string, T>(Map(), StringComparer.Ordinal).Values,
+                () => (IEnumerable<T>)Map().AsReadOnly().Values, () => (IReadOnlyList<T>)[one(), one()], () => Many().Chunk(2),
+                () => Many().Select(v => new List<T> { v, v }), () => Many().GroupBy(_ => 0), () => Many().GroupBy(_ => 0).ToList(),
+                () => new ConcurrentBag<T>(Many()), () => new ArraySegment<T>(Many()), () => new ArrayList(Many()),
+                () => new ObservableCollection<T>(Many()), () => new LinkedList<T>([one(), one()]).Last,
+                () => Many().Select(v => new Hidden<T>(v)).ToImmutableHashSet(), () => (one(), Level.Gold),
+                () => (one(), new JObject { ["a"] = new JArray(1, 2), ["b"] = 3 }),
+            ]);
+        }
+
         return Pick<Delegate>(
         [
             Many, Map, () => Many().ToList(), () => new Stack<T>(Many()), () => new Queue<T>(Many()), () => new LinkedList<T>(Many()),

@@ -35,6 +35,15 @@ public sealed class Hidden<T>(T value)
     public T Reveal() => value;
 }
 
+public sealed class Level(IReadOnlyList<int> steps)
+{
+    public static Level Gold { get; } = new([1, 2]);
+
+    public IReadOnlyList<int> Steps { get; } = steps;
+
+    public override string ToString() => string.Join(' ', Steps);
+}
+
 public sealed class Hall
 {
     public Dictionary<string, int> Seats { get; } = new(StringComparer.OrdinalIgnoreCase);

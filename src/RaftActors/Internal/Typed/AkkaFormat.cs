@@ -58,6 +58,19 @@ internal sealed class AkkaFormat(ExtendedActorSystem system)
         return bytes;
     }
 
+    /// <summary>A value in <see cref="ValueFormat"/>, unless it needs the <see cref="LegacyFallback"/>.</summary>
+    public byte[] EncodeExactOrOld(object value, Shape declared, ValueUse use)
+    {
+        try
+        {
+            return ValueFormat.Encode(value, declared, use, system);
+        }
+        catch (RaftSerializationException refusal) when (LegacyFallback.Carries(value.GetType()))
+        {
+            return LegacyFallback.Encode(value, refusal, this, system);
+        }
+    }
+
     /// <summary>Adds the exact form of a value to its old form, for the readers that know both.</summary>
     public byte[] Attach(byte[] legacy, byte[] exact) => TrySplit(legacy, out int id, out _, out _) && id == Json?.Identifier
         ? [.. legacy, .. " /*"u8, .. Encoding.ASCII.GetBytes(Convert.ToBase64String(exact)), .. "*/"u8]

@@ -47,6 +47,7 @@ internal sealed class LegacyContracts(bool recovers) : DefaultContractResolver
                 // Filling the dictionary or set that the initializer has made keeps its comparer.
                 bool isKeyed = CollectionShapes.Find(member.Field.FieldType) is { IsMutable: true, Keys: not null };
                 Assigning(member.Field, property).ObjectCreationHandling = isKeyed ? ObjectCreationHandling.Reuse : null;
+                property.ValueProvider = new Recovered(member.Field);
             }
         }
 
@@ -104,5 +105,23 @@ internal sealed class LegacyContracts(bool recovers) : DefaultContractResolver
         property.ValueProvider = new ReflectionValueProvider(field);
         property.Writable = true;
         return property;
+    }
+
+    /// <summary>
+    /// Release 0.2.0 did not read a get-only collection, so a program may refill it from constructors, setters or callbacks. Now that it
+    /// is read, those would add each item a second time.
+    /// </summary>
+    private sealed class Recovered(FieldInfo field) : IValueProvider
+    {
+        public object? GetValue(object target) => field.GetValue(target);
+
+        public void SetValue(object target, object? value)
+        {
+            field.SetValue(target, value);
+            if (value is not null && Shape.OfInstance(value.GetType()) is CollectionShape shape)
+            {
+                LegacyReader.AtEnd(Contents.Save(value, shape, []));
+            }
+        }
     }
 }

@@ -15,8 +15,21 @@ internal sealed class LegacyReader(string text, Shape declared, bool recovers)
     private static readonly DefaultSerializationBinder DefaultBinder = new();
     private static readonly ConcurrentDictionary<(string Name, Type Declared), Type> Moved = new();
 
+    // Contracts are shared, and Json.NET does not tell a value provider which reader it works for.
+    [ThreadStatic]
+    private static List<Action>? _atEnd;
+
     private ISerializationBinder _binder = DefaultBinder;
     private bool _isAtKeys;
+
+    /// <summary>Runs an action when the value that this thread is reading is complete.</summary>
+    public static void AtEnd(Action? action)
+    {
+        if (action is not null)
+        {
+            _atEnd?.Add(action);
+        }
+    }
 
     public object? Deserialize(NewtonSoftJsonSerializer akka)
     {
@@ -28,14 +41,24 @@ internal sealed class LegacyReader(string text, Shape declared, bool recovers)
             serializer.ContractResolver = recovers ? LegacyContracts.Recovering : LegacyContracts.Faithful;
         }
 
+        List<Action>? outer = _atEnd;
         try
         {
+            _atEnd = [];
+
             // A bare JSON value, such as an enum or a Guid, does not name its type.
-            return serializer.Deserialize(this, text.StartsWith('{') || declared is AbstractShape ? typeof(object) : declared.Type);
+            Type type = text.StartsWith('{') || declared is AbstractShape ? typeof(object) : declared.Type;
+            object? value = serializer.Deserialize(this, type);
+            _atEnd.ForEach(static action => action());
+            return value;
         }
         catch (JsonSerializationException e) when (e.InnerException is NewerVersionNeededException unknown)
         {
             throw new NewerVersionNeededException(unknown.Message);
+        }
+        finally
+        {
+            _atEnd = outer;
         }
     }
 

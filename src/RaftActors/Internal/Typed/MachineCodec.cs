@@ -18,11 +18,8 @@ internal sealed class MachineCodec
         Type state = (machine.IsAssignableTo(typeof(IStreamedSnapshots)) ? null : ShapeAnalysis.ArgumentOf(machine, typeof(ISnapshotOf<>)))
             ?? typeof(object);
         ApplicationTypes.AddRoot(machine);
-        foreach (Type contract in (Type[])[command, result, state, .. Handlers.ContractsOf(machine)])
-        {
-            codec.Check(contract);
-        }
-
+        bool mayBeOld = ShapeAnalysis.ArgumentOf(machine, typeof(IStateMachine<>)) is null && !Handlers.IsTimed(machine);
+        DeclarationCheck.Run(codec, [command, result, state, .. Handlers.ContractsOf(machine)], mayBeOld);
         Handlers.CheckComplete(machine);
         _withUnlistedCommands = Handlers.HasUnlistedCommands(machine) ? machine : null;
         _codec = codec;
@@ -36,8 +33,8 @@ internal sealed class MachineCodec
     /// <summary>Changes when a type or member of the commands or the state is added, removed or renamed, but not when it moves.</summary>
     public ulong Contracts => Fingerprint(Command.Type) + Fingerprint(_state.Type);
 
-    /// <summary>False if a bound serializer decides what belongs to the state.</summary>
-    public bool CanDigest => !_codec.IsBound(_state.Type);
+    /// <summary>False if one of Akka's serializers decides what belongs to the state.</summary>
+    public bool CanDigest => !_codec.IsBound(_state.Type) && !LegacyFallback.Carries(_state.Type);
 
     /// <inheritdoc cref="ITypedMachine.WhyUnhandled"/>
     public string? WhyUnhandled(ReadOnlyMemory<byte> command)
@@ -88,10 +85,7 @@ internal sealed class MachineCodec
     public byte[]? ToLegacy(ReadOnlyMemory<byte> command) => _codec.ToLegacy(command, Command);
 
     /// <summary>A digest of the state; null if it cannot be encoded, or if a bound serializer decides what belongs to it.</summary>
-    /// <param name="save">
-    /// Called twice. A list that both calls return is part of the state, and its order counts. A list that each call makes may be a copy
-    /// of a hash table, whose order differs between healthy members.
-    /// </param>
+    /// <param name="save">Called at least twice, to tell what the state keeps from what each call makes.</param>
     public ulong? Digest(Func<object> save)
     {
         if (save() is not { } state || _codec.IsBound(state.GetType()))
@@ -103,9 +97,10 @@ internal sealed class MachineCodec
         {
             using ValueWriter first = ValueWriter.Rent(_codec.System, ValueUse.Comparison);
             first.WriteRoot(state, _state);
-            using ValueWriter second = ValueWriter.Rent(_codec.System, ValueUse.Comparison);
-            second.Ordered = first.Seen;
-            return ValueDigest.Of(second.WriteRoot(save(), _state), Likeness.Content);
+            ulong digest = Digest(save(), first.Seen);
+
+            // A callback that reads a clock would give every member another digest.
+            return first.Traits.HasFlag(ValueTraits.IsPacked) && digest != Digest(save(), first.Seen) ? null : digest;
         }
         catch (RaftSerializationException)
         {
@@ -119,6 +114,13 @@ internal sealed class MachineCodec
             r => r.Shape.Parts.Select(p => $"{p.Name}:{TypeNames.Display(p.Type)}").Append(string.Empty),
             (r, part) => $"{TypeNames.Display(r.Shape.Type)}.{part}");
         return ValueDigest.OfBytes(Encoding.UTF8.GetBytes(string.Join('\n', declarations.Order(StringComparer.Ordinal))));
+    }
+
+    private ulong Digest(object state, IReadOnlySet<object> kept)
+    {
+        using ValueWriter writer = ValueWriter.Rent(_codec.System, ValueUse.Comparison);
+        writer.Order = new SequenceOrder(kept);
+        return ValueDigest.Of(writer.WriteRoot(state, _state), Likeness.Content);
     }
 
     private object Decode(ReadOnlyMemory<byte> bytes, Shape declared, ValueUse use)

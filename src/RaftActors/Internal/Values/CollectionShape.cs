@@ -1,4 +1,5 @@
 using System.Collections;
+using System.Collections.ObjectModel;
 using System.Reflection;
 using System.Text.Json;
 
@@ -43,6 +44,9 @@ internal sealed class CollectionShape(Type type) : Shape(type)
 
     private ReadOnlySpan<byte> ItemsTag => KeepsInsertionOrder ? Tags.List : Tags.Set;
 
+    private bool SortsStrings { get; } =
+        type.GenericTypeArguments[0] == typeof(string) && type.Name.Contains("Sorted", StringComparison.Ordinal);
+
     /// <summary>Copies a mutable collection into a new one, or over an existing instance, which may be of a subclass.</summary>
     public object Copy(object source, object? target = null) => Copy(source, target, Keys?.ComparerOf(source));
 
@@ -64,6 +68,19 @@ internal sealed class CollectionShape(Type type) : Shape(type)
 
     public object Create(object? comparer) => comparer is null ? Activator.CreateInstance(Type)! : Constructor.Invoke([comparer]);
 
+    /// <summary>Replaces the items of a mutable collection, without raising its events.</summary>
+    public void Refill(object collection, List<object?> items)
+    {
+        if (ShapeAnalysis.Definition(Type) == typeof(ObservableCollection<>))
+        {
+            Contents.Refill((IList)Type.GetProperty("Items", BindingFlags.Instance | BindingFlags.NonPublic)!.GetValue(collection)!, items);
+            return;
+        }
+
+        Type.GetMethod(nameof(IList.Clear), [])!.Invoke(collection, null);
+        Fill!(collection, items);
+    }
+
     public override void Write(ValueWriter writer, object value)
     {
         if (Items(value) is not { } items)
@@ -84,6 +101,10 @@ internal sealed class CollectionShape(Type type) : Shape(type)
         {
             writer.Json.WritePropertyName(Keys.Tag);
             writer.Write(comparer, Of(Keys.ComparerType), "Comparer");
+        }
+        else if (SortsStrings && writer.IsRequest && StringOrder.Portable([.. items.Cast<object?>()], Columns.Length) is null)
+        {
+            throw new NotSupportedException("its order depends on this machine's culture; sort it with StringComparer.Ordinal.");
         }
 
         // The application's own Equals or comparer decides whether the keys are still distinct when they are read.
@@ -121,6 +142,12 @@ internal sealed class CollectionShape(Type type) : Shape(type)
 
         object? collection = IsMutable ? reader.Created(Create(comparer)) : null;
         List<object?> items = ReadItems(ref json, reader);
+        if (SortsStrings && comparer is null && !reader.IsState && StringOrder.Replacement(items, Columns.Length) is { } replacement)
+        {
+            comparer = replacement;
+            collection = collection is null ? null : Copy(collection, collection, comparer);
+        }
+
         collection ??= Build!(items, comparer);
         if (Keys is not null)
         {
@@ -130,7 +157,7 @@ internal sealed class CollectionShape(Type type) : Shape(type)
         if (Keys is not null && reader.References != references)
         {
             // In a cycle, a key can be an object whose fields have not been read yet.
-            reader.Defer(() => Complete(collection, items));
+            Defer(collection, items, reader);
         }
         else
         {
@@ -139,6 +166,10 @@ internal sealed class CollectionShape(Type type) : Shape(type)
 
         return collection;
     }
+
+    // A method of its own, so that the closure is allocated only when it is needed.
+    private void Defer(object collection, List<object?> items, ValueReader reader) =>
+        reader.Deferred.Add(collection, (_, _) => Complete(collection, items));
 
     private void Complete(object collection, List<object?> items)
     {

@@ -14,6 +14,14 @@ internal sealed class ListNodeShape<T>() : Shape(typeof(LinkedListNode<T>))
 
     private Shape List => field ??= Of(typeof(LinkedList<T>));
 
+    public static IEnumerable<LinkedListNode<T>> NodesOf(LinkedList<T> list)
+    {
+        for (LinkedListNode<T>? node = list.First; node is not null; node = node.Next)
+        {
+            yield return node;
+        }
+    }
+
     public override void Write(ValueWriter writer, object value)
     {
         LinkedListNode<T> node = (LinkedListNode<T>)value;
@@ -48,7 +56,7 @@ internal sealed class ListNodeShape<T>() : Shape(typeof(LinkedListNode<T>))
         {
             // An item can refer to its own node, and the list is then still being read.
             int position = json.GetInt32();
-            reader.Defer(() => Replace(reader.Memo.Of(list, static l => NodesOf(l).ToArray())[position], node));
+            reader.Link(() => Replace(reader.Memo.Of(list, static l => NodesOf(l).ToArray())[position], node));
         }
 
         json.Read();
@@ -62,13 +70,5 @@ internal sealed class ListNodeShape<T>() : Shape(typeof(LinkedListNode<T>))
         node.Value = placeholder.Value;
         list.AddBefore(placeholder, node);
         list.Remove(placeholder);
-    }
-
-    private static IEnumerable<LinkedListNode<T>> NodesOf(LinkedList<T> list)
-    {
-        for (LinkedListNode<T>? node = list.First; node is not null; node = node.Next)
-        {
-            yield return node;
-        }
     }
 }

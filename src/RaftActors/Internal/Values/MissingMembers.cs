@@ -7,7 +7,7 @@ namespace RaftActors.Internal.Values;
 
 /// <summary>
 /// Initializes the members that stored data lacks, because they were added later or are excluded. Their initializers are compiled into
-/// the constructors, so one constructor runs, and the stored members are then put back.
+/// the constructors, so one constructor runs, and the stored members are then put back. The type's <see cref="Callbacks"/> follow.
 /// </summary>
 internal sealed class MissingMembers
 {
@@ -16,7 +16,6 @@ internal sealed class MissingMembers
     private readonly ObjectShape _shape;
     private readonly ConstructorInfo? _constructor;
     private readonly (int Member, object? Default)[] _parameters;
-    private readonly MethodInfo[] _callbacks;
 
     public MissingMembers(ObjectShape shape)
     {
@@ -28,62 +27,102 @@ internal sealed class MissingMembers
             .ThenBy(c => c.MetadataToken)
             .FirstOrDefault();
         _parameters = [.. _constructor?.GetParameters().Select(p => (MemberFor(p), p.HasDefaultValue ? p.DefaultValue : null)) ?? []];
-        _callbacks = [.. shape.Type.GetMethods(Any).Where(m => m.IsDefined(typeof(OnDeserializedAttribute)))];
     }
 
     /// <param name="instance">The object, with the members that were found.</param>
     /// <param name="found">Those members.</param>
     /// <param name="items">The content of the collection that the type derives from.</param>
     /// <param name="reader">The decoding that the object is part of.</param>
-    public void Supply(object instance, FoundMembers found, object? items, ValueReader reader)
+    /// <param name="refersOut">Whether the object refers to instances that were read earlier, and may not be complete.</param>
+    public void Supply(object instance, FoundMembers found, object? items, ValueReader reader, bool refersOut)
     {
-        // A struct is copied into its owner at once. A class can wait until the objects that it refers to are complete.
-        if (reader.References == 0 || _shape.Type.IsValueType)
+        bool isStruct = _shape.Type.IsValueType, hasAdded = found.Count < _shape.Members.Length;
+        bool isIncomplete = hasAdded || _shape.HasIgnored;
+        object?[] values = isIncomplete ? [.. _shape.Members.Select(m => m.Field.GetValue(instance))] : [];
+        object?[] arguments =
+            isIncomplete ? [.. _parameters.Select(p => p.Member >= 0 && found.Has(p.Member) ? values[p.Member] : p.Default)] : [];
+        if (isStruct && refersOut)
         {
-            Supply(instance, found, items, reader.System);
-        }
-        else
-        {
-            reader.Defer(() => Supply(instance, found, items, reader.System));
-        }
-    }
-
-    private void Supply(object instance, FoundMembers found, object? items, ExtendedActorSystem system)
-    {
-        bool isIncomplete = found.Count < _shape.Members.Length || _shape.HasIgnored;
-        if (isIncomplete)
-        {
-            Initialize(instance, found, system);
+            // A struct is copied into its owner at once, and cannot wait for the checkpoint that the objects of a graph share.
+            arguments = Array.ConvertAll(arguments, argument => Checkpoint.Covers(argument) ? null : argument);
         }
 
-        _shape.Collection?.Copy(items ?? _shape.Collection.Create(null), instance);
-        foreach (MethodInfo callback in isIncomplete ? _callbacks : [])
+        bool reachesOthers = Array.Exists(arguments, Checkpoint.Covers), knowsAdded = !hasAdded;
+        bool callsBack = isIncomplete || _shape.Callbacks.Unpacks;
+        _shape.Collection?.Copy(_shape.Collection.Create(null), instance);
+
+        // Without added members, the constructor might not have run at all. Its runs for them must leave no trace, hence the trial.
+        PendingWork work = refersOut && !isStruct ? reader.Deferred : new();
+        work.Add(instance, Complete, needsTrial: hasAdded && reachesOthers);
+        if (callsBack && _shape.Callbacks.HasFinal)
         {
-            callback.Invoke(instance, BindingFlags.DoNotWrapExceptions, null, new object?[callback.GetParameters().Length], null);
+            (isStruct ? work : reader.Final).Add(instance, (checkpoint, isTrial) =>
+                Call(checkpoint, isTrial, static target => ((IDeserializationCallback)target).OnDeserialization(null)));
         }
-    }
 
-    private void Initialize(object instance, FoundMembers found, ExtendedActorSystem system)
-    {
-        object?[] stored = [.. _shape.Members.Select(m => m.Field.GetValue(instance))];
-        object?[] arguments = [.. _parameters.Select(p => p.Member >= 0 && found.Has(p.Member) ? stored[p.Member] : p.Default)];
-        Construct(instance, arguments);
-
-        // An initializer such as Guid.NewGuid() would give each member of the stream another value. A second run reveals it.
-        object? second = null;
-        foreach ((int index, StoredMember member) in _shape.Members.Index())
+        if (!refersOut || isStruct)
         {
-            if (!found.Has(index))
+            work.Run(reader.Shared);
+        }
+
+        void Complete(Checkpoint checkpoint, bool isTrial)
+        {
+            if (!knowsAdded || _shape.HasIgnored)
             {
-                second ??= Construct(RuntimeHelpers.GetUninitializedObject(_shape.Type), arguments);
-                object? initial = member.Field.GetValue(instance);
-                if (!IsClockReading(initial) && ValueFormat.AreEqual(initial, member.Field.GetValue(second), system))
+                if (reachesOthers)
                 {
-                    continue;
+                    checkpoint.Add(instance);
                 }
+
+                // The constructor must find the object blank, or its setters would act on the stored values.
+                Array.ForEach(_shape.Members, m => m.Field.SetValue(instance, null));
+                Construct(instance, arguments);
+                if (!knowsAdded)
+                {
+                    LearnAdded(instance, found, arguments, values, reader.System);
+                    knowsAdded = true;
+                }
+
+                checkpoint.RestoreOwn(instance);
+                _shape.Collection?.Refill(instance, []);
             }
 
-            member.Field.SetValue(instance, stored[index]);
+            for (int i = 0; i < values.Length; i++)
+            {
+                _shape.Members[i].Field.SetValue(instance, values[i]);
+            }
+
+            _shape.Collection?.Copy(items ?? _shape.Collection.Create(null), instance);
+            if (callsBack && _shape.Callbacks.HasDeserialized)
+            {
+                checkpoint.AcceptOwn(instance);
+                Call(checkpoint, isTrial, _shape.Callbacks.OnDeserialized);
+            }
+        }
+
+        void Call(Checkpoint checkpoint, bool isTrial, Action<object> callback)
+        {
+            if (isTrial)
+            {
+                return;
+            }
+
+            checkpoint.Add(instance);
+            bool keepsChanges = isIncomplete;
+            try
+            {
+                callback(instance);
+            }
+            catch (Exception e) when (e is not OutOfMemoryException && !reader.IsReadBack && (!isIncomplete || _shape.Callbacks.Packs))
+            {
+                // Release 0.3.0 wrote without [OnSerializing], and read complete objects without callbacks. Its data is committed.
+                keepsChanges = false;
+            }
+
+            if (!keepsChanges)
+            {
+                checkpoint.RestoreOwn(instance);
+            }
         }
     }
 
@@ -96,6 +135,20 @@ internal sealed class MissingMembers
         _ => false,
     };
 
+    // An initializer such as Guid.NewGuid() would give each member of the stream another value. A second run reveals it.
+    private void LearnAdded(object constructed, FoundMembers found, object?[] arguments, object?[] values, ExtendedActorSystem system)
+    {
+        object second = Construct(RuntimeHelpers.GetUninitializedObject(_shape.Type), arguments);
+        foreach ((int index, StoredMember member) in _shape.Members.Index().Where(m => !found.Has(m.Index)))
+        {
+            object? initial = member.Field.GetValue(constructed);
+            if (!IsClockReading(initial) && ValueFormat.AreEqual(initial, member.Field.GetValue(second), system))
+            {
+                values[index] = initial;
+            }
+        }
+    }
+
     private object Construct(object instance, object?[] arguments)
     {
         try
@@ -107,6 +160,7 @@ internal sealed class MissingMembers
             // Today's validation may reject yesterday's data, which is committed nevertheless. Initializers run before the body.
         }
 
+        _shape.Callbacks.OnDeserializing(instance);
         return instance;
     }
 

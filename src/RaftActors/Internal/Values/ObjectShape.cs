@@ -11,13 +11,20 @@ internal sealed class ObjectShape : Shape
 
     private readonly HashSet<string> _dropped = new(StringComparer.Ordinal);
     private readonly Dictionary<string, int> _positions = new(StringComparer.Ordinal);
+    private Plainness _plainness;
 
     public ObjectShape(Type type)
         : base(type)
     {
         ILookup<bool, StoredMember> byIgnored = StoredMember.Of(type).ToLookup(m => m.IsIgnored);
         Members = [.. byIgnored[false]];
-        HasIgnored = byIgnored[true].Any(m => !ApplicationTypes.IsFramework(m.Field.DeclaringType!.Assembly));
+        Ignored = [.. byIgnored[true].Where(m => !ApplicationTypes.IsFramework(m.Field.DeclaringType!.Assembly))];
+        Skipped = [.. Ignored.Where(m => !m.IsMarked)];
+        Findings =
+        [
+            .. Skipped.Select(m => $"{TypeNames.Display(m.Field.DeclaringType!)}.{m.Name}, of type {TypeNames.Display(m.Field.FieldType)}, "
+                + "is left out, and gets its value from the constructor."),
+        ];
         _dropped.UnionWith(byIgnored[true].Select(m => m.Name));
         _dropped.UnionWith(type.GetCustomAttributes<RemovedMemberAttribute>().Select(a => StoredMember.NameOf(a.Name)));
 
@@ -36,17 +43,29 @@ internal sealed class ObjectShape : Shape
         }
     }
 
+    private enum Plainness : byte { Unknown, Plain, RunsCode }
+
     public StoredMember[] Members { get; }
 
-    public bool HasIgnored { get; }
+    /// <summary>The application's members that are not stored.</summary>
+    public StoredMember[] Ignored { get; }
+
+    public bool HasIgnored => Ignored.Length > 0;
+
+    /// <summary>Those of them that are <see cref="UnmarkedMembers"/>.</summary>
+    public StoredMember[] Skipped { get; }
+
+    /// <summary>A warning for each skipped member.</summary>
+    public string[] Findings { get; }
 
     /// <summary>The framework collection that the type derives from, if any.</summary>
     public CollectionShape? Collection { get; }
 
     public override bool HasIdentity { get; }
 
-    public override IEnumerable<(string? Name, Type Type)> Parts => Members
-        .Select(m => ((string?)m.Name, m.Shape is JsonNetShape ? typeof(string) : m.Field.FieldType)).Concat(Collection?.Parts ?? []);
+    public override IEnumerable<(string? Name, Type Type)> Parts => PartsThrough(_ => true);
+
+    public Callbacks Callbacks => field ??= new Callbacks(Type);
 
     public StaticInstances Constants => field ??= new StaticInstances(Type);
 
@@ -55,11 +74,17 @@ internal sealed class ObjectShape : Shape
 
     private MissingMembers Missing => field ??= new MissingMembers(this);
 
+    // Whether the fields are all there is to write and read.
+    private bool IsPlain => _plainness == Plainness.Plain || (_plainness == Plainness.Unknown && FindIsPlain());
+
+    public IEnumerable<(string? Name, Type Type)> PartsThrough(Func<StoredMember, bool> filter) => Members.Where(filter)
+        .Select(m => ((string?)m.Name, m.Shape is JsonNetShape ? typeof(string) : m.Field.FieldType)).Concat(Collection?.Parts ?? []);
+
     public override void Write(ValueWriter writer, object value)
     {
-        if (HasIgnored || Collection is not null)
+        if (!IsPlain)
         {
-            writer.Traits |= ValueTraits.NeedsReadBack;
+            Prepare(writer, value);
         }
 
         writer.Json.WriteStartObject();
@@ -85,7 +110,7 @@ internal sealed class ObjectShape : Shape
         MemberCodec[] codecs = Codecs;
         FoundMembers found = default;
         object? items = null;
-        int next = 0;
+        int next = 0, references = reader.References;
         while (json.Read() && json.TokenType != JsonTokenType.EndObject)
         {
             // Unless the type has changed, the members come in the order of their declaration.
@@ -111,9 +136,9 @@ internal sealed class ObjectShape : Shape
             }
         }
 
-        if (found.Count < codecs.Length || HasIgnored || Collection is not null)
+        if (found.Count < codecs.Length || !IsPlain)
         {
-            Missing.Supply(instance, found, items, reader);
+            Missing.Supply(instance, found, items, reader, refersOut: reader.References != references);
         }
 
         return instance;
@@ -132,5 +157,27 @@ internal sealed class ObjectShape : Shape
             && StoredMember.Of(type).TrueForAll(m => m.Field.IsInitOnly && IsImmutable(m.Field.FieldType, path));
         path.Remove(type);
         return isImmutable;
+    }
+
+    private bool FindIsPlain()
+    {
+        bool isPlain = !HasIgnored && Collection is null && Callbacks is { Packs: false, Unpacks: false };
+        _plainness = isPlain ? Plainness.Plain : Plainness.RunsCode;
+        return isPlain;
+    }
+
+    private void Prepare(ValueWriter writer, object value)
+    {
+        writer.Traits |= ValueTraits.NeedsReadBack;
+        if (Findings.Length > 0)
+        {
+            // No declaration leads to a query, or to the value of a member that is declared as object.
+            ValueWarnings.Tell(writer.System, Findings);
+        }
+
+        if (Callbacks.Packs)
+        {
+            writer.Pack(value, Callbacks);
+        }
     }
 }

@@ -52,12 +52,12 @@ internal static class Scalars
         Parsed<IPNetwork>(v => v.ToString(), t => IPNetwork.Parse(t)),
         Parsed<PhysicalAddress>(v => v.ToString(), t => PhysicalAddress.Parse(t)),
         Parsed<MailAddress>(v => v.ToString(), t => new MailAddress(t)),
-        Parsed<CultureInfo>(FormatCulture, CultureInfo.GetCultureInfo),
-        Parsed<TimeZoneInfo>(v => v.Id, TimeZoneInfo.FindSystemTimeZoneById),
+        new DefinedShape(typeof(CultureInfo), new Cultures()),
+        new DefinedShape(typeof(TimeZoneInfo), new TimeZones()),
         Parsed<Regex>(v => string.Create(Invariant, $"{(int)v.Options} {v.MatchTimeout.Ticks} {v}"), ParseRegex),
         Parsed<Address>(v => v.ToString(), Address.Parse),
         Parsed<ActorPath>(v => v.ToSerializationFormat(), ActorPath.Parse),
-        new TextShape<StringComparer>(FormatComparer, ParseComparer),
+        new ComparerShape(),
         Parsed<JsonElement>(
             v => v.ValueKind == JsonValueKind.Undefined ? string.Empty : v.GetRawText(),
             t => t.Length == 0 ? default : JsonElement.Parse(t, Lenient)),
@@ -82,7 +82,8 @@ internal static class Scalars
         }
 
         // IPAddress.Loopback, StringComparer.Ordinal and the like are instances of subclasses that add no data.
-        return ApplicationTypes.IsFramework(type.Assembly) && type.BaseType is { } parent ? Find(parent) : null;
+        bool addsNoData = ApplicationTypes.IsFramework(type.Assembly) || Cultures.IsRecreated(type);
+        return addsNoData && type.BaseType is { } parent ? Find(parent) : null;
     }
 
     // Not every instance of these types can be recreated from its text, and that must show before the text is in the log.
@@ -103,20 +104,20 @@ internal static class Scalars
             : JsonNode.Parse(t, documentOptions: Lenient))!,
         isMutable: true);
 
-    private static string FormatCulture(CultureInfo culture)
-    {
-        return string.Equals(Samples(culture), Samples(CultureInfo.GetCultureInfo(culture.Name)), StringComparison.Ordinal)
-            ? culture.Name
-            : throw new NotSupportedException("the culture has formats of its own, and only its name would be stored.");
-
-        static string Samples(CultureInfo culture) =>
-            string.Format(culture, "{0:N} {0:C} {0:P} {1:F} {1:g}", -1234567.5m, DateTime.UnixEpoch.AddHours(13));
-    }
-
     private static Regex ParseRegex(string text)
     {
         string[] parts = text.Split(' ', 3);
-        return new Regex(parts[2], (RegexOptions)int.Parse(parts[0], Invariant), TimeSpan.FromTicks(long.Parse(parts[1], Invariant)));
+        CultureInfo current = CultureInfo.CurrentCulture;
+        try
+        {
+            // A Regex takes its rules for ignoring case from the thread's culture, and every member must use the same.
+            CultureInfo.CurrentCulture = Invariant;
+            return new Regex(parts[2], (RegexOptions)int.Parse(parts[0], Invariant), TimeSpan.FromTicks(long.Parse(parts[1], Invariant)));
+        }
+        finally
+        {
+            CultureInfo.CurrentCulture = current;
+        }
     }
 
     private static string FormatComparer(StringComparer comparer)
@@ -135,9 +136,29 @@ internal static class Scalars
     {
         ["Ordinal"] => StringComparer.Ordinal,
         ["OrdinalIgnoreCase"] => StringComparer.OrdinalIgnoreCase,
-        [string name, string options] => StringComparer.Create(CultureInfo.GetCultureInfo(name), Enum.Parse<CompareOptions>(options)),
+        [string name, string options] => StringComparer.Create(Cultures.Named(name), Enum.Parse<CompareOptions>(options)),
         _ => throw new JsonException($"'{text}' is not a string comparer."),
     };
+
+    /// <summary>A member that lacks a culture could not read a request with its comparer, and the rules cannot be stored.</summary>
+    private sealed class ComparerShape : ScalarShape<StringComparer>
+    {
+        private readonly TextShape<StringComparer> _text = new(FormatComparer, ParseComparer);
+
+        public override void WriteValue(ValueWriter writer, StringComparer value)
+        {
+            if (writer.IsRequest && StringComparer.IsWellKnownCultureAwareComparer(value, out CompareInfo? culture, out _)
+                && culture.Name.Length > 0)
+            {
+                throw new NotSupportedException(
+                    $"it compares by the culture '{culture.Name}', which other members may lack; use an ordinal StringComparer.");
+            }
+
+            _text.WriteValue(writer, value);
+        }
+
+        public override StringComparer ReadValue(ref Utf8JsonReader json) => _text.ReadValue(ref json);
+    }
 
     /// <summary>JSON has no number for NaN and the infinities.</summary>
     private sealed class FloatShape<T> : BuiltInShape<T>

@@ -82,7 +82,8 @@ internal static class ShapeAnalysis
     }
 
     /// <summary>Every shape that the declarations of a type lead to, with the path of members to it.</summary>
-    public static IEnumerable<(string Path, Shape Shape)> Reachable(Type root, bool withSubtypes = false)
+    public static IEnumerable<(string Path, Shape Shape)> Reachable(
+        Type root, bool withSubtypes = false, Func<StoredMember, bool>? through = null)
     {
         // A generic type can expand without end: Node<T> with a member of type Node<List<T>>.
         const int MaxTypes = 2000;
@@ -97,7 +98,7 @@ internal static class ShapeAnalysis
 
             Shape shape = Shape.Of(next.Type);
             yield return (next.Path, shape);
-            foreach ((string? name, Type part) in shape.Parts)
+            foreach ((string? name, Type part) in (through is null ? null : (shape as ObjectShape)?.PartsThrough(through)) ?? shape.Parts)
             {
                 open.Enqueue((name is null ? next.Path : $"{next.Path}.{name}", part));
             }
@@ -108,6 +109,9 @@ internal static class ShapeAnalysis
             }
         }
     }
+
+    public static (string Path, RefusedShape Shape)? FirstRefusal(Type root) =>
+        Reachable(root).FirstOrDefault(r => r.Shape is RefusedShape) is (string path, RefusedShape refused) ? (path, refused) : null;
 
     // A sequence without a type that a program could name or create: a LINQ query, an iterator, Keys, a collection expression.
     private static bool IsView(Type type) =>

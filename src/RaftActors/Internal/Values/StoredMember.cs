@@ -44,8 +44,10 @@ internal sealed class StoredMember
             ? converted
             : Shape.Of(Field.FieldType);
 
+    public bool IsIgnored => IsMarked || UnmarkedMembers.IsSkipped(this);
+
     /// <summary>True if the application has excluded the member. Subscribers of an event are never part of the data.</summary>
-    public bool IsIgnored
+    public bool IsMarked
     {
         get
         {
@@ -118,10 +120,10 @@ internal sealed class StoredMember
             : Of(type).TrueForAll(m => IsStorable(m.Field.FieldType, seen));
     }
 
+    public IEnumerable<T> Attributes<T>()
+        where T : Attribute => Field.GetCustomAttributes<T>().Concat(Property?.GetCustomAttributes<T>() ?? []);
+
     private bool IsStandIn(PropertyInfo other) => other != Property && !other.IsDefined(typeof(JsonIgnoreAttribute))
         && other.GetMethod?.IsDefined(typeof(CompilerGeneratedAttribute)) == false
         && (other.CanWrite || other.IsDefined(typeof(JsonPropertyAttribute)));
-
-    private IEnumerable<T> Attributes<T>()
-        where T : Attribute => Field.GetCustomAttributes<T>().Concat(Property?.GetCustomAttributes<T>() ?? []);
 }

@@ -19,7 +19,7 @@ internal static class Subscriptions
         List<FieldInfo> found = [];
         foreach (object instance in instances)
         {
-            foreach (FieldInfo field in Events.GetOrAdd(instance.GetType(), EventsOf))
+            foreach (FieldInfo field in EventsOf(instance.GetType()))
             {
                 Delegate[] handlers = ((Delegate?)field.GetValue(instance))?.GetInvocationList() ?? [];
                 found.AddRange(handlers.Where(h => Reaches(h.Target, instances)).Select(_ => field));
@@ -36,11 +36,13 @@ internal static class Subscriptions
                 + "stored. Call the subscriber directly; or subscribe again in Load, and mark the event with [field: NonSerialized]."
             : null;
 
-    private static FieldInfo[] EventsOf(Type? type) => type is null ? [] :
+    public static FieldInfo[] EventsOf(Type type) => Events.GetOrAdd(type, FindEvents);
+
+    private static FieldInfo[] FindEvents(Type? type) => type is null ? [] :
     [
         .. type.GetFields(Own).Where(f => type.GetEvent(f.Name, Own) is not null
             && (ApplicationTypes.IsFramework(type.Assembly) || !f.IsDefined(typeof(NonSerializedAttribute)))),
-        .. EventsOf(type.BaseType),
+        .. FindEvents(type.BaseType),
     ];
 
     // A lambda that captures variables is a method of a generated class, which refers to the object that wrote it.

@@ -17,7 +17,10 @@ internal static class Tags
 
     public static ReadOnlySpan<byte> Id => "$id"u8;
 
-    /// <summary>The static member that holds this instance. Inside another such instance, no value follows.</summary>
+    /// <summary>
+    /// The static member that holds this instance. Inside another such instance, no value follows. For a <see cref="DefinedShape"/>, the
+    /// definition of the name that follows.
+    /// </summary>
     public static ReadOnlySpan<byte> Static => "$static"u8;
 
     public static ReadOnlySpan<byte> Value => "$value"u8;

@@ -47,7 +47,7 @@ internal static class ValueFormat
     public static object Decode(ReadOnlyMemory<byte> bytes, Shape declared, ValueUse use, ExtendedActorSystem system)
     {
         Shape shape = ShapeOf(bytes.Span, declared, out int start);
-        return new ValueReader(bytes[start..], system, use == ValueUse.Reply).ReadRoot(shape);
+        return new ValueReader(bytes[start..], system, use).ReadRoot(shape);
     }
 
     /// <summary>The type that a value names, and where its JSON starts.</summary>
@@ -116,7 +116,7 @@ internal static class ValueFormat
         string? difference;
         try
         {
-            object copy = Decode(bytes, declared, ValueUse.State, system);
+            object copy = Decode(bytes, declared, ValueUse.Comparison, system);
             difference = Difference(bytes, copy, declared, Likeness.Exact, system);
             if (difference is null && subscriptions is { Count: > 0 })
             {

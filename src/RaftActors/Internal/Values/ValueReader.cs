@@ -5,16 +5,32 @@ using Akka.Actor;
 namespace RaftActors.Internal.Values;
 
 /// <summary>The state of one decoding: depth, shared references, and work that waits for the end of a cycle.</summary>
-internal sealed class ValueReader(ReadOnlyMemory<byte> bytes, ExtendedActorSystem system, bool isReply)
+internal sealed class ValueReader(ReadOnlyMemory<byte> bytes, ExtendedActorSystem system, ValueUse use)
 {
     private Dictionary<int, object>? _shared;
-    private List<Action>? _deferred;
+    private Rarities? _rarities;
     private int _depth;
     private int _id;
 
     public ExtendedActorSystem System => system;
 
-    public bool IsReply => isReply;
+    public bool IsReply => use == ValueUse.Reply;
+
+    public bool IsState => use == ValueUse.State;
+
+    public bool IsReadBack => use == ValueUse.Comparison;
+
+    /// <summary>The instances so far that have several references.</summary>
+    public IReadOnlySet<object>? Shared => _shared is null ? null : Rare.Shared ??= new(_shared.Values, ReferenceEqualityComparer.Instance);
+
+    /// <summary>The work that waits until all fields are read.</summary>
+    public PendingWork Deferred => Rare.Deferred ??= new();
+
+    /// <summary>The work that waits until all objects are complete.</summary>
+    public PendingWork Final => Rare.Final ??= new();
+
+    /// <summary>What each name of a <see cref="DefinedShape"/> was last defined as.</summary>
+    public Dictionary<(Type Type, string Name), object> Defined => Rare.Defined ??= [];
 
     /// <summary>The member that is being read, for error messages.</summary>
     public string? Member { get; set; }
@@ -24,13 +40,17 @@ internal sealed class ValueReader(ReadOnlyMemory<byte> bytes, ExtendedActorSyste
     /// <summary>How many references to earlier instances have been read.</summary>
     public int References { get; private set; }
 
+    private Rarities Rare => _rarities ??= new();
+
     public object ReadRoot(Shape shape)
     {
         try
         {
             Utf8JsonReader json = ValueFormat.Open(bytes.Span);
             object value = Read(ref json, shape) ?? throw new JsonException("The value is null.");
-            _deferred?.ForEach(static work => work());
+            _rarities?.Links?.ForEach(static link => link());
+            _rarities?.Deferred?.Run(Shared);
+            _rarities?.Final?.Run(Shared);
             return json.Read() ? throw new JsonException("Data follows the value.") : value;
         }
         catch (Exception e) when (e is not (NewerVersionNeededException or OutOfMemoryException))
@@ -70,12 +90,14 @@ internal sealed class ValueReader(ReadOnlyMemory<byte> bytes, ExtendedActorSyste
         if (_id != 0)
         {
             (_shared ??= [])[_id] = instance;
+            _rarities?.Shared?.Add(instance);
         }
 
         return instance;
     }
 
-    public void Defer(Action work) => (_deferred ??= []).Add(work);
+    /// <summary>Puts a node into its linked list when all fields are read, before any of the application's code sees that list.</summary>
+    public void Link(Action link) => (Rare.Links ??= []).Add(link);
 
     private object ReadEnvelope(ref Utf8JsonReader json, Shape shape)
     {
@@ -103,9 +125,10 @@ internal sealed class ValueReader(ReadOnlyMemory<byte> bytes, ExtendedActorSyste
         }
 
         object? constant = null;
+        string? name = null;
         if (Tags.Take(ref json, Tags.Static))
         {
-            string name = json.GetString()!;
+            name = json.GetString()!;
             constant = (shape as ObjectShape)?.Constants.Find(name);
             json.Read();
             if (json.TokenType == JsonTokenType.EndObject)
@@ -115,10 +138,24 @@ internal sealed class ValueReader(ReadOnlyMemory<byte> bytes, ExtendedActorSyste
         }
 
         Tags.Expect(ref json, Tags.Value);
-        object value = Created(shape.Read(ref json, this));
+        object value = Created(shape is DefinedShape defined ? defined.Read(ref json, this, name) : shape.Read(ref json, this));
         Tags.ExpectEnd(ref json);
 
         // A static member can hold something else in this process. The stored content decides.
         return constant is not null && ValueFormat.HasContentOf(constant, value, system) ? constant : value;
+    }
+
+    /// <summary>What most values never need. It is kept apart because a reader is allocated for each command.</summary>
+    private sealed class Rarities
+    {
+        public HashSet<object>? Shared { get; set; }
+
+        public List<Action>? Links { get; set; }
+
+        public PendingWork? Deferred { get; set; }
+
+        public PendingWork? Final { get; set; }
+
+        public Dictionary<(Type Type, string Name), object>? Defined { get; set; }
     }
 }

@@ -11,4 +11,7 @@ internal enum ValueTraits
 
     /// <summary>It holds a local <see cref="DateTime"/>, which the old format converts to each reader's time zone.</summary>
     HasLocalTime = 2,
+
+    /// <summary>Writing it has run <c>[OnSerializing]</c> callbacks.</summary>
+    IsPacked = 4,
 }

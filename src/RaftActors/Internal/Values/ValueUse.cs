@@ -12,6 +12,9 @@ internal enum ValueUse
     /// <summary>A snapshot: like a request, with a higher size limit.</summary>
     State,
 
-    /// <summary>A digest: the bytes are never decoded.</summary>
+    /// <summary>A digest, whose bytes are never decoded; or the decoding of a value that was just written, to compare it.</summary>
     Comparison,
+
+    /// <summary>Like a digest, but a value of a type that is refused counts as null.</summary>
+    StorableParts,
 }

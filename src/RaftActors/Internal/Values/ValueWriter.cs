@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Collections;
-using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using System.Text.Encodings.Web;
 using System.Text.Json;
@@ -24,6 +23,8 @@ internal sealed class ValueWriter : IDisposable
     private readonly HashSet<object> _seen = new(ReferenceEqualityComparer.Instance);
     private readonly Dictionary<object, int> _shared = new(ReferenceEqualityComparer.Instance);
     private readonly Stack<string> _failedPath = new();
+    private Dictionary<(Type Type, string Name), string>? _definitions;
+    private PackedObjects? _packed;
     private Exception? _failure;
     private ValueUse _use;
     private int _depth;
@@ -46,8 +47,13 @@ internal sealed class ValueWriter : IDisposable
     /// <summary>The instances with identity that were written.</summary>
     public IReadOnlySet<object> Seen => _seen;
 
-    /// <summary>For digests: sequences that are not in this set are marked as unordered.</summary>
-    public IReadOnlySet<object>? Ordered { get; set; }
+    /// <summary>For digests: sequences whose order does not count are marked as unordered.</summary>
+    public SequenceOrder? Order { get; set; }
+
+    /// <summary>The definition that was last written for each name of a <see cref="DefinedShape"/>.</summary>
+    public Dictionary<(Type Type, string Name), string> Definitions => _definitions ??= [];
+
+    public bool IsRequest => _use == ValueUse.Request;
 
     private int MaxBytes => _use is ValueUse.Request or ValueUse.Reply ? MaxMessageBytes : MaxStateBytes;
 
@@ -66,7 +72,7 @@ internal sealed class ValueWriter : IDisposable
             _seen.Clear();
             _shared.Clear();
             Memo.Clear();
-            (System, Ordered, Traits, _isInConstant) = (null!, null, ValueTraits.None, false);
+            (System, Order, Traits, _isInConstant) = (null!, null, ValueTraits.None, false);
             _idle = this;
         }
     }
@@ -90,6 +96,11 @@ internal sealed class ValueWriter : IDisposable
         {
             _failure ??= e;
         }
+        finally
+        {
+            Exception? failure = _packed?.Finish();
+            (_failure, _packed) = (_failure ?? failure, null);
+        }
 
         if (_failure is null)
         {
@@ -105,6 +116,16 @@ internal sealed class ValueWriter : IDisposable
     {
         _isInConstant = true;
         return WriteRoot(value, Shape.Any);
+    }
+
+    /// <summary>Runs an object's <c>[OnSerializing]</c> callbacks. A static instance arrives as itself, and needs none.</summary>
+    public void Pack(object instance, Callbacks callbacks)
+    {
+        if (!_isInConstant)
+        {
+            Traits |= ValueTraits.IsPacked;
+            (_packed ??= new PackedObjects(undoes: !IsRequest)).Pack(instance, callbacks);
+        }
     }
 
     // A failure is recorded and not thrown: rethrowing at every level to collect the path would overflow the stack for deep values.
@@ -124,7 +145,15 @@ internal sealed class ValueWriter : IDisposable
                 throw new NotSupportedException($"it is nested deeper than {_depth - 1} levels; keep long chains in a collection.");
             }
 
-            WriteValue(value, declared);
+            if (Order is null && _use != ValueUse.StorableParts)
+            {
+                WriteValue(value, declared);
+            }
+            else
+            {
+                WriteForComparison(value, declared);
+            }
+
             if (Json.BytesCommitted + Json.BytesPending > MaxBytes)
             {
                 throw new NotSupportedException($"it exceeds the limit of {MaxBytes >> 20} MiB; a large state needs IStreamedSnapshots.");
@@ -153,7 +182,8 @@ internal sealed class ValueWriter : IDisposable
             items = Evaluate(items);
         }
 
-        if (Ordered is null || (Ordered.Contains(owner) && HasOwnOrder(owner.GetType())))
+        // The parts of a static instance are not the state's, even where the state refers to one of them too.
+        if (Order is null || (Order.Current.Counts && !_isInConstant))
         {
             WriteItems(items, item, null);
             return;
@@ -189,9 +219,9 @@ internal sealed class ValueWriter : IDisposable
         Json.WriteEndArray();
     }
 
-    // Keys and Values are the same instance on each call, but have the order of their dictionary.
-    private static bool HasOwnOrder(Type sequence) =>
-        sequence.DeclaringType != typeof(Dictionary<,>) && ShapeAnalysis.Definition(sequence) != typeof(ConcurrentBag<>);
+    // Reading gives the one empty instance of an immutable collection, whether or not the writer had it.
+    private static bool IsEmptyForGood(object value, Shape shape) => value is Array { Length: 0 }
+        || (shape is CollectionShape { IsMutable: false } && value is ICollection { Count: 0 });
 
     private static Shape ShapeOf(object value, Shape declared)
     {
@@ -221,8 +251,28 @@ internal sealed class ValueWriter : IDisposable
         header[name.Length + 1] = ValueFormat.Separator;
         _buffer.Advance(name.Length + 2);
         Json.Reset();
-        Write(value, shape);
+        _definitions = null;
+        Write(value, Order is null ? shape : declared);
         Json.Flush();
+    }
+
+    private void WriteForComparison(object value, Shape declared)
+    {
+        if (Order is not null)
+        {
+            SequenceOrder.Place holder = Order.Current;
+            Order.Enter(value, ShapeOf(value, declared), declared);
+            WriteValue(value, declared);
+            Order.Current = holder;
+        }
+        else if (declared is RefusedShape || (declared is not JsonNetShape && Shape.OfInstance(value.GetType()) is RefusedShape))
+        {
+            Json.WriteNullValue();
+        }
+        else
+        {
+            WriteValue(value, declared);
+        }
     }
 
     private void WriteValue(object value, Shape declared)
@@ -230,7 +280,7 @@ internal sealed class ValueWriter : IDisposable
         Shape shape = ShapeOf(value, declared);
         int id = 0;
         string? constant = null;
-        if (shape.HasIdentity && value is not Array { Length: 0 })
+        if (shape.HasIdentity && !IsEmptyForGood(value, shape))
         {
             // A constant is read as this process's instance, so its parts are never the same instances as anything outside it.
             constant = _isInConstant && _depth == 1 ? null : (shape as ObjectShape)?.Constants.NameOf(value);
@@ -247,8 +297,9 @@ internal sealed class ValueWriter : IDisposable
         }
 
         // A digest must not depend on the declaration through which a shared instance is reached first.
-        bool isNamed = shape.Type != declared.Type || (Ordered is not null && shape.HasIdentity);
-        if (!isNamed && id == 0 && constant is null)
+        bool isNamed = shape.Type != declared.Type || (Order is not null && shape.HasIdentity);
+        string? definition = shape is DefinedShape defined && _use != ValueUse.Comparison ? defined.Announce(value, this) : null;
+        if (!isNamed && id == 0 && constant is null && definition is null)
         {
             shape.Write(this, value);
             return;
@@ -265,9 +316,9 @@ internal sealed class ValueWriter : IDisposable
             Json.WriteNumber(Tags.Id, id);
         }
 
-        if (constant is not null)
+        if ((constant ?? definition) is { } origin)
         {
-            Json.WriteString(Tags.Static, constant);
+            Json.WriteString(Tags.Static, origin);
         }
 
         // Constants may refer to each other in a cycle, so only the outermost is written with its content.
