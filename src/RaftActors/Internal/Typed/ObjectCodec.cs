@@ -66,17 +66,7 @@ internal sealed class ObjectCodec(ExtendedActorSystem system)
     };
 
     /// <summary>Refuses a type whose declaration, or that of a subtype, shows that it cannot be stored.</summary>
-    public void Check(Type contract)
-    {
-        ApplicationTypes.AddRoot(contract);
-        foreach (Type type in ApplicationTypes.SubtypesOf(contract).Prepend(contract).Where(t => !_akka.IsBound(t)))
-        {
-            if (ShapeAnalysis.Reachable(type).FirstOrDefault(r => r.Shape is RefusedShape) is (string path, RefusedShape refused))
-            {
-                throw RaftSerializationException.CannotStore(path, refused.Reason);
-            }
-        }
-    }
+    public void Check(Type contract) => DeclarationCheck.Run(this, [contract], mayBeOld: true);
 
     /// <exception cref="RaftSerializationException">The command would not arrive unchanged.</exception>
     public byte[] EncodeCommand(object command, Shape declared)
@@ -118,6 +108,11 @@ internal sealed class ObjectCodec(ExtendedActorSystem system)
         if (_akka.IsBound(state.GetType()))
         {
             return EncodeBoundState(state, declared);
+        }
+
+        if (LegacyFallback.Carries(state.GetType()) && (exact || Comparable(state) is null))
+        {
+            return _akka.EncodeExactOrOld(state, declared, ValueUse.State);
         }
 
         if (exact)
@@ -182,7 +177,7 @@ internal sealed class ObjectCodec(ExtendedActorSystem system)
     {
         null => [Null],
         _ when _akka.IsBound(value.GetType()) => _akka.Encode(value, AkkaFormat.BoundKind),
-        _ => ValueFormat.Encode(value, declared, use, system),
+        _ => _akka.EncodeExactOrOld(value, declared, use),
     };
 
     private byte[] EncodeLegacy(object value, Likeness by) => WhatLegacyChanges(value, by, out byte[]? legacy) is { } change
