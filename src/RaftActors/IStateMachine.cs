@@ -38,7 +38,7 @@ public interface IStateMachine
 
     /// <summary>
     /// A digest of the state. Members compare it at the same index, and one that differs from the majority stops serving. Equal states
-    /// must give equal values in every process, so do not use <c>GetHashCode</c>. Called for every status, so it should be cheap.
+    /// must give equal values in every process, so do not use <c>GetHashCode</c>. Nothing is applied while it runs.
     /// </summary>
     ulong StateHash() => 0;
 

@@ -98,15 +98,18 @@ public sealed partial class RaftStream : IStreamOperator
     public Task<ReadAnswer> ReadBarrierAsync(ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellationToken = default) =>
         ReadAsync(new LocalRead(default, isBarrier: true, consistency, _link.Gate.Clients.AreOfConsensus), cancellationToken);
 
-    /// <summary>How the stream is here. Answered also when it has failed or been stopped.</summary>
+    /// <summary>How the stream is here. Answered also when it has failed or been stopped. It runs no code of the application.</summary>
     /// <param name="cancellationToken">Stops waiting.</param>
-    public Task<StreamStatus> GetStatusAsync(CancellationToken cancellationToken = default)
+    public Task<StreamStatus> GetStatusAsync(CancellationToken cancellationToken = default) =>
+        RequestStatus(computesHash: false).Task.WaitAsync(cancellationToken);
+
+    internal PendingStatus RequestStatus(bool computesHash)
     {
-        PendingStatus request = new(_link) { Deadline = _clock.Now + StatusTimeout };
+        PendingStatus request = new(_link) { Deadline = _clock.Now + StatusTimeout, ComputesHash = computesHash };
 
         // Not counted among the open requests: an overloaded stream can still be looked at.
         _link.Gate.Hand(request);
-        return request.Task.WaitAsync(cancellationToken);
+        return request;
     }
 
     /// <summary>Reads one entry that is known to be committed, from this member's log.</summary>

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using RaftActors.Internal.Clients;
 using RaftActors.TestKit.Local;
 
 namespace RaftActors.TestKit;
@@ -90,20 +91,24 @@ public sealed partial class LocalCluster
 
     /// <summary>How the stream is at a member that runs; lets a moment pass.</summary>
     /// <param name="member">The member.</param>
-    public StreamStatus Status(NodeId member)
+    public StreamStatus Status(NodeId member) => Status(member, computesHash: false);
+
+    private StreamStatus Status(NodeId member, bool computesHash)
     {
         if (!MemberOf(member).IsRunning)
         {
             throw Error($"member {member} does not run");
         }
 
+        PendingStatus? request = null;
         ClusterCall<StreamStatus> call = Begin<StreamStatus>(
             member,
             "status",
-            stream => stream.GetStatusAsync(),
+            stream => (request = stream.RequestStatus(computesHash)).Task,
             reason => new StreamStatus { Stream = Stream, Node = member, Health = StreamHealth.Stopped, FailureReason = reason },
             _ => { });
-        return Wait(call);
+        StreamStatus status = Wait(call);
+        return request?.HashFailure is { } failure ? throw Error($"StateHash() of member {member} failed: {failure}") : status;
     }
 
     /// <summary>Anything else that a <see cref="RaftStream"/> can be asked; the answer comes while time passes.</summary>

@@ -6,6 +6,12 @@ internal sealed class PendingStatus(StreamLink link) : PendingRequest<StreamStat
     /// <summary>The node's part of it, to be completed by the state machine's actor; also the answer when that is busy.</summary>
     public StreamStatus? SoFar { get; set; }
 
+    /// <summary>For tests: the state machine hashes its state for this request, whatever that costs.</summary>
+    public bool ComputesHash { get; init; }
+
+    /// <summary>What the state machine threw when it hashed its state for this request.</summary>
+    public Exception? HashFailure { get; set; }
+
     /// <summary>What is known without asking anybody.</summary>
     public void Answer(StreamHealth health, string? failure) => Answer(new StreamStatus
     {

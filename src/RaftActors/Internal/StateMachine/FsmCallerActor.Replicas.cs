@@ -18,12 +18,15 @@ internal sealed partial class FsmCallerActor
     private uint? _build;
     private bool _isComparable;
     private bool _hasHashFailed;
+    private bool _isHashFree;
+    private (LogIndex Index, ulong Hash) _lastHash;
 
     private StateMachineReady Describe(IStateMachine machine)
     {
         _version = machine.StateMachineVersion;
         _tables = (machine as ITypedMachine)?.Tables;
         _isComparable = StateDigest.IsAvailable(machine);
+        _isHashFree = StateDigest.IsFree(machine);
         return _version >= 0
             ? new StateMachineReady(machine.SupportsSnapshots, _version, _isComparable, machine as ITypedMachine)
             : throw new InvalidOperationException($"StateMachineVersion is {_version}; it must be 0 or more.");
@@ -110,6 +113,30 @@ internal sealed partial class FsmCallerActor
         }
     }
 
+    /// <summary>Probes and metrics ask for the status at any rate, so it runs none of the application's code.</summary>
+    private void Complete(PendingStatus request)
+    {
+        if (request.SoFar is not { } status)
+        {
+            return;
+        }
+
+        ulong hash = 0;
+        if (_failure is null && _machine is not null)
+        {
+            try
+            {
+                hash = _isHashFree || request.ComputesHash ? _machine.StateHash() : _lastHash.Index == _applied ? _lastHash.Hash : 0;
+            }
+            catch (Exception e)
+            {
+                request.HashFailure = e;
+            }
+        }
+
+        request.Answer(status with { AppliedIndex = _applied, StateHash = hash, Sessions = _sessions.Count });
+    }
+
     private void OnHashPoll(HashPoll poll)
     {
         if (_isComparable && _hashAt.Count < HashPoll.MaxOpenRounds)
@@ -155,7 +182,8 @@ internal sealed partial class FsmCallerActor
             bool isFirst = _build is null;
             _build ??= StateDigest.BuildOf(machine, _version);
             TimeSpan begin = _clock.Now;
-            ulong hash = StateDigest.Of(machine);
+            ulong hash = StateDigest.Of(machine, out ulong stateHash);
+            _lastHash = (_applied, stateHash);
 
             // The first call mostly measures the JIT compiler.
             TimeSpan cost = isFirst ? TimeSpan.Zero : _clock.Now - begin;

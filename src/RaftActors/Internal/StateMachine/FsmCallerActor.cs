@@ -364,27 +364,6 @@ internal sealed partial class FsmCallerActor : UntypedActor
         ClientAnswers.Deliver(reads, _clients);
     }
 
-    private void Complete(PendingStatus request)
-    {
-        ulong hash = 0;
-        if (_failure is null && _machine is not null)
-        {
-            try
-            {
-                hash = _machine.StateHash();
-            }
-            catch (Exception e)
-            {
-                Fail("the state hash failed", e);
-            }
-        }
-
-        if (request.SoFar is { } status)
-        {
-            request.Answer(status with { AppliedIndex = _applied, StateHash = hash, Sessions = _sessions.Count });
-        }
-    }
-
     private void Shutdown(string reason, Exception? failure)
     {
         if (_shutDown)
