@@ -308,6 +308,10 @@ public sealed partial class RaftCore
                 OnEntriesRead(unreadable.Ticket, []);
                 break;
 
+            case RaftInput.StateMachineFailed { KeepsApplying: true }:
+                _state.EndServing();
+                break;
+
             case RaftInput.StateMachineFailed:
                 _state.EndApplying();
                 break;

@@ -33,5 +33,9 @@ public abstract partial record RaftInput
     public sealed record Tune(RaftTuning Tuning) : RaftInput;
 
     /// <summary>The state machine has failed and applies nothing any more. The member goes on to keep the log and to vote.</summary>
-    public sealed record StateMachineFailed : RaftInput;
+    public sealed record StateMachineFailed : RaftInput
+    {
+        /// <summary>It still gets the committed entries, but its state must not be served, so the member avoids leading.</summary>
+        public bool KeepsApplying { get; init; }
+    }
 }

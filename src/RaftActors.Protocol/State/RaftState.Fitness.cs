@@ -4,11 +4,12 @@ namespace RaftActors.Protocol;
 internal sealed partial class RaftState
 {
     private TimeSpan _impairedUntil = TimeSpan.MinValue;
+    private bool _servingEnded;
 
-    public Fitness Fitness => _applyingEnded || IsShuttingDown ? Fitness.Stopped : IsImpaired ? Fitness.Impaired : Fitness.Fit;
+    public Fitness Fitness => !CanServe || IsShuttingDown ? Fitness.Stopped : IsImpaired ? Fitness.Impaired : Fitness.Fit;
 
-    /// <summary>Its state machine runs.</summary>
-    public bool CanServe => !_applyingEnded;
+    /// <summary>Its state machine runs, and has not diverged.</summary>
+    public bool CanServe => !_applyingEnded && !_servingEnded;
 
     /// <summary>It still serves, but not for long.</summary>
     public bool IsShuttingDown { get; set; }
@@ -17,6 +18,8 @@ internal sealed partial class RaftState
 
     /// <summary>The state machine has not yet applied all that it was given.</summary>
     public bool HasBacklog => AppliedIndex < HandedOver;
+
+    public void EndServing() => _servingEnded = true;
 
     public void Impair(TimeSpan duration) => _impairedUntil = Now + duration;
 

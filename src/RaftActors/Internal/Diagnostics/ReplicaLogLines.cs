@@ -24,6 +24,17 @@ internal static class ReplicaLogLines
     public static void Disputed(ILoggingAdapter log, StreamId stream, NodeId node, string reason) =>
         log.Event(99).Error("Stream {Stream} node {Node} may have diverged: {Reason}", stream, node, reason);
 
+    public static void VerdictNotRead(ILoggingAdapter log, StreamId stream, NodeId node, string reason) =>
+        log.Event(710).Warning(
+            "Stream {Stream} node {Node} cannot read whether it had diverged, and serves until its state is compared. "
+            + "Check the snapshot store: {Reason}",
+            stream, node, reason);
+
+    public static void VerdictNotWritten(ILoggingAdapter log, StreamId stream, NodeId node, string reason) =>
+        log.Event(711).Warning(
+            "Stream {Stream} node {Node} cannot record whether it has diverged, and will try again. Check the snapshot store: {Reason}",
+            stream, node, reason);
+
     public static void BuildsDiffer(ILoggingAdapter log, StreamId stream, NodeId node, LogIndex index, string hashes) =>
         log.Event(100).Info(
             "Stream {Stream} node {Node}: members that run different builds have different state hashes at index {Index} ({Hashes}). "

@@ -63,7 +63,7 @@ internal sealed partial class NodeActor
 
         _sessionTime.OnRoleChanged(change.Role);
         LogLines.RoleChanged(_log, _link.Id, Me, change);
-        bool takesCare = change.Role == Role.Leader && _core.IsCaretaker;
+        bool takesCare = change.Role == Role.Leader && (_core.IsCaretaker || _applying.Failure is not null);
         _stateMachine.Tell(new RoleNotice(change.Role, change.Term, change.Leader, change.Reason, takesCare));
         Publish(new StreamRoleChanged(_link.Id, Me, change.Role, change.Term, change.Leader, change.Reason));
         if (lostTerm)
@@ -116,7 +116,7 @@ internal sealed partial class NodeActor
 
     private void OnApplyFailed(ApplyFailed failed)
     {
-        if (_applying.Failure is not null)
+        if (_applying.HasStopped)
         {
             return;
         }

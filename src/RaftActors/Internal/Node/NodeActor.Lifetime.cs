@@ -91,6 +91,7 @@ internal sealed partial class NodeActor
         _snapshots.Start(start);
         _environment.Watcher?.OnStarted(core);
         Step(new RaftInput.Start());
+        _replicas.Start(start);
         ShutDownIfAsked();
         _link.Gate.Open(Self, _channels.Actors);
         _missing.Start();

@@ -82,7 +82,7 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
         _stateMachine = Start(FsmCallerActor.Props(link, environment), NodeSupervision.StateMachine);
         _journal = Start(LogActor.Props(link.Id, Me, environment, link.Settings), NodeSupervision.Journal);
         _snapshotActor = Start(SnapshotActor.Props(link, environment.Clock, storage), NodeSupervision.Snapshots);
-        _start = new NodeStart(this, environment, _stateMachine, _snapshotActor, storage);
+        _start = new NodeStart(this, environment, Self, _stateMachine, _snapshotActor, storage);
 
         _channels = new MemberChannels(this, this, environment.Transport);
         _traces = new EntryTraces(_channels);

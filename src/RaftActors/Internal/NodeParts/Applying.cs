@@ -17,11 +17,14 @@ internal sealed class Applying(int window, OpenProposals proposals)
     /// <summary>The size of all entries that were applied since the node started.</summary>
     public long AppliedBytes { get; private set; }
 
-    /// <summary>Why the state machine applies nothing any more; null while it works.</summary>
+    /// <summary>Why the state must not be served or saved; null while it may.</summary>
     public string? Failure { get; private set; }
 
     /// <summary>The health that goes with <see cref="Failure"/>.</summary>
     public StreamHealth FailureHealth { get; private set; }
+
+    /// <summary>Nothing is applied any more. A state that is only in doubt is still kept up to date, so that it can be compared.</summary>
+    public bool HasStopped { get; private set; }
 
     /// <summary>One of these entries has caused <see cref="Failure"/>.</summary>
     public ApplyRun? Suspects { get; private set; }
@@ -53,7 +56,7 @@ internal sealed class Applying(int window, OpenProposals proposals)
             LogIndex from = LogIndex.Max(batch.FirstIndex, commit.First);
             LogIndex to = LogIndex.Min(batch.LastIndex, commit.Last);
             ApplyRun run = new(batch, from, to, proposals.Commit(batch, to));
-            if (Failure is null)
+            if (!HasStopped)
             {
                 _waiting.Enqueue(run);
             }
@@ -110,9 +113,13 @@ internal sealed class Applying(int window, OpenProposals proposals)
         _waiting.Clear();
     }
 
+    /// <summary>The member has started with a state that was found diverged.</summary>
+    public void Doubt(string reason) => (Failure, FailureHealth) = (reason, StreamHealth.Diverged);
+
     /// <summary>Nothing is applied any more. Clients that wait for a result are told so.</summary>
     public void OnFailed(ApplyFailed failed)
     {
+        HasStopped = true;
         Failure = failed.Reason;
         FailureHealth = failed.Health;
         Suspects = failed.Suspects;

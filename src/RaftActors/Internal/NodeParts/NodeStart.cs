@@ -13,7 +13,7 @@ namespace RaftActors.Internal.NodeParts;
 /// core of both.
 /// </summary>
 internal sealed class NodeStart(
-    INode node, NodeEnvironment environment, IActorRef stateMachine, IActorRef snapshots, Lazy<SnapshotStorage> storage)
+    INode node, NodeEnvironment environment, IActorRef self, IActorRef stateMachine, IActorRef snapshots, Lazy<SnapshotStorage> storage)
 {
     private const long TailBytes = 16 << 20;
 
@@ -27,6 +27,7 @@ internal sealed class NodeStart(
     private bool _isJournalRead;
     private bool _isStateMachineReady;
     private bool _supportsSnapshots;
+    private bool _isVerdictRead;
     private LogIndex? _restoredTo;
     private string? _whyStateIsLost;
 
@@ -37,6 +38,15 @@ internal sealed class NodeStart(
 
     /// <summary>An older snapshot had to be loaded.</summary>
     public bool IsNewestUnusable { get; private set; }
+
+    /// <summary>
+    /// Whether a divergence is recorded. Without snapshots and a store for them it is not, because Akka's default store would create a
+    /// folder for nothing; a restart then replays the whole log, as a rebuild does.
+    /// </summary>
+    public bool StoresVerdicts { get; private set; }
+
+    /// <summary>This member was found diverged before it stopped.</summary>
+    public StoredVerdict? Verdict { get; private set; }
 
     public bool MayHaveUnfinishedSnapshots => _supportsSnapshots && _journal.Count > 0;
 
@@ -61,6 +71,15 @@ internal sealed class NodeStart(
             case StateMachineReady ready:
                 _isStateMachineReady = true;
                 _supportsSnapshots = ready.SupportsSnapshots;
+                StoresVerdicts = ready.IsComparable && (_supportsSnapshots || environment.SnapshotPlugin.Length > 0);
+                return MakeCoreWhenReady();
+            case VerdictLoaded loaded:
+                if (loaded.Failure is { } failure)
+                {
+                    ReplicaLogLines.VerdictNotRead(node.Log, node.Link.Id, node.Link.Self, failure.GetBaseException().Message);
+                }
+
+                (_isVerdictRead, Verdict) = (true, loaded.Verdict);
                 return MakeCoreWhenReady();
             case SnapshotFound found:
                 SnapshotBytes = found.Bytes;
@@ -97,6 +116,13 @@ internal sealed class NodeStart(
             return null;
         }
 
+        // Without comparisons, nothing but a rebuild could lift a verdict.
+        if (!_isVerdictRead && StoresVerdicts && _journal.Count > 0 && node.Link.Settings.StateCheckInterval > TimeSpan.Zero)
+        {
+            _ = LoadVerdictAsync().PipeTo(self, self, found => new VerdictLoaded(found, null), e => new VerdictLoaded(null, e));
+            return null;
+        }
+
         if (_restoredTo is null && _whyStateIsLost is null && _journal.Compaction is { } compaction)
         {
             Snapshot = compaction.Snapshot.Last.Index;
@@ -127,6 +153,9 @@ internal sealed class NodeStart(
 
         return null;
     }
+
+    // Async, so that a store that cannot be created fails the task.
+    private async Task<StoredVerdict?> LoadVerdictAsync() => await storage.Value.LoadVerdictAsync().ConfigureAwait(false);
 
     /// <summary>Term, vote and log are intact, so the member votes while it copies the state from another one.</summary>
     private bool TryRebuild(RaftCore core, string why)

@@ -6,6 +6,9 @@ namespace RaftActors.Internal.Replicas;
 /// <summary>A write to the snapshot store has ended.</summary>
 internal sealed record RebuildWritten(Exception? Failure) : IReplicaEvent;
 
+/// <summary>The snapshot store has saved or deleted this member's verdict, or failed to.</summary>
+internal sealed record VerdictWritten(Exception? Failure) : IReplicaEvent;
+
 /// <summary>From the node to itself: it leads, and its role or the membership has just changed.</summary>
 internal sealed record LeaderViewChanged : IReplicaEvent;
 
@@ -15,6 +18,8 @@ internal sealed record ReplicaTimer(string Name) : IReplicaEvent
     public static ReplicaTimer Versions { get; } = new(nameof(Versions));
 
     public static ReplicaTimer Comparison { get; } = new(nameof(Comparison));
+
+    public static ReplicaTimer Verdict { get; } = new(nameof(Verdict));
 
     public static ReplicaTimer Skips { get; } = new(nameof(Skips));
 

@@ -37,6 +37,7 @@ internal sealed class ReplicaOversight
     private readonly TimerFiring _firing;
     private StateRebuild? _rebuild;
     private NodeId _hashFor;
+    private string? _restartReason;
 
     public ReplicaOversight(
         INode node,
@@ -57,7 +58,7 @@ internal sealed class ReplicaOversight
         _skipped = new SkippedEntries(node, _rules);
         _skipRequests = new SkipRequests(node, _peers, _rules, applying, _machine);
         _comparison = new StateComparison(node, _peers, _machine, stateMachine);
-        _verdicts = new OwnVerdicts(node, applying, stateMachine);
+        _verdicts = new OwnVerdicts(node, applying, self, stateMachine, storage);
         _source = new RebuildSource(node, _peers, _rules, applying, snapshots, storage);
         _date = new ClusterDate(node, _peers, clock);
         _time = new LeaderTime(node, _date, _machine);
@@ -69,7 +70,11 @@ internal sealed class ReplicaOversight
     public CommandGate Gate { get; }
 
     /// <summary>Why the node has to restart with a new state machine; null when it need not.</summary>
-    public string? RestartReason { get; private set; }
+    public string? RestartReason =>
+        _verdicts.IsWriting ? null : _restartReason ?? (_verdicts.IsAcquitted ? "its state matches the majority's again" : null);
+
+    /// <summary>The core runs, and no request has been taken yet.</summary>
+    public void Start(NodeStart start) => _verdicts.Start(start);
 
     public StreamStatus Complete(StreamStatus status) => status with
     {
@@ -170,7 +175,8 @@ internal sealed class ReplicaOversight
         }
         else if (!_machine.SupportsSnapshots)
         {
-            RestartReason = "an operator has asked for a rebuild";
+            _verdicts.OnRebuilt();
+            _restartReason = "an operator has asked for a rebuild";
             request.Answer(new RepairAnswer(RepairOutcome.Done, "the state machine has no snapshots, so the member replays its whole log"));
         }
         else if (_node.Core.Leader.IsNone || _node.Core.Role == Role.Leader)
@@ -216,12 +222,20 @@ internal sealed class ReplicaOversight
             case RebuildWritten written:
                 _rebuild?.OnWritten(written);
                 break;
+            case VerdictWritten written:
+                _verdicts.OnWritten(written);
+                break;
         }
 
         if (_rebuild is { HasEnded: true } ended)
         {
             _rebuild = null;
-            RestartReason ??= ended.NeedsRestart ? "a rebuild has ended" : null;
+            if (ended.IsDone)
+            {
+                _verdicts.OnRebuilt();
+            }
+
+            _restartReason ??= ended.NeedsRestart ? "a rebuild has ended" : null;
         }
     }
 
@@ -234,6 +248,10 @@ internal sealed class ReplicaOversight
         else if (timer == ReplicaTimer.Comparison)
         {
             _comparison.OnTimer();
+        }
+        else if (timer == ReplicaTimer.Verdict)
+        {
+            _verdicts.OnTimer();
         }
         else if (timer == ReplicaTimer.Date)
         {
@@ -250,7 +268,7 @@ internal sealed class ReplicaOversight
         else
         {
             _skipRequests.OnTimer();
-            RestartReason ??= _skipped.NeedsReplay() ? "an operator has skipped an entry" : null;
+            _restartReason ??= _skipped.NeedsReplay() ? "an operator has skipped an entry" : null;
         }
     }
 

@@ -18,7 +18,7 @@ internal sealed class StateRebuild(
     PendingRebuild request, INode node, ReplicaPeers peers, Applying applying, SnapshotStorage storage, IActorRef self)
 {
     private readonly NodeId _source = node.Core.Leader;
-    private readonly bool _wasApplying = applying.Failure is null;
+    private readonly bool _wasApplying = !applying.HasStopped;
     private readonly RateLimitedLog _progress = new(TimeSpan.FromSeconds(5));
     private TimeSpan _heardAt = node.Now;
     private LogIndex? _after;
@@ -29,12 +29,13 @@ internal sealed class StateRebuild(
     private uint _checksum;
     private bool _isWriting;
     private bool _hasAllBlocks;
-    private bool _isDone;
 
     public bool HasEnded => request.IsAnswered && !_isWriting;
 
+    public bool IsDone { get; private set; }
+
     /// <summary>A rebuild that fails must not leave a member stopped that worked before.</summary>
-    public bool NeedsRestart => _isDone || _wasApplying;
+    public bool NeedsRestart => IsDone || _wasApplying;
 
     public void Start(IActorRef stateMachine)
     {
@@ -46,7 +47,7 @@ internal sealed class StateRebuild(
     public void Continue()
     {
         ReplicaTimer.Rebuild.Start(node, node.Link.Settings.HeartbeatInterval);
-        if (request.IsAnswered || _isWriting || _hasAllBlocks || applying.Failure is null)
+        if (request.IsAnswered || _isWriting || _hasAllBlocks || !applying.HasStopped)
         {
             return;
         }
@@ -118,7 +119,7 @@ internal sealed class StateRebuild(
     {
         if (snapshot > _after)
         {
-            _isDone = true;
+            IsDone = true;
             request.Answer(new RepairAnswer(RepairOutcome.Done, $"the member restarts from the leader's state at index {snapshot}"));
         }
     }

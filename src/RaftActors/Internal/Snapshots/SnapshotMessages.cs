@@ -70,3 +70,6 @@ internal sealed record SnapshotDue : ISnapshotReport
 {
     public static SnapshotDue Instance { get; } = new();
 }
+
+/// <summary>To a starting node itself: what the snapshot store says about an earlier divergence, or why it says nothing.</summary>
+internal sealed record VerdictLoaded(StoredVerdict? Verdict, Exception? Failure) : ISnapshotReport;

@@ -31,6 +31,10 @@ internal sealed class SnapshotStorage(
 
     private const int BlockBits = 20;
     private const int HeaderNumber = (1 << BlockBits) - 1;
+    private const long VerdictNumber = 1;
+
+    // An id of its own, because old snapshots are deleted by range.
+    private string VerdictId => $"{persistenceId}-verdict";
 
     /// <summary>The snapshots of a member. The store is looked up when it is needed: a stream without snapshots needs none.</summary>
     public static Lazy<SnapshotStorage> Of(StreamContext member, NodeEnvironment environment, ActorSystem system) => new(() =>
@@ -113,8 +117,35 @@ internal sealed class SnapshotStorage(
     public Task DeleteBelowAsync(LogIndex index) =>
         DeleteAsync(new DeleteSnapshots(persistenceId, new SnapshotSelectionCriteria(NumberOf(index, 0) - 1, DateTime.MaxValue, 0, null)), "old snapshots");
 
-    /// <summary>Deletes every snapshot.</summary>
-    public Task DeleteAllAsync() => DeleteAsync(new DeleteSnapshots(persistenceId, new SnapshotSelectionCriteria(long.MaxValue, DateTime.MaxValue, 0, null)), "the snapshots");
+    /// <summary>Deletes every snapshot, and the verdict about them.</summary>
+    public async Task DeleteAllAsync()
+    {
+        SnapshotSelectionCriteria all = new(long.MaxValue, DateTime.MaxValue, 0, null);
+        await DeleteAsync(new DeleteSnapshots(persistenceId, all), "the snapshots").ConfigureAwait(false);
+        await StoreVerdictAsync(null).ConfigureAwait(false);
+    }
+
+    /// <summary>Null if none is stored.</summary>
+    /// <exception cref="SnapshotUnusableException">It cannot be read.</exception>
+    public async Task<StoredVerdict?> LoadVerdictAsync() =>
+        await AskAsync(new LoadSnapshot(VerdictId, new(VerdictNumber), VerdictNumber)).ConfigureAwait(false) switch
+        {
+            LoadSnapshotResult { Snapshot: null } => null,
+            LoadSnapshotResult { Snapshot.Snapshot: StoredSnapshotBlock block } => StoredVerdict.Decode(block.Data.Span),
+            LoadSnapshotFailed failed => throw new SnapshotUnusableException(failed.Cause.Message, failed.Cause),
+            _ => throw new SnapshotUnusableException("the verdict is damaged"),
+        };
+
+    /// <summary>Replaces the stored verdict; null only deletes it.</summary>
+    public async Task StoreVerdictAsync(StoredVerdict? verdict)
+    {
+        SnapshotMetadata place = new(VerdictId, VerdictNumber, DateTime.MinValue);
+        await DeleteAsync(new DeleteSnapshot(place), "the verdict").ConfigureAwait(false);
+        if (verdict?.Encode() is { } bytes)
+        {
+            await SaveAsync(VerdictNumber, new StoredSnapshotBlock(bytes, Crc32C.Compute(bytes)), VerdictId).ConfigureAwait(false);
+        }
+    }
 
     /// <summary>Deletes one snapshot of so many blocks, finished or not.</summary>
     public async Task DeleteAsync(LogIndex snapshot, int blocks)
@@ -152,9 +183,10 @@ internal sealed class SnapshotStorage(
         }
     }
 
-    private async Task SaveAsync(long number, object data)
+    private async Task SaveAsync(long number, object data, string? id = null)
     {
-        if (await AskAsync(new SaveSnapshot(new SnapshotMetadata(persistenceId, number, DateTime.UtcNow), data)).ConfigureAwait(false) is SaveSnapshotFailure failure)
+        SnapshotMetadata place = new(id ?? persistenceId, number, DateTime.UtcNow);
+        if (await AskAsync(new SaveSnapshot(place, data)).ConfigureAwait(false) is SaveSnapshotFailure failure)
         {
             throw new SnapshotUnusableException($"the snapshot store failed to write: {failure.Cause.Message}", failure.Cause);
         }
