@@ -70,7 +70,7 @@ internal sealed partial class StreamLog : IReplicatedLog
             : new ReadOutcome(true, false, "");
     }
 
-    /// <summary>A stream's status has the hash only after a comparison. This state keeps its hash up to date, so it is always added.</summary>
+    /// <summary>A stream's status has the hash only after a comparison. This state's hash costs nothing, so it is always added.</summary>
     public async Task<string> GetStatusAsync(CancellationToken cancellation)
     {
         ReadAnswer hashed = await Stream.QueryAsync(default, ReadConsistency.Stale, cancellation).ConfigureAwait(false);

@@ -48,6 +48,8 @@ internal sealed class NodeStart(
     /// <summary>This member was found diverged before it stopped.</summary>
     public StoredVerdict? Verdict { get; private set; }
 
+    public bool IsVerdictUnreadable { get; private set; }
+
     public bool MayHaveUnfinishedSnapshots => _supportsSnapshots && _journal.Count > 0;
 
     /// <summary>Takes what the actors below report while the node starts.</summary>
@@ -79,7 +81,7 @@ internal sealed class NodeStart(
                     ReplicaLogLines.VerdictNotRead(node.Log, node.Link.Id, node.Link.Self, failure.GetBaseException().Message);
                 }
 
-                (_isVerdictRead, Verdict) = (true, loaded.Verdict);
+                (_isVerdictRead, Verdict, IsVerdictUnreadable) = (true, loaded.Verdict, loaded.Failure is not null);
                 return MakeCoreWhenReady();
             case SnapshotFound found:
                 SnapshotBytes = found.Bytes;

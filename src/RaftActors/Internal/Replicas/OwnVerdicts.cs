@@ -38,12 +38,15 @@ internal sealed class OwnVerdicts(INode node, Applying applying, IActorRef self,
     public void Start(NodeStart start)
     {
         _isStoring = start.StoresVerdicts;
+
+        // A record that does not count is deleted when a comparison agrees.
+        _stored = start.IsVerdictUnreadable ? new StoredVerdict(0, LogIndex.Zero, string.Empty) : start.Verdict;
         if (start.Verdict is not { } verdict || verdict.Incarnation != node.Core.Incarnation)
         {
             return;
         }
 
-        _verdict = _stored = verdict;
+        _verdict = verdict;
         string why = $"this member's state differed from the majority's at index {verdict.Index}, before it restarted, and has not "
             + $"matched since. Unless the next comparison agrees, replace it with 'raftactors rebuild' ({verdict.Hashes})";
         applying.Doubt(why);

@@ -33,8 +33,8 @@ internal sealed class SnapshotStorage(
     private const int HeaderNumber = (1 << BlockBits) - 1;
     private const long VerdictNumber = 1;
 
-    // An id of its own, because old snapshots are deleted by range.
-    private string VerdictId => $"{persistenceId}-verdict";
+    // An id of its own, because old snapshots are deleted by range. Akka's local store finds files by the beginning of the id.
+    private string VerdictId => $"verdict-of-{persistenceId}";
 
     /// <summary>The snapshots of a member. The store is looked up when it is needed: a stream without snapshots needs none.</summary>
     public static Lazy<SnapshotStorage> Of(StreamContext member, NodeEnvironment environment, ActorSystem system) => new(() =>

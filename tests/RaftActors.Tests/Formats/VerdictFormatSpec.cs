@@ -1,0 +1,53 @@
+using Akka.Actor;
+using Akka.Configuration;
+using RaftActors.Internal.Snapshots;
+using RaftActors.Tests.Shared;
+
+namespace RaftActors.Tests.Formats;
+
+/// <summary>Frozen bytes of the record that a member has diverged.</summary>
+public sealed class VerdictFormatSpec
+{
+    private static readonly byte[] Frozen = Convert.FromHexString("01000000" + "0700000000000000" + "0900000000000000" + "02000000C3BC");
+
+    [Fact]
+    public void Verdict_must_stay_as_frozen_and_ignore_later_fields()
+    {
+        StoredVerdict verdict = new(7, new LogIndex(9), "ü");
+
+        Assert.Equal(Frozen, verdict.Encode());
+        Assert.Equal(verdict, StoredVerdict.Decode([.. Frozen, 1, 2]));
+    }
+
+    // Earlier releases ask only for snapshots, so they must not find it.
+    [Fact]
+    public async Task Verdict_must_be_kept_apart_from_the_snapshots_and_deleted_with_the_member()
+    {
+        using TemporaryFolder folder = new();
+        Config config = $"akka.loglevel = OFF, akka.persistence.snapshot-store.local.dir = \"{folder.Path}\"";
+        ActorSystem system = ActorSystem.Create("verdict", config);
+        try
+        {
+            RaftStreams.Get(system);
+            IActorRef store = Akka.Persistence.Persistence.Instance.Apply(system).SnapshotStoreFor(string.Empty);
+            SnapshotStorage storage = new(store, "raft-stream-0-node-1-snapshots", TimeSpan.FromSeconds(30));
+            StoredVerdict verdict = StoredVerdict.Decode(Frozen);
+            await storage.StoreVerdictAsync(verdict with { Incarnation = 1 });
+            await storage.StoreVerdictAsync(verdict);
+            await storage.DeleteBelowAsync(SnapshotStorage.Highest);
+
+            Assert.Equal(verdict, await storage.LoadVerdictAsync());
+            await storage.DeleteAllAsync();
+            Assert.Null(await storage.LoadVerdictAsync());
+        }
+        finally
+        {
+            await system.Terminate();
+        }
+    }
+
+    [Fact]
+    public void Truncated_verdict_and_unknown_version_must_be_refused() => Assert.All(
+        Enumerable.Range(0, Frozen.Length).Select(cut => Frozen[..cut]).Append([2, .. Frozen[1..]]),
+        bytes => Assert.Throws<SnapshotUnusableException>(() => StoredVerdict.Decode(bytes)));
+}
