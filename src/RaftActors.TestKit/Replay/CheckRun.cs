@@ -67,7 +67,8 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
         Replica<TCommand, TResult> first = Start();
         int version = first.Machine.StateMachineVersion;
         first.Raise(0, version);
-        Replica<TCommand, TResult> second = Start(version), restarted = Start(version), lagging = Start(version);
+        Replica<TCommand, TResult> second = Start(version), follower = Start(version);
+        Replica<TCommand, TResult> restarted = Start(version), lagging = Start(version);
         List<StoredSample.Step> steps = [];
         foreach ((int step, TCommand command) in commands.Index())
         {
@@ -85,6 +86,8 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
             steps.Add(new(ObjectCodec.Describe(entry), entry, result));
             Compare("The result", result, second.Apply(entry, step, version), NotDeterministic);
             await CompareAsync(first, second, NotDeterministic).ConfigureAwait(false);
+            follower.Apply(entry, step, version, hasCaller: false);
+            await CompareAsync(first, follower, NotDeterministic).ConfigureAwait(false);
             if (ObjectCodec.IsRejection(result) && before != (first.Digest, first.Machine.StateHash()))
             {
                 throw Mistake("The command was rejected, but it changed the state. Validate before you change anything.");

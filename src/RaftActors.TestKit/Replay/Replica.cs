@@ -20,17 +20,13 @@ internal sealed class Replica<TCommand, TResult>(IStateMachine<TCommand, TResult
         }
     }
 
-    public byte[] Apply(byte[] command, int step, int version) => Reply(() =>
+    /// <summary>Without a caller, the reply may be empty.</summary>
+    public byte[] Apply(byte[] command, int step, int version, bool hasCaller = true) => Reply(() =>
     {
-        TCommand decoded = (TCommand)codec.DecodeCommand(command);
-        EntryId id = new(new Term(1), new LogIndex(step + 1));
-
         // Stored samples depend on these times. Timers are checked when they are scheduled, but never fire.
         long time = new DateTimeOffset(2000, 1, 1, 0, 0, 0, TimeSpan.Zero).AddSeconds(step).UtcTicks;
-        TResult result = Handlers.IsTimed(machine.GetType())
-            ? new ApplyContext(new StreamTables(), codec).Apply(machine, decoded, id, version, time, areTimersFull: false)
-            : machine.Apply(decoded, id, version);
-        return codec.EncodeResult(result, [ValueFormat.Kind]);
+        return new ApplyContext(new StreamTables(), codec, Handlers.IsTimed(machine.GetType()))
+            .Apply(machine, command, new EntryId(new Term(1), new LogIndex(step + 1)), version, hasCaller, time);
     });
 
     public byte[] Answer(byte[] query) => Reply(() => codec.EncodeAnswer(machine.Query(codec.DecodeQuery(query)), [ValueFormat.Kind]));

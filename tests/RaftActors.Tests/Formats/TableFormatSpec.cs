@@ -58,6 +58,37 @@ public sealed class TableFormatSpec
         Assert.Equal(frozen, $"{tables.Keys.Find("k")!.Command:X16}");
     }
 
+    [Theory]
+    [InlineData("""A/B {"C":[{"$type":"A/D.E","$value":{"C":1.5}},{"$type":"Int32","$value":2}]}""",
+        "A/B C A/D.E ", "27C31006C6932C23")]
+    [InlineData("""A/B[Int32] {"C":{"#equality":{"$type":"StringComparer","$value":"Ordinal"},"#set":[["a",null]]}}""",
+        "A/B[Int32] C ", "D12F8B6C27EC5244")]
+    [InlineData("""A/B {"$id":1,"$value":{"C":{"$ref":1},"D":{"$static":"E","$value":{"F":{"#actor":"a"}}}}}""",
+        "A/B C D F ", "EA9B994C3D0997EE")]
+    public void Digest_and_outline_of_a_nested_command_must_stay_as_frozen(string command, string outline, string digest)
+    {
+        byte[] bytes = Values.Codecs.Stored(command);
+
+        Assert.Equal((outline, digest), (KeyedCommand.OutlineOf(bytes, new()), $"{KeyedCommand.DigestOf(bytes):X16}"));
+    }
+
+    [Fact]
+    public void Outlines_in_a_snapshot_must_stay_as_frozen()
+    {
+        StreamTables written = new(), read = new();
+        written.Advance(7);
+        written.Keys.Add(new(7, 2, "a", [], "A/B "));
+        written.Keys.Add(new(7, 2, "b", []));
+        written.Keys.Add(new(7, 2, "c", [], "A/B "));
+        List<SnapshotSection> sections = written.Save();
+        read.Load(sections, new LogIndex(1));
+
+        Assert.Equal((6, One + "04412F4220" + "010001"), (sections[^1].Kind, Convert.ToHexString(sections[^1].Bytes.Span)));
+        Assert.Equal(Write(written), Write(read));
+        Assert.All(Enumerable.Range(1, sections[^1].Bytes.Length - 1), cut => Assert.Throws<SnapshotUnusableException>(
+            () => read.Load([sections[0], sections[^1] with { Bytes = sections[^1].Bytes[..cut] }], new LogIndex(1))));
+    }
+
     [Fact]
     public async Task Tables_in_a_snapshot_must_stay_as_frozen()
     {

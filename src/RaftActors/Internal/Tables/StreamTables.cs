@@ -11,7 +11,8 @@ namespace RaftActors.Internal.Tables;
 /// </summary>
 /// <remarks>
 /// Snapshot sections: 3 the time 8, the <see cref="TimerTable"/> and the <see cref="IdempotencyTable"/>; 4 the readers: count 4, then
-/// name and position 8 of each; 5 the <see cref="IneffectiveEntries"/>. The first two are left out while unused.
+/// name and position 8 of each; 5 the <see cref="IneffectiveEntries"/>; 6 the outlines of the keys' commands. All but 5 are left out
+/// while unused.
 /// </remarks>
 internal sealed class StreamTables
 {
@@ -20,6 +21,7 @@ internal sealed class StreamTables
     private const byte TimeSection = 3;
     private const byte ReadersSection = 4;
     private const byte IneffectiveSection = 5;
+    private const byte OutlinesSection = 6;
 
     private static readonly ImmutableSortedDictionary<string, long> NoReaders =
         ImmutableSortedDictionary.Create<string, long>(StringComparer.Ordinal);
@@ -85,6 +87,11 @@ internal sealed class StreamTables
         }
 
         Add(IneffectiveSection, Ineffective.Write);
+        if (Keys.HasOutlines)
+        {
+            Add(OutlinesSection, Keys.WriteOutlines);
+        }
+
         return sections;
 
         void Add(byte kind, Action<BinaryWriter> write)
@@ -100,11 +107,12 @@ internal sealed class StreamTables
     public void Load(List<SnapshotSection> sections, LogIndex snapshot)
     {
         using BinaryReader? time = Open(TimeSection), readers = Open(ReadersSection), ineffective = Open(IneffectiveSection);
+        using BinaryReader? outlines = Open(OutlinesSection);
         try
         {
             (Time, Timers, Keys) = time is null
                 ? (0, new TimerTable(), new IdempotencyTable())
-                : (time.ReadInt64(), TimerTable.Read(time), IdempotencyTable.Read(time));
+                : (time.ReadInt64(), TimerTable.Read(time), IdempotencyTable.Read(time, outlines));
             _readers = readers is null ? NoReaders : ReadReaders(readers);
             Ineffective.Load(ineffective, snapshot);
             _hasChanged = Time != 0;

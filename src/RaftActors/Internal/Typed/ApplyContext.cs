@@ -3,8 +3,8 @@ using RaftActors.Internal.Versions;
 
 namespace RaftActors.Internal.Typed;
 
-/// <summary>Calls a state machine that uses time, and changes the timers if it accepts the command.</summary>
-internal sealed class ApplyContext(StreamTables tables, MachineCodec codec) : IApplyContext
+/// <summary>Applies one command at a time to a typed state machine, and changes the timers if it accepts the command.</summary>
+internal sealed class ApplyContext(StreamTables tables, MachineCodec codec, bool isTimed) : IApplyContext
 {
     /// <summary>A constant, because all members must decide alike. The entry fits into a message to a peer under any settings.</summary>
     private const int MaxCommandBytes = 32 * 1024;
@@ -27,18 +27,36 @@ internal sealed class ApplyContext(StreamTables tables, MachineCodec codec) : IA
             $"Entry {Id.Index} has no time, because it was written by a version of the application that used none. "
             + "Raise StateMachineVersion, and keep the old logic for entries whose context has a lower Version.");
 
-    public TResult Apply<TCommand, TResult>(
-        IStateMachine<TCommand, TResult> machine, TCommand command, EntryId id, int version, long? time, bool areTimersFull)
+    /// <summary>Returns the reply, as <see cref="MachineCodec.Complete"/> does. An iterator can use the context while it runs.</summary>
+    public byte[] Apply<TCommand, TResult>(
+        IStateMachine<TCommand, TResult> machine,
+        ReadOnlyMemory<byte> encoded,
+        EntryId id,
+        int version,
+        bool isWanted,
+        long? time = null,
+        bool areTimersFull = false)
         where TCommand : notnull
     {
+        TCommand command = (TCommand)codec.DecodeCommand(encoded);
         (Id, Version, _time, _areTimersFull, _isApplying) = (id, version, time, areTimersFull, true);
         try
         {
-            TResult result = machine is ITimedStateMachine<TCommand, TResult> timed ? timed.Apply(command, this)
+            TResult result = !isTimed ? machine.Apply(command, id, version)
+                : machine is ITimedStateMachine<TCommand, TResult> timed ? timed.Apply(command, this)
                 : Handlers.TryApplyTimed(machine, command, this, out object? handled) ? (TResult)handled!
                 : machine.Apply(command, id, version);
-            ChangeTimers();
-            return result;
+            byte[] reply = codec.Complete(result, encoded.Span, isWanted);
+            if (_changes.Count > 0 && !ObjectCodec.IsRejection(reply))
+            {
+                ChangeTimers();
+            }
+
+            return reply;
+        }
+        catch (CommandRejectedException e)
+        {
+            return ObjectCodec.EncodeRejection(e.Message);
         }
         finally
         {

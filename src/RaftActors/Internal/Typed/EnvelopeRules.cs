@@ -1,5 +1,4 @@
 using RaftActors.Internal.Tables;
-using RaftActors.Internal.Values;
 using RaftActors.Internal.Versions;
 
 namespace RaftActors.Internal.Typed;
@@ -8,7 +7,10 @@ namespace RaftActors.Internal.Typed;
 internal static class EnvelopeRules
 {
     /// <summary>Null if the command is to be applied; otherwise the reply that takes its place.</summary>
-    public static byte[]? Admit(StreamTables tables, in CommandEnvelope envelope)
+    /// <param name="tables">The stream's tables.</param>
+    /// <param name="envelope">The entry.</param>
+    /// <param name="codec">Null if nobody wants the reply. It never decides whether the command is applied.</param>
+    public static byte[]? Admit(StreamTables tables, in CommandEnvelope envelope, MachineCodec? codec)
     {
         if (envelope.Time is { } stamp)
         {
@@ -21,7 +23,7 @@ internal static class EnvelopeRules
             EnvelopeKind.Reader => MoveReader(tables, envelope.Key, envelope.Number),
             _ when envelope.Time is null => throw new InvalidDataException("A timer or idempotency key lacks the leader's time."),
             EnvelopeKind.Timer => tables.Timers.TryFire(envelope.Key, envelope.Number, tables.Time) ? null : [],
-            _ => AdmitKey(tables, envelope),
+            _ => AdmitKey(tables, envelope, codec),
         };
     }
 
@@ -30,19 +32,19 @@ internal static class EnvelopeRules
     {
         if (envelope.Kind == EnvelopeKind.Idempotent)
         {
-            tables.Keys.Add(new(tables.Time, DigestOf(envelope.Command), envelope.Key, reply));
+            ReadOnlySpan<byte> command = CommandVersion.Unwrap(envelope.Command).Span;
+            string? outline = KeyedCommand.OutlineOf(command, tables.Keys);
+            tables.Keys.Add(new(tables.Time, KeyedCommand.DigestOf(command), envelope.Key, reply, outline));
         }
     }
 
-    private static byte[]? AdmitKey(StreamTables tables, in CommandEnvelope envelope)
+    private static byte[]? AdmitKey(StreamTables tables, in CommandEnvelope envelope, MachineCodec? codec)
     {
         tables.Keys.ExpireUpTo(tables.Time - envelope.Number);
         if (tables.Keys.Find(envelope.Key) is { } first)
         {
-            return first.Command == DigestOf(envelope.Command)
-                ? first.Reply
-                : ObjectCodec.EncodeRefusal(
-                    RefusalCode.IdempotencyKeyReused, $"the idempotency key '{envelope.Key}' was already used with another command");
+            // Neither a repetition nor another command is applied, so only the answer depends on the types of this build.
+            return codec is null ? [] : KeyedCommand.Answer(first, CommandVersion.Unwrap(envelope.Command), tables.Keys, codec);
         }
 
         return (envelope.Flags & CommandEnvelope.KeysFull) == 0
@@ -64,20 +66,5 @@ internal static class EnvelopeRules
 
         tables.Readers = position < 0 ? tables.Readers.Remove(name) : tables.Readers.SetItem(name, position);
         return ObjectCodec.EncodeNull();
-    }
-
-    // Two nodes may encode equal commands differently, for example the items of a dictionary in another order.
-    private static ulong DigestOf(ReadOnlyMemory<byte> command)
-    {
-        ReadOnlySpan<byte> bytes = CommandVersion.Unwrap(command).Span;
-        try
-        {
-            return bytes is [ValueFormat.Kind, ..] ? ValueDigest.Of(bytes, Likeness.Content) : ValueDigest.OfBytes(bytes);
-        }
-        catch (Exception e) when (e is System.Text.Json.JsonException or ArgumentException or InvalidOperationException or FormatException)
-        {
-            // An operator must be able to skip an entry that nobody can decode.
-            return ValueDigest.OfBytes(bytes);
-        }
     }
 }

@@ -1,4 +1,5 @@
 using System.Text;
+using Akka.Actor;
 using RaftActors.Internal.Values;
 using RaftActors.Internal.Versions;
 
@@ -11,6 +12,7 @@ internal sealed class MachineCodec
     private readonly Shape _result;
     private readonly Shape _state;
     private readonly Type? _withUnlistedCommands;
+    private readonly bool _areResultsPlain;
 
     /// <exception cref="RaftSerializationException">One of the state machine's types cannot be stored.</exception>
     public MachineCodec(ObjectCodec codec, Type machine, Type command, Type result)
@@ -26,9 +28,12 @@ internal sealed class MachineCodec
         Command = Shape.Of(command);
         _result = Shape.Of(result);
         _state = Shape.Of(state);
+        _areResultsPlain = PlainData.ByProperties.CoversAll(result);
     }
 
     public Shape Command { get; }
+
+    public ExtendedActorSystem System => _codec.System;
 
     /// <summary>Changes when a type or member of the commands or the state is added, removed or renamed, but not when it moves.</summary>
     public ulong Contracts => Fingerprint(Command.Type) + Fingerprint(_state.Type);
@@ -65,6 +70,13 @@ internal sealed class MachineCodec
 
     public byte[] EncodeResult(object? result, ReadOnlySpan<byte> command) =>
         _codec.EncodeReply(result, _result, command, "The command was applied, but its result cannot be returned.");
+
+    /// <summary>
+    /// The last step of applying a command. Encoding can run the application's code, such as a lazy sequence, and that code can change the
+    /// state. So a result that nobody wants is left out only if it is plain data, and is otherwise encoded as on every other member.
+    /// </summary>
+    public byte[] Complete<TResult>(TResult result, ReadOnlySpan<byte> command, bool isWanted) =>
+        !isWanted && (_areResultsPlain || _codec.IsPlainReply(result, command)) ? [] : EncodeResult(result, command);
 
     public byte[] EncodeAnswer(object? answer, ReadOnlySpan<byte> query) =>
         _codec.EncodeReply(answer, Shape.Any, query, "The answer to the query cannot be returned.");

@@ -90,15 +90,20 @@ internal sealed class ObjectCodec(ExtendedActorSystem system)
     {
         try
         {
-            return reply is not null && request is [AkkaFormat.LegacyKind or Null, ..]
-                ? EncodeLegacyReply(reply, declared)
-                : Encode(reply, declared, ValueUse.Reply);
+            return reply is not null && IsLegacy(request) ? EncodeLegacyReply(reply, declared) : Encode(reply, declared, ValueUse.Reply);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            return [Failure, .. Encoding.UTF8.GetBytes($"{ifItFails} {e.Message}")];
+            // The body of a handler that is an iterator runs only now.
+            return RejectionIn(e) is { } rejection
+                ? EncodeRejection(rejection.Message)
+                : [Failure, .. Encoding.UTF8.GetBytes($"{ifItFails} {e.Message}")];
         }
     }
+
+    /// <summary>True if <see cref="EncodeReply"/> would certainly run none of the application's code.</summary>
+    public bool IsPlainReply(object? reply, ReadOnlySpan<byte> request) => reply is null
+        || (IsLegacy(request) || _akka.IsBound(reply.GetType()) ? PlainData.ByProperties : PlainData.ByFields).Covers(reply);
 
     /// <summary>A snapshot. It counts only when <paramref name="readBack"/>, if there is one, has not thrown.</summary>
     /// <exception cref="RaftSerializationException">It cannot be encoded, or does not read back equal.</exception>
@@ -168,6 +173,11 @@ internal sealed class ObjectCodec(ExtendedActorSystem system)
 
     public bool IsBound(Type type) => _akka.IsBound(type);
 
+    private static bool IsLegacy(ReadOnlySpan<byte> request) => request is [AkkaFormat.LegacyKind or Null, ..];
+
+    private static CommandRejectedException? RejectionIn(Exception? failure) =>
+        failure is null ? null : failure as CommandRejectedException ?? RejectionIn(failure.InnerException);
+
     private static string Printable(ReadOnlySpan<byte> bytes) =>
         Utf8.IsValid(bytes) && ValueFormat.Excerpt(bytes, MaxDescribedBytes) is var text && !text.Any(char.IsControl)
             ? text
@@ -189,7 +199,14 @@ internal sealed class ObjectCodec(ExtendedActorSystem system)
     // The request may be from an old client, or from a new one during an upgrade.
     private byte[] EncodeLegacyReply(object reply, Shape declared)
     {
-        if (reply is int or long or bool || _akka.IsBound(reply.GetType()) || Comparable(reply) is null)
+        if (reply is int or long or bool || _akka.IsBound(reply.GetType()))
+        {
+            return _akka.Encode(reply, AkkaFormat.LegacyKind);
+        }
+
+        // What follows encodes the reply several times, and a lazy sequence must run once.
+        reply = PlainData.ByFields.Covers(reply) ? reply : Evaluated(reply, declared);
+        if (Comparable(reply) is null)
         {
             return _akka.Encode(reply, AkkaFormat.LegacyKind);
         }
@@ -201,6 +218,20 @@ internal sealed class ObjectCodec(ExtendedActorSystem system)
 
         byte[] exact = Encode(reply, declared, ValueUse.Reply);
         return legacy is null ? exact : _akka.Attach(legacy, exact);
+    }
+
+    /// <summary>A copy whose lazy sequences are lists, or the reply itself if only the old format can carry it.</summary>
+    private object Evaluated(object reply, Shape declared)
+    {
+        try
+        {
+            return Decode(Encode(reply, declared, ValueUse.Reply), declared, ValueUse.Reply)!;
+        }
+        catch (Exception e) when (e is RaftSerializationException or InvalidDataException or NewerVersionNeededException
+            && RejectionIn(e) is null)
+        {
+            return reply;
+        }
     }
 
     private string? WhatLegacyChanges(object value, Likeness by, out byte[]? legacy)

@@ -16,7 +16,6 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
     private readonly IObjectSnapshots? _snapshots = machine as IObjectSnapshots;
     private readonly IStreamedSnapshots? _streamed = machine as IStreamedSnapshots;
     private readonly bool _hasHash = StateDigest.ImplementsStateHash(machine.GetType(), typeof(IStateMachine<TCommand, TResult>));
-    private ApplyContext? _context;
 
     public bool IsTimed { get; } = Handlers.IsTimed(machine.GetType());
 
@@ -31,6 +30,8 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
     public bool WritesCurrentFormat { get; set; }
 
     public bool SupportsSnapshots => _streamed is not null || _snapshots is not null;
+
+    private ApplyContext Context => field ??= new(Tables, _codec, IsTimed);
 
     public void Apply(CommittedEntries entries)
     {
@@ -59,7 +60,7 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
     public void Skip(in CommittedEntry entry, byte[] reply)
     {
         Tables.Ineffective.Add(entry.Index);
-        if (CommandEnvelope.TryRead(entry.Data) is { Time: not null } envelope && EnvelopeRules.Admit(Tables, envelope) is null)
+        if (CommandEnvelope.TryRead(entry.Data) is { Time: not null } envelope && EnvelopeRules.Admit(Tables, envelope, null) is null)
         {
             EnvelopeRules.Remember(Tables, envelope, reply);
         }
@@ -152,58 +153,39 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
 
     private void Apply(in CommittedEntry entry, int version)
     {
-        if (IsTimed || CommandEnvelope.IsPresent(entry.Data.Span))
+        if (!CommandEnvelope.IsPresent(entry.Data.Span))
         {
-            Apply(entry, CommandEnvelope.Read(entry.Data), version);
+            Reply(entry, Context.Apply(machine, CommandVersion.Unwrap(entry.Data), new(entry.Term, entry.Index), version, entry.HasWaiter));
             return;
         }
 
-        ReadOnlyMemory<byte> data = CommandVersion.Unwrap(entry.Data);
-        TCommand command = (TCommand)_codec.DecodeCommand(data);
-        try
-        {
-            TResult result = machine.Apply(command, new EntryId(entry.Term, entry.Index), version);
-            if (entry.HasWaiter)
-            {
-                entry.Reply(_codec.EncodeResult(result, data.Span));
-            }
-        }
-        catch (CommandRejectedException e)
-        {
-            Tables.Ineffective.Add(entry.Index);
-            entry.Reply(ObjectCodec.EncodeRejection(e.Message));
-        }
-    }
-
-    private void Apply(in CommittedEntry entry, in CommandEnvelope envelope, int version)
-    {
-        if (EnvelopeRules.Admit(Tables, envelope) is { } instead)
+        CommandEnvelope envelope = CommandEnvelope.Read(entry.Data);
+        if (EnvelopeRules.Admit(Tables, envelope, entry.HasWaiter ? _codec : null) is { } instead)
         {
             Tables.Ineffective.Add(entry.Index);
             entry.Reply(instead);
             return;
         }
 
-        ReadOnlyMemory<byte> data = CommandVersion.Unwrap(envelope.Command);
-        TCommand command = (TCommand)_codec.DecodeCommand(data);
-        EntryId id = new(entry.Term, entry.Index);
-        byte[] reply;
-        try
-        {
-            long? time = envelope.Time is null ? null : Tables.Time;
-            bool areTimersFull = (envelope.Flags & CommandEnvelope.TimersFull) != 0;
-            TResult result = IsTimed
-                ? (_context ??= new(Tables, _codec)).Apply(machine, command, id, version, time, areTimersFull)
-                : machine.Apply(command, id, version);
-            reply = entry.HasWaiter || envelope.Kind == EnvelopeKind.Idempotent ? _codec.EncodeResult(result, data.Span) : [];
-        }
-        catch (CommandRejectedException e)
+        byte[] reply = Context.Apply(
+            machine,
+            CommandVersion.Unwrap(envelope.Command),
+            new(entry.Term, entry.Index),
+            version,
+            isWanted: entry.HasWaiter || envelope.Kind == EnvelopeKind.Idempotent,
+            time: envelope.Time is null ? null : Tables.Time,
+            areTimersFull: (envelope.Flags & CommandEnvelope.TimersFull) != 0);
+        EnvelopeRules.Remember(Tables, envelope, reply);
+        Reply(entry, reply);
+    }
+
+    private void Reply(in CommittedEntry entry, byte[] reply)
+    {
+        if (ObjectCodec.IsRejection(reply))
         {
             Tables.Ineffective.Add(entry.Index);
-            reply = ObjectCodec.EncodeRejection(e.Message);
         }
 
-        EnvelopeRules.Remember(Tables, envelope, reply);
         entry.Reply(reply);
     }
 }
