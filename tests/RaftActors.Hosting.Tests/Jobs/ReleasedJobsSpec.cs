@@ -1,0 +1,77 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
+using Akka.Hosting;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using RaftActors.Tests.Shared;
+
+namespace RaftActors.Hosting.Tests.Jobs;
+
+/// <summary>A catalog with timers and idempotency keys that release 0.3.0 has written.</summary>
+[Trait("Tier", "Full")]
+public sealed class ReleasedJobsSpec : IAsyncLifetime
+{
+    private static readonly JsonSerializerOptions Web = new(JsonSerializerDefaults.Web) { Converters = { new JsonStringEnumConverter() } };
+
+    private readonly ReleasedFolders _released = new("bfc5b92-jobs.tar.gz");
+    private readonly List<IHost> _hosts = [];
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        await Task.WhenAll(_hosts.Select(host => host.StopAsync()));
+        _hosts.ForEach(host => host.Dispose());
+        _released.Dispose();
+    }
+
+    [Fact]
+    public async Task Data_must_open_whole_and_its_keys_be_answered_after_the_commands_have_changed()
+    {
+        RaftCatalog<IQueueCommand> queues = await StartAsync();
+        JsonNode expected = JsonNode.Parse(await File.ReadAllTextAsync(Path.Combine(_released.Path, "expected.json")))!;
+
+        // The timer of job 4 is overdue.
+        JsonNode stats = expected["/q/acme"]!, job = expected["/q/acme/jobs"]![2]!;
+        (stats["ready"], stats["waiting"], job["state"], job["due"]) = (2, 1, "Ready", null);
+        IReadOnlyList<CatalogStream<IQueueCommand>> all = await queues.ListAsync();
+        CatalogStream<IQueueCommand> acme = all.Single(queue => queue.Name == "acme");
+        await Poll.UntilAsync(() => acme.QueryAsync(new GetStats()), found => found.Ready == 2);
+
+        // Every member has the first key from a snapshot. The last is in the log of two of them.
+        Assert.Equal(2, await acme.ProposeOnceAsync("k2", new Submit("dead", MaxAttempts: 1)));
+        Assert.Equal(6, await acme.ProposeOnceAsync("k6", new Submit("ready")));
+        ProposalFailedException reused =
+            await Assert.ThrowsAsync<ProposalFailedException>(() => acme.ProposeOnceAsync("k6", new Submit("ready", Note: "other")));
+        Assert.Equal(RefusalCode.IdempotencyKeyReused, Assert.IsType<ProposalRefused>(reused.Answer).Code);
+
+        Assert.Equal(expected["/q"].Deserialize<string[]>(), all.Select(queue => queue.Name));
+        foreach (CatalogStream<IQueueCommand> queue in all)
+        {
+            Assert.Equal(expected[$"/q/{queue.Name}"].Deserialize<Stats>(Web), await queue.QueryAsync(new GetStats()));
+            Assert.Equal(expected[$"/q/{queue.Name}/jobs"].Deserialize<Job[]>(Web), await queue.QueryAsync(new GetJobs(null)));
+        }
+    }
+
+    private async Task<RaftCatalog<IQueueCommand>> StartAsync()
+    {
+        Dictionary<string, string> nodes = Enumerable.Range(1, 3).ToDictionary(i => $"{i}", _ => $"127.0.0.1:{FreePort.Next()}");
+        string hocon = $$"""
+            akka.scheduler.implementation = "{{typeof(NextDayScheduler).AssemblyQualifiedName}}"
+            raft-actors.stream-defaults { idempotency-key-retention = 23d, stop-timeout = 200ms }
+            """;
+        foreach (string id in nodes.Keys)
+        {
+            string data = Path.Combine(_released.Path, "data", id);
+            HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+            builder.Services.AddAkka("jobs", akka => akka.WithRaft(node =>
+                (node.NodeId, node.Nodes, node.DataPath, node.Hocon) = (uint.Parse(id), nodes, data, hocon)));
+            builder.Services.AddRaftCatalog<JobQueue, IQueueCommand>("queues");
+            _hosts.Add(builder.Build());
+        }
+
+        await Task.WhenAll(_hosts.Select(host => host.StartAsync()));
+        return _hosts[0].Services.GetRequiredService<RaftCatalog<IQueueCommand>>();
+    }
+}
