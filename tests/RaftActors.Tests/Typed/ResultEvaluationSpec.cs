@@ -18,7 +18,7 @@ public sealed class ResultEvaluationSpec(Codecs codecs) : IClassFixture<Codecs>
     {
         Node cycle = new();
         cycle.Next = [cycle, cycle, cycle];
-        Dictionary<string, Line> lines = new() { ["a"] = new("a", 1) };
+        Dictionary<string, Line> lines = new() { ["a"] = new("a", 1), ["b"] = new FreeLine("b") };
         object?[] results =
         [
             null, 5, "text", Guid.Empty, DayOfWeek.Monday, new byte[3], (1, "a"), new Line("a", 1), lines, lines.Keys, lines.Values, cycle,
@@ -55,6 +55,7 @@ public sealed class ResultEvaluationSpec(Codecs codecs) : IClassFixture<Codecs>
             Lazy, runs => new Holder(Lazy(runs)), runs => new[] { (1, Lazy(runs)) }, runs => new Node { Next = [new Node(), Lazy(runs)] },
             runs => Enumerable.Range(0, 100).Aggregate((object)Lazy(runs), (inner, _) => new Holder(inner)),
             runs => new Computed(runs), runs => new Holder(new Prepared(runs)), runs => new Holder(new Lazy<int>(() => Lazy(runs).Sum())),
+            runs => new Conditional(runs),
         ];
         foreach (byte[] command in (byte[][])[Current, Legacy])
         {
@@ -88,6 +89,8 @@ public sealed class ResultEvaluationSpec(Codecs codecs) : IClassFixture<Codecs>
 
     private record Line(string Item, int Count);
 
+    private sealed record FreeLine(string Item) : Line(Item, 1);
+
     private sealed record Holder(object Value);
 
     private sealed class Node
@@ -98,6 +101,13 @@ public sealed class ResultEvaluationSpec(Codecs codecs) : IClassFixture<Codecs>
     private sealed class Computed(List<int> runs)
     {
         public int Value => Lazy(runs).Sum();
+    }
+
+    private sealed class Conditional(List<int> runs)
+    {
+        public int Value { get; set; } = 1;
+
+        public bool ShouldSerializeValue() => Lazy(runs).Any();
     }
 
     private sealed class Prepared(List<int> runs)

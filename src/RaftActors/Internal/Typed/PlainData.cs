@@ -54,6 +54,11 @@ internal sealed class PlainData(bool callsProperties)
     private static bool IsFilledView(Type type) => type.Name.StartsWith("<>z__ReadOnly", StringComparison.Ordinal)
         || (type.DeclaringType is { } owner && CollectionShapes.Types.Contains(owner) && type.IsAssignableTo(typeof(ICollection)));
 
+    private static bool HasPropertyCode(Type type) => type.IsAssignableTo(typeof(IEnumerable)) || type.IsAssignableTo(typeof(ISerializable))
+        || type.GetProperties(Own).Any(p => p.GetMethod?.IsDefined(typeof(CompilerGeneratedAttribute)) == false)
+        || type.GetMembers(Own).Append(type).Any(m =>
+            m.Name.StartsWith("ShouldSerialize", StringComparison.Ordinal) || m.IsDefined(typeof(Newtonsoft.Json.JsonConverterAttribute)));
+
     private bool Covers(object? value, int depth, ref HashSet<object>? seen)
     {
         Plan plan = value is null ? Plain : _plans.GetOrAdd(value.GetType(), static (type, self) => self.PlanFor(type), this);
@@ -132,8 +137,7 @@ internal sealed class PlainData(bool callsProperties)
 
     private bool HasCode(Type? type) => type is not null && !ApplicationTypes.IsFramework(type.Assembly)
         && (type.GetMethods(Own).Any(m => m.IsDefined(typeof(OnSerializingAttribute)) || m.IsDefined(typeof(OnSerializedAttribute)))
-            || (callsProperties && (type.IsAssignableTo(typeof(IEnumerable)) || type.IsAssignableTo(typeof(ISerializable))
-                || type.GetProperties(Own).Any(p => p.GetMethod?.IsDefined(typeof(CompilerGeneratedAttribute)) == false)))
+            || (callsProperties && HasPropertyCode(type))
             || HasCode(type.BaseType));
 
     /// <summary>The fields or items of an instance that have to be looked at.</summary>
