@@ -98,9 +98,15 @@ public sealed partial class RaftStream : IStreamOperator
     public Task<ReadAnswer> ReadBarrierAsync(ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellationToken = default) =>
         ReadAsync(new LocalRead(default, isBarrier: true, consistency, _link.Gate.Clients.AreOfConsensus), cancellationToken);
 
-    /// <summary>How the stream is here. Answered also when it has failed or been stopped. It runs no code of the application.</summary>
+    /// <summary>
+    /// How the stream is here. Answered also when it has failed or been stopped. It calls <see cref="IStateMachine.StateHash"/>.
+    /// </summary>
     /// <param name="cancellationToken">Stops waiting.</param>
     public Task<StreamStatus> GetStatusAsync(CancellationToken cancellationToken = default) =>
+        RequestStatus(computesHash: true).Task.WaitAsync(cancellationToken);
+
+    /// <summary>The status without the hash, for whatever polls: it runs none of the application's code.</summary>
+    internal Task<StreamStatus> ProbeAsync(CancellationToken cancellationToken = default) =>
         RequestStatus(computesHash: false).Task.WaitAsync(cancellationToken);
 
     internal PendingStatus RequestStatus(bool computesHash)

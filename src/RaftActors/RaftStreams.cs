@@ -191,6 +191,11 @@ public sealed partial class RaftStreams : IExtension
     public async Task<IReadOnlyList<StreamStatus>> GetStatusAsync(CancellationToken cancellationToken = default) =>
         await Task.WhenAll(_members.Values.OrderBy(s => s.Id).ThenBy(s => s.NodeId).Select(s => s.GetStatusAsync(cancellationToken))).ConfigureAwait(false);
 
+    /// <inheritdoc cref="RaftStream.ProbeAsync"/>
+    internal async Task<IReadOnlyList<StreamStatus>> ProbeAsync(CancellationToken cancellationToken = default) =>
+        await Task.WhenAll(_members.Values.OrderBy(s => s.Id).ThenBy(s => s.NodeId).Select(s => s.ProbeAsync(cancellationToken)))
+            .ConfigureAwait(false);
+
     internal IEnumerable<RaftStream> All => _streams.Values;
 
     internal NodeEnvironment Environment { get; }

@@ -56,10 +56,7 @@ public sealed record StreamStatus
     /// <summary>Who belongs to the stream.</summary>
     public StreamMembership Membership { get; init; } = StreamMembership.Empty;
 
-    /// <summary>
-    /// <see cref="IStateMachine.StateHash"/> at <see cref="AppliedIndex"/> if the members have compared their states at that index, as
-    /// they do soon after the last write; otherwise 0. A status request does not compute it.
-    /// </summary>
+    /// <summary><see cref="IStateMachine.StateHash"/> at <see cref="AppliedIndex"/>; 0 if it has thrown.</summary>
     public ulong StateHash { get; init; }
 
     /// <summary>The last index at which this member's state was found equal to the majority's; 0 when none was since it started.</summary>

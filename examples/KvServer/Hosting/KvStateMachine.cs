@@ -29,9 +29,6 @@ internal sealed class KvStateMachine(KvDatabase database) : IStateMachine
 
     public ulong StateHash() => database.Hash();
 
-    /// <summary>Connections read the database directly. The only query is for the hash, which must belong to an exact index.</summary>
-    public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query) => BitConverter.GetBytes(database.Hash());
-
     public bool SupportsSnapshots => true;
 
     public Task SaveSnapshotAsync(Stream destination, CancellationToken cancellationToken)

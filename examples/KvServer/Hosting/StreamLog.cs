@@ -70,15 +70,8 @@ internal sealed partial class StreamLog : IReplicatedLog
             : new ReadOutcome(true, false, "");
     }
 
-    /// <summary>A stream's status has the hash only after a comparison. This state's hash costs nothing, so it is always added.</summary>
-    public async Task<string> GetStatusAsync(CancellationToken cancellation)
-    {
-        ReadAnswer hashed = await Stream.QueryAsync(default, ReadConsistency.Stale, cancellation).ConfigureAwait(false);
-        StreamStatus status = await Stream.GetStatusAsync(cancellation).ConfigureAwait(false);
-        return StreamStatusJson.Write(hashed is ReadCompleted(var hash, var applied)
-            ? status with { AppliedIndex = applied, StateHash = BitConverter.ToUInt64(hash.Span) }
-            : status);
-    }
+    public async Task<string> GetStatusAsync(CancellationToken cancellation) =>
+        StreamStatusJson.Write(await Stream.GetStatusAsync(cancellation).ConfigureAwait(false));
 
     public async Task<(long Index, string? Reason)> TakeSnapshotAsync(CancellationToken cancellation) =>
         await Stream.TakeSnapshotAsync(cancellation).ConfigureAwait(false) switch

@@ -121,7 +121,7 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
         catch (OperationCanceledException) when (!_ended.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {
             string? health = Link.Started.IsCompleted
-                ? (await (await Link.Started.ConfigureAwait(false)).GetStatusAsync(cancellationToken).ConfigureAwait(false)).HealthReason
+                ? (await (await Link.Started.ConfigureAwait(false)).ProbeAsync(cancellationToken).ConfigureAwait(false)).HealthReason
                 : "the host has not started it yet";
             throw new TimeoutException(
                 $"Catalog '{Link.Name}' could not {what} within {timeout.TotalSeconds:0.#} s: "
@@ -159,7 +159,7 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
             // A node that was added a moment ago must count among those that remain.
             CatalogState state = await Link.ReadAsync(limit).ConfigureAwait(false);
             RaftStream stream = await Link.Started.ConfigureAwait(false);
-            while (!IsSurveyed(state, await stream.GetStatusAsync(limit).ConfigureAwait(false)))
+            while (!IsSurveyed(state, await stream.ProbeAsync(limit).ConfigureAwait(false)))
             {
                 await Task.Delay(50, limit).ConfigureAwait(false);
                 state = Link.View.State;

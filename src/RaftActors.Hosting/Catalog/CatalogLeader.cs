@@ -39,7 +39,7 @@ internal sealed class CatalogLeader(CatalogLink catalog, RaftStream stream, Term
 
     private async Task StepAsync(CancellationToken stopping)
     {
-        StreamStatus status = await stream.GetStatusAsync(stopping).ConfigureAwait(false);
+        StreamStatus status = await stream.ProbeAsync(stopping).ConfigureAwait(false);
         if (status.Role != Role.Leader || status.Term != term)
         {
             return;

@@ -79,7 +79,7 @@ internal sealed class LocalReplicas(CatalogLink catalog, Func<IStateMachine> sta
     private async Task ConfirmAsync(Placement placement, CancellationToken stopping)
     {
         RaftStream stream = catalog.Streams.GetStream(new StreamId(placement.Id));
-        StreamStatus status = await stream.GetStatusAsync(stopping).ConfigureAwait(false);
+        StreamStatus status = await stream.ProbeAsync(stopping).ConfigureAwait(false);
         TimeSpan since = _unconfirmed[placement.Id].Since;
         TimeSpan backoff = TimeSpan.FromSeconds(Math.Clamp((catalog.Now - since).TotalSeconds / 4, 0.05, 2));
         _unconfirmed[placement.Id] = (since, catalog.Now + backoff);
@@ -119,7 +119,7 @@ internal sealed class LocalReplicas(CatalogLink catalog, Func<IStateMachine> sta
         RaftStream stream = catalog.Streams.GetStream(new StreamId(seen.Id));
         Term term = stream.Link.Status.Leading.Current;
         CatalogState state = await catalog.ReadAsync(stopping).ConfigureAwait(false);
-        StreamMembership current = (await stream.GetStatusAsync(stopping).ConfigureAwait(false)).Membership;
+        StreamMembership current = (await stream.ProbeAsync(stopping).ConfigureAwait(false)).Membership;
         if (state.Find(seen.Id) is not { IsSettled: false } placement || stream.Link.Status.Leading.Current != term)
         {
             return;

@@ -55,7 +55,7 @@ internal sealed class Reconciler(CatalogLink catalog, LocalReplicas replicas, St
     private async Task RegisterAsync(RaftStream stream, CancellationToken stopping)
     {
         ulong incarnation;
-        while ((incarnation = (await stream.GetStatusAsync(stopping).ConfigureAwait(false)).Incarnation) == 0)
+        while ((incarnation = (await stream.ProbeAsync(stopping).ConfigureAwait(false)).Incarnation) == 0)
         {
             await Task.Delay(Interval, stopping).ConfigureAwait(false);
         }

@@ -83,6 +83,11 @@ internal sealed record MemberReport
     public bool SharesHistoryWith(MemberReport other) =>
         Generation == other.Generation && (Identity == other.Identity || Identity == "none" || other.Identity == "none");
 
+    /// <summary>A node's lines for <see cref="TryRead"/>. They lack the state hash, which no report shows.</summary>
+    public static Task<IReadOnlyList<string>> FetchAsync(
+        RaftAdmin admin, string address, string systemName, TimeSpan timeout, CancellationToken cancellationToken) =>
+        admin.ProbeAsync(address, systemName, timeout, cancellationToken);
+
     /// <summary>Null for what is no status.</summary>
     public static MemberReport? TryRead(string line)
     {

@@ -56,7 +56,7 @@ internal sealed class OtherMembers(ActorSystem system)
         try
         {
             IReadOnlyList<string> lines =
-                await _admin.GetStatusAsync(address, system.Name, Timeout, cancellationToken).ConfigureAwait(false);
+                await MemberReport.FetchAsync(_admin, address, system.Name, Timeout, cancellationToken).ConfigureAwait(false);
             node.Latest = new Answer(lines.Select(MemberReport.TryRead).OfType<MemberReport>().ToLookup(r => r.StreamId), "NotRunning");
         }
         catch (NodeUnreachableException)

@@ -24,7 +24,7 @@ internal static class OwnStreams
         {
             while (true)
             {
-                IReadOnlyList<StreamStatus> all = await streams.GetStatusAsync(stopping).ConfigureAwait(false);
+                IReadOnlyList<StreamStatus> all = await streams.ProbeAsync(stopping).ConfigureAwait(false);
 
                 // A page that nobody has open causes no traffic.
                 await others.RefreshAsync(feed.HasReaders ? all : [], stopping).ConfigureAwait(false);

@@ -11,7 +11,7 @@ internal static class RaftHealth
     public static async Task<HealthCheckResult> IsLiveAsync(ActorSystem system, ActorRegistry registry, CancellationToken cancellationToken)
     {
         RaftStreams streams = RaftStreams.Get(system);
-        IReadOnlyList<StreamStatus> all = await streams.GetStatusAsync(cancellationToken).ConfigureAwait(false);
+        IReadOnlyList<StreamStatus> all = await streams.ProbeAsync(cancellationToken).ConfigureAwait(false);
         return streams.Liveness.Faults is { Count: > 0 } faults
             ? HealthCheckResult.Unhealthy($"restart the process: {string.Join("; ", faults)}", data: DataOf(all))
             : HealthCheckResult.Healthy($"{all.Count} streams answer", DataOf(all));
@@ -27,7 +27,7 @@ internal static class RaftHealth
             return HealthCheckResult.Unhealthy("the node is shutting down");
         }
 
-        IReadOnlyList<StreamStatus> all = await streams.GetStatusAsync(cancellationToken).ConfigureAwait(false);
+        IReadOnlyList<StreamStatus> all = await streams.ProbeAsync(cancellationToken).ConfigureAwait(false);
 
         // Streams of a catalog come and go, and other nodes route around a replica that cannot serve. They can only degrade a node.
         bool IsPlaced(StreamStatus status) => streams.Catalogs.Any(catalog => catalog.Contains(status.Stream));

@@ -15,24 +15,16 @@ internal sealed record AskedNodes(RaftAdmin Admin, IReadOnlyList<string> Address
 
     /// <summary>One node's status as it sends it, a line for each stream.</summary>
     /// <exception cref="NodeUnreachableException">It did not answer in time, or refused.</exception>
-    public async Task<IReadOnlyList<string>> ReadAsync(string address, CancellationToken cancellationToken)
-    {
-        IReadOnlyList<string> lines = await Admin.GetStatusAsync(address, SystemName, Timeout, cancellationToken).ConfigureAwait(false);
-        if (Stream is null)
-        {
-            return lines;
-        }
-
-        StreamId id = StreamOption.FindInStatus(Stream, address, lines);
-        return [.. lines.Where(line => MemberReport.TryRead(line)?.StreamId == id.Value)];
-    }
+    public async Task<IReadOnlyList<string>> ReadAsync(string address, CancellationToken cancellationToken) =>
+        Select(address, await Admin.GetStatusAsync(address, SystemName, Timeout, cancellationToken).ConfigureAwait(false));
 
     /// <summary>Asks a node once. One that does not answer is an answer too.</summary>
     public async Task<NodeAnswer> AskAsync(string address, CancellationToken cancellationToken)
     {
         try
         {
-            IReadOnlyList<string> lines = await ReadAsync(address, cancellationToken).ConfigureAwait(false);
+            IReadOnlyList<string> lines = Select(
+                address, await MemberReport.FetchAsync(Admin, address, SystemName, Timeout, cancellationToken).ConfigureAwait(false));
             MemberReport[] reports = [.. lines.Select(MemberReport.TryRead).OfType<MemberReport>()];
             return new NodeAnswer(address, reports, reports.Length == lines.Count ? null : "sent a status that this version cannot read");
         }
@@ -40,5 +32,16 @@ internal sealed record AskedNodes(RaftAdmin Admin, IReadOnlyList<string> Address
         {
             return new NodeAnswer(address, [], e.Message) { IsSilent = true };
         }
+    }
+
+    private IReadOnlyList<string> Select(string address, IReadOnlyList<string> lines)
+    {
+        if (Stream is null)
+        {
+            return lines;
+        }
+
+        StreamId id = StreamOption.FindInStatus(Stream, address, lines);
+        return [.. lines.Where(line => MemberReport.TryRead(line)?.StreamId == id.Value)];
     }
 }

@@ -23,7 +23,7 @@ public sealed partial class LocalCluster
         TimeSpan until = Now + (limit ?? DefaultLimit);
         while (true)
         {
-            List<StreamStatus> statuses = Participants(computesHash: true);
+            List<StreamStatus> statuses = Participants(needsHash: true);
             LogIndex last = statuses.Max(s => s.LastEntry.Index);
             if (statuses.TrueForAll(s => s.CommitIndex == last && (s.AppliedIndex == last || IsLogOnly(s))))
             {
@@ -83,10 +83,10 @@ public sealed partial class LocalCluster
     private static bool IsBehind(StreamStatus status, LogIndex index) => (IsLogOnly(status) ? status.CommitIndex : status.AppliedIndex) < index;
 
     /// <summary>Who runs and, as the leader has it, belongs to the stream; others get nothing of it.</summary>
-    private List<StreamStatus> Participants(bool computesHash = false)
+    private List<StreamStatus> Participants(bool needsHash = false)
     {
         List<StreamStatus> statuses =
-            [.. _members.Values.Where(m => m is { IsRunning: true, Paused: false }).Select(m => Status(m.Id, computesHash))];
+            [.. _members.Values.Where(m => m is { IsRunning: true, Paused: false }).Select(m => Status(m.Id, needsHash))];
         if (statuses.Count == 0)
         {
             throw Error("no member runs");

@@ -91,9 +91,9 @@ public sealed partial class LocalCluster
 
     /// <summary>How the stream is at a member that runs; lets a moment pass.</summary>
     /// <param name="member">The member.</param>
-    public StreamStatus Status(NodeId member) => Status(member, computesHash: false);
+    public StreamStatus Status(NodeId member) => Status(member, needsHash: false);
 
-    private StreamStatus Status(NodeId member, bool computesHash)
+    private StreamStatus Status(NodeId member, bool needsHash)
     {
         if (!MemberOf(member).IsRunning)
         {
@@ -104,11 +104,11 @@ public sealed partial class LocalCluster
         ClusterCall<StreamStatus> call = Begin<StreamStatus>(
             member,
             "status",
-            stream => (request = stream.RequestStatus(computesHash)).Task,
+            stream => (request = stream.RequestStatus(computesHash: true)).Task,
             reason => new StreamStatus { Stream = Stream, Node = member, Health = StreamHealth.Stopped, FailureReason = reason },
             _ => { });
         StreamStatus status = Wait(call);
-        return request?.HashFailure is { } failure ? throw Error($"StateHash() of member {member} failed: {failure}") : status;
+        return needsHash && request?.HashFailure is { } e ? throw Error($"StateHash() of member {member} failed: {e}") : status;
     }
 
     /// <summary>Anything else that a <see cref="RaftStream"/> can be asked; the answer comes while time passes.</summary>

@@ -62,16 +62,22 @@ public sealed partial class RaftAdmin
         CancellationToken cancellationToken = default)
     {
         await ReachAsync(nodeAddress, systemName, timeout, "", cancellationToken).ConfigureAwait(false);
-        List<string> all = [];
-        StreamId? next = null;
-        do
+        return await ReadPagesAsync(nodeAddress, systemName, AdminRequest.Status, timeout, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>The status for whatever polls: the node computes no state hash, unless its release always does.</summary>
+    internal async Task<IReadOnlyList<string>> ProbeAsync(
+        string nodeAddress, string systemName, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        await ReachAsync(nodeAddress, systemName, timeout, "", cancellationToken).ConfigureAwait(false);
+        try
         {
-            string verb = next is { } stream ? $"{AdminRequest.Status} {stream}" : AdminRequest.Status;
-            all.AddRange(await AskStatusAsync(nodeAddress, systemName, verb, timeout, cancellationToken).ConfigureAwait(false));
-            next = StatusPages.TakeNext(all);
+            return await ReadPagesAsync(nodeAddress, systemName, AdminRequest.Probe, timeout, cancellationToken).ConfigureAwait(false);
         }
-        while (next is not null);
-        return all;
+        catch (NodeUnreachableException e) when (e.HasAnswered)
+        {
+            return await ReadPagesAsync(nodeAddress, systemName, AdminRequest.Status, timeout, cancellationToken).ConfigureAwait(false);
+        }
     }
 
     /// <summary>Asks one node. If it names a leader, it is asked to relay: the leader's address may mean nothing on this network.</summary>
@@ -151,6 +157,21 @@ public sealed partial class RaftAdmin
             _ => await NodeProbe.RunAsync(_system, peer, timeout).WaitAsync(cancellationToken).ConfigureAwait(false),
         };
         return problem is null ? peer : throw new NodeUnreachableException(problem + consequence);
+    }
+
+    private async Task<IReadOnlyList<string>> ReadPagesAsync(
+        string nodeAddress, string systemName, string verb, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        List<string> all = [];
+        StreamId? next = null;
+        do
+        {
+            string request = next is { } stream ? $"{verb} {stream}" : verb;
+            all.AddRange(await AskStatusAsync(nodeAddress, systemName, request, timeout, cancellationToken).ConfigureAwait(false));
+            next = StatusPages.TakeNext(all);
+        }
+        while (next is not null);
+        return all;
     }
 
     private async Task<IReadOnlyList<string>> AskStatusAsync(

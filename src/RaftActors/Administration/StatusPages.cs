@@ -20,22 +20,24 @@ internal static class StatusPages
     private const int PageBytes = 120_000;
 
     /// <summary>Where a request for status begins; null when it is another request.</summary>
-    public static StreamId? Start(string verb) =>
-        verb == AdminRequest.Status ? new StreamId(0)
-        : verb.StartsWith(AdminRequest.Status + " ", StringComparison.Ordinal)
-            && uint.TryParse(verb.AsSpan(AdminRequest.Status.Length + 1), NumberStyles.None, CultureInfo.InvariantCulture, out uint first)
-            ? new StreamId(first)
-        : null;
+    public static (StreamId First, bool IsProbe)? Start(string request) => request.Split(' ', 2) switch
+    {
+        [AdminRequest.Status or AdminRequest.Probe] and [var verb] => (new StreamId(0), verb == AdminRequest.Probe),
+        [AdminRequest.Status or AdminRequest.Probe, _] and [var verb, var id]
+            when uint.TryParse(id, NumberStyles.None, CultureInfo.InvariantCulture, out uint first) =>
+            (new StreamId(first), verb == AdminRequest.Probe),
+        _ => null,
+    };
 
     /// <summary>The page that begins with this stream.</summary>
-    public static async Task<AdminReply> ReadAsync(RaftStreams streams, StreamId first, int maxFrameBytes)
+    public static async Task<AdminReply> ReadAsync(RaftStreams streams, StreamId first, bool isProbe, int maxFrameBytes)
     {
         RaftStream[] left = [.. streams.All.Where(s => s.Id.Value >= first.Value).OrderBy(s => s.Id)];
         int room = Math.Min(PageBytes, maxFrameBytes) - BytesOfMarker;
         List<string> lines = [];
         for (int i = 0; i < left.Length; i += StreamsAtATime)
         {
-            IEnumerable<Task<StreamStatus>> asked = left.Skip(i).Take(StreamsAtATime).Select(s => s.GetStatusAsync());
+            IEnumerable<Task<StreamStatus>> asked = left.Skip(i).Take(StreamsAtATime).Select(s => s.RequestStatus(!isProbe).Task);
             foreach (StreamStatus status in await Task.WhenAll(asked).ConfigureAwait(false))
             {
                 string line = StreamStatusJson.Write(status);

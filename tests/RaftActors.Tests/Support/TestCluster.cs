@@ -149,5 +149,5 @@ internal sealed class TestCluster : IAsyncDisposable
     // Naming one saves an election timeout. It varies, so that no test comes to depend on it.
     private static NodeId FirstLeaderOf(StreamId stream) => new((stream.Value % 3) + 1);
 
-    private Task<StreamStatus[]> Statuses() => Task.WhenAll(Nodes.Select(n => n.Stream.RequestStatus(computesHash: true).Task));
+    private Task<StreamStatus[]> Statuses() => Task.WhenAll(Nodes.Select(n => n.Stream.GetStatusAsync()));
 }

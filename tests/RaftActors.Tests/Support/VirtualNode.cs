@@ -39,7 +39,7 @@ internal sealed class VirtualNode(VirtualCluster cluster, LocalMember member)
         return Encoding.UTF8.GetString(Assert.IsType<ReadCompleted>(answer).Result.Span);
     }
 
-    public StreamStatus Status() => cluster.Wait(Stream.RequestStatus(computesHash: true).Task);
+    public StreamStatus Status() => cluster.Wait(Stream.GetStatusAsync());
 
     public StreamStatus Until(Func<StreamStatus, bool> condition, [CallerArgumentExpression(nameof(condition))] string what = "") =>
         cluster.Until(Status, condition, what);

@@ -175,7 +175,7 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
         while (true)
         {
             ReadAnswer answer = await stream.ReadBarrierAsync(ReadConsistency.Linearizable, cancellation).ConfigureAwait(false);
-            StreamStatus status = await stream.GetStatusAsync(cancellation).ConfigureAwait(false);
+            StreamStatus status = await stream.ProbeAsync(cancellation).ConfigureAwait(false);
             if (status.Membership.Find(stream.NodeId) is { Kind: MemberKind.LogOnly })
             {
                 throw new BackupException("it is a log-only member, which has no state. Ask another node");
@@ -221,7 +221,7 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
         TimeSpan deadline = Now + stream.Link.Settings.ClientTimeout;
         while (true)
         {
-            StreamStatus status = await stream.GetStatusAsync(cancellation).ConfigureAwait(false);
+            StreamStatus status = await stream.ProbeAsync(cancellation).ConfigureAwait(false);
             if (holds(status))
             {
                 return status;

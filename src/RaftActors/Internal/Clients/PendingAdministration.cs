@@ -6,7 +6,7 @@ internal sealed class PendingStatus(StreamLink link) : PendingRequest<StreamStat
     /// <summary>The node's part of it, to be completed by the state machine's actor; also the answer when that is busy.</summary>
     public StreamStatus? SoFar { get; set; }
 
-    /// <summary>For tests: the state machine hashes its state for this request, whatever that costs.</summary>
+    /// <summary>False for a probe, which runs none of the application's code.</summary>
     public bool ComputesHash { get; init; }
 
     /// <summary>What the state machine threw when it hashed its state for this request.</summary>

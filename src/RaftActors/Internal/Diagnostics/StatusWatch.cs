@@ -72,7 +72,7 @@ internal sealed class StatusWatch
         {
             while (RaftMeter.NeedsStatus && !_terminated.IsCompleted && All.ContainsKey(this))
             {
-                Task<IReadOnlyList<StreamStatus>> status = _streams.GetStatusAsync();
+                Task<IReadOnlyList<StreamStatus>> status = _streams.ProbeAsync();
                 if (await Task.WhenAny(status, _terminated).ConfigureAwait(false) == status)
                 {
                     _latest = await status.ConfigureAwait(false);

@@ -18,15 +18,12 @@ internal sealed partial class FsmCallerActor
     private uint? _build;
     private bool _isComparable;
     private bool _hasHashFailed;
-    private bool _isHashFree;
-    private (LogIndex Index, ulong Hash) _lastHash;
 
     private StateMachineReady Describe(IStateMachine machine)
     {
         _version = machine.StateMachineVersion;
         _tables = (machine as ITypedMachine)?.Tables;
         _isComparable = StateDigest.IsAvailable(machine);
-        _isHashFree = StateDigest.IsFree(machine);
         return _version >= 0
             ? new StateMachineReady(machine.SupportsSnapshots, _version, _isComparable, machine as ITypedMachine)
             : throw new InvalidOperationException($"StateMachineVersion is {_version}; it must be 0 or more.");
@@ -113,7 +110,7 @@ internal sealed partial class FsmCallerActor
         }
     }
 
-    /// <summary>Probes and metrics ask for the status at any rate, so it runs none of the application's code.</summary>
+    /// <summary>Looking at a stream never stops it: a hash that throws is reported as 0.</summary>
     private void Complete(PendingStatus request)
     {
         if (request.SoFar is not { } status)
@@ -122,11 +119,11 @@ internal sealed partial class FsmCallerActor
         }
 
         ulong hash = 0;
-        if (_failure is null && _machine is not null)
+        if (request.ComputesHash && _failure is null && _machine is not null)
         {
             try
             {
-                hash = _isHashFree || request.ComputesHash ? _machine.StateHash() : _lastHash.Index == _applied ? _lastHash.Hash : 0;
+                hash = _machine.StateHash();
             }
             catch (Exception e)
             {
@@ -182,8 +179,7 @@ internal sealed partial class FsmCallerActor
             bool isFirst = _build is null;
             _build ??= StateDigest.BuildOf(machine, _version);
             TimeSpan begin = _clock.Now;
-            ulong hash = StateDigest.Of(machine, out ulong stateHash);
-            _lastHash = (_applied, stateHash);
+            ulong hash = StateDigest.Of(machine);
 
             // The first call mostly measures the JIT compiler.
             TimeSpan cost = isFirst ? TimeSpan.Zero : _clock.Now - begin;

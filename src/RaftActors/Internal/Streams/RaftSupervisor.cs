@@ -233,9 +233,10 @@ internal sealed class RaftSupervisor : UntypedActor
 
     private void Answer(AdminRequest request, IActorRef asker)
     {
-        if (StatusPages.Start(request.Verb) is { } first)
+        if (StatusPages.Start(request.Verb) is var (first, isProbe))
         {
-            _ = StatusPages.ReadAsync(_streams, first, _environment.MaxFrameBytes).PipeTo(asker, Self, failure: e => new AdminReply(false, [e.GetBaseException().Message]));
+            _ = StatusPages.ReadAsync(_streams, first, isProbe, _environment.MaxFrameBytes)
+                .PipeTo(asker, Self, failure: e => new AdminReply(false, [e.GetBaseException().Message]));
         }
         else
         {

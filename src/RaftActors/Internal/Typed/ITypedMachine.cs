@@ -24,8 +24,7 @@ internal interface ITypedMachine
     void Skip(in CommittedEntry entry, byte[] reply);
 
     /// <summary>The application's state hash, or else a digest of its snapshot.</summary>
-    /// <param name="stateHash">The state hash alone; 0 if the application has none.</param>
-    ulong Digest(out ulong stateHash);
+    ulong Digest();
 
     /// <summary>The command in the format of release 0.2.0; throws if that would change it. Thread-safe.</summary>
     ReadOnlyMemory<byte> ToLegacy(ReadOnlyMemory<byte> command);

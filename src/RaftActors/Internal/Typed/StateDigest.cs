@@ -11,14 +11,7 @@ internal static class StateDigest
         ? typed.CanDigest
         : machine is not ILogForwarder && ImplementsStateHash(machine.GetType(), typeof(IStateMachine));
 
-    /// <summary>The state machines of our own packages that keep their hash in a field. Reading it runs no application code.</summary>
-    public static bool IsFree(IStateMachine machine) =>
-        machine is ChainedHashStateMachine || machine.GetType().Assembly.GetName().Name is "RaftActors.Dcf";
-
-    /// <param name="machine">The state machine.</param>
-    /// <param name="stateHash">The part that <see cref="IStateMachine.StateHash"/> has contributed.</param>
-    public static ulong Of(IStateMachine machine, out ulong stateHash) =>
-        machine is ITypedMachine typed ? typed.Digest(out stateHash) : stateHash = machine.StateHash();
+    public static ulong Of(IStateMachine machine) => machine is ITypedMachine typed ? typed.Digest() : machine.StateHash();
 
     /// <summary>The value cannot tell: 0 is the default, and also a possible hash.</summary>
     public static bool ImplementsStateHash(Type machine, Type contract)

@@ -66,12 +66,9 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
         }
     }
 
-    public ulong Digest(out ulong stateHash)
-    {
-        stateHash = _hasHash ? machine.StateHash() : 0;
-        ulong? state = _hasHash ? stateHash : _codec.Digest(_snapshots!.SaveObject);
-        return Tables.Digest + (state ?? throw new NotSupportedException("The state cannot be digested. Implement StateHash()."));
-    }
+    public ulong Digest() => Tables.Digest + (_hasHash
+        ? machine.StateHash()
+        : _codec.Digest(_snapshots!.SaveObject) ?? throw new NotSupportedException("The state cannot be digested. Implement StateHash()."));
 
     public ReadOnlyMemory<byte> ToLegacy(ReadOnlyMemory<byte> command)
     {
