@@ -68,9 +68,7 @@ internal sealed class HostShutdown : IExtension
         }
         else if (akka > 0)
         {
-            Logging.GetLogger(_system, this).Event(720).Warning(
-                "The hosted services {Services} stop after the actor system, and cannot use streams then. Register them after AddAkka.",
-                string.Join(", ", services[..akka].Select(service => service.GetType().Name)));
+            HostLogLines.StopTooLate(Logging.GetLogger(_system, this), services[..akka].Select(service => service.GetType().Name));
         }
 
         IHostedService[] HostedServices() => _services.GetServices<IHostedService>() is var all && all is IHostedService[] array
