@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Event;
-using RaftActors.Internal.Diagnostics;
 
 namespace RaftActors.Internal.Values;
 

@@ -1,6 +1,6 @@
 using Akka.Event;
 
-namespace RaftActors.Internal.Diagnostics;
+namespace RaftActors.Internal.Values;
 
 /// <summary>Log lines about the types of typed streams.</summary>
 internal static class ValueLogLines
