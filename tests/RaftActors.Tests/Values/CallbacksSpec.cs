@@ -73,6 +73,65 @@ public sealed class CallbacksSpec(Codecs codecs) : IClassFixture<Codecs>
     public void Data_that_was_written_without_callbacks_must_stay_readable() =>
         Assert.Empty(codecs.Decode<Packed>(Codecs.Stored("""Old/Packed {"Stored":null}""")).Items);
 
+    [Fact]
+    public void Unpacking_must_not_overwrite_the_fields_that_release_0_3_0_stored() => Assert.Equal(
+        ["a", "b"], codecs.Decode<Basket>(Codecs.Stored("""Old/Basket {"Items":["a","b"],"Stored":null,"History":[]}""")).Items);
+
+    [Fact]
+    public void Added_member_must_not_make_a_callback_unpack_what_was_never_packed()
+    {
+        Assert.Equal("a", codecs.Decode<Whole>(Codecs.Stored("""Old/Whole {"Items":["a"]}""")).First);
+        Basket basket = codecs.Decode<Basket>(Codecs.Stored("""Old/Basket {"Items":["a"],"Stored":null}"""));
+        Assert.Equal(("a", "unpacked"), (basket.Items.Single(), basket.History.Single()));
+    }
+
+    [Fact]
+    public void Callback_that_release_0_3_0_did_not_call_must_leave_complete_objects_exact() =>
+        Assert.All(codecs.Copies(new Document { IsDirty = true }), copy => Assert.Equal((true, 2), (copy.IsDirty, copy.Calls)));
+
+    [Fact]
+    public void Failure_to_unpack_what_was_packed_must_not_be_hidden() => Assert.Throws<InvalidDataException>(
+        () => codecs.Decode<Packed>(Codecs.Stored("""Old/Packed {"$static":"#packed","$value":{"Stored":null}}""")));
+
+    private class Bag
+    {
+        public List<string> Items { get; private set; } = [];
+
+        public string[]? Stored { get; set; }
+
+        public List<string> History { get; } = [];
+
+        [field: NonSerialized]
+        public int Cache { get; set; }
+
+        [OnSerializing]
+        private void Pack(StreamingContext context) => Stored = [.. Items];
+
+        [OnDeserialized]
+        private void Unpack(StreamingContext context)
+        {
+            Items = [.. Stored ?? []];
+            History.Add("unpacked");
+        }
+    }
+
+    private sealed class Basket : Bag;
+
+    private class Entity : IDeserializationCallback
+    {
+        public bool IsDirty { get; set; }
+
+        [field: NonSerialized]
+        public int Calls { get; private set; }
+
+        public void OnDeserialization(object? sender) => (IsDirty, Calls) = (false, Calls + 1);
+
+        [OnDeserialized]
+        private void Clean(StreamingContext context) => (IsDirty, Calls) = (false, Calls + 1);
+    }
+
+    private sealed class Document : Entity;
+
     private class PackedBase
     {
         private string[]? _stored;

@@ -15,22 +15,26 @@ internal sealed class Callbacks
     private readonly MethodInfo[] _serializing;
     private readonly MethodInfo[] _serialized;
     private readonly MethodInfo[] _deserializing;
-    private readonly MethodInfo[] _deserialized;
 
     public Callbacks(Type type)
     {
         _serializing = Find(type, typeof(OnSerializingAttribute));
         _serialized = Find(type, typeof(OnSerializedAttribute));
         _deserializing = Find(type, typeof(OnDeserializingAttribute));
-        _deserialized = Find(type, typeof(OnDeserializedAttribute));
+        Deserialized = Array.ConvertAll(
+            Find(type, typeof(OnDeserializedAttribute)),
+            m => new Reading(instance => Call([m], instance), MayRewrite: !m.IsPrivate || m.DeclaringType == type));
 
         // Dictionary and HashSet implement the interface for their own old format.
         HasFinal = type.IsAssignableTo(typeof(IDeserializationCallback))
             && !ApplicationTypes.IsFramework(type.GetInterfaceMap(typeof(IDeserializationCallback)).TargetMethods[0].Module.Assembly);
-        bool writes = _serializing.Length + _serialized.Length > 0, reads = HasDeserialized || HasFinal;
+        bool writes = _serializing.Length + _serialized.Length > 0, reads = Deserialized.Length > 0 || HasFinal;
         bool areNeeded = (writes || reads) && ShapeAnalysis.Reachable(type, withSubtypes: true).Any(r => MayExclude(r.Shape));
         (Packs, Unpacks) = (writes && areNeeded, reads && areNeeded);
     }
+
+    public static Reading Final { get; } =
+        new(static instance => ((IDeserializationCallback)instance).OnDeserialization(null), MayRewrite: false);
 
     /// <summary>Whether writing calls the callbacks.</summary>
     public bool Packs { get; }
@@ -38,7 +42,10 @@ internal sealed class Callbacks
     /// <summary>Whether reading calls them even if the data has all members.</summary>
     public bool Unpacks { get; }
 
-    public bool HasDeserialized => _deserialized.Length > 0;
+    /// <summary>Whether the callbacks for reading may rely on members that are only filled for writing.</summary>
+    public bool HasSerializing => _serializing.Length > 0;
+
+    public Reading[] Deserialized { get; }
 
     /// <summary>Whether the type has an <see cref="IDeserializationCallback"/>, which waits for the whole value.</summary>
     public bool HasFinal { get; }
@@ -48,8 +55,6 @@ internal sealed class Callbacks
     public void OnSerialized(object instance) => Call(_serialized, instance);
 
     public void OnDeserializing(object instance) => Call(_deserializing, instance);
-
-    public void OnDeserialized(object instance) => Call(_deserialized, instance);
 
     private static bool MayExclude(Shape shape) => shape is ObjectShape { HasIgnored: true } || shape.Type == typeof(object)
         || ShapeAnalysis.Definition(shape.Type) == typeof(ObservableCollection<>)
@@ -70,4 +75,9 @@ internal sealed class Callbacks
             callback.Invoke(instance, BindingFlags.DoNotWrapExceptions, null, new object?[callback.GetParameters().Length], null);
         }
     }
+
+    /// <summary>A callback that follows the reading of an object.</summary>
+    /// <param name="Call">Calls it.</param>
+    /// <param name="MayRewrite">Release 0.3.0 called it too, and let it change the stored members of an object that has them all.</param>
+    public sealed record Reading(Action<object> Call, bool MayRewrite);
 }

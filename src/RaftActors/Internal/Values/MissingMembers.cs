@@ -1,6 +1,5 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
-using System.Runtime.Serialization;
 using Akka.Actor;
 
 namespace RaftActors.Internal.Values;
@@ -34,7 +33,8 @@ internal sealed class MissingMembers
     /// <param name="items">The content of the collection that the type derives from.</param>
     /// <param name="reader">The decoding that the object is part of.</param>
     /// <param name="refersOut">Whether the object refers to instances that were read earlier, and may not be complete.</param>
-    public void Supply(object instance, FoundMembers found, object? items, ValueReader reader, bool refersOut)
+    /// <param name="isPacked">Whether it was written after its <c>[OnSerializing]</c> callbacks.</param>
+    public void Supply(object instance, FoundMembers found, object? items, ValueReader reader, bool refersOut, bool isPacked)
     {
         bool isStruct = _shape.Type.IsValueType, hasAdded = found.Count < _shape.Members.Length;
         bool isIncomplete = hasAdded || _shape.HasIgnored;
@@ -57,7 +57,12 @@ internal sealed class MissingMembers
         if (callsBack && _shape.Callbacks.HasFinal)
         {
             (isStruct ? work : reader.Final).Add(instance, (checkpoint, isTrial) =>
-                Call(checkpoint, isTrial, static target => ((IDeserializationCallback)target).OnDeserialization(null)));
+            {
+                if (!isTrial)
+                {
+                    Call(checkpoint, Callbacks.Final);
+                }
+            });
         }
 
         if (!refersOut || isStruct)
@@ -93,36 +98,49 @@ internal sealed class MissingMembers
             }
 
             _shape.Collection?.Copy(items ?? _shape.Collection.Create(null), instance);
-            if (callsBack && _shape.Callbacks.HasDeserialized)
+            foreach (Callbacks.Reading callback in callsBack && !isTrial ? _shape.Callbacks.Deserialized : [])
             {
-                checkpoint.AcceptOwn(instance);
-                Call(checkpoint, isTrial, _shape.Callbacks.OnDeserialized);
+                Call(checkpoint, callback);
             }
         }
 
-        void Call(Checkpoint checkpoint, bool isTrial, Action<object> callback)
+        void Call(Checkpoint checkpoint, Callbacks.Reading callback)
         {
-            if (isTrial)
+            // In data that was written without [OnSerializing], the fields are exact, and unpacking would overwrite them with nothing.
+            bool keepsChanges = isPacked
+                ? isIncomplete
+                : !_shape.Callbacks.HasSerializing && (hasAdded || (isIncomplete && callback.MayRewrite));
+            FieldInfo[] added = keepsChanges || !hasAdded ? [] : [.. _shape.Members.Where((_, i) => !found.Has(i)).Select(m => m.Field)];
+            Without(added, instance, () =>
             {
-                return;
-            }
-
-            checkpoint.Add(instance);
-            bool keepsChanges = isIncomplete;
+                checkpoint.AcceptOwn(instance);
+                checkpoint.Add(instance);
+            });
             try
             {
-                callback(instance);
+                callback.Call(instance);
             }
-            catch (Exception e) when (e is not OutOfMemoryException && !reader.IsReadBack && (!isIncomplete || _shape.Callbacks.Packs))
+            catch (Exception e) when (e is not OutOfMemoryException && !reader.IsReadBack && !isPacked && !keepsChanges)
             {
-                // Release 0.3.0 wrote without [OnSerializing], and read complete objects without callbacks. Its data is committed.
-                keepsChanges = false;
+                // Whoever wrote the data may not have called it, and the data is committed.
             }
 
             if (!keepsChanges)
             {
-                checkpoint.RestoreOwn(instance);
+                Without(added, instance, () => checkpoint.RestoreOwn(instance));
             }
+        }
+    }
+
+    // Hides members from a checkpoint.
+    private static void Without(FieldInfo[] fields, object instance, Action action)
+    {
+        object?[] values = Array.ConvertAll(fields, f => f.GetValue(instance));
+        Array.ForEach(fields, f => f.SetValue(instance, null));
+        action();
+        for (int i = 0; i < fields.Length; i++)
+        {
+            fields[i].SetValue(instance, values[i]);
         }
     }
 

@@ -65,6 +65,9 @@ internal sealed class ObjectShape : Shape
 
     public override IEnumerable<(string? Name, Type Type)> Parts => PartsThrough(_ => true);
 
+    /// <summary>Whether writing calls <c>[OnSerializing]</c> callbacks.</summary>
+    public bool IsPacked => !IsPlain && Callbacks is { Packs: true, HasSerializing: true };
+
     public Callbacks Callbacks => field ??= new Callbacks(Type);
 
     public StaticInstances Constants => field ??= new StaticInstances(Type);
@@ -103,7 +106,9 @@ internal sealed class ObjectShape : Shape
         writer.Json.WriteEndObject();
     }
 
-    public override object Read(ref Utf8JsonReader json, ValueReader reader)
+    public override object Read(ref Utf8JsonReader json, ValueReader reader) => Read(ref json, reader, isPacked: false);
+
+    public object Read(ref Utf8JsonReader json, ValueReader reader, bool isPacked)
     {
         Tags.Expect(ref json, JsonTokenType.StartObject);
         object instance = reader.Created(RuntimeHelpers.GetUninitializedObject(Type));
@@ -138,7 +143,7 @@ internal sealed class ObjectShape : Shape
 
         if (found.Count < codecs.Length || !IsPlain)
         {
-            Missing.Supply(instance, found, items, reader, refersOut: reader.References != references);
+            Missing.Supply(instance, found, items, reader, refersOut: reader.References != references, isPacked);
         }
 
         return instance;

@@ -9,6 +9,9 @@ namespace RaftActors.Internal.Values;
 /// </summary>
 internal static class Tags
 {
+    /// <summary>As the value of <see cref="Static"/>: the object was written after its <c>[OnSerializing]</c> callbacks.</summary>
+    public const string Packed = "#packed";
+
     /// <summary>The instance that was written earlier with this <see cref="Id"/>. Nothing follows.</summary>
     public static ReadOnlySpan<byte> Ref => "$ref"u8;
 
@@ -19,7 +22,7 @@ internal static class Tags
 
     /// <summary>
     /// The static member that holds this instance. Inside another such instance, no value follows. For a <see cref="DefinedShape"/>, the
-    /// definition of the name that follows.
+    /// definition of the name that follows. Readers ignore a name that they do not know.
     /// </summary>
     public static ReadOnlySpan<byte> Static => "$static"u8;
 

@@ -138,7 +138,12 @@ internal sealed class ValueReader(ReadOnlyMemory<byte> bytes, ExtendedActorSyste
         }
 
         Tags.Expect(ref json, Tags.Value);
-        object value = Created(shape is DefinedShape defined ? defined.Read(ref json, this, name) : shape.Read(ref json, this));
+        object value = Created(shape switch
+        {
+            DefinedShape defined => defined.Read(ref json, this, name),
+            ObjectShape fields => fields.Read(ref json, this, isPacked: name is Tags.Packed),
+            _ => shape.Read(ref json, this),
+        });
         Tags.ExpectEnd(ref json);
 
         // A static member can hold something else in this process. The stored content decides.

@@ -298,7 +298,12 @@ internal sealed class ValueWriter : IDisposable
 
         // A digest must not depend on the declaration through which a shared instance is reached first.
         bool isNamed = shape.Type != declared.Type || (Order is not null && shape.HasIdentity);
-        string? definition = shape is DefinedShape defined && _use != ValueUse.Comparison ? defined.Announce(value, this) : null;
+        string? definition = shape switch
+        {
+            ObjectShape { IsPacked: true } when !_isInConstant => Tags.Packed,
+            DefinedShape defined when _use != ValueUse.Comparison => defined.Announce(value, this),
+            _ => null,
+        };
         if (!isNamed && id == 0 && constant is null && definition is null)
         {
             shape.Write(this, value);
