@@ -70,6 +70,35 @@ public sealed class ConstructorEffectsSpec(Codecs codecs) : IClassFixture<Codecs
     }
 
     [Fact]
+    public void Constructor_of_a_struct_must_get_shared_objects_and_its_owner()
+    {
+        Till till = new() { Name = "till" };
+        Currency euro = new() { Symbol = "E" };
+        till.Prices = [new(1, euro, till), new(2, euro, till)];
+        till.Last = new(3, euro, till);
+        Array.ForEach(codecs.Copies(till), copy =>
+        {
+            Assert.Equal(["till E1", "till E2", "till E3"], copy.Prices.Append(copy.Last).Select(p => p.Text));
+            Assert.Equal((3, 3, 3), (copy.Made, copy.Amounts.Count, copy.Last.Currency.Uses));
+        });
+    }
+
+    [Fact]
+    public void Structs_that_share_a_large_object_must_be_read_in_linear_time()
+    {
+        long Allocated(int count)
+        {
+            List<Currency> table = [.. Enumerable.Range(0, count).Select(_ => new Currency())];
+            byte[] bytes = Codecs.Stored(Text(Enumerable.Repeat(new Cursor(table), count).ToArray()));
+            long before = GC.GetAllocatedBytesForCurrentThread();
+            Assert.Equal(count, ((Cursor[])codecs.For<Cursor[]>().DecodeState(bytes))[^1].Size);
+            return GC.GetAllocatedBytesForCurrentThread() - before;
+        }
+
+        Assert.InRange(Allocated(800), 0, 8 * Allocated(200));
+    }
+
+    [Fact]
     public void Constructor_of_a_collection_must_not_add_its_items_again() =>
         Assert.Equal("header a", string.Join(' ', Without(new Lines { "a" }, "Note")));
 
@@ -219,6 +248,54 @@ public sealed class ConstructorEffectsSpec(Codecs codecs) : IClassFixture<Codecs
         public List<int> Marks { get; }
 
         public string Note { get; } = "none";
+    }
+
+    private sealed class Currency
+    {
+        public string? Symbol { get; set; }
+
+        public int Uses { get; set; }
+    }
+
+    private sealed class Till
+    {
+        public string? Name { get; set; }
+
+        public int Made { get; set; }
+
+        public List<int> Amounts { get; } = [];
+
+        public Price[] Prices { get; set; } = [];
+
+        public Price Last { get; set; }
+    }
+
+    private readonly struct Price
+    {
+        public Price(int amount, Currency currency, Till till)
+        {
+            (Amount, Currency, Till, Text) = (amount, currency, till, $"{till.Name} {currency.Symbol}{amount}");
+            (till.Made, currency.Uses) = (till.Made + 1, currency.Uses + 1);
+            till.Amounts.Add(amount);
+        }
+
+        public int Amount { get; }
+
+        public Currency Currency { get; }
+
+        public Till Till { get; }
+
+        [field: NonSerialized]
+        public string Text { get; }
+    }
+
+    private struct Cursor(List<Currency> table)
+    {
+        [field: NonSerialized]
+        public int Size { get; private set; }
+
+        [OnDeserialized]
+        private void Measure(StreamingContext context) => Size = table.Count;
     }
 
     private sealed class Lines : List<string>

@@ -10,11 +10,13 @@ namespace RaftActors.Internal.Values;
 /// </summary>
 /// <param name="withExcluded">Also covers events, excluded members and the collections in them.</param>
 /// <param name="shared">Instances with several owners, which are therefore nobody's own part.</param>
-internal sealed class Checkpoint(bool withExcluded, IReadOnlySet<object>? shared = null)
+/// <param name="isOpen">Tells the instances that are still being read. Only <see cref="SaveOpen"/> covers them.</param>
+internal sealed class Checkpoint(bool withExcluded, IReadOnlySet<object>? shared = null, Predicate<object>? isOpen = null)
 {
     private static readonly ConcurrentDictionary<Type, FieldInfo[]> StructFields = new();
 
     private Dictionary<object, Saved>? _saved;
+    private List<object>? _open;
 
     /// <summary>False for a value that holds nothing that could be changed.</summary>
     public static bool Covers(object? value) => value is not (null or string) && Shape.OfInstance(value.GetType()) switch
@@ -33,11 +35,33 @@ internal sealed class Checkpoint(bool withExcluded, IReadOnlySet<object>? shared
             if (next.Value is { } value && !(next.IsExcluded && MayBeAService(value))
                 && Covers(value) && _saved?.ContainsKey(value) != true)
             {
+                if (isOpen?.Invoke(value) == true)
+                {
+                    MeetOpen(value);
+                    continue;
+                }
+
                 Saved saved = (_saved ??= new(ReferenceEqualityComparer.Instance))[value] = Save(value);
                 saved.Parts.ForEach(part => open.Push((part, next.IsExcluded)));
                 saved.Excluded?.ForEach(part => open.Push((part, true)));
             }
         }
+    }
+
+    /// <summary>Saves the open instances that were met. The result puts them back, which must happen before reading goes on.</summary>
+    public Action SaveOpen()
+    {
+        List<object> met = _open ?? [];
+        _open = [];
+        met.ForEach(Add);
+        List<Saved> all = [];
+        for (int i = 0; i < _open.Count; i++)
+        {
+            all.Add(Save(_open[i], isBlank: true));
+            all[i].Parts.ForEach(Add);
+        }
+
+        return () => Restore(all);
     }
 
     public void Restore()
@@ -102,7 +126,16 @@ internal sealed class Checkpoint(bool withExcluded, IReadOnlySet<object>? shared
         };
     }
 
-    private Saved Save(object value)
+    private void MeetOpen(object value)
+    {
+        if (!(_open ??= []).Contains(value, ReferenceEqualityComparer.Instance))
+        {
+            _open.Add(value);
+        }
+    }
+
+    // The collection that an object derives from is blank until the object has been read.
+    private Saved Save(object value, bool isBlank = false)
     {
         Shape shape = Shape.OfInstance(value.GetType());
         List<object?> parts = [];
@@ -136,7 +169,7 @@ internal sealed class Checkpoint(bool withExcluded, IReadOnlySet<object>? shared
             parts,
             others,
             SaveFields(value, [.. stored, .. excluded, .. events]),
-            owner.Collection is null ? null : Contents.Save(value, owner.Collection, parts));
+            owner.Collection is null || isBlank ? null : Contents.Save(value, owner.Collection, parts));
     }
 
     private List<object> OwnParts(object owner)

@@ -41,12 +41,6 @@ internal sealed class MissingMembers
         object?[] values = isIncomplete ? [.. _shape.Members.Select(m => m.Field.GetValue(instance))] : [];
         object?[] arguments =
             isIncomplete ? [.. _parameters.Select(p => p.Member >= 0 && found.Has(p.Member) ? values[p.Member] : p.Default)] : [];
-        if (isStruct && refersOut)
-        {
-            // A struct is copied into its owner at once, and cannot wait for the checkpoint that the objects of a graph share.
-            arguments = Array.ConvertAll(arguments, argument => Checkpoint.Covers(argument) ? null : argument);
-        }
-
         bool reachesOthers = Array.Exists(arguments, Checkpoint.Covers), knowsAdded = !hasAdded;
         bool callsBack = isIncomplete || _shape.Callbacks.Unpacks;
         _shape.Collection?.Copy(_shape.Collection.Create(null), instance);
@@ -65,9 +59,14 @@ internal sealed class MissingMembers
             });
         }
 
-        if (!refersOut || isStruct)
+        if (!refersOut)
         {
             work.Run(reader.Shared);
+        }
+        else if (isStruct)
+        {
+            // It is copied into its owner at once, and cannot wait.
+            work.RunEarly(reader.Early);
         }
 
         void Complete(Checkpoint checkpoint, bool isTrial)

@@ -33,10 +33,25 @@ internal sealed class PendingWork
         Run(shared, isTrial: false);
     }
 
+    /// <summary>Runs the steps while the objects that they lead to are still being read. The reader restores the checkpoint.</summary>
+    public void RunEarly(Checkpoint checkpoint)
+    {
+        _steps.ForEach(step => checkpoint.Add(step.Owner));
+        Action restoreOpen = checkpoint.SaveOpen();
+        RunSteps(checkpoint, isTrial: false);
+        restoreOpen();
+    }
+
     // The steps share one checkpoint. One for each would take quadratic time where all objects lead to each other.
     private void Run(IReadOnlySet<object>? shared, bool isTrial)
     {
         Checkpoint checkpoint = new(withExcluded: false, shared);
+        RunSteps(checkpoint, isTrial);
+        checkpoint.Restore();
+    }
+
+    private void RunSteps(Checkpoint checkpoint, bool isTrial)
+    {
         foreach ((object owner, Step step) in _steps)
         {
             try
@@ -50,7 +65,5 @@ internal sealed class PendingWork
                 // A trial calls no callbacks, on which a key may depend. A real failure recurs in the second run.
             }
         }
-
-        checkpoint.Restore();
     }
 }

@@ -26,6 +26,9 @@ internal sealed class ValueReader(ReadOnlyMemory<byte> bytes, ExtendedActorSyste
     /// <summary>The work that waits until all fields are read.</summary>
     public PendingWork Deferred => Rare.Deferred ??= new();
 
+    /// <summary>The checkpoint for work that cannot wait. It is restored when all fields are read.</summary>
+    public Checkpoint Early => Rare.Early ??= new(withExcluded: false, Shared, IsOpen);
+
     /// <summary>The work that waits until all objects are complete.</summary>
     public PendingWork Final => Rare.Final ??= new();
 
@@ -48,6 +51,7 @@ internal sealed class ValueReader(ReadOnlyMemory<byte> bytes, ExtendedActorSyste
         {
             Utf8JsonReader json = ValueFormat.Open(bytes.Span);
             object value = Read(ref json, shape) ?? throw new JsonException("The value is null.");
+            _rarities?.Early?.Restore();
             _rarities?.Links?.ForEach(static link => link());
             _rarities?.Deferred?.Run(Shared);
             _rarities?.Final?.Run(Shared);
@@ -99,6 +103,8 @@ internal sealed class ValueReader(ReadOnlyMemory<byte> bytes, ExtendedActorSyste
     /// <summary>Puts a node into its linked list when all fields are read, before any of the application's code sees that list.</summary>
     public void Link(Action link) => (Rare.Links ??= []).Add(link);
 
+    private bool IsOpen(object instance) => Rare.OpenIds.Exists(id => ReferenceEquals(_shared!.GetValueOrDefault(id), instance));
+
     private object ReadEnvelope(ref Utf8JsonReader json, Shape shape)
     {
         json.Read();
@@ -138,12 +144,15 @@ internal sealed class ValueReader(ReadOnlyMemory<byte> bytes, ExtendedActorSyste
         }
 
         Tags.Expect(ref json, Tags.Value);
+        List<int>? open = _id == 0 ? null : Rare.OpenIds;
+        open?.Add(_id);
         object value = Created(shape switch
         {
             DefinedShape defined => defined.Read(ref json, this, name),
             ObjectShape fields => fields.Read(ref json, this, isPacked: name is Tags.Packed),
             _ => shape.Read(ref json, this),
         });
+        open?.RemoveAt(open.Count - 1);
         Tags.ExpectEnd(ref json);
 
         // A static member can hold something else in this process. The stored content decides.
@@ -154,6 +163,11 @@ internal sealed class ValueReader(ReadOnlyMemory<byte> bytes, ExtendedActorSyste
     private sealed class Rarities
     {
         public HashSet<object>? Shared { get; set; }
+
+        /// <summary>The ids of the instances that are being read.</summary>
+        public List<int> OpenIds => field ??= [];
+
+        public Checkpoint? Early { get; set; }
 
         public List<Action>? Links { get; set; }
 
