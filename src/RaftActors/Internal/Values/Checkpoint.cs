@@ -13,13 +13,15 @@ namespace RaftActors.Internal.Values;
 /// <param name="isOpen">Tells the instances that are still being read. Only <see cref="SaveOpen"/> covers them.</param>
 internal sealed class Checkpoint(bool withExcluded, IReadOnlySet<object>? shared = null, Predicate<object>? isOpen = null)
 {
-    private static readonly ConcurrentDictionary<Type, FieldInfo[]> StructFields = new();
+    private static readonly ConcurrentDictionary<(Type Type, bool WithExcluded), Layout> Layouts = new();
 
     private Dictionary<object, Saved>? _saved;
+    private Stack<(object Value, bool IsExcluded)>? _pending;
+    private List<object?>? _parts;
     private List<object>? _open;
 
     /// <summary>False for a value that holds nothing that could be changed.</summary>
-    public static bool Covers(object? value) => value is not (null or string) && Shape.OfInstance(value.GetType()) switch
+    public static bool Covers(object? value) => value is not (null or string or int or long) && Shape.OfInstance(value.GetType()) switch
     {
         // Static instances belong to the process, and other threads use them.
         ObjectShape shape => shape.Type.IsValueType || (shape.HasIdentity && shape.Constants.NameOf(value) is null),
@@ -29,21 +31,25 @@ internal sealed class Checkpoint(bool withExcluded, IReadOnlySet<object>? shared
     /// <summary>Saves everything that a value leads to, unless it is saved already.</summary>
     public void Add(object? root)
     {
-        Stack<(object? Value, bool IsExcluded)> open = new([(root, false)]);
-        while (open.TryPop(out (object? Value, bool IsExcluded) next))
+        Meet(root, isExcluded: false);
+        while (_pending is not null && _pending.TryPop(out (object Value, bool IsExcluded) next))
         {
-            if (next.Value is { } value && !(next.IsExcluded && MayBeAService(value))
-                && Covers(value) && _saved?.ContainsKey(value) != true)
+            if (isOpen?.Invoke(next.Value) == true)
             {
-                if (isOpen?.Invoke(value) == true)
+                MeetOpen(next.Value);
+            }
+            else if (!(_saved ??= new(ReferenceEqualityComparer.Instance)).ContainsKey(next.Value))
+            {
+                Saved saved = _saved[next.Value] = Save(next.Value);
+                foreach (object part in saved.Parts)
                 {
-                    MeetOpen(value);
-                    continue;
+                    Meet(part, next.IsExcluded);
                 }
 
-                Saved saved = (_saved ??= new(ReferenceEqualityComparer.Instance))[value] = Save(value);
-                saved.Parts.ForEach(part => open.Push((part, next.IsExcluded)));
-                saved.Excluded?.ForEach(part => open.Push((part, true)));
+                foreach (object? part in saved.Excluded)
+                {
+                    Meet(part, isExcluded: true);
+                }
             }
         }
     }
@@ -58,7 +64,7 @@ internal sealed class Checkpoint(bool withExcluded, IReadOnlySet<object>? shared
         for (int i = 0; i < _open.Count; i++)
         {
             all.Add(Save(_open[i], isBlank: true));
-            all[i].Parts.ForEach(Add);
+            Array.ForEach(all[i].Parts, Add);
         }
 
         return () => Restore(all);
@@ -96,7 +102,7 @@ internal sealed class Checkpoint(bool withExcluded, IReadOnlySet<object>? shared
     {
         foreach (Saved saved in all)
         {
-            saved.RestoreFields?.Invoke();
+            saved.RestoreFields();
         }
 
         foreach (Saved saved in all)
@@ -111,19 +117,23 @@ internal sealed class Checkpoint(bool withExcluded, IReadOnlySet<object>? shared
     // An excluded member may refer to something that other threads change at the same time.
     private static bool MayBeAService(object value) => IsEntity(value) || value.GetType().Namespace is "System.Collections.Concurrent";
 
-    private static Action? SaveFields(object owner, FieldInfo[] fields)
+    private static object?[] ValuesOf(object owner, FieldInfo[] fields)
     {
-        object?[] values = Array.ConvertAll(fields, f => f.GetValue(owner));
-        return fields.Length == 0 ? null : () =>
+        object?[] values = fields.Length == 0 ? [] : new object?[fields.Length];
+        for (int i = 0; i < fields.Length; i++)
         {
-            foreach ((FieldInfo field, object? value) in fields.Zip(values))
-            {
-                if (!Contents.AreSame(field.GetValue(owner), value))
-                {
-                    field.SetValue(owner, value);
-                }
-            }
-        };
+            values[i] = fields[i].GetValue(owner);
+        }
+
+        return values;
+    }
+
+    private void Meet(object? value, bool isExcluded)
+    {
+        if (value is not null && Covers(value) && !(isExcluded && MayBeAService(value)))
+        {
+            (_pending ??= new()).Push((value, isExcluded));
+        }
     }
 
     private void MeetOpen(object value)
@@ -137,53 +147,104 @@ internal sealed class Checkpoint(bool withExcluded, IReadOnlySet<object>? shared
     // The collection that an object derives from is blank until the object has been read.
     private Saved Save(object value, bool isBlank = false)
     {
-        Shape shape = Shape.OfInstance(value.GetType());
-        List<object?> parts = [];
-        if (value is ValueType && shape is not ObjectShape)
+        Layout layout = Layouts.GetOrAdd((value.GetType(), withExcluded), static key => new Layout(key.Type, key.WithExcluded));
+        List<object?> parts = _parts ??= [];
+        parts.Clear();
+        foreach (FieldInfo field in layout.Leading)
         {
-            // ImmutableArray, Memory and ArraySegment wrap an array.
-            parts.AddRange(StructFields.GetOrAdd(value.GetType(), static t => t.GetFields(BindingFlags.Instance | BindingFlags.NonPublic))
-                .Select(f => f.GetValue(value)));
-            return new Saved(parts, null, null, null);
+            parts.Add(field.GetValue(value));
         }
 
-        FieldInfo[] events = withExcluded && value is IEnumerable ? Subscriptions.EventsOf(value.GetType()) : [];
-        if (shape is not ObjectShape owner)
+        object?[] excluded = ValuesOf(value, layout.Excluded);
+        for (int i = 0; i < excluded.Length; i++)
         {
-            return new Saved(parts, null, SaveFields(value, events), Contents.Save(value, shape, parts));
+            // What [OnSerializing] copies into stored members is data too.
+            if (excluded[i] is { } held && layout.Packs && IsEntity(held) && !layout.Excluded[i].FieldType.IsInterface)
+            {
+                parts.Add(held);
+                excluded[i] = null;
+            }
         }
 
-        FieldInfo[] stored = Array.ConvertAll(owner.Members, m => m.Field);
-        FieldInfo[] excluded = withExcluded ? Array.ConvertAll(owner.Ignored, m => m.Field) : [];
-        parts.AddRange(stored.Select(f => f.GetValue(value)));
-
-        // What [OnSerializing] copies into stored members is data too.
-        List<object?> others = [];
-        foreach (FieldInfo field in excluded)
-        {
-            object? held = field.GetValue(value);
-            (held is not null && owner.Callbacks.Packs && IsEntity(held) && !field.FieldType.IsInterface ? parts : others).Add(held);
-        }
-
-        return new Saved(
-            parts,
-            others,
-            SaveFields(value, [.. stored, .. excluded, .. events]),
-            owner.Collection is null || isBlank ? null : Contents.Save(value, owner.Collection, parts));
+        Action? restoreItems = layout.Items is null || (isBlank && layout.Items.Type != value.GetType())
+            ? null
+            : Contents.Save(value, layout.Items, parts);
+        parts.RemoveAll(static part => !Covers(part));
+        return new Saved(value, layout.Restored, ValuesOf(value, layout.Restored), [.. parts!], excluded, restoreItems);
     }
 
     private List<object> OwnParts(object owner)
     {
         List<object> own = [owner];
-        HashSet<object> seen = new(own, ReferenceEqualityComparer.Instance);
+        HashSet<object>? seen = null;
         for (int i = 0; i < own.Count; i++)
         {
-            own.AddRange(_saved![own[i]].Parts.OfType<object>()
-                .Where(part => _saved.ContainsKey(part) && !IsEntity(part) && shared?.Contains(part) != true && seen.Add(part)));
+            foreach (object part in _saved![own[i]].Parts)
+            {
+                if (!IsEntity(part) && _saved.ContainsKey(part) && shared?.Contains(part) != true
+                    && (seen ??= new(ReferenceEqualityComparer.Instance) { owner }).Add(part))
+                {
+                    own.Add(part);
+                }
+            }
         }
 
         return own;
     }
 
-    private sealed record Saved(List<object?> Parts, List<object?>? Excluded, Action? RestoreFields, Action? RestoreItems);
+    private sealed record Saved(
+        object Owner, FieldInfo[] Fields, object?[] Values, object[] Parts, object?[] Excluded, Action? RestoreItems)
+    {
+        public void RestoreFields()
+        {
+            for (int i = 0; i < Fields.Length; i++)
+            {
+                if (!Contents.AreSame(Fields[i].GetValue(Owner), Values[i]))
+                {
+                    Fields[i].SetValue(Owner, Values[i]);
+                }
+            }
+        }
+    }
+
+    /// <summary>What to save of the instances of one type. A state can have millions of them.</summary>
+    private sealed class Layout
+    {
+        public Layout(Type type, bool withExcluded)
+        {
+            Shape shape = Shape.OfInstance(type);
+            FieldInfo[] events = withExcluded && type.IsAssignableTo(typeof(IEnumerable)) ? Subscriptions.EventsOf(type) : [];
+            if (shape is ObjectShape owner)
+            {
+                FieldInfo[] stored = Array.ConvertAll(owner.Members, m => m.Field);
+                Leading = Array.FindAll(stored, f => !f.FieldType.IsPrimitive && !f.FieldType.IsEnum && f.FieldType != typeof(string));
+                Excluded = withExcluded ? Array.ConvertAll(owner.Ignored, m => m.Field) : [];
+
+                // Only a constructor changes a read-only field, and outside a trial, whoever runs it puts the stored values back.
+                Restored = [.. stored.Where(f => withExcluded || !f.IsInitOnly), .. Excluded, .. events];
+                (Items, Packs) = (owner.Collection, owner.Callbacks.Packs);
+            }
+            else if (type.IsValueType)
+            {
+                // ImmutableArray, Memory and ArraySegment wrap an array.
+                Leading = type.GetFields(BindingFlags.Instance | BindingFlags.NonPublic);
+            }
+            else
+            {
+                (Restored, Items) = (events, shape);
+            }
+        }
+
+        /// <summary>The fields through which other stored objects may be reached.</summary>
+        public FieldInfo[] Leading { get; } = [];
+
+        public FieldInfo[] Excluded { get; } = [];
+
+        public FieldInfo[] Restored { get; } = [];
+
+        /// <summary>The framework type whose <see cref="Contents"/> are saved.</summary>
+        public Shape? Items { get; }
+
+        public bool Packs { get; }
+    }
 }

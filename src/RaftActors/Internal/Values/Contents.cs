@@ -12,6 +12,8 @@ namespace RaftActors.Internal.Values;
 /// <summary>Saves the content of a framework object for a <see cref="Checkpoint"/>, and puts it back into the same instance.</summary>
 internal static class Contents
 {
+    private static readonly EqualityComparer<object?> Same = EqualityComparer<object?>.Create(AreSame);
+
     /// <summary>The same instance, or a struct with the same bits. The application's <c>Equals</c> may overlook a change.</summary>
     public static bool AreSame(object? first, object? second) => RuntimeHelpers.Equals(first, second);
 
@@ -89,7 +91,7 @@ internal static class Contents
         parts.AddRange(saved);
         return () =>
         {
-            if (!items().SequenceEqual(saved, EqualityComparer<object?>.Create(AreSame)))
+            if (!items().SequenceEqual(saved, Same))
             {
                 refill(saved);
             }
