@@ -21,6 +21,10 @@ public sealed class KeyedCommandSpec(Codecs codecs) : IClassFixture<Codecs>
         ["removed while empty"] = ("""Shop/KeyedShip {"To":"x","Fax":null}""", new KeyedShip("x")),
         ["enum value renamed"] = ("""Shop/KeyedShip {"To":"x","Speed":"Fast"}""", new KeyedShip("x", Speed.Express)),
         ["added object"] = ("Shop/KeyedRetry {}", new KeyedRetry()),
+        ["added beside namesakes"] = (
+            """Shop/KeyedBatch {"Items":[{"$type":"Shop/Cart.Clear","$value":{"User":7}},"""
+            + """{"$type":"Shop/Wishes.Clear","$value":{"User":7}}]}""",
+            new KeyedBatch([new Cart.Clear(7), new Wishes.Clear(7)])),
         ["many added"] = ("""Shop/KeyedWide {"A":0}""", new KeyedWide()),
         ["nested"] = (
             """Shop/KeyedBatch {"Items":[{"$type":"Shop/KeyedCharge","$value":{"Sum":1}},{"$type":"Shop/KeyedShip","$value":{"To":"x"}}],"""
@@ -33,6 +37,10 @@ public sealed class KeyedCommandSpec(Codecs codecs) : IClassFixture<Codecs>
         ["same name"] = (new Cart.Clear(7), new Wishes.Clear(7)),
         ["nested"] = (new KeyedBatch([new Cart.Clear(7)]), new KeyedBatch([new Wishes.Clear(7)])),
         ["one of two"] = (new KeyedBatch([new Cart.Clear(7), new Wishes.Clear(7)]), new KeyedBatch([new Cart.Clear(7), new Cart.Clear(7)])),
+        ["swapped"] = (new KeyedBatch([new Cart.Clear(7), new Wishes.Clear(7)]), new KeyedBatch([new Wishes.Clear(7), new Cart.Clear(7)])),
+        ["last of three"] = (
+            new KeyedBatch([new KeyedDrop<int>(7), new KeyedDrop<long>(7), new KeyedDrop<int>(7)]),
+            new KeyedBatch([new KeyedDrop<int>(7), new KeyedDrop<long>(7), new KeyedDrop<long>(7)])),
         ["type argument"] = (new KeyedDrop<Cart.Clear>(7), new KeyedDrop<Wishes.Clear>(7)),
         ["type of items"] = (new KeyedAll(new[] { new Cart.Clear(7) }), new KeyedAll(new[] { new Wishes.Clear(7) })),
     };

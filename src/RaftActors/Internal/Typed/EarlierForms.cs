@@ -144,6 +144,8 @@ internal sealed class EarlierForms
     private bool Matches(ulong digest)
     {
         _formsLeft--;
-        return KeyedCommand.DigestOf(_form.WriteEarlier(out bool hasStoredTypes)) == digest && hasStoredTypes;
+        ReadOnlySpan<byte> form = _form.WriteEarlier(out bool hasStoredTypes);
+        return hasStoredTypes && KeyedCommand.DigestOf(form) == digest
+            && (_outline is not [.., ['=', ..] places] || places == KeyedCommand.PlacesIn(form));
     }
 }

@@ -9,6 +9,7 @@ namespace RaftActors.Internal.Typed;
 /// <remarks>
 /// A key keeps a digest of its command's content, which knows types only by their simple names, and an outline: the distinct names that
 /// occur in the command, each followed by a space. The first is the command's type; the other types have a slash, and members have none.
+/// If two types share a simple name, a last word, which starts with <c>=</c>, is a digest that tells where each of them stands.
 /// </remarks>
 internal static class KeyedCommand
 {
@@ -58,13 +59,16 @@ internal static class KeyedCommand
                 length = text[..length].IndexOf(text[(length - 1)..end]) < 0 ? end : length;
             }
 
-            return keys.Share(text[..length]);
+            return keys.Share(HasNamesakes(text[..length]) ? $"{text[..length]}{PlacesIn(command)} " : text[..length]);
         }
         catch (Exception e) when (IsMalformed(e))
         {
             return null;
         }
     }
+
+    /// <summary>The last word of an outline with namesakes.</summary>
+    public static string PlacesIn(ReadOnlySpan<byte> command) => $"={ValueDigest.WithFullNames(command):x}";
 
     /// <summary>The types that the digest counts: the application's own, but not its arrays, which are as good as lists.</summary>
     public static bool IsOwnType(ReadOnlySpan<char> name) =>
@@ -102,6 +106,10 @@ internal static class KeyedCommand
         return ObjectCodec.EncodeRefusal(
             RefusalCode.IdempotencyKeyReused, $"the idempotency key '{first.Key}' was already used with another command");
     }
+
+    private static bool HasNamesakes(ReadOnlySpan<char> outline) => outline.Count('/') > 1
+        && outline.ToString().Split(' ').Where(name => IsOwnType(name))
+            .CountBy(name => Encoding.UTF8.GetString(ValueDigest.SimpleName(Encoding.UTF8.GetBytes(name)))).Any(same => same.Value > 1);
 
     // An operator must be able to skip an entry that nobody can decode.
     private static bool IsMalformed(Exception e) => e is JsonException or ArgumentException or InvalidOperationException or FormatException;

@@ -6,7 +6,7 @@ namespace RaftActors.Internal.Values;
 /// A 64-bit digest of an encoded value that is the same in every process. It does not depend on the order of members or of hash tables,
 /// nor on which of several references to an instance was written first. Members exchange it, so the function must not change.
 /// </summary>
-internal sealed class ValueDigest(Likeness likeness)
+internal sealed class ValueDigest(Likeness likeness, bool hasFullNames = false)
 {
     private readonly Dictionary<int, ulong> _acyclic = [];
     private Dictionary<int, ulong> _cyclic = [];
@@ -15,6 +15,17 @@ internal sealed class ValueDigest(Likeness likeness)
     private ulong _references;
 
     public static ulong Of(ReadOnlySpan<byte> encoded, Likeness likeness) => new ValueDigest(likeness).Compute(encoded);
+
+    /// <summary>Like <see cref="Likeness.Content"/>, but own types count with their namespaces, outer types and arguments.</summary>
+    public static ulong WithFullNames(ReadOnlySpan<byte> encoded) => new ValueDigest(Likeness.Content, true).Compute(encoded);
+
+    /// <summary>The part of an own type's name that <see cref="Likeness.Content"/> counts; empty for any other type.</summary>
+    public static ReadOnlySpan<byte> SimpleName(ReadOnlySpan<byte> name)
+    {
+        bool isArray = name.EndsWith("[]"u8);
+        name = name.IndexOfAny("[@"u8) is >= 0 and int end ? name[..end] : name;
+        return name.Contains((byte)'/') && !isArray ? name[(name.LastIndexOfAny("./"u8) + 1)..] : [];
+    }
 
     /// <summary>FNV-1a.</summary>
     public static ulong OfBytes(ReadOnlySpan<byte> bytes)
@@ -61,9 +72,9 @@ internal sealed class ValueDigest(Likeness likeness)
             return OfBytes(name);
         }
 
-        bool isArray = name.EndsWith("[]"u8);
-        name = name.IndexOfAny("[@"u8) is >= 0 and int end ? name[..end] : name;
-        return name.Contains((byte)'/') && !isArray ? OfBytes(name[(name.LastIndexOfAny("./"u8) + 1)..]) : 0;
+        // Where the slash stands depends on the declaration through which the type was reached.
+        ReadOnlySpan<byte> simple = SimpleName(name);
+        return simple.IsEmpty ? 0 : OfBytes(hasFullNames ? [.. name.ToArray().Where(b => b is not ((byte)'/' or (byte)'.'))] : simple);
     }
 
     private ulong OfValue(ref Utf8JsonReader json, bool isOrdered = true)
