@@ -48,6 +48,24 @@ public sealed class ResultEvaluationSpec(Codecs codecs) : IClassFixture<Codecs>
     }
 
     [Fact]
+    public void Result_with_back_references_must_be_looked_at_in_linear_time()
+    {
+        // Each visit of a tuple boxes it, so the allocations count the visits.
+        long Allocated(int count)
+        {
+            List<(int, object)> children = [];
+            children.AddRange(Enumerable.Range(0, count).Select(id => (id, (object)children)));
+            (MachineCodec codec, byte[] command) = (codecs.For<object>(), Current);
+            long before = GC.GetAllocatedBytesForCurrentThread();
+            Assert.Empty(codec.Complete(children, command, isWanted: false));
+            return GC.GetAllocatedBytesForCurrentThread() - before;
+        }
+
+        long few = Allocated(50);
+        Assert.InRange(Allocated(200), 0, 12 * few);
+    }
+
+    [Fact]
     public void Code_in_a_result_must_run_as_often_without_a_caller_as_with_one()
     {
         Func<List<int>, object>[] results =

@@ -17,8 +17,8 @@ internal sealed class PlainData(bool callsProperties)
 {
     private const BindingFlags Own = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
 
-    // Shallow values are walked without remembering their instances.
-    private const int TrackedFromDepth = 6;
+    // Small values are walked without remembering their instances.
+    private const int UntrackedVisits = 32;
     private const int MaxDepth = 64;
 
     // Told apart by reference.
@@ -38,10 +38,10 @@ internal sealed class PlainData(bool callsProperties)
 
     public bool Covers(object? value)
     {
-        HashSet<object>? seen = null;
+        Visits visits = default;
         try
         {
-            return Covers(value, 0, ref seen);
+            return Covers(value, 0, ref visits);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
@@ -59,7 +59,7 @@ internal sealed class PlainData(bool callsProperties)
         || type.GetMembers(Own).Append(type).Any(m =>
             m.Name.StartsWith("ShouldSerialize", StringComparison.Ordinal) || m.IsDefined(typeof(Newtonsoft.Json.JsonConverterAttribute)));
 
-    private bool Covers(object? value, int depth, ref HashSet<object>? seen)
+    private bool Covers(object? value, int depth, ref Visits visits)
     {
         Plan plan = value is null ? Plain : _plans.GetOrAdd(value.GetType(), static (type, self) => self.PlanFor(type), this);
         if (plan is { Fields: [], Items: null } || depth > MaxDepth)
@@ -67,14 +67,14 @@ internal sealed class PlainData(bool callsProperties)
             return ReferenceEquals(plan, Plain);
         }
 
-        if (depth >= TrackedFromDepth && !(seen ??= new(ReferenceEqualityComparer.Instance)).Add(value!))
+        if (!visits.IsNew(value!))
         {
             return true;
         }
 
         foreach (FieldInfo field in plan.Fields)
         {
-            if (!Covers(field.GetValue(value), depth + 1, ref seen))
+            if (!Covers(field.GetValue(value), depth + 1, ref visits))
             {
                 return false;
             }
@@ -87,7 +87,7 @@ internal sealed class PlainData(bool callsProperties)
 
         foreach (object? item in items)
         {
-            if (!Covers(item, depth + 1, ref seen))
+            if (!Covers(item, depth + 1, ref visits))
             {
                 return false;
             }
@@ -142,4 +142,12 @@ internal sealed class PlainData(bool callsProperties)
 
     /// <summary>The fields or items of an instance that have to be looked at.</summary>
     private sealed record Plan(FieldInfo[] Fields, Func<object, IEnumerable?>? Items);
+
+    private struct Visits
+    {
+        private int _count;
+        private HashSet<object>? _seen;
+
+        public bool IsNew(object value) => ++_count <= UntrackedVisits || (_seen ??= new(ReferenceEqualityComparer.Instance)).Add(value);
+    }
 }
