@@ -98,8 +98,22 @@ public sealed class KeyedCommandSpec(Codecs codecs) : IClassFixture<Codecs>
     [Theory]
     [InlineData("""Shop/KeyedShip {"To":"x","Fax":"123"}""", """Shop/KeyedShip {"To":"x"}""")]
     [InlineData("""Shop/KeyedShip {"To":"x"}""", """Shop/KeyedShip {"To":"x","OfALaterBuild":null}""")]
+    [InlineData("""Shop/KeyedShip {"To":"x","OfALaterBuild":"EUR"}""", """Shop/KeyedShip {"To":"x"}""")]
+    [InlineData("""Shop/KeyedShip {"RenamedLater":"x"}""", """Shop/KeyedShip {"To":"x"}""")]
+    [InlineData("""Shop/KeyedRenamedLater {"To":"x"}""", """Shop/KeyedShip {"To":"x"}""")]
+    [InlineData(
+        """Shop/KeyedBatch {"Items":[{"$type":"Shop/KeyedRenamedLater","$value":{"To":"x"}}]}""",
+        """Shop/KeyedBatch {"Items":[{"$type":"Shop/KeyedShip","$value":{"To":"x"}}]}""")]
     public void Commands_that_cannot_be_compared_must_be_called_neither_equal_nor_different(string first, string second) =>
         Assert.Equal(nameof(RefusalCode.VersionNotEffective), Answer(Codecs.Stored(first), Codecs.Stored(second)));
+
+    [Fact]
+    public void Command_must_repeat_that_of_a_later_build_whose_added_member_was_empty() => Assert.Equal(Repeated, Answer(
+        Codecs.Stored("""Shop/KeyedShip {"To":"x","Speed":"Normal","OfALaterBuild":null}"""), codecs.Encode<IKeyed>(new KeyedShip("x"))));
+
+    [Fact]
+    public void Members_of_another_subtype_must_not_pass_for_those_of_another_build() => Assert.Equal(Reused, Answer(
+        codecs.Encode<IKeyed>(new KeyedBatch([new KeyedRetry()])), codecs.Encode<IKeyed>(new KeyedBatch([new KeyedShip("x")]))));
 
     [Fact]
     public void Damaged_command_must_count_as_another_one() => Assert.All(

@@ -36,14 +36,13 @@ internal sealed class EarlierForms
     }
 
     /// <summary>Whether one of the forms has this digest, and the types that the outline names.</summary>
-    /// <exception cref="NewerVersionNeededException">It cannot be told, because the first command had a member that is gone.</exception>
-    public bool Include(ulong digest)
-    {
-        if (!_form.HasStoredRoot)
-        {
-            return false;
-        }
+    /// <exception cref="NewerVersionNeededException">The first command has a name that this build lacks, so it cannot be told.</exception>
+    public bool Include(ulong digest) => (_form.HasStoredRoot && SearchAll(digest)) || (_form.UnknownNames is [var name, ..]
+        ? throw new NewerVersionNeededException($"The first has {TypeNames.LastSegment(name)}, which this build does not have.")
+        : false);
 
+    private bool SearchAll(ulong digest)
+    {
         _form.WriteReadable();
 
         // Members are usually added at the end.
@@ -74,9 +73,7 @@ internal sealed class EarlierForms
             }
         }
 
-        return _form.RemovedMember is { } removed
-            ? throw new NewerVersionNeededException($"The first had a value for {removed}, which was removed since.")
-            : false;
+        return false;
     }
 
     private byte[] Normalize(ReadOnlyMemory<byte> command) =>

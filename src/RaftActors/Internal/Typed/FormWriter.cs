@@ -41,12 +41,14 @@ internal sealed class FormWriter
     /// <summary>Those that writing has met so far, in order.</summary>
     public IEnumerable<Choice> Choices => _choices.Values;
 
-    /// <summary>False if the first command was certainly of another type.</summary>
+    /// <summary>False if the first command was of another type, or of one that this build does not have.</summary>
     public bool HasStoredRoot => _outline is not [var root, ..] || !KeyedCommand.IsOwnType(root) || Resolve(_declared, root) == _shape.Type;
 
-    /// <summary>A member of the first command that this build no longer has.</summary>
-    public string? RemovedMember => _removed.Values.SelectMany(names => names)
-        .FirstOrDefault(name => _outline?.Contains(name) == true && !_choices.Keys.Any(current => current.Member == name));
+    /// <summary>
+    /// The types and members of the first command that this build does not have. They were removed since, or belong to a later build
+    /// that was rolled back.
+    /// </summary>
+    public string[] UnknownNames => field ??= FindUnknownNames();
 
     /// <summary>The form with the chosen members and the current type names, which this build can decode.</summary>
     public ReadOnlySpan<byte> WriteReadable() => Write(keepsTypeNames: true);
@@ -164,7 +166,46 @@ internal sealed class FormWriter
 
     private string[] RemovedFrom(Type type) => _removed.TryGetValue(type, out string[]? names)
         ? names
-        : _removed[type] = [.. type.GetCustomAttributes<RemovedMemberAttribute>().Select(a => StoredMember.NameOf(a.Name))];
+        : _removed[type] =
+        [
+            .. type.GetCustomAttributes<RemovedMemberAttribute>().Select(a => StoredMember.NameOf(a.Name))
+                .Union(UnknownNames.Where(name => !name.Contains('/')), StringComparer.Ordinal),
+        ];
+
+    private string[] FindUnknownNames()
+    {
+        if (_outline is not [var root, .. var parts])
+        {
+            return [];
+        }
+
+        if (!HasStoredRoot)
+        {
+            return Resolve(_declared, root) is null ? [root] : [];
+        }
+
+        HashSet<string> unknown = [.. parts.Where(name => name[0] != '=')];
+        List<Shape> shapes = [.. ShapesIn(_shape.Type)];
+        for (int i = 0; i < shapes.Count; i++)
+        {
+            Shape shape = shapes[i];
+            foreach (StoredMember member in (shape as ObjectShape)?.Members ?? [])
+            {
+                unknown.ExceptWith([member.Name, .. member.FormerNames.Select(StoredMember.NameOf)]);
+            }
+
+            // The outline does not say which declaration a subtype belongs to.
+            foreach (string name in unknown.Where(name => name.Contains('/') && Resolve(shape, name) is not null).ToArray())
+            {
+                unknown.Remove(name);
+                shapes.AddRange([.. ShapesIn(Resolve(shape, name)!).Except(shapes)]);
+            }
+        }
+
+        return [.. parts.Where(unknown.Contains)];
+
+        static IEnumerable<Shape> ShapesIn(Type type) => ShapeAnalysis.Reachable(type).Select(reached => reached.Shape);
+    }
 
     private string? MemberName(Type owner, StoredMember member) =>
         Choose(owner, member.Name, () => [member.Name, .. member.FormerNames.Select(StoredMember.NameOf)], isMember: true);
