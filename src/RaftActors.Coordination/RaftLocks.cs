@@ -1,9 +1,11 @@
+using System.Runtime.CompilerServices;
 using Akka;
 using Akka.Actor;
 using Akka.Coordination;
 using Akka.Event;
 using RaftActors.Coordination.Holder;
 using RaftActors.Coordination.Table;
+using RaftActors.Hosting;
 
 namespace RaftActors.Coordination;
 
@@ -42,7 +44,10 @@ public sealed class RaftLocks : IExtension
     /// <summary>Waits until this caller holds the lock, however long another holder or an outage of the voters lasts.</summary>
     /// <param name="name">The lock's name, 1 to 1024 bytes in UTF-8.</param>
     /// <param name="cancellationToken">Stops waiting. The lock is then not held.</param>
-    /// <exception cref="LeaseException">A limit is reached, or the actor system is shutting down.</exception>
+    /// <exception cref="LeaseException">
+    /// A limit is reached, the actor system is shutting down, or the call has waited for <see cref="RaftLeaseOptions.OperationTimeout"/>
+    /// while the host is stopping.
+    /// </exception>
     public async Task<RaftLock> AcquireAsync(string name, CancellationToken cancellationToken = default) =>
         (await AcquireAsync(name, wait: null, timeout: null, cancellationToken).ConfigureAwait(false))!;
 
@@ -83,14 +88,21 @@ public sealed class RaftLocks : IExtension
         cancellationToken.ThrowIfCancellationRequested();
         Claim claim = new(name, wait, timeout);
         RaftLock held = new(Client, claim, Settings.OperationTimeout);
+
+        // A stopping host waits for its open requests, so a wait without a limit gets one.
+        CancellationToken stopping = timeout is null && _system.TryGetExtension(out HostShutdown host) ? host.Stopping : default;
+        using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        await using ConfiguredAsyncDisposable onStop =
+            stopping.Register(() => limit.CancelAfter(Settings.OperationTimeout)).ConfigureAwait(false);
         try
         {
-            return await Client.Acquire(claim).WaitAsync(cancellationToken).ConfigureAwait(false) ? held : null;
+            return await Client.Acquire(claim).WaitAsync(limit.Token).ConfigureAwait(false) ? held : null;
         }
         catch (OperationCanceledException)
         {
             _ = Client.Release(claim);
-            throw;
+            cancellationToken.ThrowIfCancellationRequested();
+            throw new LeaseException($"The lock '{name}' was not acquired, and the host is stopping.");
         }
     }
 

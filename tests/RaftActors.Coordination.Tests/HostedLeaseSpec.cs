@@ -150,6 +150,25 @@ public sealed class HostedLeaseSpec : IDisposable
     }
 
     [Fact]
+    public async Task Wait_for_a_lock_must_not_hold_up_a_stopping_host()
+    {
+        await using HostedNode node = await HostedNode.StartVoterAsync(
+            _folder, 1, _ports, "Lease:OperationTimeout=00:00:01", "shutdownTimeoutSeconds=600");
+        await using RaftLock held = await node.Locks.AcquireAsync("invoices");
+        Task before = node.Locks.AcquireAsync("invoices");
+
+        node.Lifetime.StopApplication();
+
+        foreach (Task waiting in (Task[])[before, node.Locks.AcquireAsync("invoices")])
+        {
+            LeaseException e = await Assert.ThrowsAsync<LeaseException>(() => waiting.WaitAsync(Limit));
+            Assert.Contains("host is stopping", e.Message, StringComparison.Ordinal);
+        }
+
+        Assert.True(held.IsHeld);
+    }
+
+    [Fact]
     public async Task Singletons_and_shards_must_be_left_alone_on_request()
     {
         await using HostedNode node = await HostedNode.StartAsync((akka, _) => akka

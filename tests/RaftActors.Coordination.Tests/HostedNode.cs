@@ -19,6 +19,8 @@ internal sealed class HostedNode(IHost host) : IAsyncDisposable
 
     public RaftLocks Locks => host.Services.GetRequiredService<RaftLocks>();
 
+    public IHostApplicationLifetime Lifetime => host.Services.GetRequiredService<IHostApplicationLifetime>();
+
     public static async Task<HostedNode> StartAsync(Action<AkkaConfigurationBuilder, IConfiguration> configure, params string[] settings)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new HostApplicationBuilderSettings { Args = settings });
