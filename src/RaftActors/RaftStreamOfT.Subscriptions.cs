@@ -12,7 +12,8 @@ public partial class RaftStream<TCommand, TResult>
     /// Rejected, repeated and skipped commands are left out. Nothing is read ahead but one page, so a slow reader slows nobody else.
     /// </summary>
     /// <remarks>
-    /// It waits while the member restarts or applies nothing. It ends when the stream is stopped on this node, or its host begins to stop.
+    /// It waits while the member restarts or applies nothing. It ends when the stream is stopped on this node. Once the host has begun to
+    /// stop, it continues for at most <c>stop-timeout</c>.
     /// </remarks>
     /// <param name="after">The index of the last command that the reader has processed; zero for all commands.</param>
     /// <param name="cancellationToken">Ends the subscription.</param>

@@ -113,6 +113,29 @@ public sealed class StopOrderSpec
     }
 
     [Fact]
+    public async Task Projections_must_see_the_commands_of_requests_that_finish_while_the_host_stops()
+    {
+        await using HostCluster cluster = new(
+            1, _ => { }, akka => akka.WithRaftStream<Counter>("counter", stream => stream.Settings = "stop-timeout = 1m"));
+        await cluster.StartAllAsync();
+        RaftStream<Add, long> counter = cluster.System(1).GetRaftStream<Add, long>("counter");
+        await counter.ProposeAsync(new Add(1));
+        Task<long[]> begunBefore = ProjectAsync();
+
+        cluster[1].GetRequiredService<IHostApplicationLifetime>().StopApplication();
+        await Poll.UntilAsync(() => counter.Stream.GetStatusAsync(), status => !status.IsReady);
+        Task<long[]> begunAfter = ProjectAsync();
+        await counter.ProposeAsync(new Add(2));
+
+        Assert.All(await Task.WhenAll(begunBefore, begunAfter).WaitAsync(Soon), amounts => Assert.Equal([1, 2], amounts));
+        Task<int> untilTheEnd = counter.SubscribeAsync().CountAsync().AsTask();
+        await cluster.StopAsync(1);
+        await untilTheEnd.WaitAsync(Soon);
+
+        async Task<long[]> ProjectAsync() => await counter.SubscribeAsync().Take(2).Select(add => add.Command.Amount).ToArrayAsync();
+    }
+
+    [Fact]
     public async Task Streamed_subscription_and_open_dashboard_must_not_hold_up_the_stop()
     {
         LoneNode node = await LoneNode.StartAsync("counter", app =>

@@ -52,7 +52,7 @@ internal sealed class RequestGate(StreamContext context)
         set => _isStopping = value;
     }
 
-    /// <summary>The member will stop soon. It still serves requests, but is not ready, avoids leading, and ends subscriptions.</summary>
+    /// <summary>The member will stop soon. It still serves requests, but is not ready, avoids leading, and limits subscriptions.</summary>
     public bool IsShuttingDown
     {
         get => _isShuttingDown;

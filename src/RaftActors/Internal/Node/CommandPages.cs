@@ -23,10 +23,6 @@ internal sealed class CommandPages(INode node, Applying applying, MachineTraits 
             string why = machine.Typed is null ? "its state machine takes bytes, not typed commands" : "a log-only member applies nothing";
             request.Answer(new PendingCommandPage.Failed(why, MayPass: false));
         }
-        else if (node.Link.Gate.IsShuttingDown)
-        {
-            request.TimeOut();
-        }
         else if (!request.Waits && request.After > node.Core.AppliedIndex && WhyNoMoreEntries is null)
         {
             request.Answer(new PendingCommandPage.NotReached());
@@ -63,6 +59,13 @@ internal sealed class CommandPages(INode node, Applying applying, MachineTraits 
     // An idle stream never serves cancelled requests. They are pruned whenever the list has doubled, which takes constant time on average.
     private void Wait(PendingCommandPage request)
     {
+        if (node.Link.Gate.IsShuttingDown)
+        {
+            // The subscription now has a time limit, which it checks before it asks again.
+            request.TimeOut();
+            return;
+        }
+
         if (_waiting.Count >= _pruneAt)
         {
             _waiting.RemoveAll(static cancelled => cancelled.IsAnswered);

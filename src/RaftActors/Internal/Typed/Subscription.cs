@@ -13,9 +13,18 @@ internal sealed class Subscription(RaftStream stream, LogIndex after)
 
     private LogIndex _position = after;
     private bool _isPositionChecked;
+    private TimeSpan? _endsAt;
 
-    /// <summary>A subscription never ends by itself, so it must not be among the requests that a stopping host waits for.</summary>
-    public bool IsOver => stream.Link.Gate is { IsShuttingDown: true } or { Ended: true };
+    /// <summary>
+    /// A stopping host waits for its open requests. One of them may stream this subscription, so it must end; another may wait for a
+    /// projection that this subscription feeds, so not at once.
+    /// </summary>
+    public bool IsOver => stream.Link.Gate switch
+    {
+        { IsStopping: true } or { Ended: true } => true,
+        { IsShuttingDown: true } => stream.Clock.Now >= (_endsAt ??= stream.Clock.Now + stream.Link.Settings.StopTimeout),
+        _ => false,
+    };
 
     public static TCommand Decode<TCommand>(ObjectCodec codec, LogIndex index, ReadOnlyMemory<byte> command)
     {
