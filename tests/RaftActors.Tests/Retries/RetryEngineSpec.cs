@@ -132,6 +132,39 @@ public sealed class RetryEngineSpec
     }
 
     [Fact]
+    public void Leader_whose_address_is_still_blocked_must_be_reached_through_a_follower()
+    {
+        _engine = new(new(), new MemberRotation([A, B, C], Elsewhere, 0) { BlockedFor = TimeSpan.FromSeconds(5) });
+        NotLeader aLeads = new(new NodeId(1), A.ToString());
+        _engine.OnUnreachable(A, _now);
+        Submit(CallKind.IdempotentCommand);
+        Answer(Next(), aLeads, TimeSpan.FromSeconds(2));
+
+        Attempt forwarded = Next();
+        Assert.Equal((B, true), (forwarded.Member, forwarded.Forward));
+        Answer(forwarded, new ProposalCommitted(new LogIndex(1), new Term(1), default), TimeSpan.FromSeconds(3));
+        Submit(CallKind.IdempotentCommand);
+        Attempt later = Next();
+        Assert.False(later.Forward);
+        Answer(later, aLeads);
+        Assert.Equal(A, Next().Member);
+    }
+
+    [Fact]
+    public void Blocked_addresses_must_lose_their_turn_to_the_member_that_can_be_reached_first()
+    {
+        MemberRotation members = new([A, B, C], Elsewhere, 0) { BlockedFor = TimeSpan.FromSeconds(5) };
+        members.Lose(C, TimeSpan.Zero);
+        members.Lose(B, TimeSpan.FromSeconds(1));
+
+        members.Leave(A, _now = TimeSpan.FromSeconds(2));
+        Assert.Equal(A, members.Choose(_now));
+
+        members.Lose(A, _now);
+        Assert.Equal(C, members.Choose(_now));
+    }
+
+    [Fact]
     public void Query_that_two_members_refuse_must_be_answered_by_the_third()
     {
         Submit(CallKind.Query);

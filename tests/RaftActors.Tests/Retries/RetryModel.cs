@@ -41,7 +41,9 @@ internal sealed class RetryModel
         Address self = _random.Next(2) == 0 ? Members[1] : Address.AllSystems;
         _engine = new RetryEngine(
             new RetryPolicy { HasExplicitSession = hasExplicitSession, MaxPipelined = _random.Next(1, 8), MaxOpen = heals ? 1000 : 20 },
-            hasExplicitSession ? null : new MemberRotation(Members, self, _random.Next()));
+            hasExplicitSession
+                ? null
+                : new MemberRotation(Members, self, _random.Next()) { BlockedFor = TimeSpan.FromSeconds(_random.Next(6)) });
     }
 
     private bool HasFaults => !_heals || _now < FaultsEnd;

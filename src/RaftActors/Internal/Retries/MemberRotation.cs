@@ -17,6 +17,7 @@ internal sealed class MemberRotation
     private static readonly TimeSpan AvoidLocalFor = TimeSpan.FromSeconds(10);
 
     private readonly Dictionary<Address, bool> _hasEverAnswered = [];
+    private readonly Dictionary<Address, TimeSpan> _blockedUntil = [];
     private readonly Address _self;
     private List<Address> _members = [];
     private Address _current;
@@ -34,6 +35,9 @@ internal sealed class MemberRotation
         (_self, _turn, _current) = (self, first, members[first % members.Count]);
         Replace(members);
     }
+
+    /// <summary>How long the transport drops messages to an address after its connection was lost, even if the member is back.</summary>
+    public TimeSpan BlockedFor { get; init; }
 
     /// <summary>The addresses that take turns.</summary>
     public IReadOnlyList<Address> All => _members;
@@ -100,6 +104,25 @@ internal sealed class MemberRotation
         {
             (_current, _forwardUntil) = (member, now + ForwardFor);
         }
+        else if (ReachableAt(_current, now) is var reachableAt && reachableAt > now)
+        {
+            (_current, _forwardUntil) = (member, reachableAt);
+        }
+    }
+
+    /// <summary>The connection to an address is lost. It need not be a member's.</summary>
+    public void Lose(Address address, TimeSpan now)
+    {
+        foreach ((Address earlier, TimeSpan until) in _blockedUntil)
+        {
+            if (until <= now)
+            {
+                _blockedUntil.Remove(earlier);
+            }
+        }
+
+        _blockedUntil[address] = now + BlockedFor;
+        Leave(address, now);
     }
 
     /// <summary>That member was of no help: the next one is asked, unless another answer has already led elsewhere.</summary>
@@ -113,7 +136,17 @@ internal sealed class MemberRotation
             _turn = (_turn + 1) % _members.Count;
             _current = _members[_turn];
         }
+
+        if (ReachableAt(_current, now) > now)
+        {
+            _turn = Enumerable.Range(_turn, _members.Count).Select(turn => turn % _members.Count)
+                .MinBy(turn => (ReachableAt(_members[turn], now), member.Equals(_members[turn])));
+            _current = _members[_turn];
+        }
     }
+
+    private TimeSpan ReachableAt(Address member, TimeSpan now) =>
+        _blockedUntil.TryGetValue(member, out TimeSpan until) && until > now ? until : now;
 
     private void AvoidIfLocal(Address member, TimeSpan now) =>
         _avoidLocalUntil = member.Equals(_self) ? now + AvoidLocalFor : _avoidLocalUntil;

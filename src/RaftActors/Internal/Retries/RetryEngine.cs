@@ -100,7 +100,7 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
     /// <summary>The connection to a member is lost, so its answers need not be waited for.</summary>
     public void OnUnreachable(Address member, TimeSpan now)
     {
-        members!.Leave(member, now);
+        members!.Lose(member, now);
         foreach (Attempt attempt in _open.Select(call => call.Attempt).OfType<Attempt>().Where(a => member.Equals(a.Member)).ToArray())
         {
             OnAnswer(attempt, null, now);

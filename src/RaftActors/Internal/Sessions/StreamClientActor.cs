@@ -20,6 +20,9 @@ internal sealed class StreamClientActor(Type commands, StreamClientOptions optio
     private static readonly ProposalRefused NotHere =
         new(RefusalCode.StreamNotFound, "the stream does not run on this node, and no other member has taken the request");
 
+    // Akka.Remote reports a lost connection a little before it closes its gate.
+    private static readonly TimeSpan GateDelay = TimeSpan.FromMilliseconds(200);
+
     private readonly ClientFormat _format = new(codec, commands);
 
     // Parsing a path costs more than the rest of a command.
@@ -91,7 +94,10 @@ internal sealed class StreamClientActor(Type commands, StreamClientOptions optio
 
     private static RetryEngine EngineOf(StreamClientOptions options, ExtendedActorSystem system) => new(
         new RetryPolicy { MaxOpen = options.MaxOpen },
-        new MemberRotation(Resolve(options.Members, system), system.Provider.DefaultAddress, Random.Shared.Next()));
+        new MemberRotation(Resolve(options.Members, system), system.Provider.DefaultAddress, Random.Shared.Next())
+        {
+            BlockedFor = system.Settings.Config.GetTimeSpan("akka.remote.retry-gate-closed-for", TimeSpan.Zero) + GateDelay,
+        });
 
     private static Address[] Resolve(IEnumerable<string> members, ExtendedActorSystem system) =>
         [.. members.Select(member => PeerAddress.Resolve(member, system.Provider.DefaultAddress))];
