@@ -167,6 +167,11 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
 
             if (state.Nodes.GetValueOrDefault(node.Value) is not { MayHold: false })
             {
+                // Replicas go only to nodes that are up. Without this wait, a successor's share would be copied twice.
+                using CancellationTokenSource grace = CancellationTokenSource.CreateLinkedTokenSource(limit);
+                grace.CancelAfter(Link.Options.Timeout / 3);
+                Task newcomers = Link.View.UntilAsync(s => !AwaitsNewcomer(s, node.Value), grace.Token);
+                await newcomers.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 state = await Link.WriteAsync(new CatalogCommand.Drain(node.Value), limit).ConfigureAwait(false);
                 CatalogLogLines.Draining(Link.Log, Link.Name, node, state.RemainingOn(node.Value));
             }
@@ -174,6 +179,9 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
             return state.RemainingOn(node.Value);
         },
         cancellationToken);
+
+    private static bool AwaitsNewcomer(CatalogState state, uint drained) =>
+        state.RemainingOn(drained) > 0 && state.Nodes.Values.Any(n => n is { MayHold: true, IsUp: false, Load: 0 } && n.Id != drained);
 
     private static bool IsSurveyed(CatalogState state, StreamStatus status) =>
         status.Membership.Members.All(m => m.Kind == MemberKind.LogOnly || state.Nodes.GetValueOrDefault(m.Id.Value) is { IsMember: true });

@@ -56,7 +56,9 @@ internal sealed class CatalogBenchmark(int streams, int clientsPerNode, TimeSpan
         await MeasureAsync("after", () => Task.Delay(phase / 2));
         BenchmarkNode.Writes[] writes = await Task.WhenAll(Writers.Select(node => AskAsync<BenchmarkNode.Writes>(node, "stop")));
 
-        Dictionary<int, int> replicas = await AskAsync<Dictionary<int, int>>(1, "list");
+        // If node 6 seemed away when the moves were planned, it gets its share a little later.
+        Dictionary<int, int> replicas = await Poll.UntilAsync(
+            () => AskAsync<Dictionary<int, int>>(1, "list"), counts => counts.ContainsKey(6), Accounts.Patience);
         say($"replicas: {JsonSerializer.Serialize(replicas)}");
         Assert.Equal([1, 2, 4, 5, 6], replicas.Keys);
         Assert.Equal(3 * streams, replicas.Values.Sum());

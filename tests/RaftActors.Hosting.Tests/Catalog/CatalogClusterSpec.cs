@@ -143,6 +143,26 @@ public sealed class CatalogClusterSpec
         Assert.Equal(Enumerable.Range(1, 8).Select(n => (long)n), balances);
     }
 
+    [Fact]
+    public async Task Drain_must_wait_for_a_new_node_that_has_not_registered_yet()
+    {
+        await using HostCluster cluster =
+            await Accounts.StartAsync(2, options => (options.Replicas, options.Timeout) = (1, Accounts.Patience));
+        await cluster.ReadyAsync();
+        await cluster.Catalog(1).CreateAsync("stays", [new NodeId(1)]);
+        CatalogStream<Deposit> moves = await cluster.Catalog(1).CreateAsync("moves", [new NodeId(2)]);
+        IStreamOperator catalog = new RaftAdmin(cluster.System(1)).OperatorOf(cluster.System(1).GetRaftStream("accounts"));
+        MembershipChange add = new MembershipChange.Add(new Member(new NodeId(3), MemberKind.Learner, cluster.Address(3)));
+        await Poll.UntilAsync(() => catalog.ChangeMembershipAsync(add), answer => answer is MembershipCommitted, Accounts.Patience);
+
+        Task drain = cluster.Catalog(1).DrainAsync(new NodeId(2));
+        Task<NodeId> firstTarget = Poll.UntilAsync(() => Task.FromResult(moves.Nodes[0]), node => node.Value != 2, Accounts.Patience);
+        await cluster.StartAsync(3);
+
+        Assert.Equal(new NodeId(3), await firstTarget);
+        await drain.WaitAsync(Accounts.Patience);
+    }
+
     private static async Task ReplaceDiskOfNode3Async(HostCluster cluster)
     {
         await cluster.StopAsync(3);
