@@ -6,6 +6,7 @@ namespace RaftActors.Hosting.Tests.Contract;
 
 /// <summary>What holds for every way to propose and query, when a node stops or a replica has diverged.</summary>
 [Trait("Tier", "Full")]
+[Collection(Alone.Name)]
 public sealed class FaultContractSpec : IAsyncLifetime
 {
     // Well below the time for which calls are retried, and above a pause of the test process.
