@@ -111,8 +111,8 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
     public async Task<T> CallAsync<T>(string what, Func<CancellationToken, Task<T>> call, CancellationToken cancellationToken)
     {
         TimeSpan timeout = Link.Options.Timeout;
-        using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _ended.Token);
-        limit.CancelAfter(timeout);
+        using CancellationTokenSource late = new(timeout, Link.Time);
+        using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _ended.Token, late.Token);
         try
         {
             await Link.View.UntilAsync(_ => WhyNotReady is null, limit.Token).ConfigureAwait(false);
@@ -161,15 +161,15 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
             RaftStream stream = await Link.Started.ConfigureAwait(false);
             while (!IsSurveyed(state, await stream.ProbeAsync(limit).ConfigureAwait(false)))
             {
-                await Task.Delay(50, limit).ConfigureAwait(false);
+                await Task.Delay(TimeSpan.FromMilliseconds(50), Link.Time, limit).ConfigureAwait(false);
                 state = Link.View.State;
             }
 
             if (state.Nodes.GetValueOrDefault(node.Value) is not { MayHold: false })
             {
                 // Replicas go only to nodes that are up. Without this wait, a successor's share would be copied twice.
-                using CancellationTokenSource grace = CancellationTokenSource.CreateLinkedTokenSource(limit);
-                grace.CancelAfter(Link.Options.Timeout / 3);
+                using CancellationTokenSource late = new(Link.Options.Timeout / 3, Link.Time);
+                using CancellationTokenSource grace = CancellationTokenSource.CreateLinkedTokenSource(limit, late.Token);
                 Task newcomers = Link.View.UntilAsync(s => !AwaitsNewcomer(s, node.Value), grace.Token);
                 await newcomers.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 state = await Link.WriteAsync(new CatalogCommand.Drain(node.Value), limit).ConfigureAwait(false);

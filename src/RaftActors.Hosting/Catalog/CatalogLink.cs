@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Text;
 using Akka.Actor;
 using Akka.Event;
+using RaftActors.Internal.Common;
 using RaftActors.Internal.Retries;
 using RaftActors.Internal.Sessions;
 
@@ -29,6 +30,8 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
     public RaftStreams Streams => field ??= RaftStreams.Get(system);
 
     public uint Self => Streams.Settings.NodeId.Value;
+
+    public TimeProvider Time { get; } = ITimerSource.Of(system.Scheduler);
 
     public TimeSpan Now => system.Scheduler.MonotonicClock;
 

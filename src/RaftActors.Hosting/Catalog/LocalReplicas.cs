@@ -146,7 +146,7 @@ internal sealed class LocalReplicas(CatalogLink catalog, Func<IStateMachine> sta
         }
         else
         {
-            await Task.Delay(RetryAfter, stopping).ConfigureAwait(false);
+            await Task.Delay(RetryAfter, catalog.Time, stopping).ConfigureAwait(false);
         }
     }
 

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text;
 using System.Text.Unicode;
 using RaftActors.Internal.Tables;
@@ -15,6 +16,9 @@ internal sealed class MachineTraits
     public bool SupportsSnapshots => _ready.SupportsSnapshots;
 
     public int Version => _ready.Version;
+
+    /// <inheritdoc cref="ITypedMachine.Schema"/>
+    public ImmutableArray<byte> Schema => Typed?.Schema ?? [];
 
     public bool IsComparable => _ready.IsComparable;
 

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using RaftActors.Internal.Tables;
 
 namespace RaftActors.Internal.Typed;
@@ -7,6 +8,9 @@ internal interface ITypedMachine
 {
     /// <summary>The application's class.</summary>
     Type MachineType { get; }
+
+    /// <summary>The names that this build reads and writes. Builds with the same types give the same bytes. Thread-safe.</summary>
+    ImmutableArray<byte> Schema => [];
 
     /// <summary>It implements <c>StateHash</c>, or its state is one object.</summary>
     bool CanDigest { get; }

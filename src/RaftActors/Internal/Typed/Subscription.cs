@@ -69,7 +69,7 @@ internal sealed class Subscription(RaftStream stream, LogIndex after)
                 case PendingCommandPage.NotReached when await CheckPositionAsync(cancellationToken).ConfigureAwait(false):
                     break;
                 default:
-                    await Task.Delay(RetryAfter, cancellationToken).ConfigureAwait(false);
+                    await Task.Delay(RetryAfter, stream.Clock.Timers, cancellationToken).ConfigureAwait(false);
                     break;
             }
         }

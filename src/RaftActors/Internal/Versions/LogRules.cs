@@ -7,8 +7,9 @@ namespace RaftActors.Internal.Versions;
 /// Replicated facts about how the log is applied. They only grow, so merging the same rules twice is harmless.
 /// </summary>
 /// <remarks>
-/// Little-endian, extend-only: version 4, format 1, number of skipped entries 4, their indexes 8 each. A snapshot holds these bytes as a
-/// section. In the log they are the data of a no-op that is alone in its batch, after four zero bytes (no stream identity) and 0x56.
+/// Little-endian, extend-only: version 4, format 1, number of skipped entries 4, their indexes 8 each; optionally the length of the
+/// schema 4, and the schema. A snapshot holds these bytes as a section.
+/// In the log they are the data of a no-op that is alone in its batch, after four zero bytes (no stream identity) and 0x56.
 /// Releases up to 0.2.0 ignore both.
 /// </remarks>
 /// <param name="Version">The effective state machine version.</param>
@@ -22,7 +23,10 @@ internal sealed record LogRules(int Version, byte Format, ImmutableArray<LogInde
 
     public static LogRules None { get; } = new(0, 0, []);
 
-    public bool IsNone => Version == 0 && Format == 0 && Skipped.IsEmpty;
+    /// <summary>The finalized build's <c>MachineTraits.Schema</c>; empty if none is recorded. A later one replaces an earlier one.</summary>
+    public ImmutableArray<byte> Schema { get; init; } = [];
+
+    public bool IsNone => Version == 0 && Format == 0 && Skipped.IsEmpty && Schema.IsEmpty;
 
     private static ReadOnlySpan<byte> EntryPrefix => [0, 0, 0, 0, 0x56];
 
@@ -49,11 +53,19 @@ internal sealed record LogRules(int Version, byte Format, ImmutableArray<LogInde
             skipped[i] = new LogIndex(BinaryPrimitives.ReadInt64LittleEndian(bytes[(HeaderSize + (i * sizeof(long)))..]));
         }
 
-        return new LogRules(BinaryPrimitives.ReadInt32LittleEndian(bytes), bytes[4], [.. skipped]);
+        ReadOnlySpan<byte> rest = bytes[(HeaderSize + (count * sizeof(long)))..];
+        int length = rest.Length < sizeof(int) ? 0 : BinaryPrimitives.ReadInt32LittleEndian(rest);
+        return new LogRules(BinaryPrimitives.ReadInt32LittleEndian(bytes), bytes[4], [.. skipped])
+        {
+            Schema = length > 0 && length <= rest.Length - sizeof(int) ? [.. rest.Slice(sizeof(int), length)] : [],
+        };
     }
 
     public LogRules Merge(LogRules other) =>
-        new(Math.Max(Version, other.Version), Math.Max(Format, other.Format), [.. Skipped.Union(other.Skipped)]);
+        new(Math.Max(Version, other.Version), Math.Max(Format, other.Format), [.. Skipped.Union(other.Skipped)])
+        {
+            Schema = other.Schema.IsEmpty ? Schema : other.Schema,
+        };
 
     public ProposedEntry ToEntry() => new(EntryKind.NoOp, (byte[])[.. EntryPrefix, .. Encode()]);
 
@@ -68,6 +80,8 @@ internal sealed record LogRules(int Version, byte Format, ImmutableArray<LogInde
             BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(HeaderSize + (i * sizeof(long))), Skipped[i].Value);
         }
 
-        return bytes;
+        byte[] length = new byte[sizeof(int)];
+        BinaryPrimitives.WriteInt32LittleEndian(length, Schema.Length);
+        return Schema.IsEmpty ? bytes : [.. bytes, .. length, .. Schema];
     }
 }
