@@ -21,7 +21,7 @@ int Dotnet(string arguments, bool mayFail = false)
 }
 
 // The quick tier leaves out these projects, and elsewhere the tests with [Trait("Tier", "Full")]. What is asked for by name always runs.
-string[] fullTierProjects = ["FaultInjection", "Mutants", "Node.Tests"];
+string[] fullTierProjects = ["FaultInjection", "LifeCycle", "Mutants", "Node.Tests"];
 var quick = !all && filter is "" && project is "";
 if (quick) filter = "Tier!=Full";
 
@@ -96,6 +96,18 @@ Task("Bench").Does(() =>
 
 Task("Simulate").Does(() =>
 {
+    if (HasArgument("life"))
+    {
+        const string Lives = "tests/RaftActors.LifeCycle.Tests";
+        Dotnet($"build {Lives} -c {configuration} -v quiet -nologo -clp:NoSummary");
+        var which = Argument("plan", "") is { Length: > 0 } plan
+            ? $"--plan \"{plan}\""
+            : $"--seed {Argument("seed", Random.Shared.Next(1, 1_000_000_000))} --seeds {Argument("seeds", 1000)}";
+        if (Dotnet($"run --project {Lives} -c {configuration} --no-build -- {which}", mayFail: true) != 0)
+            throw new Exception("A life has failed; its plan and its trace stand above.");
+        return;
+    }
+
     Dotnet($"build src/RaftActors.Node/RaftActors.Node.csproj -c {configuration} -v quiet -nologo -clp:NoSummary");
     var first = Argument("seed", Random.Shared.NextInt64(1, long.MaxValue - 1_000_000_000).ToString());
     var arguments = $"--seed {first} --seeds {Argument("seeds", "100000")} --faults {Argument("faults", "all")} --out artifacts/simulation";

@@ -1,0 +1,64 @@
+using Akka.Hosting;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using RaftActors.Coordination;
+using RaftActors.Hosting;
+
+namespace RaftActors.LifeCycle.Tests.Application;
+
+/// <summary>The application's Program.cs.</summary>
+internal static class AppHost
+{
+    public const string SystemName = "shop";
+
+    public static IHost Create(string appSettings, Build build, ILoggerProvider log, Action<LeaderContext> onLeading)
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Configuration.AddJsonFile(appSettings);
+        builder.Logging.AddProvider(log);
+        builder.Services.AddSingleton<IHostLifetime, NoSignals>().AddSingleton(build).AddSingleton<MemoryFault>().AddSingleton(onLeading);
+        if (build.HasNewTypes)
+        {
+            Add<Second.Ledger, Second.ILedgerCommand, Second.Client>(builder);
+        }
+        else
+        {
+            Add<First.Ledger, First.ILedgerCommand, First.Client>(builder);
+        }
+
+        builder.Services.AddRaftLocks().AddRaftLeaderService<Fenced>(IAppClient.Orders).AddRaftLeaderService<Fenced>(IAppClient.Catalog);
+        return builder.Build();
+    }
+
+    private static void Add<TMachine, TCommand, TClient>(HostApplicationBuilder builder)
+        where TMachine : class
+        where TCommand : notnull
+        where TClient : class, IAppClient
+    {
+        builder.Services.AddAkka(SystemName, akka => akka
+            .WithRaft(builder.Configuration.GetSection("Raft"))
+            .WithRaftStream<TMachine>(IAppClient.Orders)
+            .WithRaftLease()
+            .ConfigureLoggers(loggers => loggers.ClearLoggers().AddLoggerFactory()));
+        builder.Services.AddRaftStream<TCommand>(IAppClient.Orders).AddRaftCatalog<TMachine, TCommand>(IAppClient.Catalog);
+        builder.Services.AddSingleton<IAppClient, TClient>();
+    }
+
+    private sealed class Fenced(Action<LeaderContext> onLeading) : ILeaderService
+    {
+        public Task RunAsync(LeaderContext leader, CancellationToken cancellationToken)
+        {
+            onLeading(leader);
+            return Task.CompletedTask;
+        }
+    }
+
+    private sealed class NoSignals : IHostLifetime
+    {
+        public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    }
+}

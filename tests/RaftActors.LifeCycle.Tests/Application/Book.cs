@@ -1,0 +1,43 @@
+namespace RaftActors.LifeCycle.Tests.Application;
+
+internal sealed record Entries : IQuery<long[]>;
+
+internal sealed record EntryCount : IQuery<int>;
+
+/// <summary>What both builds do: every command that takes effect adds its number to a list, and is answered with its place there.</summary>
+internal abstract class Book(Build build, MemoryFault fault) : IAnswer<Entries, long[]>, IAnswer<EntryCount, int>
+{
+    public int StateMachineVersion => build.Version;
+
+    protected List<long> Numbers { get; set; } = [];
+
+    /// <summary>Depends on the effective version, so the members' states differ if they disagree about it.</summary>
+    protected long Fees { get; set; }
+
+    public long[] Answer(Entries query) => [.. Numbers];
+
+    public int Answer(EntryCount query) => Numbers.Count;
+
+    protected int Add(long number, IApplyContext context)
+    {
+        if (build.IsBroken)
+        {
+            throw new InvalidOperationException("This build has a bug.");
+        }
+
+        Fees += context.Version + (fault.Strikes(number) ? 1000 : 0);
+        Numbers.Add(number);
+        return Numbers.Count;
+    }
+
+    /// <summary>A timer's command carries the negative number of the command that set it.</summary>
+    protected int SetTimers(long number, int count, object command, IApplyContext context)
+    {
+        for (int i = 0; i < count; i++)
+        {
+            context.Schedule($"{number}/{i}", command, TimeSpan.FromMilliseconds((number % 7 * 500) + (i * 300)));
+        }
+
+        return Add(number, context);
+    }
+}

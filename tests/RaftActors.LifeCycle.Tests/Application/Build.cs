@@ -1,0 +1,10 @@
+namespace RaftActors.LifeCycle.Tests.Application;
+
+/// <summary>One release of the application.</summary>
+/// <param name="HasNewTypes">It runs <see cref="Second.Ledger"/> instead of <see cref="First.Ledger"/>.</param>
+/// <param name="Version">Its state machine version.</param>
+/// <param name="IsBroken">It throws on every command.</param>
+internal sealed record Build(bool HasNewTypes, int Version, bool IsBroken = false)
+{
+    public override string ToString() => $"{(HasNewTypes ? "new" : "old")} types, version {Version}{(IsBroken ? ", broken" : "")}";
+}

@@ -1,0 +1,37 @@
+namespace RaftActors.LifeCycle.Tests.Application;
+
+internal sealed record Tenant(StreamId Id, string Name, IReadOnlyList<NodeId> Nodes, bool IsMoving);
+
+/// <summary>One stream as a node of either build uses it.</summary>
+internal interface IAppStream
+{
+    StreamId Id { get; }
+
+    /// <summary>With a key the command may be repeated. Without one, a tenant always uses a session, and the declared stream may.</summary>
+    Task<int> ProposeAsync(CommandKind kind, long number, string? key, bool inSession);
+
+    Task<T> QueryAsync<T>(IQuery<T> query);
+}
+
+/// <summary>What the endpoints of a node of either build offer.</summary>
+internal interface IAppClient
+{
+    const string Orders = "orders";
+    const string Catalog = "tenants";
+    const string Reader = "outbox";
+
+    /// <summary>The declared stream, or a tenant; null if there is none of that name.</summary>
+    Task<IAppStream?> FindAsync(string name);
+
+    Task<StreamId> CreateAsync(string tenant);
+
+    Task DeleteAsync(string tenant);
+
+    Task<Tenant[]> ListAsync();
+
+    IAsyncEnumerable<(LogIndex Index, long Number)> SubscribeAsync(LogIndex after, CancellationToken cancellationToken);
+
+    Task HoldAsync(LogIndex after);
+
+    Task<(long[] Answer, LogIndex Index)> ReloadAsync();
+}

@@ -1,0 +1,113 @@
+using RaftActors.LifeCycle.Tests.Application;
+using RaftActors.LifeCycle.Tests.Model;
+using RaftActors.LifeCycle.Tests.Virtual;
+
+namespace RaftActors.LifeCycle.Tests.Driver;
+
+/// <summary>The load: commands of all kinds and reads, to any stream through any node. Every answer goes into the model.</summary>
+internal sealed class Clients(Cluster cluster)
+{
+    private static readonly CommandKind[] Kinds =
+        [CommandKind.Plain, CommandKind.Plain, CommandKind.Plain, CommandKind.Remind, CommandKind.NewType, CommandKind.NewProperty];
+
+    private Task _running = Task.CompletedTask;
+    private bool _isPaused = true;
+
+    /// <summary>The number of the latest command.</summary>
+    public long Last { get; private set; }
+
+    public int Acknowledged { get; private set; }
+
+    public void Resume()
+    {
+        if (_isPaused)
+        {
+            _isPaused = false;
+            _running = Task.WhenAll(Enumerable.Range(0, 3).Select(_ => RunAsync()));
+        }
+    }
+
+    /// <summary>Returns when no call is open.</summary>
+    public Task PauseAsync()
+    {
+        _isPaused = true;
+        return Cluster.InTimeAsync(_running, "a client's call");
+    }
+
+    /// <summary>Proposes one command, and repeats it with its key until it is acknowledged.</summary>
+    public async Task WriteAsync(string name, CommandKind kind = CommandKind.Plain, Action<long>? before = null)
+    {
+        long number = ++Last;
+        before?.Invoke(number);
+        await Cluster.RetryAsync($"a stream takes no write", async () =>
+        {
+            IAppStream stream = await cluster.AnyNode().Client.FindAsync(name) ?? throw new ViolationException("lost tenant", name);
+            StreamModel model = cluster.Model.Of(stream.Id, name);
+            model.Begin(number, setsTimer: false);
+            model.Acknowledge(number, await stream.ProposeAsync(kind, number, $"key {number}", inSession: false));
+        });
+    }
+
+    private async Task RunAsync()
+    {
+        while (!_isPaused)
+        {
+            StreamModel[] streams = [.. cluster.Model.Streams];
+            string name = cluster.Random.Next(2) == 0 ? IAppClient.Orders : streams[cluster.Random.Next(streams.Length)].Name;
+            try
+            {
+                ServiceNode node = cluster.AnyNode();
+                if (await node.Client.FindAsync(name) is { } stream)
+                {
+                    await CallAsync(node, stream, cluster.Model.Of(stream.Id, name));
+                }
+            }
+            catch (Exception e) when (Cluster.IsOrdinary(e))
+            {
+                // Whether the service is available is checked between the faults.
+            }
+
+            await EventLoop.DelayAsync(0.05 + (cluster.Random.NextDouble() * 0.3));
+        }
+    }
+
+    private async Task CallAsync(ServiceNode node, IAppStream stream, StreamModel model)
+    {
+        int way = cluster.Random.Next(4);
+        if (way == 0)
+        {
+            int least = model.MinCount;
+            model.Read(await stream.QueryAsync(new EntryCount()), least);
+            return;
+        }
+
+        (long number, CommandKind kind) = (++Last, Kinds[cluster.Random.Next(Kinds.Length)]);
+        string? key = way == 1 ? $"key {number}" : null;
+        model.Begin(number, kind == CommandKind.Remind);
+        int? place = null;
+        try
+        {
+            place = await stream.ProposeAsync(kind, number, key, inSession: way == 2);
+            model.Acknowledge(number, place.Value);
+            Acknowledged++;
+        }
+        catch (ProposalFailedException e) when (e.IsCertainlyNotApplied)
+        {
+            model.Refuse(number);
+            return;
+        }
+        catch (Exception e) when (key is not null && Cluster.IsOrdinary(e))
+        {
+            cluster.Trace.Note($"    command {number} through {node} is repeated: {e.Message}");
+        }
+
+        // Only these kinds are the same command in both builds.
+        if (key is not null && kind is CommandKind.Plain or CommandKind.Remind
+            && await cluster.AnyNode().Client.FindAsync(model.Name) is { } again && again.Id == stream.Id)
+        {
+            int second = await again.ProposeAsync(kind, number, key, inSession: false);
+            ViolationException.ThrowUnless(second == (place ?? second), "false answer", () => $"{key} got {place}, then {second}");
+            model.Acknowledge(number, second);
+        }
+    }
+}

@@ -1,0 +1,161 @@
+using System.Text.Json.Nodes;
+using Microsoft.Extensions.Hosting;
+using RaftActors.LifeCycle.Tests.Application;
+using RaftActors.LifeCycle.Tests.Model;
+using RaftActors.LifeCycle.Tests.Virtual;
+using RaftActors.Tests.Shared;
+
+namespace RaftActors.LifeCycle.Tests.Driver;
+
+/// <summary>The nodes of the service, with their settings and the world around them.</summary>
+internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
+{
+    /// <summary>How long anything may take, in virtual time.</summary>
+    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(150);
+
+    private readonly TemporaryFolder _folder = new();
+    private readonly List<ServiceNode> _all = [];
+    private readonly List<Machine> _machines = [];
+    private readonly List<Task> _burials = [];
+    private int _files;
+    private int _hosts;
+
+    public Plan Plan => plan;
+
+    public Trace Trace => trace;
+
+    public Random Random { get; } = new(plan.Seed);
+
+    public Network Network { get; } = new();
+
+    public FencedResource Resource { get; } = new();
+
+    public ServiceModel Model { get; private set; } = new();
+
+    /// <summary>Counts restores and forced recoveries.</summary>
+    public int History { get; private set; }
+
+    /// <summary>The nodes that the operator counts as members.</summary>
+    public List<ServiceNode> Nodes { get; } = [];
+
+    /// <summary>Addresses of earlier clusters that no node of this one has.</summary>
+    public HashSet<string> Forbidden { get; } = [];
+
+    public uint NextId => _all.Select(n => n.Id).DefaultIfEmpty().Max() + 1;
+
+    public static bool IsOrdinary(Exception e) =>
+        e is RaftActorsException or TimeoutException or OperationCanceledException or ObjectDisposedException;
+
+    public static async Task InTimeAsync(Task task, string what)
+    {
+        await Task.WhenAny(task, Task.Delay(Patience, EventLoop.Instance));
+        ViolationException.ThrowUnless(task.IsCompleted, "no answer", () => $"{what} has not ended after {Patience.TotalSeconds} s");
+        await task;
+    }
+
+    /// <summary>Repeats a check, which returns what is still wrong, until it returns null.</summary>
+    public static async Task UntilAsync(string rule, Func<Task<string?>> check)
+    {
+        TimeSpan deadline = EventLoop.Instance.Now + Patience;
+        while (true)
+        {
+            string? problem;
+            try
+            {
+                Task<string?> checking = check();
+                await InTimeAsync(checking, rule);
+                problem = await checking;
+            }
+            catch (Exception e) when (IsOrdinary(e))
+            {
+                problem = e.Message;
+            }
+
+            if (problem is null)
+            {
+                return;
+            }
+
+            ViolationException.ThrowUnless(EventLoop.Instance.Now < deadline, rule, () => problem);
+            await EventLoop.DelayAsync(0.5);
+        }
+    }
+
+    public static Task RetryAsync(string rule, Func<Task> call) => UntilAsync(rule, async () =>
+    {
+        await call();
+        return null;
+    });
+
+    /// <exception cref="RaftActorsException">All are down.</exception>
+    public ServiceNode AnyNode() => Nodes.Where(n => n is { IsRunning: true, Joins: false }).ToArray() is { Length: > 0 } running
+        ? running[Random.Next(running.Length)]
+        : throw new RaftActorsException("No node is running.");
+
+    public ServiceNode NewNode(uint id, Build build, string? address = null)
+    {
+        _all.Add(new ServiceNode(this, id, address ?? NewAddress(), build));
+        return _all[^1];
+    }
+
+    public string NewAddress() => $"host{++_hosts}.invalid:4251";
+
+    public void BeginHistory(ServiceModel model) => (Model, History) = (model, History + 1);
+
+    public Machine NewMachine(MemoryDisk disk)
+    {
+        _machines.Add(new Machine(Network, disk));
+        return _machines[^1];
+    }
+
+    public string NewFile(string extension) => _folder.File($"{++_files}.{extension}");
+
+    /// <summary>Writes the appsettings.json of a node, or of the tool, and returns its path.</summary>
+    public string WriteSettings(Machine machine, ServiceNode? node)
+    {
+        JsonObject raft = new()
+        {
+            ["Nodes"] = new JsonObject(Nodes.Select(n => new KeyValuePair<string, JsonNode?>($"{n.Id}", n.Address))),
+            ["Hocon"] = $$"""
+                {{machine.Hocon}}
+                raft-actors.stream-defaults { snapshot-every-entries = {{plan.SnapshotEvery}}, snapshot-reserved-entries = 5 }
+                """,
+        };
+        if (node is not null)
+        {
+            (raft["NodeId"], raft["Join"], raft["WaitForAllFounders"]) = (node.Id, node.Joins, true);
+        }
+
+        if (plan.IsManual)
+        {
+            raft["Finalize"] = "Manual";
+        }
+
+        string path = NewFile("json");
+        File.WriteAllText(path, new JsonObject { ["Raft"] = raft }.ToJsonString());
+        return path;
+    }
+
+    /// <summary>Ends a process. Its host stops in the background, cut off from disk and network, so that its timers end.</summary>
+    public void Bury(Machine machine, IHost host)
+    {
+        machine.Kill();
+        _burials.Add(Task.Run(async () =>
+        {
+            using (host)
+            {
+                await host.StopAsync();
+            }
+        }));
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _machines.ForEach(machine => machine.Kill());
+        Task stopped = Task.WhenAll(_all.Select(n => n.StopAsync(kill: true)));
+        await Task.WhenAny(stopped, EventLoop.DelayAsync(200));
+        await Task.WhenAny(Task.WhenAll(_burials), EventLoop.DelayAsync(30));
+        _machines.ForEach(machine => machine.Forget());
+        _folder.Dispose();
+    }
+}

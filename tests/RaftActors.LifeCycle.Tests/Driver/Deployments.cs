@@ -1,0 +1,124 @@
+using RaftActors.LifeCycle.Tests.Application;
+using RaftActors.LifeCycle.Tests.Model;
+using RaftActors.LifeCycle.Tests.Virtual;
+
+namespace RaftActors.LifeCycle.Tests.Driver;
+
+/// <summary>The procedures of VERSIONING. A deployment stays unfinished while others run, until it is finished or rolled back.</summary>
+internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, Inspector inspector)
+{
+    private Build? _candidate;
+
+    public Build Finalized { get; private set; } = new(HasNewTypes: false, Version: 0);
+
+    /// <summary>A node that joins must not be the only one with the previous build: the others may have finalized without it.</summary>
+    public Build ForNodeBeside(IEnumerable<ServiceNode> others) =>
+        _candidate is { } next && others.All(n => n.Build == next) ? next : Finalized;
+
+    public void OnRestored(Build build) => (Finalized, _candidate) = (build, null);
+
+    /// <summary>Upgrades some of the nodes that have the previous build, or all of them.</summary>
+    public async Task DeployAsync(Procedure kind, int pick)
+    {
+        _candidate ??= kind switch
+        {
+            Procedure.DeployTypesOnly when !Finalized.HasNewTypes => Finalized with { HasNewTypes = true },
+            Procedure.DeployLogicOnly => Finalized with { Version = Finalized.Version + 1 },
+            _ => new Build(HasNewTypes: true, Finalized.Version + 1),
+        };
+        ServiceNode[] old = [.. cluster.Nodes.Where(n => n.Build != _candidate)];
+        await RollAsync(old.Take(1 + (pick % cluster.Nodes.Count)), _candidate);
+    }
+
+    public async Task FinishAsync()
+    {
+        await DeployAsync(Procedure.Deploy, cluster.Nodes.Count - 1);
+        if (cluster.Plan.IsManual)
+        {
+            await Cluster.UntilAsync("the cluster does not settle", inspector.WhyUnsettledAsync);
+            await tool.DoAsync($"finalize --node {cluster.Nodes[0].Address}");
+            await AwaitFinalizationAsync();
+        }
+    }
+
+    /// <summary>All nodes at once, as an operator does who is in a hurry, or one after the other.</summary>
+    public async Task RollBackAsync(int pick)
+    {
+        ServiceNode[] upgraded = [.. cluster.Nodes.Where(n => n.Build != Finalized)];
+        await (pick % 2 == 0
+            ? Task.WhenAll(upgraded.Select(n => n.RestartAsync(kill: false, next: Finalized)))
+            : RollAsync(upgraded, Finalized));
+        _candidate = null;
+    }
+
+    /// <summary>A higher version that fails on every command reaches all nodes before anybody notices.</summary>
+    public async Task DeployBrokenAsync()
+    {
+        await RollBackAsync(1);
+        Build broken = new(HasNewTypes: Finalized.HasNewTypes, Finalized.Version + 1, IsBroken: true);
+        foreach (ServiceNode node in cluster.Nodes)
+        {
+            await node.RestartAsync(kill: false, next: broken);
+            if (node == cluster.Nodes[0])
+            {
+                await Cluster.UntilAsync("the broken build does not fail", async () =>
+                    (await node.StatusAsync()).Any(s => s is { Name: IAppClient.Orders, Health: StreamHealth.Failed }) ? null : $"{node}");
+            }
+        }
+
+        await EventLoop.DelayAsync(15);
+        await RollBackAsync(0);
+    }
+
+    public async Task SnapshotAsync()
+    {
+        // It may be refused during a deployment, when the previous build could not load it.
+        foreach (ServiceNode node in cluster.Nodes)
+        {
+            await tool.RunAsync(["snapshot", "--node", node.Address, "--stream", IAppClient.Orders]);
+        }
+    }
+
+    /// <summary>After every procedure, since removing the last old node completes a deployment too.</summary>
+    public async Task CheckAsync()
+    {
+        if (!cluster.Plan.IsManual && _candidate is not null && cluster.Nodes.All(n => n.Build == _candidate))
+        {
+            await AwaitFinalizationAsync();
+        }
+
+        await Cluster.UntilAsync("wrong effective version", async () =>
+        {
+            foreach (ServiceNode node in cluster.Nodes)
+            {
+                foreach (StreamStatus status in (await node.StatusAsync()).Where(IsLedger))
+                {
+                    if (status.EffectiveVersion != Finalized.Version)
+                    {
+                        return $"{status.Name} on {node} has {status.EffectiveVersion}, and the cluster {Finalized.Version}";
+                    }
+                }
+            }
+
+            return null;
+        });
+    }
+
+    private static bool IsLedger(StreamStatus status) =>
+        status.Name is IAppClient.Orders || status.Name!.Contains('/', StringComparison.Ordinal);
+
+    private async Task AwaitFinalizationAsync()
+    {
+        (Finalized, _candidate) = (_candidate!, null);
+        await Task.WhenAll(cluster.Model.Streams.Select(s => clients.WriteAsync(s.Name, CommandKind.NewProperty)));
+    }
+
+    private async Task RollAsync(IEnumerable<ServiceNode> nodes, Build build)
+    {
+        foreach (ServiceNode node in nodes.ToList())
+        {
+            await node.RestartAsync(kill: false, next: build);
+            await EventLoop.DelayAsync(3);
+        }
+    }
+}

@@ -1,0 +1,137 @@
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using RaftActors.Coordination;
+using RaftActors.Internal.Common;
+using RaftActors.LifeCycle.Tests.Application;
+using RaftActors.LifeCycle.Tests.Model;
+using RaftActors.LifeCycle.Tests.Virtual;
+
+namespace RaftActors.LifeCycle.Tests.Driver;
+
+/// <summary>What must hold after every procedure, and at the end.</summary>
+internal sealed class Inspector(Cluster cluster, Clients clients, Outbox outbox)
+{
+    private const int DeclaredStreams = 3;
+    private const int Replicas = 3;
+
+    private int _locks;
+
+    public async Task CheckAsync()
+    {
+        await Cluster.UntilAsync("the cluster does not settle", WhyUnsettledAsync);
+        await VerifyStreamsAsync();
+        cluster.Resource.VerifyTerms();
+        await UseAsync();
+        clients.Resume();
+        string[] dialled = [.. cluster.Forbidden.Where(cluster.Network.Dialled.ContainsKey)];
+        ViolationException.ThrowUnless(dialled.Length == 0, "the old cluster was dialled", () => string.Join(", ", dialled));
+    }
+
+    /// <summary>Lets the reader and a lock's holder take positions and tokens out of the service.</summary>
+    public async Task UseAsync()
+    {
+        if (!outbox.IsAway)
+        {
+            await clients.WriteAsync(IAppClient.Orders);
+            await VerifyAsync(cluster.Model.Orders);
+            await outbox.CatchUpAsync();
+        }
+
+        await TakeLockAsync();
+    }
+
+    public async Task CheckEndAsync()
+    {
+        foreach (ServiceNode node in cluster.Nodes)
+        {
+            await node.StopAsync(kill: true);
+            await Task.WhenAll(cluster.Model.Streams.Select(stream => clients.WriteAsync(stream.Name)));
+            await node.StartAsync();
+            await Cluster.UntilAsync("the cluster does not settle", WhyUnsettledAsync);
+        }
+
+        outbox.IsAway = false;
+        await CheckAsync();
+        await clients.PauseAsync();
+        await Cluster.UntilAsync("a timer does not fire", async () =>
+        {
+            await VerifyStreamsAsync();
+            return cluster.Model.Streams.SelectMany(s => s.PendingTimers.Select(n => $"{n} in {s.Name}")).FirstOrDefault();
+        });
+    }
+
+    /// <summary>Null when every stream has the members that it should have, all of them serve, and no node has other data.</summary>
+    public async Task<string?> WhyUnsettledAsync()
+    {
+        if (cluster.Nodes.Find(n => !n.IsRunning) is { } down)
+        {
+            return $"{down} is down";
+        }
+
+        Tenant[] tenants = await cluster.AnyNode().Client.ListAsync();
+        NodeId[] all = [.. cluster.Nodes.Select(n => new NodeId(n.Id)).Order()];
+        if (tenants.FirstOrDefault(t => t.IsMoving || t.Nodes.Count != Math.Min(Replicas, all.Length) || t.Nodes.Except(all).Any())
+            is { } misplaced)
+        {
+            return $"{misplaced.Name} is placed on {string.Join(", ", misplaced.Nodes)}{(misplaced.IsMoving ? " and moving" : "")}";
+        }
+
+        foreach (ServiceNode node in cluster.Nodes)
+        {
+            StreamStatus[] streams = await node.StatusAsync();
+            int expected = DeclaredStreams + tenants.Count(t => t.Nodes.Contains(new NodeId(node.Id)));
+            foreach (StreamStatus status in streams)
+            {
+                IEnumerable<NodeId> voters = tenants.FirstOrDefault(t => t.Id == status.Stream)?.Nodes ?? all;
+                if (status is not { Health: StreamHealth.Healthy, IsReady: true } || status.Membership.Members.Length != voters.Count()
+                    || !voters.All(status.Membership.IsVoter))
+                {
+                    return $"{status.Name} on {node} is {status.Health} ({status.HealthReason ?? status.FailureReason}) with "
+                        + $"{status.Membership}, and belongs on {string.Join(", ", voters)}";
+                }
+            }
+
+            HealthReport health = await node.Get<HealthCheckService>().CheckHealthAsync();
+            StreamId[] stray =
+            [
+                .. node.Disk.Events.Where(e => e.Value.Count > 0).Select(e => PersistenceIds.StreamOf(e.Key))
+                    .Except(streams.Select(s => s.Stream)),
+            ];
+            if (streams.Length != expected || stray.Length > 0 || health.Status == HealthStatus.Unhealthy)
+            {
+                return $"{node} runs {streams.Length} of {expected} streams, has stray data of [{string.Join(", ", stray)}], and says: "
+                    + string.Join("; ", health.Entries.Values.Select(e => e.Description));
+            }
+        }
+
+        return null;
+    }
+
+    private async Task VerifyStreamsAsync()
+    {
+        await Cluster.RetryAsync("no list of tenants", async () => cluster.Model.VerifyTenants(await cluster.AnyNode().Client.ListAsync()));
+        await Task.WhenAll(cluster.Model.Streams.Select(VerifyAsync));
+    }
+
+    private Task VerifyAsync(StreamModel model) => Cluster.RetryAsync("a stream answers no query", async () =>
+    {
+        IAppStream stream = await cluster.AnyNode().Client.FindAsync(model.Name) ?? throw new ViolationException("lost tenant", model.Name);
+        int least = model.MinCount;
+        model.Verify(await stream.QueryAsync(new Entries()), least);
+    });
+
+    // Every time another name: a lock whose release was cut off by a fault expires only in real time.
+    private async Task TakeLockAsync() => cluster.Resource.Lock(await EventLoop.Instance.InRealTimeAsync(async () =>
+    {
+        ServiceNode node = cluster.AnyNode();
+        using CancellationTokenSource limit = new(TimeSpan.FromSeconds(30));
+        try
+        {
+            await using RaftLock held = await node.Get<RaftLocks>().AcquireAsync($"lock {++_locks}", limit.Token);
+            return held.FencingToken;
+        }
+        catch (OperationCanceledException)
+        {
+            throw new ViolationException("no lock", $"{node} got none in 30 s");
+        }
+    }));
+}

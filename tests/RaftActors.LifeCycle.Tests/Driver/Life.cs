@@ -1,0 +1,171 @@
+using RaftActors.LifeCycle.Tests.Model;
+using RaftActors.LifeCycle.Tests.Virtual;
+
+namespace RaftActors.LifeCycle.Tests.Driver;
+
+/// <summary>Runs one plan: founds the service, takes each step under load and disturbances, and checks after each.</summary>
+internal sealed class Life
+{
+    private const int Tenants = 5;
+
+    private readonly Cluster _cluster;
+    private readonly Tool _tool;
+    private readonly Clients _clients;
+    private readonly Outbox _outbox;
+    private readonly Inspector _inspector;
+    private readonly Deployments _deployments;
+    private readonly NodeChanges _nodes;
+    private readonly Repairs _repairs;
+
+    private Life(Cluster cluster)
+    {
+        (_cluster, _tool, _clients, _outbox) = (cluster, new Tool(cluster), new Clients(cluster), new Outbox(cluster));
+        _inspector = new Inspector(cluster, _clients, _outbox);
+        _deployments = new Deployments(cluster, _tool, _clients, _inspector);
+        _nodes = new NodeChanges(cluster, _tool, _deployments, _clients, _inspector);
+        _repairs = new Repairs(cluster, _tool, _deployments, _nodes, _clients, _outbox, _inspector);
+    }
+
+    public static async Task<Outcome> RunAsync(Plan plan)
+    {
+        Trace trace = new();
+        Cluster cluster = new(plan, trace);
+        Life life = new(cluster);
+        ViolationException? violation = null;
+        try
+        {
+            await life.LiveAsync();
+        }
+        catch (Exception e)
+        {
+            violation = e as ViolationException ?? new ViolationException($"unexpected {e.GetType().Name}", e.ToString());
+        }
+
+        Outcome outcome = new(violation, [.. trace.Lines], trace.Elapsed, life._clients.Acknowledged);
+        _ = life._clients.PauseAsync();
+        await cluster.DisposeAsync();
+        return outcome;
+    }
+
+    private async Task LiveAsync()
+    {
+        for (uint id = 1; id <= _cluster.Plan.Nodes; id++)
+        {
+            _cluster.Nodes.Add(_cluster.NewNode(id, _deployments.Finalized));
+        }
+
+        await Task.WhenAll(_cluster.Nodes.Select(n => n.StartAsync()));
+        await _outbox.HoldAsync();
+        await CreateTenantsAsync();
+        await _inspector.CheckAsync();
+        foreach (Step step in _cluster.Plan.Steps)
+        {
+            _cluster.Trace.Note($"{step}");
+            await TakeAsync(step);
+            _repairs.OnStepEnded();
+            await _inspector.CheckAsync();
+            await _deployments.CheckAsync();
+            await EventLoop.DelayAsync(2);
+        }
+
+        _cluster.Trace.Note("End");
+        await _nodes.GrowAndSettleAsync(3);
+        await _inspector.CheckEndAsync();
+    }
+
+    private async Task TakeAsync(Step step)
+    {
+        // These reason about a fixed set of tenants.
+        bool churns = step.Disturbance.HasFlag(Disturbance.Churn)
+            && step.Procedure is not (Procedure.Restore or Procedure.Recover or Procedure.LoseTwoNodes or Procedure.Skip
+                or Procedure.FinishDeployment or Procedure.DeployBrokenBuild);
+        (_tool.MayFail, _tool.KillsNext) = ((step.Disturbance & ~Disturbance.Churn) != 0, step.Disturbance.HasFlag(Disturbance.KillTool));
+        Task disturbances = Task.WhenAll(churns ? ChurnAsync() : Task.CompletedTask, InjectFaultAsync(step.Disturbance));
+        await Do(step.Procedure, step.Pick);
+        await disturbances;
+        (_tool.MayFail, _tool.KillsNext) = (false, false);
+    }
+
+    private Task Do(Procedure procedure, int pick)
+    {
+        _outbox.IsAway = procedure == Procedure.ReaderLeaves || (_outbox.IsAway && procedure != Procedure.ReaderReturns);
+        return procedure switch
+        {
+            Procedure.Restart => Task.WhenAll(_cluster.Nodes.Take(1 + (pick % 5)).Select(n => n.RestartAsync(kill: pick >= 60, 2))),
+            Procedure.Deploy or Procedure.DeployTypesOnly or Procedure.DeployLogicOnly => _deployments.DeployAsync(procedure, pick),
+            Procedure.FinishDeployment => _deployments.FinishAsync(),
+            Procedure.RollBack => _deployments.RollBackAsync(pick),
+            Procedure.DeployBrokenBuild => _deployments.DeployBrokenAsync(),
+            Procedure.Snapshot => _deployments.SnapshotAsync(),
+            Procedure.Backup => _repairs.BackUpAsync(pick),
+            Procedure.Restore => _repairs.RestoreAsync(pick),
+            Procedure.Add => _nodes.GrowToAsync(_cluster.Nodes.Count + 1),
+            Procedure.Drain => _nodes.DrainAsync(pick),
+            Procedure.Replace => _nodes.ReplaceAsync(pick),
+            Procedure.MoveNode => _nodes.MoveAsync(pick),
+            Procedure.LoseDisk => _nodes.LoseDiskAsync(pick),
+            Procedure.LoseTwoNodes => _nodes.LoseTwoAsync(pick),
+            Procedure.Skip => _repairs.SkipAsync(pick),
+            Procedure.Rebuild => _repairs.RebuildAsync(pick),
+            Procedure.Recover => _repairs.RecoverAsync(pick),
+            _ => EventLoop.DelayAsync(10),
+        };
+    }
+
+    private async Task InjectFaultAsync(Disturbance disturbance)
+    {
+        if ((disturbance & (Disturbance.Crash | Disturbance.Partition)) == 0)
+        {
+            return;
+        }
+
+        // Most procedures take a fraction of a second, and some a minute.
+        await EventLoop.DelayAsync(0.02 * Math.Pow(2, _cluster.Random.Next(9)));
+        double seconds = 0.5 + (_cluster.Random.NextDouble() * 7);
+        if (_cluster.Nodes.Count == 0 || _cluster.Nodes[_cluster.Random.Next(_cluster.Nodes.Count)] is not { IsRunning: true } node)
+        {
+            return;
+        }
+
+        if (disturbance.HasFlag(Disturbance.Crash))
+        {
+            await node.RestartAsync(kill: true, seconds);
+        }
+        else if (node.Machine is { IsPartitioned: false } machine)
+        {
+            _cluster.Trace.Note($"  {node} is partitioned for {seconds:0.0} s");
+            machine.IsPartitioned = true;
+            await EventLoop.DelayAsync(seconds);
+            machine.IsPartitioned = node.IsIsolated;
+        }
+    }
+
+    private async Task ChurnAsync()
+    {
+        await EventLoop.DelayAsync(_cluster.Random.NextDouble() * 0.15);
+        if (_cluster.Model.Tenants.ToArray() is { Length: > 0 } tenants && tenants[_cluster.Random.Next(tenants.Length)].Name is var name)
+        {
+            _cluster.Trace.Note($"  {name} is deleted and created again");
+            await Cluster.RetryAsync("a tenant cannot be deleted", () => _cluster.AnyNode().Client.DeleteAsync(name));
+            _cluster.Model.Deleted(name);
+        }
+
+        await CreateTenantsAsync();
+    }
+
+    private async Task CreateTenantsAsync()
+    {
+        string[] missing = [.. Enumerable.Range(1, Tenants).Select(n => $"t{n}").Except(_cluster.Model.Tenants.Select(t => t.Name))];
+        foreach (string name in missing)
+        {
+            await Cluster.RetryAsync(
+                "a tenant cannot be created", async () => _cluster.Model.Created(await _cluster.AnyNode().Client.CreateAsync(name), name));
+        }
+    }
+
+    /// <param name="Violation">Null if the service has kept its promises.</param>
+    /// <param name="Trace">What happened.</param>
+    /// <param name="Duration">In virtual time.</param>
+    /// <param name="Commands">How many were acknowledged.</param>
+    internal sealed record Outcome(ViolationException? Violation, string[] Trace, TimeSpan Duration, int Commands);
+}

@@ -1,0 +1,132 @@
+using RaftActors.LifeCycle.Tests.Application;
+using RaftActors.LifeCycle.Tests.Model;
+using RaftActors.LifeCycle.Tests.Virtual;
+
+namespace RaftActors.LifeCycle.Tests.Driver;
+
+/// <summary>The procedures of MEMBERSHIP and CATALOG.</summary>
+internal sealed class NodeChanges(Cluster cluster, Tool tool, Deployments deployments, Clients clients, Inspector inspector)
+{
+    private const int MaxNodes = 5;
+
+    private string Any => cluster.Nodes.First(n => !n.Joins).Address;
+
+    public async Task GrowToAsync(int size)
+    {
+        while (cluster.Nodes.Count < Math.Min(size, MaxNodes))
+        {
+            await AddAsync(cluster.NewNode(cluster.NextId, deployments.ForNodeBeside(cluster.Nodes)));
+        }
+    }
+
+    public async Task DrainAsync(int pick)
+    {
+        await GrowAndSettleAsync(4);
+        ServiceNode old = await TakeOutAsync(pick);
+        await tool.DoAsync($"nodes drain --node {Any} --id {old.Id}");
+        await old.StopAsync(kill: false);
+    }
+
+    public async Task ReplaceAsync(int pick)
+    {
+        await GrowAndSettleAsync(3);
+        ServiceNode old = await TakeOutAsync(pick);
+        ServiceNode successor = cluster.NewNode(cluster.NextId, deployments.ForNodeBeside(cluster.Nodes));
+        await JoinAsync(successor, $"nodes replace --node {Any} --id {old.Id} --with {successor.Id} --address {successor.Address}");
+        await old.StopAsync(kill: false);
+    }
+
+    public async Task MoveAsync(int pick)
+    {
+        await GrowAndSettleAsync(3);
+        ServiceNode node = cluster.Nodes[pick % cluster.Nodes.Count];
+        await node.StopAsync(kill: false);
+        node.Address = cluster.NewAddress();
+        await node.StartAsync();
+        string other = cluster.Nodes.First(n => n != node).Address;
+        await tool.DoAsync($"members add --node {other} --all-streams --id {node.Id} --address {node.Address}");
+    }
+
+    public async Task LoseDiskAsync(int pick)
+    {
+        await GrowAndSettleAsync(3);
+        ServiceNode node = cluster.Nodes[pick % cluster.Nodes.Count];
+        await node.StopAsync(kill: true);
+        if (pick / 60 == 1)
+        {
+            // Its supervisor restarts it before the operator notices.
+            node.Disk = new MemoryDisk();
+            await node.StartAsync();
+            await EventLoop.DelayAsync(5);
+        }
+
+        cluster.Nodes.Remove(node);
+        await tool.DoAsync($"members remove --node {Any} --all-streams --id {node.Id}");
+        await node.StopAsync(kill: false);
+        await AddAsync(cluster.NewNode(node.Id, deployments.ForNodeBeside(cluster.Nodes), node.Address));
+    }
+
+    public async Task LoseTwoAsync(int pick)
+    {
+        await GrowAndSettleAsync(5);
+
+        // Once every replica has every write, the recoveries below lose nothing.
+        await clients.PauseAsync();
+        await EventLoop.DelayAsync(10);
+        Tenant[] tenants = await cluster.AnyNode().Client.ListAsync();
+        ServiceNode[] dead = [await TakeOutAsync(60 + (pick % 5)), await TakeOutAsync(60 + (pick / 5 % 4))];
+        clients.Resume();
+        await EventLoop.DelayAsync(5);
+        Tool.Result first = await tool.RunAsync($"nodes drain --node {Any} --id {dead[0].Id}".Split(' '));
+        bool namesOther = first.Output.Contains($"node {dead[1].Id}", StringComparison.OrdinalIgnoreCase);
+        ViolationException.ThrowUnless(
+            tool.MayFail || first.ExitCode == 0 || (namesOther && first.Duration.TotalSeconds < 100),
+            "a drain neither finishes nor names the other dead node",
+            () => first.Output);
+        foreach (Tenant tenant in tenants.Where(t => dead.All(d => t.Nodes.Contains(new NodeId(d.Id)))))
+        {
+            await RecoverAsync($"{IAppClient.Catalog}/{tenant.Name}", cluster.Nodes.Single(n => tenant.Nodes.Contains(new NodeId(n.Id))));
+        }
+
+        foreach (ServiceNode node in dead)
+        {
+            await tool.DoAsync($"nodes drain --node {Any} --id {node.Id}");
+        }
+    }
+
+    public Task RecoverAsync(string stream, ServiceNode survivor) => tool.DoAsync(
+        $"recover --stream {stream} --survivor {survivor.Id}={survivor.Address}",
+        confirms: true,
+        isDone: async _ => survivor.IsRunning && (await survivor.StatusAsync()).Any(s => s.Name == stream && s.IsReady));
+
+    public async Task GrowAndSettleAsync(int size)
+    {
+        await GrowToAsync(size);
+        await Cluster.UntilAsync("the cluster does not settle", inspector.WhyUnsettledAsync);
+    }
+
+    /// <summary>Takes a node off the operator's list. From 60 on, the pick also says that the node is dead.</summary>
+    private async Task<ServiceNode> TakeOutAsync(int pick)
+    {
+        ServiceNode node = cluster.Nodes[pick % cluster.Nodes.Count];
+        if (pick >= 60)
+        {
+            await node.StopAsync(kill: true);
+        }
+
+        cluster.Nodes.Remove(node);
+        return node;
+    }
+
+    private Task AddAsync(ServiceNode node) =>
+        JoinAsync(node, $"members add --node {Any} --all-streams --id {node.Id} --address {node.Address}");
+
+    private async Task JoinAsync(ServiceNode node, string command)
+    {
+        node.Joins = true;
+        cluster.Nodes.Add(node);
+        await node.StartAsync();
+        await tool.DoAsync(command);
+        node.Joins = false;
+    }
+}

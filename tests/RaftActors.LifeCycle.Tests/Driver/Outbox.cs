@@ -1,0 +1,92 @@
+using RaftActors.LifeCycle.Tests.Model;
+using RaftActors.LifeCycle.Tests.Virtual;
+using static RaftActors.LifeCycle.Tests.Model.ViolationException;
+
+namespace RaftActors.LifeCycle.Tests.Driver;
+
+/// <summary>A named reader that keeps its position outside the service, and continues through any node.</summary>
+internal sealed class Outbox(Cluster cluster)
+{
+    private List<long> _received = [];
+    private LogIndex _position;
+    private LogIndex _highest;
+    private (long Number, LogIndex Highest) _atNewHistory;
+    private bool _mayBeLost;
+
+    /// <summary>Its receiver is away, so it only holds the log.</summary>
+    public bool IsAway { get; set; }
+
+    public Task HoldAsync() => Cluster.RetryAsync("the log cannot be held", () => cluster.AnyNode().Client.HoldAsync(_position));
+
+    /// <param name="kept">The new history has the old one up to this index.</param>
+    /// <param name="lastNumber">Commands with higher numbers belong to the new history.</param>
+    public void OnNewHistory(LogIndex kept, long lastNumber)
+    {
+        _mayBeLost |= _position > kept || kept == LogIndex.Zero;
+        _atNewHistory = (lastNumber, _highest);
+    }
+
+    /// <summary>Reads up to the end of the checked list, through every node, because each must have the held log.</summary>
+    public async Task CatchUpAsync()
+    {
+        long[] expected = cluster.Model.Orders.Verified;
+        (List<long> before, LogIndex from) = (_received, _position);
+        foreach (ServiceNode node in cluster.Nodes)
+        {
+            (_received, _position) = ([.. before], from);
+            try
+            {
+                await ReadAsync(node, expected);
+            }
+            catch (Exception e) when (e is RaftActorsException or ArgumentOutOfRangeException)
+            {
+                ThrowUnless(_mayBeLost, "held position is not readable", () => $"after {from} through {node}: {e.Message}");
+                cluster.Trace.Note($"  the reader starts again from the state: {e.Message}");
+                await Cluster.RetryAsync("the reader cannot reload", async () =>
+                {
+                    (long[] state, _position) = await node.Client.ReloadAsync();
+                    _received = [.. state];
+                    await node.Client.HoldAsync(_position);
+                });
+                break;
+            }
+        }
+
+        _mayBeLost = false;
+        await HoldAsync();
+    }
+
+    private async Task ReadAsync(ServiceNode node, long[] expected)
+    {
+        // With a position of a lost history, the first call must fail, however the lengths compare.
+        if (_received.Count >= expected.Length && _received.Take(expected.Length).SequenceEqual(expected) && !_mayBeLost)
+        {
+            return;
+        }
+
+        using CancellationTokenSource limit = new(Cluster.Patience, EventLoop.Instance);
+        try
+        {
+            await foreach ((LogIndex index, long number) in node.Client.SubscribeAsync(_position, limit.Token))
+            {
+                ThrowUnless(
+                    number <= _atNewHistory.Number || index > _atNewHistory.Highest,
+                    "position repeats",
+                    () => $"command {number} has index {index}, and an earlier history had reached {_atNewHistory.Highest}");
+                _received.Add(number);
+                (_position, _highest) = (index, index > _highest ? index : _highest);
+                if (_received.Count >= expected.Length)
+                {
+                    break;
+                }
+            }
+        }
+        catch (OperationCanceledException)
+        {
+            throw new ViolationException("reader is stuck", $"at {_position} through {node}");
+        }
+
+        int same = _received.ToArray().AsSpan().CommonPrefixLength(expected);
+        ThrowUnless(same == expected.Length, "reader has a gap", () => $"through {node}, it differs from command {same + 1} on");
+    }
+}

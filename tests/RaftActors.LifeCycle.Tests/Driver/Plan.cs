@@ -1,0 +1,94 @@
+using System.Collections.Immutable;
+using System.Globalization;
+
+namespace RaftActors.LifeCycle.Tests.Driver;
+
+/// <summary>The procedures of the manual, and what happens to a service between them.</summary>
+internal enum Procedure
+{
+    Wait,
+    Restart,
+    Deploy,
+    DeployTypesOnly,
+    DeployLogicOnly,
+    FinishDeployment,
+    RollBack,
+    DeployBrokenBuild,
+    Snapshot,
+    Backup,
+    Restore,
+    Add,
+    Drain,
+    Replace,
+    MoveNode,
+    LoseDisk,
+    LoseTwoNodes,
+    Skip,
+    Rebuild,
+    Recover,
+    ReaderLeaves,
+    ReaderReturns,
+}
+
+/// <summary>What else happens while a procedure runs.</summary>
+[Flags]
+internal enum Disturbance
+{
+    None = 0,
+    Crash = 1,
+    Partition = 2,
+    KillTool = 4,
+    Churn = 8,
+}
+
+/// <param name="Procedure">What the operator does.</param>
+/// <param name="Pick">Decides the details: which node, how many, which backup.</param>
+/// <param name="Disturbance">What interrupts it.</param>
+internal sealed record Step(Procedure Procedure, int Pick, Disturbance Disturbance)
+{
+    public static Step Parse(string text) => text.Split('+') is [var head, .. var more] && head.Split(':') is [var name, .. var pick]
+        ? new(
+            Enum.Parse<Procedure>(name),
+            pick is [var number] ? int.Parse(number, CultureInfo.InvariantCulture) : 0,
+            more.Aggregate(Disturbance.None, (all, one) => all | Enum.Parse<Disturbance>(one)))
+        : throw new FormatException(text);
+
+    public override string ToString() =>
+        $"{Procedure}:{Pick}{(Disturbance == Disturbance.None ? "" : $"+{Disturbance}".Replace(", ", "+", StringComparison.Ordinal))}";
+}
+
+/// <summary>The life of one service. Its text is <c>SEED NODES automatic|manual SNAPSHOT-EVERY STEP...</c>.</summary>
+internal sealed record Plan(int Seed, int Nodes, bool IsManual, int SnapshotEvery, ImmutableArray<Step> Steps)
+{
+    private const int Length = 10;
+
+    // Those that others depend on come more often.
+    private static readonly Procedure[] Weighted =
+        [.. Enum.GetValues<Procedure>(), Procedure.RollBack, Procedure.Backup, Procedure.Restore, Procedure.Replace];
+
+    public static Plan Draw(int seed)
+    {
+        Random random = new(seed);
+        Disturbance[] faults = [Disturbance.None, Disturbance.None, Disturbance.Crash, Disturbance.Partition, Disturbance.KillTool];
+        return new(seed, 3 + random.Next(3), random.Next(2) == 0, random.GetItems([25, 25, 100, 100_000], 1)[0],
+        [
+            .. random.GetItems(Weighted, Length).Select(procedure => new Step(
+                procedure, random.Next(120), random.GetItems(faults, 1)[0] | (random.Next(3) == 0 ? Disturbance.Churn : 0))),
+        ]);
+    }
+
+    public static Plan Parse(string text)
+    {
+        string[] words = text.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        return new(Number(0), Number(1), words[2] == "manual", Number(3), [.. words[4..].Select(Step.Parse)]);
+
+        int Number(int at) => int.Parse(words[at], CultureInfo.InvariantCulture);
+    }
+
+    /// <summary>Plans that are one step or one disturbance shorter.</summary>
+    public IEnumerable<Plan> Simpler() => Enumerable.Range(0, Steps.Length).Reverse().Select(i => this with { Steps = Steps.RemoveAt(i) })
+        .Concat(Enumerable.Range(0, Steps.Length).Where(i => Steps[i].Disturbance != Disturbance.None)
+            .Select(i => this with { Steps = Steps.SetItem(i, Steps[i] with { Disturbance = Disturbance.None }) }));
+
+    public override string ToString() => $"{Seed} {Nodes} {(IsManual ? "manual" : "automatic")} {SnapshotEvery} {string.Join(' ', Steps)}";
+}

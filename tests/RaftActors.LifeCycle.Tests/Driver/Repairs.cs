@@ -1,0 +1,171 @@
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using RaftActors.LifeCycle.Tests.Application;
+using RaftActors.LifeCycle.Tests.Model;
+using RaftActors.LifeCycle.Tests.Virtual;
+
+namespace RaftActors.LifeCycle.Tests.Driver;
+
+/// <summary>The procedures for the worst day: backup and restore, forced recovery, skip and rebuild.</summary>
+internal sealed partial class Repairs(
+    Cluster cluster, Tool tool, Deployments deployments, NodeChanges nodes, Clients clients, Outbox outbox, Inspector inspector)
+{
+    private static readonly int[] Sizes = [3, 4, 5, 1];
+
+    private readonly List<Backup> _backups = [];
+    private Func<Backup>? _latest;
+
+    public async Task BackUpAsync(int pick)
+    {
+        (ServiceModel before, string file) = (cluster.Model.Copy(), cluster.NewFile("backup"));
+        ServiceNode node = cluster.Nodes[pick % cluster.Nodes.Count];
+        Tool.Result result = await tool.DoAsync($"backup --node {node.Address} --all-streams --out {file}");
+        long last = result.Output.Split('\n').Where(line => line.StartsWith('{')).Select(line => JsonNode.Parse(line)!)
+            .Single(line => (string?)line["stream"] == IAppClient.Orders)["last_index"]!.GetValue<long>();
+        _latest = () => new Backup(file, before.Permitting(cluster.Model), deployments.Finalized, cluster.History, new LogIndex(last));
+    }
+
+    /// <summary>Only when the step's creations and deletions have ended is it known which tenants the backup may hold.</summary>
+    public void OnStepEnded()
+    {
+        if (_latest is not null)
+        {
+            _backups.Add(_latest());
+            _latest = null;
+        }
+    }
+
+    /// <summary>Restores any backup, with the build that was finalized then, on the same or other ids and addresses.</summary>
+    public async Task RestoreAsync(int pick)
+    {
+        if (_backups.Count == 0)
+        {
+            await BackUpAsync(pick);
+            OnStepEnded();
+            await EventLoop.DelayAsync(3);
+            await inspector.CheckAsync();
+        }
+
+        Backup backup = _backups[^(1 + (pick / 8 % _backups.Count))];
+        ServiceNode[] old = [.. cluster.Nodes];
+        await Task.WhenAll(old.Select(n => n.StopAsync(kill: true)));
+        await clients.PauseAsync();
+        cluster.Nodes.Clear();
+        for (int i = 0; i < Sizes[pick % Sizes.Length]; i++)
+        {
+            cluster.Nodes.Add(pick / 4 % 2 == 1 && i < old.Length
+                ? cluster.NewNode(old[i].Id, backup.Build, old[i].Address)
+                : cluster.NewNode(cluster.NextId, backup.Build));
+        }
+
+        cluster.Forbidden.UnionWith(cluster.Network.Dialled.Keys.Where(a => a.StartsWith("host", StringComparison.Ordinal)));
+        cluster.Forbidden.ExceptWith(cluster.Nodes.Select(n => n.Address));
+        cluster.Network.Dialled.Clear();
+        outbox.OnNewHistory(backup.History == cluster.History ? backup.LastOrder : LogIndex.Zero, clients.Last);
+        cluster.BeginHistory(backup.Model.Copy());
+        deployments.OnRestored(backup.Build);
+        foreach (ServiceNode node in cluster.Nodes)
+        {
+            await tool.DoAsync(
+                $"restore --from {backup.File} --label {cluster.History}",
+                offline: node,
+                isDone: result => Task.FromResult(result.Output.Contains("is not empty", StringComparison.Ordinal)));
+        }
+
+        await Task.WhenAll(cluster.Nodes.Select(n => n.StartAsync()));
+    }
+
+    /// <summary>One node is cut off, the others elect new leaders and take more writes, and are then lost.</summary>
+    public async Task RecoverAsync(int pick)
+    {
+        await nodes.GrowAndSettleAsync(3);
+        await clients.PauseAsync();
+        ServiceNode survivor = cluster.Nodes[pick % cluster.Nodes.Count];
+        ServiceModel before = cluster.Model.Copy();
+        await EventLoop.DelayAsync(10);
+        await Cluster.UntilAsync("the cluster does not settle", inspector.WhyUnsettledAsync);
+        StreamStatus[] held = await survivor.StatusAsync();
+        survivor.IsIsolated = true;
+        clients.Resume();
+        cluster.Nodes.Remove(survivor);
+        await Task.WhenAll(cluster.Nodes.Select(n => n.RestartAsync(kill: true)));
+        await EventLoop.DelayAsync(10);
+        await inspector.UseAsync();
+        await Task.WhenAll(cluster.Nodes.Select(n => n.StopAsync(kill: true)));
+        await clients.PauseAsync();
+        cluster.Nodes.Clear();
+        cluster.Nodes.Add(survivor);
+        survivor.IsIsolated = false;
+        outbox.OnNewHistory(held.Single(s => s.Name == IAppClient.Orders).CommitIndex, clients.Last);
+        cluster.BeginHistory(before.Permitting(cluster.Model));
+        foreach (StreamStatus stream in held.OrderBy(s => s.Name!.Contains('/', StringComparison.Ordinal)))
+        {
+            await nodes.RecoverAsync(stream.Name!, survivor);
+        }
+
+        foreach (string lost in cluster.Model.Tenants.Select(t => t.Name).Except(held.Select(s => s.Name!.Split('/')[^1])).ToList())
+        {
+            await Cluster.RetryAsync("a tenant cannot be deleted", () => survivor.Client.DeleteAsync(lost));
+            cluster.Model.Deleted(lost);
+        }
+    }
+
+    /// <summary>Five timers whose handler throws, in the declared stream or a tenant. One decision must do.</summary>
+    public async Task SkipAsync(int pick)
+    {
+        string name = pick % 2 == 0 ? IAppClient.Orders : cluster.Model.Streams.Last().Name;
+        string stream = name == IAppClient.Orders ? name : $"{IAppClient.Catalog}/{name}";
+        await clients.WriteAsync(name, CommandKind.PlantBugs);
+        await EventLoop.DelayAsync(10);
+        (ServiceNode Node, StreamStatus Status)[] failed = [];
+        await Cluster.UntilAsync("the members do not stop", async () =>
+        {
+            failed = await MembersAsync(stream);
+            return failed.Length == failed[0].Status.Membership.Members.Length && failed.All(m => m.Status.Health == StreamHealth.Failed)
+                ? null
+                : string.Join(", ", failed.Select(m => m.Status.Health));
+        });
+        await tool.DoAsync(
+            $"skip --node {failed[0].Node.Address} --stream {stream} --index {FirstNumber().Match(failed[0].Status.FailureReason!)} --all",
+            confirms: true,
+            isDone: async _ => (await MembersAsync(stream)).Any(m => m.Status.IsReady));
+    }
+
+    /// <summary>A follower's state is damaged in memory.</summary>
+    public async Task RebuildAsync(int pick)
+    {
+        // States are compared only between members of the same build.
+        await deployments.RollBackAsync(1);
+        await nodes.GrowAndSettleAsync(3);
+        ServiceNode node = cluster.Nodes[pick % cluster.Nodes.Count];
+        await Cluster.UntilAsync("a divergence is not noticed", async () =>
+        {
+            if ((await MembersAsync(IAppClient.Orders)).Any(m => m.Node == node && m.Status.Health == StreamHealth.Diverged))
+            {
+                return null;
+            }
+
+            // Again, because a restart may have healed it.
+            await clients.WriteAsync(IAppClient.Orders, before: node.Get<MemoryFault>().Arm);
+            await EventLoop.DelayAsync(5);
+            return $"{node}";
+        });
+        await tool.DoAsync($"rebuild --node {node.Address} --stream {IAppClient.Orders}");
+    }
+
+    [GeneratedRegex(@"\d+")]
+    private static partial Regex FirstNumber();
+
+    private async Task<(ServiceNode Node, StreamStatus Status)[]> MembersAsync(string stream)
+    {
+        List<(ServiceNode, StreamStatus)> members = [];
+        foreach (ServiceNode node in cluster.Nodes.ToList().Where(n => n.IsRunning))
+        {
+            members.AddRange((await node.StatusAsync()).Where(s => s.Name == stream).Select(s => (node, s)));
+        }
+
+        return members.Count > 0 ? [.. members] : throw new RaftActorsException($"No member of {stream} is running.");
+    }
+
+    private sealed record Backup(string File, ServiceModel Model, Build Build, int History, LogIndex LastOrder);
+}

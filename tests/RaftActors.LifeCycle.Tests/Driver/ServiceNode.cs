@@ -1,0 +1,119 @@
+using Akka.Actor;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using RaftActors.LifeCycle.Tests.Application;
+using RaftActors.LifeCycle.Tests.Model;
+using RaftActors.LifeCycle.Tests.Virtual;
+
+namespace RaftActors.LifeCycle.Tests.Driver;
+
+/// <summary>One node through its restarts.</summary>
+internal sealed class ServiceNode(Cluster cluster, uint id, string address, Build build)
+{
+    // The operator and a fault take turns.
+    private Task _turn = Task.CompletedTask;
+    private IHost? _host;
+
+    public uint Id => id;
+
+    public string Address { get; set; } = address;
+
+    public Build Build { get; private set; } = build;
+
+    public MemoryDisk Disk { get; set; } = new();
+
+    public bool Joins { get; set; }
+
+    /// <summary>Cut off from the network, also across restarts.</summary>
+    public bool IsIsolated
+    {
+        get;
+        set => Machine!.IsPartitioned = field = value;
+    }
+
+    public Machine? Machine { get; private set; }
+
+    public bool IsRunning => _host is not null;
+
+    public IAppClient Client => Get<IAppClient>();
+
+    public T Get<T>()
+        where T : notnull => (_host ?? throw new RaftActorsException($"Node {id} is down.")).Services.GetRequiredService<T>();
+
+    public async Task<StreamStatus[]> StatusAsync()
+    {
+        RaftStreams streams = RaftStreams.Get(Get<ActorSystem>());
+        return await Task.WhenAll(streams.Streams.Select(s => streams.GetStream(s).GetStatusAsync()));
+    }
+
+    public Task StartAsync() => InTurnAsync(StartNowAsync);
+
+    public Task StopAsync(bool kill) => InTurnAsync(() => StopNowAsync(kill));
+
+    /// <summary>A node that is down stays down.</summary>
+    public Task RestartAsync(bool kill, double downSeconds = 0.2, Build? next = null) => InTurnAsync(async () =>
+    {
+        if (IsRunning)
+        {
+            await StopNowAsync(kill);
+            await EventLoop.DelayAsync(downSeconds);
+            Build = next ?? Build;
+            await StartNowAsync();
+        }
+    });
+
+    public override string ToString() => $"node {id}";
+
+    private Task InTurnAsync(Func<Task> action)
+    {
+        return _turn = RunAsync(_turn);
+
+        async Task RunAsync(Task before)
+        {
+            await before.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            await action();
+        }
+    }
+
+    private async Task StartNowAsync()
+    {
+        cluster.Trace.Note($"  {this} starts: {Build}");
+        Machine machine = Machine = cluster.NewMachine(Disk);
+        machine.IsPartitioned = IsIsolated;
+        string settings = cluster.WriteSettings(machine, this);
+        IHost host = AppHost.Create(settings, Build, cluster.Trace.LogOf(id, machine), leader =>
+        {
+            if (!machine.IsKilled)
+            {
+                cluster.Resource.Lead(leader.Name, leader.Stream.Id, leader.Term, cluster.History);
+            }
+        });
+        try
+        {
+            await Task.Run(() => host.StartAsync()).WaitAsync(Cluster.Patience, EventLoop.Instance);
+            _host = host;
+        }
+        catch (Exception e)
+        {
+            cluster.Bury(machine, host);
+            throw new ViolationException("node does not start", $"{this}: {e.Message}");
+        }
+    }
+
+    private async Task StopNowAsync(bool kill)
+    {
+        if (_host is not { } host)
+        {
+            return;
+        }
+
+        cluster.Trace.Note($"  {this} {(kill ? "is killed" : "stops")}");
+        _host = null;
+        if (!kill)
+        {
+            await Cluster.InTimeAsync(Task.Run(() => host.StopAsync()), $"the stop of {this}");
+        }
+
+        cluster.Bury(Machine!, host);
+    }
+}

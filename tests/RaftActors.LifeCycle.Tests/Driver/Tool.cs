@@ -1,0 +1,101 @@
+using System.Text;
+using System.Text.RegularExpressions;
+using RaftActors.LifeCycle.Tests.Application;
+using RaftActors.LifeCycle.Tests.Model;
+using RaftActors.LifeCycle.Tests.Virtual;
+
+namespace RaftActors.LifeCycle.Tests.Driver;
+
+/// <summary>Runs the real <c>raftactors</c> program in this process, on a machine of its own.</summary>
+internal sealed partial class Tool(Cluster cluster)
+{
+    private static readonly AsyncLocal<StringBuilder?> Output = new();
+
+    /// <summary>A fault is under way or has just ended, so a command may fail. It must succeed when it is repeated.</summary>
+    public bool MayFail { get; set; }
+
+    /// <summary>The next command is killed while it runs.</summary>
+    public bool KillsNext { get; set; }
+
+    /// <summary>From now on, what the tool writes is kept with its run.</summary>
+    public static void CaptureConsole()
+    {
+        Console.SetOut(new Capture());
+        Console.SetError(new Capture());
+    }
+
+    /// <summary>Runs a command once. For <c>restore</c>, <paramref name="offline"/> is the node whose disk and settings it gets.</summary>
+    public async Task<Result> RunAsync(string[] words, ServiceNode? offline = null)
+    {
+        Machine machine = cluster.NewMachine(offline?.Disk ?? new MemoryDisk());
+        string[] arguments = [.. words, "--config", cluster.WriteSettings(machine, offline)];
+        StringBuilder output = new();
+        TimeSpan began = EventLoop.Instance.Now;
+        cluster.Trace.Note($"  raftactors {string.Join(' ', words)}");
+        Task<int> run = Task.Run(() =>
+        {
+            Output.Value = output;
+            return Node.Program.Main(offline is null ? [.. arguments, "--system", AppHost.SystemName] : arguments);
+        });
+        if (KillsNext)
+        {
+            KillsNext = false;
+            machine.WritesLeft = 1 + cluster.Random.Next(20);
+            await Task.WhenAny(run, EventLoop.DelayAsync(offline is null ? 0.01 + (cluster.Random.NextDouble() * 0.1) : 5));
+            machine.Kill();
+            cluster.Trace.Note("  the tool is killed");
+            return new Result(137, string.Empty, TimeSpan.Zero);
+        }
+
+        await Task.WhenAny(run, EventLoop.DelayAsync(400));
+        lock (output)
+        {
+            ViolationException.ThrowUnless(run.IsCompleted, "command hangs", () => $"{string.Join(' ', words)}: {output}");
+            cluster.Trace.Note($"  exit code {run.Result}: {output.ToString().TrimEnd().ReplaceLineEndings("\n             ")}");
+            return new Result(run.Result, output.ToString(), EventLoop.Instance.Now - began);
+        }
+    }
+
+    /// <summary>Runs a command until it succeeds, with the confirmation that it asks for if <paramref name="confirms"/> is set.</summary>
+    public async Task<Result> DoAsync(
+        string words, bool confirms = false, ServiceNode? offline = null, Func<Result, Task<bool>>? isDone = null)
+    {
+        for (int attempt = 1; ; attempt++)
+        {
+            Result result = await RunAsync(words.Split(' '), offline);
+            if (confirms && Confirmation().Match(result.Output) is { Success: true } asked)
+            {
+                result = await RunAsync([.. words.Split(' '), "--confirm", asked.Groups[1].Value], offline);
+            }
+
+            if (result.ExitCode == 0 || (MayFail && isDone is not null && await isDone(result)))
+            {
+                return result;
+            }
+
+            ViolationException.ThrowUnless(MayFail && attempt < 8, $"{words.Split(" --")[0]} fails", () => $"{words}: {result.Output}");
+            await EventLoop.DelayAsync(3);
+        }
+    }
+
+    [GeneratedRegex("--confirm \"([^\"]+)\"")]
+    private static partial Regex Confirmation();
+
+    internal sealed record Result(int ExitCode, string Output, TimeSpan Duration);
+
+    private sealed class Capture : TextWriter
+    {
+        public override Encoding Encoding => Encoding.UTF8;
+
+        public override void Write(char value)
+        {
+            if (Output.Value is { } output)
+            {
+                lock (output)
+                {
+                    output.Append(value);
+                }
+            }
+        }
+    }
+}

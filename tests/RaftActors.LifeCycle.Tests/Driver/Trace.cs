@@ -1,0 +1,46 @@
+using System.Collections.Concurrent;
+using System.Text.RegularExpressions;
+using Microsoft.Extensions.Logging;
+using RaftActors.LifeCycle.Tests.Virtual;
+
+namespace RaftActors.LifeCycle.Tests.Driver;
+
+/// <summary>What the operator did and what the nodes logged, in virtual time. Thread-safe.</summary>
+internal sealed partial class Trace
+{
+    private readonly TimeSpan _began = EventLoop.Instance.Now;
+
+    public ConcurrentQueue<string> Lines { get; } = new();
+
+    public TimeSpan Elapsed => EventLoop.Instance.Now - _began;
+
+    public void Note(string line) => Lines.Enqueue($"{Elapsed.TotalSeconds,8:0.000} {line}");
+
+    public ILoggerProvider LogOf(uint node, Machine machine) => new NodeLog(this, node, machine);
+
+    // Akka's real time, thread and source.
+    [GeneratedRegex(@"^(\[[^\]]*\])+ ")]
+    private static partial Regex Prefix();
+
+    private sealed class NodeLog(Trace trace, uint node, Machine machine) : ILoggerProvider, ILogger
+    {
+        public ILogger CreateLogger(string categoryName) => this;
+
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Information && !machine.IsKilled;
+
+        public void Log<TState>(LogLevel level, EventId id, TState state, Exception? error, Func<TState, Exception?, string> formatter)
+        {
+            if (IsEnabled(level))
+            {
+                trace.Note($"    node {node} {level}: {Prefix().Replace(formatter(state, error), string.Empty)} {error?.Message}");
+            }
+        }
+
+        public void Dispose()
+        {
+        }
+    }
+}

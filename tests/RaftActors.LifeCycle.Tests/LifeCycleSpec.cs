@@ -1,0 +1,54 @@
+using System.Diagnostics;
+using RaftActors.Tests.Shared;
+
+namespace RaftActors.LifeCycle.Tests;
+
+[Trait("Tier", "Full")]
+public sealed class LifeCycleSpec
+{
+    [Fact]
+    public Task Until_a_deployment_is_finalized_the_previous_build_can_take_over() => RunPlansAsync(
+        "1 3 automatic 100000 DeployTypesOnly:0 RollBack:0",
+        "2 3 automatic 100000 DeployTypesOnly:1 Snapshot RollBack:0",
+        "3 3 automatic 100000 DeployBrokenBuild",
+        "4 4 automatic 100000 DeployLogicOnly:2 RollBack:0",
+        "5 4 manual 25 Deploy:3+Churn Snapshot Backup RollBack:0 FinishDeployment Restore:0");
+
+    [Fact]
+    public Task A_backup_from_any_node_restores_the_whole_cluster_on_any_nodes() => RunPlansAsync(
+        "6 4 automatic 100000 Backup:0 Restore:1",
+        "7 3 automatic 100000 Restore:1",
+        "8 3 automatic 25 Backup+Churn Backup+Churn Backup+Churn Backup+Churn Restore:3");
+
+    [Fact]
+    public Task Terms_tokens_and_positions_never_repeat() => RunPlansAsync(
+        "9 3 automatic 100000 Backup Restart:64 Restart:64 Restart:64 Restore:4 Restore:4",
+        "10 3 automatic 100000 Recover");
+
+    [Fact]
+    public Task Readers_and_operators_get_through_changes_of_nodes() => RunPlansAsync(
+        "11 3 automatic 25 Wait ReaderLeaves Wait Replace:0 Rebuild Restore:0 ReaderReturns",
+        "12 5 automatic 100000 LoseTwoNodes:0",
+        "13 3 automatic 100000 Skip:0 Skip:1");
+
+    [Fact]
+    public Task A_service_keeps_its_promises_through_random_lives() => RunAsync(
+        "--seed", Environment.GetEnvironmentVariable("RAFT_SEED") ?? "1",
+        "--seeds", Environment.GetEnvironmentVariable("RAFT_SEEDS") ?? "4");
+
+    private static Task RunPlansAsync(params string[] plans) => RunAsync([.. plans.SelectMany(plan => (string[])["--plan", plan])]);
+
+    private static async Task RunAsync(params string[] arguments)
+    {
+        string traces = Path.Combine(Repository.Root, "artifacts", "simulation");
+        ProcessStartInfo start = new("dotnet", [typeof(Program).Assembly.Location, "--keep-going", "--out", traces, .. arguments])
+        {
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        };
+        using Process process = Process.Start(start)!;
+        string[] output = await Task.WhenAll(process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
+        await process.WaitForExitAsync();
+        Assert.True(process.ExitCode == 0, string.Concat(output));
+    }
+}

@@ -1,0 +1,44 @@
+using static RaftActors.LifeCycle.Tests.Model.ViolationException;
+
+namespace RaftActors.LifeCycle.Tests.Model;
+
+/// <summary>A resource outside the service, which outlives restores and remembers the tokens that it has seen. Thread-safe.</summary>
+internal sealed class FencedResource
+{
+    private readonly List<(string Name, StreamId Stream, long Term, int History)> _leaders = [];
+    private long _lockToken;
+
+    public void Lead(string name, StreamId stream, Term term, int history)
+    {
+        lock (_leaders)
+        {
+            _leaders.Add((name, stream, term.Value, history));
+        }
+    }
+
+    /// <summary>Locks are taken one after the other, and their tokens are log indexes, so tokens grow across names too.</summary>
+    public void Lock(long token)
+    {
+        ThrowUnless(token > _lockToken, "lock token went back", () => $"{token} after {_lockToken}");
+        _lockToken = token;
+    }
+
+    /// <summary>Within a history, a former leader may arrive late and be refused. A leader of a later history must never be.</summary>
+    public void VerifyTerms()
+    {
+        lock (_leaders)
+        {
+            foreach (var same in _leaders.GroupBy(l => (l.Stream, l.Term)))
+            {
+                ThrowUnless(same.Count() == 1, "term repeats", () => $"{same.First().Name} had two leaders in term {same.Key.Term}");
+            }
+
+            foreach (var leader in _leaders)
+            {
+                long highest = _leaders.Where(l => l.Name == leader.Name && l.History < leader.History).Select(l => l.Term)
+                    .DefaultIfEmpty().Max();
+                ThrowUnless(leader.Term > highest, "term went back", () => $"{leader.Name} has term {leader.Term} after {highest}");
+            }
+        }
+    }
+}

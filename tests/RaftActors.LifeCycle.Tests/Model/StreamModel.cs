@@ -1,0 +1,85 @@
+using static RaftActors.LifeCycle.Tests.Model.ViolationException;
+
+namespace RaftActors.LifeCycle.Tests.Model;
+
+/// <summary>What clients have been told about one stream, and so what its list of numbers must look like.</summary>
+internal sealed class StreamModel(string name)
+{
+    private const int Unknown = 0;
+    private const int NotApplied = -1;
+
+    // By the command's number: its place in the list, from 1, or one of the constants.
+    private Dictionary<long, int> _outcomes = [];
+    private HashSet<long> _reminders = [];
+
+    public string Name => name;
+
+    /// <summary>The list when it was last checked. It may only grow.</summary>
+    public long[] Verified { get; private set; } = [];
+
+    /// <summary>The least length that a linearizable read may see from now on.</summary>
+    public int MinCount { get; private set; }
+
+    /// <summary>Timers that were set and have not fired.</summary>
+    public IEnumerable<long> PendingTimers => Verified.Where(_reminders.Contains).Except(Verified.Select(n => -n));
+
+    public void Begin(long number, bool setsTimer)
+    {
+        _outcomes[number] = Unknown;
+        if (setsTimer)
+        {
+            _reminders.Add(number);
+        }
+    }
+
+    public void Acknowledge(long number, int place) => (_outcomes[number], MinCount) = (place, Math.Max(MinCount, place));
+
+    public void Refuse(long number) => _outcomes[number] = NotApplied;
+
+    public void Read(int count, int minCountAtStart)
+    {
+        ThrowUnless(count >= minCountAtStart, "stale read", () => $"{name} answered {count} after {minCountAtStart}");
+        MinCount = Math.Max(MinCount, count);
+    }
+
+    /// <summary>A copy that demands what this model demands now.</summary>
+    public StreamModel Copy() =>
+        new(name) { _outcomes = new(_outcomes), _reminders = [.. _reminders], Verified = Verified, MinCount = MinCount };
+
+    /// <summary>Permits, but does not demand, the commands that <paramref name="later"/> knows beyond this copy of it.</summary>
+    public StreamModel Permitting(StreamModel later)
+    {
+        StreamModel model = Copy();
+        model._reminders.UnionWith(later._reminders);
+        foreach ((long number, int outcome) in later._outcomes.Where(o => _outcomes.GetValueOrDefault(o.Key) == Unknown))
+        {
+            model._outcomes[number] = Math.Min(outcome, Unknown);
+        }
+
+        return model;
+    }
+
+    /// <param name="list">The answer to a linearizable read.</param>
+    /// <param name="minCountAtStart"><see cref="MinCount"/> before that read began.</param>
+    public void Verify(long[] list, int minCountAtStart)
+    {
+        ThrowUnless(list.Length >= minCountAtStart, "lost write", () => $"{name} has {list.Length} entries, not {minCountAtStart}");
+        ThrowUnless(list.AsSpan().StartsWith(Verified), "history changed", () => $"{name} no longer begins with what it answered before");
+        HashSet<long> seen = [];
+        foreach (long number in list)
+        {
+            ThrowUnless(seen.Add(number), number < 0 ? "timer fired twice" : "applied twice", () => $"{number} in {name}");
+            bool isExpected = number < 0
+                ? seen.Contains(-number) && _reminders.Contains(-number)
+                : _outcomes.GetValueOrDefault(number, NotApplied) != NotApplied;
+            ThrowUnless(isExpected, "applied though refused or never sent", () => $"{number} in {name}");
+        }
+
+        foreach ((long number, int place) in _outcomes.Where(o => o.Value > 0 && o.Value <= list.Length))
+        {
+            ThrowUnless(list[place - 1] == number, "false answer", () => $"{number} was told place {place} in {name}: {list[place - 1]}");
+        }
+
+        (Verified, MinCount) = (list, Math.Max(MinCount, list.Length));
+    }
+}

@@ -1,0 +1,129 @@
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Persistence;
+using Akka.Serialization;
+
+namespace RaftActors.LifeCycle.Tests.Virtual;
+
+/// <summary>A journal and a snapshot store on a <see cref="MemoryDisk"/>. Every request takes two milliseconds, in order.</summary>
+internal sealed class DiskPlugin : UntypedActor
+{
+    private readonly Machine _machine = Machine.Of(Context.System);
+    private readonly Serialization _serialization = Context.System.Serialization;
+
+    public DiskPlugin(Config config) => _ = config;
+
+    protected override void OnReceive(object message)
+    {
+        IActorRef sender = Sender;
+        EventLoop.Instance.After(TimeSpan.FromMilliseconds(2), () =>
+        {
+            if (message is WriteMessages or SaveSnapshot && --_machine.WritesLeft == 0)
+            {
+                _machine.Kill();
+            }
+
+            Serve(message, sender, _machine.IsKilled ? null : _machine.Disk);
+        });
+    }
+
+    private static MemoryDisk.Shelf ShelfOf(Dictionary<string, MemoryDisk.Shelf> shelves, string id) =>
+        shelves.TryGetValue(id, out MemoryDisk.Shelf? shelf) ? shelf : shelves[id] = [];
+
+    private static void Delete(MemoryDisk.Shelf shelf, long first, long last) =>
+        shelf.Keys.Where(n => n >= first && n <= last).Reverse().ToList().ForEach(n => shelf.Remove(n));
+
+    // A killed process gets errors, so that it winds down without waiting for real timeouts.
+    private void Serve(object message, IActorRef sender, MemoryDisk? disk)
+    {
+        IOException killed = new("the process was killed");
+        switch (message)
+        {
+            case WriteMessages write:
+                Write(write, disk, killed);
+                break;
+            case ReplayMessages replay when disk is not null:
+                Replay(replay, ShelfOf(disk.Events, replay.PersistenceId));
+                break;
+            case ReplayMessages replay:
+                replay.PersistentActor.Tell(new ReplayMessagesFailure(killed));
+                break;
+            case DeleteMessagesTo delete:
+                Delete(ShelfOf(disk?.Events ?? [], delete.PersistenceId), 0, delete.ToSequenceNr);
+                delete.PersistentActor.Tell(new DeleteMessagesSuccess(delete.ToSequenceNr));
+                break;
+            case SaveSnapshot save when disk is not null:
+                ShelfOf(disk.Snapshots, save.Metadata.PersistenceId)[save.Metadata.SequenceNr] = Encode(save.Snapshot, string.Empty);
+                sender.Tell(new SaveSnapshotSuccess(save.Metadata));
+                break;
+            case SaveSnapshot save:
+                sender.Tell(new SaveSnapshotFailure(save.Metadata, killed));
+                break;
+            case LoadSnapshot load:
+                sender.Tell(disk is null ? new LoadSnapshotFailed(killed) : Load(load, ShelfOf(disk.Snapshots, load.PersistenceId)));
+                break;
+            case DeleteSnapshot delete:
+                ShelfOf(disk?.Snapshots ?? [], delete.Metadata.PersistenceId).Remove(delete.Metadata.SequenceNr);
+                sender.Tell(new DeleteSnapshotSuccess(delete.Metadata));
+                break;
+            case DeleteSnapshots delete:
+                Delete(ShelfOf(disk?.Snapshots ?? [], delete.PersistenceId), delete.Criteria.MinSequenceNr, delete.Criteria.MaxSequenceNr);
+                sender.Tell(new DeleteSnapshotsSuccess(delete.Criteria));
+                break;
+            default:
+                break;
+        }
+    }
+
+    private void Write(WriteMessages request, MemoryDisk? disk, Exception killed)
+    {
+        IActorRef writer = request.PersistentActor;
+        writer.Tell(disk is null
+            ? new WriteMessagesFailed(killed, request.Messages.OfType<AtomicWrite>().Count())
+            : WriteMessagesSuccessful.Instance);
+        foreach (IPersistentEnvelope envelope in request.Messages)
+        {
+            if (envelope is not AtomicWrite write)
+            {
+                writer.Tell(new LoopMessageSuccess(envelope.Payload, request.ActorInstanceId), envelope.Sender);
+                continue;
+            }
+
+            foreach (IPersistentRepresentation e in (IEnumerable<IPersistentRepresentation>)write.Payload)
+            {
+                MemoryDisk.Shelf shelf = ShelfOf(disk?.Events ?? [], e.PersistenceId);
+                (shelf[e.SequenceNr], shelf.Highest) = (Encode(e.Payload, e.WriterGuid), e.SequenceNr);
+                int instance = request.ActorInstanceId;
+                writer.Tell(disk is null ? new WriteMessageFailure(e, killed, instance) : new WriteMessageSuccess(e, instance), e.Sender);
+            }
+        }
+    }
+
+    private void Replay(ReplayMessages request, MemoryDisk.Shelf shelf)
+    {
+        foreach ((long number, MemoryDisk.Item item) in shelf.Where(e => e.Key >= request.FromSequenceNr && e.Key <= request.ToSequenceNr)
+            .Take((int)Math.Min(request.Max, int.MaxValue)))
+        {
+            request.PersistentActor.Tell(
+                new ReplayedMessage(new Persistent(Decode(item), number, request.PersistenceId, writerGuid: item.Writer)));
+        }
+
+        request.PersistentActor.Tell(new RecoverySuccess(shelf.Highest));
+    }
+
+    private LoadSnapshotResult Load(LoadSnapshot request, MemoryDisk.Shelf shelf)
+    {
+        long last = Math.Min(request.ToSequenceNr, request.Criteria.MaxSequenceNr);
+        (long number, MemoryDisk.Item? item) = shelf.LastOrDefault(s => s.Key >= request.Criteria.MinSequenceNr && s.Key <= last);
+        SnapshotMetadata metadata = new(request.PersistenceId, number, DateTime.UnixEpoch);
+        return new LoadSnapshotResult(item is null ? null! : new SelectedSnapshot(metadata, Decode(item)), request.ToSequenceNr);
+    }
+
+    private MemoryDisk.Item Encode(object payload, string writer)
+    {
+        Serializer serializer = _serialization.FindSerializerFor(payload);
+        return new(serializer.ToBinary(payload), serializer.Identifier, Serialization.ManifestFor(serializer, payload), writer);
+    }
+
+    private object Decode(MemoryDisk.Item item) => _serialization.Deserialize(item.Bytes, item.Serializer, item.Manifest);
+}

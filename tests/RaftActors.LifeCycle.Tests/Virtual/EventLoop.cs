@@ -1,0 +1,161 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using Akka.Dispatch;
+
+namespace RaftActors.LifeCycle.Tests.Virtual;
+
+/// <summary>
+/// The thread that runs all actors and the test's own code, and the clock of the whole process. Hosts and the tool also use tasks, so the
+/// clock jumps to the next timer only when the thread pool is idle too.
+/// </summary>
+internal sealed class EventLoop : TimeProvider
+{
+    // A pool thread that is busy for longer may be waiting for a timer.
+    private static readonly TimeSpan BlockedAfter = TimeSpan.FromMilliseconds(500);
+
+    private readonly ConcurrentQueue<IRunnable> _ready = new();
+    private readonly PriorityQueue<Action, (long Due, long Order)> _timers = new();
+    private readonly DateTimeOffset _origin = DateTimeOffset.UtcNow;
+    private readonly LoopContext _context;
+    private long _milliseconds;
+    private long _order;
+    private int _realTimeUsers;
+
+    private EventLoop() => _context = new LoopContext(this);
+
+    public static EventLoop Instance { get; } = new();
+
+    public TimeSpan Now => TimeSpan.FromMilliseconds(Volatile.Read(ref _milliseconds));
+
+    public override long TimestampFrequency => TimeSpan.TicksPerSecond;
+
+    public override long GetTimestamp() => Now.Ticks;
+
+    public override DateTimeOffset GetUtcNow() => _origin + Now;
+
+    public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+    {
+        LoopTimer timer = new(this, () => callback(state));
+        timer.Change(dueTime, period);
+        return timer;
+    }
+
+    public static Task DelayAsync(double seconds) => Task.Delay(TimeSpan.FromSeconds(seconds), Instance);
+
+    public void Post(IRunnable work) => _ready.Enqueue(work);
+
+    public void After(TimeSpan delay, Action action)
+    {
+        lock (_timers)
+        {
+            _timers.Enqueue(action, (_milliseconds + Math.Max(1, (long)Math.Ceiling(delay.TotalMilliseconds)), _order++));
+        }
+    }
+
+    /// <summary>For the parts that have a thread and a clock of their own.</summary>
+    public async Task<T> InRealTimeAsync<T>(Func<Task<T>> work)
+    {
+        _realTimeUsers++;
+        try
+        {
+            return await work();
+        }
+        finally
+        {
+            _realTimeUsers--;
+        }
+    }
+
+    /// <summary>All continuations of <paramref name="main"/> run on the calling thread, so the test's state needs no locks.</summary>
+    public T Run<T>(Func<Task<T>> main)
+    {
+        Task<T>? task = null;
+        _context.Post(_ => task = main(), null);
+        ThreadPool.GetMaxThreads(out int workers, out _);
+        long stepped = Stopwatch.GetTimestamp();
+        while (task is not { IsCompleted: true })
+        {
+            if (_ready.TryDequeue(out IRunnable? work))
+            {
+                work.Run();
+                continue;
+            }
+
+            ThreadPool.GetAvailableThreads(out int available, out _);
+            TimeSpan waited = Stopwatch.GetElapsedTime(stepped);
+            if (!_ready.IsEmpty)
+            {
+                continue;
+            }
+
+            if (_realTimeUsers > 0 ? waited.TotalMilliseconds >= 1 : available == workers || waited > BlockedAfter)
+            {
+                Advance(_realTimeUsers > 0 ? 1 : available == workers ? 1000 : (long)BlockedAfter.TotalMilliseconds);
+                stepped = Stopwatch.GetTimestamp();
+            }
+            else
+            {
+                Thread.Sleep(waited.TotalMilliseconds > 2 || _realTimeUsers > 0 ? 1 : 0);
+            }
+        }
+
+        return task.GetAwaiter().GetResult();
+    }
+
+    private void Advance(long maxMilliseconds)
+    {
+        List<Action> due = [];
+        lock (_timers)
+        {
+            long next = _timers.TryPeek(out _, out (long Due, long) first) ? first.Due : long.MaxValue;
+            Volatile.Write(ref _milliseconds, Math.Min(next, _milliseconds + maxMilliseconds));
+            while (_timers.TryPeek(out _, out first) && first.Due <= _milliseconds)
+            {
+                due.Add(_timers.Dequeue());
+            }
+        }
+
+        due.ForEach(action => action());
+    }
+
+    private sealed class LoopContext(EventLoop loop) : SynchronizationContext
+    {
+        public override void Post(SendOrPostCallback d, object? state) => loop.Post(new ActionRunnable(() =>
+        {
+            SetSynchronizationContext(this);
+            d(state);
+            SetSynchronizationContext(null);
+        }));
+    }
+
+    private sealed class LoopTimer(EventLoop loop, Action fire) : ITimer
+    {
+        private int _version;
+
+        public bool Change(TimeSpan dueTime, TimeSpan period)
+        {
+            int version = Interlocked.Increment(ref _version);
+            if (dueTime != Timeout.InfiniteTimeSpan)
+            {
+                loop.After(dueTime, () =>
+                {
+                    if (version == Volatile.Read(ref _version))
+                    {
+                        Change(period > TimeSpan.Zero ? period : Timeout.InfiniteTimeSpan, period);
+                        fire();
+                    }
+                });
+            }
+
+            return true;
+        }
+
+        public void Dispose() => Interlocked.Increment(ref _version);
+
+        public ValueTask DisposeAsync()
+        {
+            Dispose();
+            return ValueTask.CompletedTask;
+        }
+    }
+}

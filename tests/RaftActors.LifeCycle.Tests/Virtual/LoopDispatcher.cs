@@ -1,0 +1,24 @@
+using Akka.Configuration;
+using Akka.Dispatch;
+
+namespace RaftActors.LifeCycle.Tests.Virtual;
+
+/// <summary>Runs a dispatcher's actors on the <see cref="EventLoop"/>.</summary>
+internal sealed class LoopDispatcher : MessageDispatcherConfigurator
+{
+    private readonly Queued _dispatcher;
+
+    public LoopDispatcher(Config config, IDispatcherPrerequisites prerequisites)
+        : base(config, prerequisites) => _dispatcher = new Queued(this) { Throughput = 8 };
+
+    public override MessageDispatcher Dispatcher() => _dispatcher;
+
+    private sealed class Queued(MessageDispatcherConfigurator configurator) : MessageDispatcher(configurator)
+    {
+        protected override void ExecuteTask(IRunnable run) => EventLoop.Instance.Post(run);
+
+        protected override void Shutdown()
+        {
+        }
+    }
+}

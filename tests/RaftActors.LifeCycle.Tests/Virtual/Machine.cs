@@ -1,0 +1,73 @@
+using System.Collections.Concurrent;
+using Akka.Actor;
+
+namespace RaftActors.LifeCycle.Tests.Virtual;
+
+/// <summary>
+/// What one process, a node or the tool, has of the world: a disk and a network interface. Akka creates transports and plugins from class
+/// names, so they find their machine through the configuration.
+/// </summary>
+internal sealed class Machine
+{
+    private const string Key = "life-cycle.machine";
+
+    private static readonly ConcurrentDictionary<int, Machine> All = new();
+    private static int _count;
+
+    private static readonly string[] Dispatchers =
+    [
+        "akka.actor.default-dispatcher", "akka.actor.internal-dispatcher", "akka.actor.default-blocking-io-dispatcher",
+        "akka.actor.default-fork-join-dispatcher", "akka.remote.default-remote-dispatcher", "akka.remote.backoff-remote-dispatcher",
+        "akka.persistence.dispatchers.default-plugin-dispatcher", "akka.persistence.dispatchers.default-replay-dispatcher",
+        "akka.persistence.dispatchers.default-stream-dispatcher", "raft-actors.dispatchers.consensus", "raft-actors.dispatchers.user-code",
+    ];
+
+    private readonly int _number = Interlocked.Increment(ref _count);
+    private volatile bool _isKilled;
+
+    public Machine(Network network, MemoryDisk disk)
+    {
+        (Network, Disk) = (network, disk);
+        All[_number] = this;
+    }
+
+    public Network Network { get; }
+
+    public MemoryDisk Disk { get; }
+
+    /// <summary>The process may still run, but nothing that it does reaches its disk or the network.</summary>
+    public bool IsKilled => _isKilled;
+
+    /// <summary>Its packets are delayed, in both directions.</summary>
+    public bool IsPartitioned { get; set; }
+
+    /// <summary>After this many more writes to its disk the process is killed.</summary>
+    public int WritesLeft { get; set; } = int.MaxValue;
+
+    // Akka.Remote times its gate by the real clock.
+    public string Hocon => $$"""
+        {{Key}} = {{_number}}
+        akka.scheduler.implementation = "{{NameOf<LoopScheduler>()}}"
+        akka.coordinated-shutdown.run-by-clr-shutdown-hook = off
+        akka.stdout-loglevel = OFF
+        akka.log-dead-letters = off
+        akka.remote.dot-netty.tcp.transport-class = "{{NameOf<MemoryTransport>()}}"
+        akka.remote.retry-gate-closed-for = 2ms
+        raft-actors.journal { plugin = life-cycle.journal, snapshot-plugin = life-cycle.snapshots }
+        life-cycle.journal { class = "{{NameOf<DiskPlugin>()}}", plugin-dispatcher = akka.actor.default-dispatcher }
+        life-cycle.snapshots { class = "{{NameOf<DiskPlugin>()}}", plugin-dispatcher = akka.actor.default-dispatcher }
+        {{string.Join('\n', Dispatchers.Select(d => $"{d}.type = \"{NameOf<LoopDispatcher>()}\""))}}
+        """;
+
+    public static Machine Of(ActorSystem system) => All[system.Settings.Config.GetInt(Key)];
+
+    public void Kill()
+    {
+        _isKilled = true;
+        Network.Unplug(this);
+    }
+
+    public void Forget() => All.TryRemove(_number, out _);
+
+    private static string NameOf<T>() => $"{typeof(T).FullName}, {typeof(T).Assembly.GetName().Name}";
+}

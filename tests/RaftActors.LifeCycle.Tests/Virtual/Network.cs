@@ -1,0 +1,24 @@
+using System.Collections.Concurrent;
+
+namespace RaftActors.LifeCycle.Tests.Virtual;
+
+/// <summary>Who listens where, and who has been dialled. Thread-safe.</summary>
+internal sealed class Network
+{
+    private int _lastPort = 50_000;
+
+    public ConcurrentDictionary<string, MemoryTransport> Listeners { get; } = new();
+
+    /// <summary>The <c>host:port</c> of every attempt to connect.</summary>
+    public ConcurrentDictionary<string, bool> Dialled { get; } = new();
+
+    public int NextPort() => Interlocked.Increment(ref _lastPort);
+
+    public void Unplug(Machine machine)
+    {
+        foreach (MemoryTransport transport in Listeners.Values.Where(t => t.Machine == machine))
+        {
+            transport.Close();
+        }
+    }
+}
