@@ -29,6 +29,9 @@ public sealed class RaftNodeOptions
     /// </summary>
     public bool WaitForAllFounders { get; set; }
 
+    /// <summary>When a deployment is finalized. <see cref="FinalizeMode.Manual"/> on any node holds the whole cluster.</summary>
+    public FinalizeMode Finalize { get; set; }
+
     /// <summary>
     /// Where log and snapshots live: on a disk that survives a restart, one folder for each node. When null, <c>data/1</c> below the working
     /// directory for node 1, and so on.
@@ -67,6 +70,7 @@ public sealed class RaftNodeOptions
             raft-actors {
               node-id = {{NodeId}}
               join = {{(Join ? "on" : "off")}}
+              {{(Finalize == FinalizeMode.Automatic ? "" : $"finalize = {Finalize}")}}
               stream-defaults.wait-for-all-founders = {{(WaitForAllFounders ? "on" : "off")}}
               nodes {
                 {{nodes}}

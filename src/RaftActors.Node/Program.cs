@@ -28,6 +28,7 @@ internal static class Program
             NodesCommand.Create(),
             TransferCommand.Create(),
             RecoverCommand.Create(),
+            FinalizeCommand.Create(),
             SkipCommand.Create(),
             RebuildCommand.Create(),
             PauseCommand.Create(),

@@ -228,6 +228,7 @@ public sealed partial class RaftStreams : IExtension
     internal void Unregistered(StreamLink link)
     {
         _members.TryRemove((link.Id, link.Self), out _);
+        Environment.Builds.Forget(link);
         if (!_streams.TryGetValue(link.Id, out RaftStream? first) || !ReferenceEquals(first.Link, link))
         {
             return;

@@ -68,6 +68,15 @@ public sealed record StreamStatus
     /// <summary>The state machine version in force, as far as this member has applied the log.</summary>
     public int EffectiveVersion { get; init; }
 
+    /// <summary>
+    /// True while this member runs a build that is not finalized, so that the previous one can still take over. It is false in all streams
+    /// as soon as this node knows that one of them has finalized the deployment. A catalog's own stream answers for its tenants.
+    /// </summary>
+    public bool IsRollbackPossible { get; init; }
+
+    /// <summary>While <see cref="IsRollbackPossible"/>: what keeps the build from being finalized, if known.</summary>
+    public string? FinalizationWaitsFor { get; init; }
+
     /// <summary>Client sessions that are open at <see cref="AppliedIndex"/>.</summary>
     public int Sessions { get; init; }
 

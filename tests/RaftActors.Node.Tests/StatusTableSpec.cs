@@ -40,6 +40,17 @@ public sealed class StatusTableSpec
         Assert.Equal("0", Cells(lines, "b:1")[6]);
     }
 
+    [Theory]
+    [InlineData(true, "Rollback: possible. Not finalized: node 4 is down")]
+    [InlineData(false, "Rollback: not possible. What these nodes run is finalized.")]
+    public void Last_line_must_say_whether_a_rollback_is_possible(bool isPossible, string line)
+    {
+        MemberReport old = Report(1, "leader", 1, 1) with { RollbackPossible = false };
+        MemberReport other = old with { NodeId = 2, RollbackPossible = isPossible, FinalizationWaitsFor = "node 4 is down" };
+
+        Assert.Contains(line, Shown(StatusTable.Make([new NodeAnswer("a:1", [old, other], null)])).Select(l => l.Trim()));
+    }
+
     [Fact]
     public void Texts_of_nodes_must_not_steer_the_terminal()
     {

@@ -39,6 +39,11 @@ internal sealed record MemberReport
 
     public uint Generation { get; init; }
 
+    /// <summary>Null from a release that does not say.</summary>
+    public bool? RollbackPossible { get; init; }
+
+    public string? FinalizationWaitsFor { get; init; }
+
     public string Identity { get; init; } = "none";
 
     public MembersReport Membership { get; init; }
@@ -70,6 +75,8 @@ internal sealed record MemberReport
         Applied = s.AppliedIndex.Value,
         LastIndex = s.LastEntry.Index.Value,
         Generation = s.Generation.Number,
+        RollbackPossible = s.IsRollbackPossible,
+        FinalizationWaitsFor = s.FinalizationWaitsFor,
         Identity = s.Identity.ToString(),
         Membership = MembersReport.Of(s.Membership),
         Peers = [.. s.Peers.Select(p => new PeerReport(p.Node.Value, p.Match.Value, p.State, p.Reachable))],

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Hosting;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using RaftActors.Internal.Common;
 
 namespace RaftActors.Hosting.Health;
 
@@ -29,14 +30,16 @@ internal static class RaftHealth
 
         IReadOnlyList<StreamStatus> all = await streams.ProbeAsync(cancellationToken).ConfigureAwait(false);
 
-        // Streams of a catalog come and go, and other nodes route around a replica that cannot serve. They can only degrade a node.
+        // Streams of a catalog come and go, and other nodes route around a replica that cannot serve. They can only degrade a node,
+        // unless its build is too old for them: that concerns all of them, and has to stop a rollback that comes too late.
         bool IsPlaced(StreamStatus status) => streams.Catalogs.Any(catalog => catalog.Contains(status.Stream));
         StreamStatus[] troubled = [.. all.Where(s => (!s.IsReady || s.Health != StreamHealth.Healthy) && !(IsPlaced(s) && IsInTransit(s)))];
         string[] reasons = [.. troubled.Select(Describe)];
 
         // A stream whose actor has crashed has no status any more.
-        IReadOnlyList<string> faults = streams.Liveness.Faults;
-        HealthStatus status = faults.Count > 0 || troubled.Any(s => !s.IsReady && !IsPlaced(s)) ? HealthStatus.Unhealthy
+        string[] faults = [.. streams.Liveness.Faults, .. OutdatedCatalogs(streams.Environment.Builds)];
+        bool cannotServe = troubled.Any(s => !s.IsReady && (!IsPlaced(s) || s.Health == StreamHealth.NeedsUpgrade));
+        HealthStatus status = faults.Length > 0 || cannotServe ? HealthStatus.Unhealthy
             : reasons.Length > 0 ? HealthStatus.Degraded
             : HealthStatus.Healthy;
         string description = status == HealthStatus.Healthy
@@ -44,6 +47,12 @@ internal static class RaftHealth
             : string.Join("; ", reasons.Union(faults, StringComparer.Ordinal));
         return new HealthCheckResult(status, description, data: DataOf(all));
     }
+
+    private static IEnumerable<string> OutdatedCatalogs(LocalBuilds builds) =>
+        from catalog in builds.Catalogs
+        let finalized = builds.OfTenants(catalog.Key)?.Build.Version
+        where finalized > catalog.Value.Build.Version
+        select $"catalog {catalog.Key} has finalized state machine version {finalized}; this node has {catalog.Value.Build.Version}";
 
     private static bool IsInTransit(StreamStatus status) =>
         status.Health is StreamHealth.Starting or StreamHealth.CatchingUp or StreamHealth.Removed or StreamHealth.Stopped

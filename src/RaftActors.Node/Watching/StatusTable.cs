@@ -30,7 +30,21 @@ internal static class StatusTable
             table.AddRow(row);
         }
 
-        return rows.Count <= mostRows ? table : table.Caption(new TableTitle($"{rows.Count - mostRows} more rows do not fit."));
+        if (rows.Count > mostRows)
+        {
+            table.Caption(new TableTitle($"{rows.Count - mostRows} more rows do not fit."));
+        }
+
+        return RollbackOf([.. answers.SelectMany(a => a.Reports)]) is { } line ? new Rows(table, line) : table;
+    }
+
+    /// <summary>Null if no node is of a release that says.</summary>
+    private static Text? RollbackOf(MemberReport[] members)
+    {
+        string waitsFor = members.Max(m => m.FinalizationWaitsFor) ?? "the nodes are being asked";
+        return members.Any(m => m.RollbackPossible == true) ? Cell($"Rollback: possible. Not finalized: {waitsFor}", Middling)
+            : members.Any(m => m.RollbackPossible == false) ? Cell("Rollback: not possible. What these nodes run is finalized.")
+            : null;
     }
 
     private static IEnumerable<Text[]> MembersOf(IReadOnlyList<NodeAnswer> answers)

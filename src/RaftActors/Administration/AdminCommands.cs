@@ -23,6 +23,9 @@ internal static class AdminCommands
     public const string Tune = "tune";
     public const string Recover = "recover";
 
+    /// <summary>Followed by <c>within MS</c>. Older nodes would take a number in second place for a stream.</summary>
+    public const string FinalizeDeployment = "finalize";
+
     /// <summary>Has to stand at the end of a request for a recovery.</summary>
     public const string LossAccepted = "LOSS-ACCEPTED";
 
@@ -32,7 +35,8 @@ internal static class AdminCommands
     private const string Usage =
         "allowed: status; recover STREAM ID,.. ID:TERM:INDEX:TERM:INDEX,..|- strict|shorter [ID=ADDRESS,..] LOSS-ACCEPTED; "
         + MembershipWords.Usage + "; transfer STREAM ID|0 MS; pause STREAM ID MS; read-only STREAM on|off; step-down STREAM; elect STREAM; "
-        + "snapshot STREAM; truncate STREAM INDEX; tune STREAM JSON; skip STREAM INDEX show|confirmed; rebuild STREAM MS";
+        + "snapshot STREAM; truncate STREAM INDEX; tune STREAM JSON; skip STREAM INDEX show|confirmed; rebuild STREAM MS; "
+        + "finalize within MS";
 
     /// <summary>Does what the words say.</summary>
     /// <param name="streams">The streams of this node.</param>
@@ -48,6 +52,11 @@ internal static class AdminCommands
         if (await CatalogRequests.TryRunAsync(streams, words).ConfigureAwait(false) is { } ofCatalog)
         {
             return ofCatalog;
+        }
+
+        if (words is [FinalizeDeployment, "within", var wait] && TryDuration(wait, out TimeSpan timeout) && timeout > TimeSpan.Zero)
+        {
+            return new AdminReply(true, [(await streams.FinalizeDeploymentAsync(timeout).ConfigureAwait(false)).ToJson()]);
         }
 
         if (words.Length < 2 || !uint.TryParse(words[1], NumberStyles.None, CultureInfo.InvariantCulture, out uint id))

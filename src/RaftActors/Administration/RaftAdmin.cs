@@ -65,6 +65,20 @@ public sealed partial class RaftAdmin
         return await ReadPagesAsync(nodeAddress, systemName, AdminRequest.Status, timeout, cancellationToken).ConfigureAwait(false);
     }
 
+    /// <summary>Lets any node of the cluster run <see cref="RaftStreams.FinalizeDeploymentAsync"/>.</summary>
+    /// <param name="nodeAddress">Where the node listens: <c>host:port</c>, or a whole address with protocol and system name.</param>
+    /// <param name="systemName">The name of the node's ActorSystem, when the address does not say.</param>
+    /// <param name="timeout">How long that node waits for others that are silent or catching up.</param>
+    /// <param name="cancellationToken">Stops waiting, not the attempt.</param>
+    /// <exception cref="NodeUnreachableException">The node did not answer in time, or refused.</exception>
+    public async Task<RepairAnswer> FinalizeDeploymentAsync(
+        string nodeAddress, string systemName, TimeSpan timeout, CancellationToken cancellationToken = default)
+    {
+        string verb = $"{AdminCommands.FinalizeDeployment} within {MembershipWords.Milliseconds(timeout)}";
+        using OperatorAnswerReader answer = await AskAsync(nodeAddress, systemName, verb, timeout, cancellationToken).ConfigureAwait(false);
+        return answer.Repair();
+    }
+
     /// <summary>The status for whatever polls: the node computes no state hash, unless its release always does.</summary>
     internal async Task<IReadOnlyList<string>> ProbeAsync(
         string nodeAddress, string systemName, TimeSpan timeout, CancellationToken cancellationToken)

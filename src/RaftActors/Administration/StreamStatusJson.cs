@@ -55,6 +55,8 @@ public static class StreamStatusJson
             json.WriteNumber("verified_index", status.VerifiedIndex.Value);
             json.WriteNumber("state_machine_version", status.StateMachineVersion);
             json.WriteNumber("effective_version", status.EffectiveVersion);
+            json.WriteBoolean("rollback_possible", status.IsRollbackPossible);
+            json.WriteString("finalization_waits_for", status.FinalizationWaitsFor);
             WriteMembership(json, status.Membership);
             WritePeers(json, status.Peers);
             WriteQueues(json, status.Queues);

@@ -45,6 +45,12 @@ public sealed class RaftSettings
         NodeId = ParseNodeId(merged.GetString("node-id"), $"{Root}.node-id", allowNone: true);
         AdministrationEnabled = new SettingsReader(merged.GetConfig("administration"), $"{Root}.administration").Switch("enabled");
         Join = root.Switch("join");
+        HoldsFinalization = root.Text("finalize").ToLowerInvariant() switch
+        {
+            "automatic" => false,
+            "manual" => true,
+            _ => throw root.Bad("finalize", "must be automatic or manual"),
+        };
         PublishCommits = root.Switch("publish-commits");
         BalanceLeaders = root.Switch("balance-leaders");
         CalendarClock = root.Text("clock").ToLowerInvariant() switch
@@ -117,6 +123,9 @@ public sealed class RaftSettings
 
     /// <summary><c>remoting</c>.</summary>
     public RemotingSettings Remoting { get; }
+
+    /// <summary><c>finalize</c>: true for <c>manual</c>.</summary>
+    internal bool HoldsFinalization { get; }
 
     /// <summary>The defaults of every setting: the embedded reference.conf.</summary>
     public static Config Reference() =>

@@ -3,7 +3,7 @@ using static RaftActors.TestKit.Tests.Replicas.Clusters;
 
 namespace RaftActors.TestKit.Tests.Replicas;
 
-/// <summary>The effective version is in the log, and rises when every voter has it.</summary>
+/// <summary>The effective version is in the log, and rises when every member has it.</summary>
 public sealed class MachineVersionSpec
 {
     private readonly Dictionary<NodeId, int> _deployed = [];

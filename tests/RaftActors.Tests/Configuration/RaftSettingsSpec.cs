@@ -78,6 +78,7 @@ public sealed class RaftSettingsSpec
     [InlineData("Raft-Actors.node-id = 1", "Raft-Actors")]
     [InlineData("raft-actors.Node-Id = 1", "raft-actors.Node-Id")]
     [InlineData("raft-actors.clock = sundial", "raft-actors.clock")]
+    [InlineData("raft-actors.finalize = never", "raft-actors.finalize")]
     [InlineData("raft-actors.publish-commits = perhaps", "raft-actors.publish-commits")]
     [InlineData("raft-actors.stream-defaults = 1", "raft-actors.stream-defaults")]
     [InlineData("raft-actors.stream-defaults.election-timeout-min = 0s", "raft-actors.stream-defaults.election-timeout-min")]

@@ -1,3 +1,4 @@
+using RaftActors.Internal.Common;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.Versions;
 using RaftActors.Internal.Wire;
@@ -21,6 +22,7 @@ public sealed class ReplicaFormatSpec
     [
         (new VersionPoll(3), "0101" + N3),
         (new VersionReport(3, 2, 1), "0203" + N3 + N2 + N1),
+        (new VersionReport(3, 2, 1) { SchemaHash = 7 }, "0204" + N3 + N2 + N1 + N7),
         (new SkipPoll(3, Seven), "0302" + N3 + N7),
         (new SkipReport(3, true, "a"), "0402" + N3 + N1 + "61"),
         (new HashPoll(Seven), "0501" + N7),
@@ -47,6 +49,52 @@ public sealed class ReplicaFormatSpec
             Assert.All(Enumerable.Range(0, 2 + (8 * body[1])), cut => Assert.False(ReplicaBody.TryDecode(body.AsMemory(0, cut), out _)));
         }
     }
+
+    [Fact]
+    public void Messages_of_finalizers_must_stay_as_frozen_and_be_refused_when_truncated()
+    {
+        MemberSurvey member = new(new StreamId(5), new NodeId(4), "s")
+        {
+            Key = 7,
+            Version = 2,
+            SchemaHash = 3,
+            Gap = BuildGap.Ahead,
+            IsCurrent = true,
+            Required = [new NodeId(4)],
+            Trouble = "b",
+            HasStopped = true,
+        };
+        (ReplicaMessage, string)[] messages =
+        [
+            (new DeploymentPoll(7, 3, true, "a", ["b"]), "0103" + N3 + N7 + N1 + "0161" + "01000000" + "0162"),
+            (new DeploymentReport(7, 3, 2, new NodeReport(new NodeId(4), true, 1, "a", new Finalization(3, [7]), [member])),
+                "0F03" + N3 + N7 + N2 + "04000000" + "01" + "01" + "0161" + N3 + "01000000" + N7 + "01000000"
+                + "05000000" + "04000000" + "0173" + N7 + "02000000" + N3 + "02" + "01" + "0100000004000000" + "00000000" + "0162" + "01"),
+        ];
+        foreach ((ReplicaMessage message, string frozen) in messages)
+        {
+            byte[] body = Convert.FromHexString(frozen);
+            Assert.Equal(frozen, BodyOf(message));
+            Assert.True(ReplicaBody.TryDecode(body, out ReplicaMessage? read));
+            Assert.Equal(frozen, BodyOf(read));
+            Assert.All(Enumerable.Range(0, body.Length), cut => Assert.False(ReplicaBody.TryDecode(body.AsMemory(0, cut), out _)));
+        }
+    }
+
+    [Theory]
+    [InlineData("", "00000000")]
+    [InlineData("AB", "01000000AB")]
+    public void Finalization_in_the_rules_must_stay_as_frozen(string schema, string encoded)
+    {
+        string frozen = FrozenRules + encoded + N3 + "01000000" + N7;
+        LogRules rules = Rules with { Schema = [.. Convert.FromHexString(schema)], Finalization = new Finalization(3, [7]) };
+
+        Assert.Equal(frozen, Convert.ToHexString(rules.Encode()));
+        Assert.Equal(frozen, Convert.ToHexString(LogRules.Decode(Convert.FromHexString(frozen))!.Merge(LogRules.None).Encode()));
+    }
+
+    [Fact]
+    public void Key_of_a_build_must_stay_as_frozen() => Assert.Equal(-4771263634313713703, new Build(2, 1, [0xAB]).KeyFor("a"));
 
     [Fact]
     public void Rules_in_the_log_must_stay_as_frozen_and_give_the_stream_no_identity()

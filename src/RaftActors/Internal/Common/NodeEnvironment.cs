@@ -26,6 +26,9 @@ internal sealed record NodeEnvironment(
     /// <summary>Who is missed, by any stream.</summary>
     public MissingAddresses Missing { get; } = new(Settings.Remoting.LogInterval);
 
+    /// <summary>What the members run, and what is finalized.</summary>
+    public LocalBuilds Builds { get; } = new();
+
     /// <summary>Speaks for the members that rest.</summary>
     public IActorRef Quiescence { get; set; } = ActorRefs.Nobody;
 

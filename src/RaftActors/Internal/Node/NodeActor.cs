@@ -106,7 +106,8 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
         _snapshots = new SnapshotSchedule(this, _applying, _stateMachine, _snapshotActor, storage, environment.Randomness, machine);
         _unreadable = new UnreadableStorage(this, _snapshots);
         _operators = new OperatorRequests(this, _channels, _snapshots);
-        _replicas = new ReplicaOversight(this, Self, _stateMachine, _channels, _applying, _snapshots, storage, machine, environment.Clock);
+        _replicas = new ReplicaOversight(
+            this, Self, _stateMachine, _channels, _applying, _snapshots, storage, machine, _health, environment);
         _proposals.Gate = _replicas.Gate;
         _sweepEvery = TimeSpan.FromMilliseconds(Math.Clamp(link.Settings.ClientTimeout.TotalMilliseconds / 50, 10, 100));
 
@@ -203,6 +204,11 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
         else
         {
             OnRunning(message);
+        }
+
+        if (_start is null && !_isEnding)
+        {
+            _replicas.AfterMessage();
         }
     }
 

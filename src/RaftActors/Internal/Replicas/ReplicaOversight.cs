@@ -1,5 +1,4 @@
 using Akka.Actor;
-using RaftActors.Configuration;
 using RaftActors.Internal.Common;
 using RaftActors.Internal.Log;
 using RaftActors.Internal.NodeParts;
@@ -7,7 +6,6 @@ using RaftActors.Internal.Peers;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.StateMachine;
 using RaftActors.Internal.Typed;
-using RaftActors.Internal.Versions;
 using RaftActors.Internal.Wire;
 
 namespace RaftActors.Internal.Replicas;
@@ -27,6 +25,9 @@ internal sealed class ReplicaOversight
     private readonly ReplicaPeers _peers;
     private readonly RuleEntries _rules;
     private readonly VersionRaising _versions;
+    private readonly LocalBuilds _builds;
+    private readonly OwnBuild _build;
+    private readonly BuildPublisher _publisher;
     private readonly SkippedEntries _skipped;
     private readonly SkipRequests _skipRequests;
     private readonly StateComparison _comparison;
@@ -48,19 +49,23 @@ internal sealed class ReplicaOversight
         SnapshotSchedule snapshots,
         Lazy<SnapshotStorage> storage,
         MachineTraits machine,
-        RaftClock clock)
+        MemberHealth health,
+        NodeEnvironment environment)
     {
         _machine = machine;
         (_node, _self, _stateMachine, _applying, _storage) = (node, self, stateMachine, applying, storage);
         _peers = new ReplicaPeers(node, channels, self);
         _rules = new RuleEntries(node);
-        _versions = new VersionRaising(node, _peers, _rules, _machine);
+        _builds = environment.Builds;
+        _build = new OwnBuild(node.Link.Definition, machine, _builds);
+        _versions = new VersionRaising(node, _peers, _rules, applying, _build, _builds);
+        _publisher = new BuildPublisher(node, self, _peers, _rules, applying, health, _versions, _build, _builds);
         _skipped = new SkippedEntries(node, _rules);
         _skipRequests = new SkipRequests(node, _peers, _rules, applying, _machine);
         _comparison = new StateComparison(node, _peers, _machine, stateMachine);
         _verdicts = new OwnVerdicts(node, applying, self, stateMachine, storage);
         _source = new RebuildSource(node, _peers, _rules, applying, snapshots, storage);
-        _date = new ClusterDate(node, _peers, clock);
+        _date = new ClusterDate(node, _peers, environment.Clock);
         _time = new LeaderTime(node, _date, _machine);
         _firing = new TimerFiring(node, _time, applying, _machine, stateMachine);
         Gate = new CommandGate(node, _rules, _versions, _time, applying, _machine);
@@ -76,10 +81,15 @@ internal sealed class ReplicaOversight
     /// <summary>The core runs, and no request has been taken yet.</summary>
     public void Start(NodeStart start) => _verdicts.Start(start);
 
+    /// <summary>The running node has handled a message.</summary>
+    public void AfterMessage() => _publisher.Review();
+
     public StreamStatus Complete(StreamStatus status) => status with
     {
         StateMachineVersion = _machine.Version,
         EffectiveVersion = _rules.Applied.Version,
+        IsRollbackPossible = _versions.IsRollbackPossible,
+        FinalizationWaitsFor = _versions.IsRollbackPossible ? _builds.WaitsFor : null,
         VerifiedIndex = _verdicts.Verified,
     };
 
@@ -109,6 +119,7 @@ internal sealed class ReplicaOversight
         if (_rules.OnAppended(batch) is { } added)
         {
             _skipped.OnAppended(batch.LastId, added);
+            _publisher.Invalidate();
         }
     }
 
@@ -136,7 +147,8 @@ internal sealed class ReplicaOversight
 
     public void OnMembershipChanged()
     {
-        if (_node.Core.Role == Role.Leader && _machine.NeedsRules)
+        _publisher.Invalidate();
+        if (_node.Core.Role == Role.Leader && _build.NeedsRules)
         {
             // The effects of the current step must be done before an entry is appended.
             _self.Tell(new LeaderViewChanged());
@@ -155,6 +167,7 @@ internal sealed class ReplicaOversight
                 break;
             case StateRestored:
                 _verdicts.OnStateReplaced();
+                _publisher.Invalidate();
                 break;
             case CompactionOnDisk onDisk when _rebuild is not null:
                 _rebuild.OnCompacted(onDisk.Compaction.Snapshot.Last.Index);
@@ -202,14 +215,20 @@ internal sealed class ReplicaOversight
                 break;
             case PeerSeen seen when _node.Core.Role == Role.Leader:
                 _peers.OnSeen(seen);
-                _versions.Poll();
+                _publisher.Invalidate();
+                _publisher.Review();
+                _versions.OnViewChanged();
                 _comparison.OnPeerSeen(seen.Peer);
                 break;
             case LeaderViewChanged:
-                _versions.Poll();
+                _versions.OnViewChanged();
+                break;
+            case FinalizationDue due:
+                _versions.Follow(due);
                 break;
             case RulesApplied applied:
                 _rules.OnApplied(applied.Index, applied.Rules);
+                _publisher.Invalidate();
                 break;
             case StateHashed hashed:
                 _verdicts.OnHashed(hashed.Report);
@@ -244,6 +263,7 @@ internal sealed class ReplicaOversight
         if (timer == ReplicaTimer.Versions)
         {
             _versions.OnTimer();
+            _publisher.Invalidate();
         }
         else if (timer == ReplicaTimer.Comparison)
         {
@@ -283,10 +303,17 @@ internal sealed class ReplicaOversight
         {
             case VersionPoll poll when isFromLeader:
                 Gate.OnPolled(envelope.Term);
-                _peers.Send(from, new VersionReport(poll.Poll, _machine.Version, LogRules.CurrentFormat));
+                _peers.Send(from, _versions.Answer(poll));
+                break;
+            case VersionPoll when isToLeader:
+                _versions.OnAskedForSchema();
+                break;
+            case DeploymentMessage message when isFromMember:
+                _builds.Finalizer.Tell(new DeploymentFrame(_node.Link, from, message));
                 break;
             case VersionReport report when isToLeader:
                 _versions.OnReport(from, report);
+                _publisher.Invalidate();
                 break;
             case DatePoll poll:
                 _date.Answer(from, poll);

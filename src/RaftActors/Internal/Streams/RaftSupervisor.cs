@@ -30,6 +30,7 @@ internal sealed class RaftSupervisor : UntypedActor
     private readonly Dictionary<StreamId, Entry> _entries = [];
     private readonly Dictionary<IActorRef, Entry> _byActor = [];
     private readonly HashSet<string> _keptDispatchers = [];
+    private IActorRef? _finalizer;
 
     public RaftSupervisor(RaftStreams streams, NodeEnvironment environment)
     {
@@ -50,6 +51,7 @@ internal sealed class RaftSupervisor : UntypedActor
     protected override void PreStart()
     {
         Dependencies.Preload();
+        _environment.Builds.Finalizer = Self;
         _environment.Quiescence = Context.ActorOf(QuiescenceActor.Props(_environment), "quiescence");
         if (_environment.Settings.BalanceLeaders)
         {
@@ -108,6 +110,10 @@ internal sealed class RaftSupervisor : UntypedActor
                 break;
             case Terminated terminated:
                 Removed(terminated.ActorRef);
+                break;
+            case IFinalizerMessage:
+                // Started on demand: most of the time, no deployment is under way.
+                (_finalizer ??= Context.ActorOf(FinalizerActor.Props(_streams, _environment), "finalizer")).Forward(message);
                 break;
             case AdminRequest request:
                 Answer(request, Sender);

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Collections.Immutable;
+using RaftActors.Internal.Common;
 
 namespace RaftActors.Internal.Versions;
 
@@ -8,7 +9,8 @@ namespace RaftActors.Internal.Versions;
 /// </summary>
 /// <remarks>
 /// Little-endian, extend-only: version 4, format 1, number of skipped entries 4, their indexes 8 each; optionally the length of the
-/// schema 4, and the schema. A snapshot holds these bytes as a section.
+/// schema 4, and the schema; after those, optionally the finalization: its number 8, the number of its builds 4, their keys 8 each. Release
+/// 0.3.0 ignores what is optional. A snapshot holds these bytes as a section.
 /// In the log they are the data of a no-op that is alone in its batch, after four zero bytes (no stream identity) and 0x56.
 /// Releases up to 0.2.0 ignore both.
 /// </remarks>
@@ -20,11 +22,15 @@ internal sealed record LogRules(int Version, byte Format, ImmutableArray<LogInde
     public const byte CurrentFormat = 1;
 
     private const int HeaderSize = 9;
+    private const int FinalizationSize = 12;
 
     public static LogRules None { get; } = new(0, 0, []);
 
     /// <summary>The finalized build's <c>MachineTraits.Schema</c>; empty if none is recorded. A later one replaces an earlier one.</summary>
     public ImmutableArray<byte> Schema { get; init; } = [];
+
+    /// <summary>The latest decision of the cluster that this stream has carried out.</summary>
+    public Finalization Finalization { get; init; } = Finalization.None;
 
     public bool IsNone => Version == 0 && Format == 0 && Skipped.IsEmpty && Schema.IsEmpty;
 
@@ -55,9 +61,11 @@ internal sealed record LogRules(int Version, byte Format, ImmutableArray<LogInde
 
         ReadOnlySpan<byte> rest = bytes[(HeaderSize + (count * sizeof(long)))..];
         int length = rest.Length < sizeof(int) ? 0 : BinaryPrimitives.ReadInt32LittleEndian(rest);
-        return new LogRules(BinaryPrimitives.ReadInt32LittleEndian(bytes), bytes[4], [.. skipped])
+        LogRules rules = new(BinaryPrimitives.ReadInt32LittleEndian(bytes), bytes[4], [.. skipped]);
+        return length < 0 || length > rest.Length - sizeof(int) ? rules : rules with
         {
-            Schema = length > 0 && length <= rest.Length - sizeof(int) ? [.. rest.Slice(sizeof(int), length)] : [],
+            Schema = [.. rest.Slice(sizeof(int), length)],
+            Finalization = DecodeFinalization(rest[(sizeof(int) + length)..]),
         };
     }
 
@@ -65,6 +73,7 @@ internal sealed record LogRules(int Version, byte Format, ImmutableArray<LogInde
         new(Math.Max(Version, other.Version), Math.Max(Format, other.Format), [.. Skipped.Union(other.Skipped)])
         {
             Schema = other.Schema.IsEmpty ? Schema : other.Schema,
+            Finalization = Finalization.Latest(other.Finalization),
         };
 
     public ProposedEntry ToEntry() => new(EntryKind.NoOp, (byte[])[.. EntryPrefix, .. Encode()]);
@@ -82,6 +91,41 @@ internal sealed record LogRules(int Version, byte Format, ImmutableArray<LogInde
 
         byte[] length = new byte[sizeof(int)];
         BinaryPrimitives.WriteInt32LittleEndian(length, Schema.Length);
-        return Schema.IsEmpty ? bytes : [.. bytes, .. length, .. Schema];
+        return Schema.IsEmpty && Finalization.Number == 0 ? bytes : [.. bytes, .. length, .. Schema, .. EncodeFinalization()];
+    }
+
+    private static Finalization DecodeFinalization(ReadOnlySpan<byte> bytes)
+    {
+        int count = bytes.Length < FinalizationSize ? -1 : BinaryPrimitives.ReadInt32LittleEndian(bytes[sizeof(long)..]);
+        if (count < 0 || count > (bytes.Length - FinalizationSize) / sizeof(long))
+        {
+            return Finalization.None;
+        }
+
+        long[] builds = new long[count];
+        for (int i = 0; i < count; i++)
+        {
+            builds[i] = BinaryPrimitives.ReadInt64LittleEndian(bytes[(FinalizationSize + (i * sizeof(long)))..]);
+        }
+
+        return new Finalization(BinaryPrimitives.ReadInt64LittleEndian(bytes), [.. builds]);
+    }
+
+    private byte[] EncodeFinalization()
+    {
+        if (Finalization.Number == 0)
+        {
+            return [];
+        }
+
+        byte[] bytes = new byte[FinalizationSize + (Finalization.Builds.Length * sizeof(long))];
+        BinaryPrimitives.WriteInt64LittleEndian(bytes, Finalization.Number);
+        BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(sizeof(long)), Finalization.Builds.Length);
+        for (int i = 0; i < Finalization.Builds.Length; i++)
+        {
+            BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(FinalizationSize + (i * sizeof(long))), Finalization.Builds[i]);
+        }
+
+        return bytes;
     }
 }

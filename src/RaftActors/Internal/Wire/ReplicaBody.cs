@@ -54,6 +54,7 @@ internal static class ReplicaBody
     private static (byte Kind, long[] Numbers, ReadOnlyMemory<byte> Tail) Split(ReplicaMessage message) => message switch
     {
         VersionPoll m => (1, [m.Poll], default),
+        VersionReport { SchemaHash: { } schema } m => (2, [m.Poll, m.Version, m.Format, schema], default),
         VersionReport m => (2, [m.Poll, m.Version, m.Format], default),
         SkipPoll m => (3, [m.Poll, m.Entry.Value], default),
         SkipReport m => (4, [m.Poll, m.HasStopped ? 1 : 0], Encoding.UTF8.GetBytes(m.Text)),
@@ -67,13 +68,19 @@ internal static class ReplicaBody
         StateBlock m => (12, [m.Snapshot.Value, m.Block, m.Blocks, m.Checksum], m.Data),
         DatePoll m => (13, [m.Poll], default),
         DateReport m => (14, [m.Poll, m.Ticks], default),
+        DeploymentReport m => (15, [m.Round, m.Origin, m.Reporter], DeploymentBody.Encode(m.Node)),
+
+        // Release 0.3.0 takes it for a VersionPoll, where it would log a new kind as a bad frame.
+        DeploymentPoll m => (1, [m.Round, m.Origin, m.IsReleased ? 1 : 0], DeploymentBody.Encode(m)),
         _ => throw new ArgumentException($"There is no frame for a {message.GetType().Name}.", nameof(message)),
     };
 
     private static ReplicaMessage? Join(byte kind, long[] n, ReadOnlyMemory<byte> rest) => (kind, n) switch
     {
+        (1, [_, _, _, ..]) => DeploymentBody.DecodePoll(n[1], n[0], n[2] == 1, rest),
         (1, [_, ..]) => new VersionPoll(n[0]),
-        (2, [_, >= 0 and <= int.MaxValue, >= 0 and <= byte.MaxValue, ..]) => new VersionReport(n[0], (int)n[1], (byte)n[2]),
+        (2, [_, >= 0 and <= int.MaxValue, >= 0 and <= byte.MaxValue, ..]) =>
+            new VersionReport(n[0], (int)n[1], (byte)n[2]) { SchemaHash = n.Length > 3 ? n[3] : null },
         (3, [_, _, ..]) => new SkipPoll(n[0], new LogIndex(n[1])),
         (4, [_, 0 or 1, ..]) => new SkipReport(n[0], n[1] == 1, Encoding.UTF8.GetString(rest.Span)),
         (5, [>= 0, ..]) => new HashPoll(new LogIndex(n[0])),
@@ -88,6 +95,7 @@ internal static class ReplicaBody
             new StateBlock(new LogIndex(n[0]), (int)n[1], (int)n[2], (uint)n[3], rest),
         (13, [_, ..]) => new DatePoll(n[0]),
         (14, [_, > 0, ..]) when n[1] <= DateTimeOffset.MaxValue.UtcTicks => new DateReport(n[0], n[1]),
+        (15, [_, _, _, ..]) => DeploymentBody.DecodeReport(n[1], n[0], n[2], rest),
         _ => null,
     };
 }

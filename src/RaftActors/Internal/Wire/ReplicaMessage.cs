@@ -3,10 +3,16 @@ namespace RaftActors.Internal.Wire;
 /// <summary>What members tell each other about their state machines. Any of it may be lost, repeated or reordered.</summary>
 internal abstract record ReplicaMessage;
 
-/// <summary>From the leader: which versions do you support?</summary>
+/// <summary>
+/// From a leader that founds the stream, or runs release 0.3.0: which versions do you support? From a follower: append the schema again.
+/// </summary>
 internal sealed record VersionPoll(long Poll) : ReplicaMessage;
 
-internal sealed record VersionReport(long Poll, int Version, byte Format) : ReplicaMessage;
+internal sealed record VersionReport(long Poll, int Version, byte Format) : ReplicaMessage
+{
+    /// <summary>Null from release 0.3.0, and 0 without a schema.</summary>
+    public long? SchemaHash { get; init; }
+}
 
 /// <summary>From the leader: have you stopped at this entry?</summary>
 internal sealed record SkipPoll(long Poll, LogIndex Entry) : ReplicaMessage;
