@@ -44,7 +44,7 @@ public interface IStateMachine
 
     /// <summary>
     /// The highest version of the application's logic that this class implements; a constant, 0 or more. Raise it when <see cref="Apply"/>
-    /// changes, and choose the logic by <see cref="CommittedEntries.EffectiveVersion"/>, which rises when every voter has the version.
+    /// changes, and choose the logic by <see cref="CommittedEntries.EffectiveVersion"/>, which rises when a deployment is finalized.
     /// </summary>
     int StateMachineVersion => 0;
 

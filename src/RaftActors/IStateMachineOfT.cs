@@ -34,7 +34,7 @@ public interface IStateMachine<in TCommand, out TResult>
 
     /// <summary>
     /// The highest version of the application's logic that this class implements; a constant, 0 or more. Raise it when the logic changes
-    /// or a command with a <see cref="RequiresVersionAttribute"/> is added. It becomes effective when every voter has it.
+    /// or a command with a <see cref="RequiresVersionAttribute"/> is added. It becomes effective when its deployment is finalized.
     /// </summary>
     int StateMachineVersion => 0;
 
