@@ -58,7 +58,7 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
     {
         // A mistake should stop the deployment, not the first tenant.
         Link.Streams.Settings.ForStream(_settings, $"catalog {Link.Name}.settings");
-        _stateMachine().OnShutdown();
+        TenantBuild.Register(Link, _stateMachine(), () => WhyNotReady);
         Link.Streams.Reserve(new CatalogRange(Link.Name, Link.FirstId, Link.FirstId + (CatalogState.IdCount - 1), BeginDrainAsync));
         return Task.CompletedTask;
     }

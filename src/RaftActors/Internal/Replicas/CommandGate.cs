@@ -80,7 +80,7 @@ internal sealed class CommandGate(
             return new ProposalRefused(
                 RefusalCode.VersionNotEffective,
                 $"the command requires state machine version {required}, but the effective version is {rules.AtEnd.Version}. "
-                + "It rises when every voter runs the newer version");
+                + "It rises when the deployment of the newer version is finalized");
         }
 
         return typed.WhyUnhandled(command) is { } why ? new ProposalRefused(RefusalCode.Invalid, why) : null;

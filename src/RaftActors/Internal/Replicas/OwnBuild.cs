@@ -20,7 +20,7 @@ internal sealed class OwnBuild(StreamDefinition stream, MachineTraits machine, L
         ? builds.Catalogs[_catalog!].Build
         : new Build(machine.Version, machine.Typed is null ? (byte)0 : LogRules.CurrentFormat, machine.Schema);
 
-    public long Key => _key ??= Value.KeyFor(_catalog ?? machine.Typed?.MachineType.ToString() ?? stream.Id.ToString());
+    public long Key => _key ??= Value.KeyFor(_catalog ?? $"{machine.Class}");
 
     public bool StandsForTenants { get; } = stream is { IsCatalog: true, Name: { } name } && builds.Catalogs.ContainsKey(name);
 

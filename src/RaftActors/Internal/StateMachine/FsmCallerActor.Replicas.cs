@@ -26,6 +26,9 @@ internal sealed partial class FsmCallerActor
         _isComparable = StateDigest.IsAvailable(machine);
         return _version >= 0
             ? new StateMachineReady(machine.SupportsSnapshots, _version, _isComparable, machine as ITypedMachine)
+            {
+                Class = (machine as ITypedMachine)?.MachineType ?? machine.GetType(),
+            }
             : throw new InvalidOperationException($"StateMachineVersion is {_version}; it must be 0 or more.");
     }
 

@@ -20,6 +20,9 @@ internal sealed class MachineTraits
     /// <inheritdoc cref="ITypedMachine.Schema"/>
     public ImmutableArray<byte> Schema => Typed?.Schema ?? [];
 
+    /// <inheritdoc cref="StateMachineReady.Class"/>
+    public Type? Class => _ready.Class;
+
     public bool IsComparable => _ready.IsComparable;
 
     /// <summary>Only its thread-safe members may be used.</summary>

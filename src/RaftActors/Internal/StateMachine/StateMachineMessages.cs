@@ -23,7 +23,11 @@ internal sealed record RoleNotice(Role Role, Term Term, NodeId Leader, string Re
 internal sealed record ShutdownStateMachine(string Reason, Exception? Failure);
 
 /// <summary>From the state machine's actor: it exists.</summary>
-internal sealed record StateMachineReady(bool SupportsSnapshots, int Version = 0, bool IsComparable = false, ITypedMachine? Typed = null);
+internal sealed record StateMachineReady(bool SupportsSnapshots, int Version = 0, bool IsComparable = false, ITypedMachine? Typed = null)
+{
+    /// <summary>The application's class.</summary>
+    public Type? Class { get; init; }
+}
 
 /// <summary>To the state machine's actor: its state must not be used any more.</summary>
 internal sealed record StopApplying(StreamHealth Health, string Reason);
