@@ -6,9 +6,9 @@ namespace RaftActors.TestKit;
 // What must hold. That no two members apply different entries at one index, and that terms have one leader, is checked all the time.
 public sealed partial class LocalCluster
 {
-    private readonly Dictionary<LogIndex, (ulong Digest, Term Term, NodeId By)> _applied = [];
+    private readonly Dictionary<LogIndex, AppliedEntry> _applied = [];
     private readonly Dictionary<Term, NodeId> _leaders = [];
-    private readonly List<(LogIndex Index, ulong Digest, NodeId Member)> _acknowledged = [];
+    private readonly List<(LogIndex Index, Predicate<AppliedEntry> IsSame, NodeId Member)> _acknowledged = [];
 
     /// <summary>How many proposals were answered with <see cref="ProposalCommitted"/>.</summary>
     public int AcknowledgedWrites => _acknowledged.Count;
@@ -54,9 +54,9 @@ public sealed partial class LocalCluster
     /// <exception cref="LocalClusterException">One is lost.</exception>
     public void AssertNoAcknowledgedWriteLost(TimeSpan? limit = null)
     {
-        foreach ((LogIndex index, ulong digest, NodeId member) in _acknowledged)
+        foreach ((LogIndex index, Predicate<AppliedEntry> isSame, NodeId member) in _acknowledged)
         {
-            if (!_applied.TryGetValue(index, out (ulong Digest, Term Term, NodeId By) applied) || applied.Digest != digest)
+            if (!_applied.TryGetValue(index, out AppliedEntry applied) || !isSame(applied))
             {
                 throw Error($"the write that member {member} acknowledged at index {index} is {(applied.Digest == 0 ? "applied nowhere" : "another entry there")}");
             }
@@ -149,7 +149,9 @@ public sealed partial class LocalCluster
         }
 
         member.LastApplied = entry.Index;
-        if (!_applied.TryAdd(entry.Index, (digest, entry.Term, member.Id)) && _applied[entry.Index] is var other && (other.Digest != digest || other.Term != entry.Term))
+        AppliedEntry applied = new(digest, entry.Term, member.Id, _options.TypedStateMachine is null ? null : entry.Data.ToArray());
+        if (!_applied.TryAdd(entry.Index, applied)
+            && _applied[entry.Index] is var other && (other.Digest != digest || other.Term != entry.Term))
         {
             Violate($"members {other.By} and {member.Id} applied different entries at index {entry.Index}");
         }
@@ -166,12 +168,14 @@ public sealed partial class LocalCluster
         return hash | 1;
     }
 
-    private void Acknowledge(NodeId member, ProposalCommitted committed, ulong digest)
+    private void Acknowledge(NodeId member, ProposalCommitted committed, Predicate<AppliedEntry> isSame)
     {
-        _acknowledged.Add((committed.Index, digest, member));
-        if (_applied.TryGetValue(committed.Index, out (ulong Digest, Term Term, NodeId By) applied) && applied.Digest != digest)
+        _acknowledged.Add((committed.Index, isSame, member));
+        if (_applied.TryGetValue(committed.Index, out AppliedEntry applied) && !isSame(applied))
         {
             Violate($"member {member} acknowledged a write at index {committed.Index}, where member {applied.By} applied another");
         }
     }
+
+    private readonly record struct AppliedEntry(ulong Digest, Term Term, NodeId By, byte[]? Typed);
 }

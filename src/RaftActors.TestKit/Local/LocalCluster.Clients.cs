@@ -45,6 +45,7 @@ public sealed partial class LocalCluster
     {
         byte[] copy = data.ToArray();
         ulong digest = Digest(copy);
+        Func<byte[], bool>? isConverted = ConversionCheck(member, copy);
         return Begin<ProposalAnswer>(
             member,
             $"propose {data.Length}B",
@@ -54,7 +55,7 @@ public sealed partial class LocalCluster
             {
                 if (answer is ProposalCommitted committed)
                 {
-                    Acknowledge(member, committed, digest);
+                    Acknowledge(member, committed, entry => entry.Digest == digest || isConverted?.Invoke(entry.Typed!) == true);
                 }
             });
     }

@@ -32,13 +32,8 @@ public sealed partial class LocalCluster
     /// <summary>Proposes a command at a member; the answer comes while time passes.</summary>
     /// <param name="member">The member.</param>
     /// <param name="command">The command.</param>
-    public ClusterCall<ProposalAnswer> BeginPropose(NodeId member, object command)
-    {
-        Type? declared = MemberOf(member).TypedStateMachine is { } machine
-            ? ShapeAnalysis.ArgumentOf(machine.GetType(), typeof(IStateMachine<,>))
-            : null;
-        return BeginPropose(member, CodecOf(member).EncodeCommand(command, Shape.Of(declared ?? typeof(object))));
-    }
+    public ClusterCall<ProposalAnswer> BeginPropose(NodeId member, object command) =>
+        BeginPropose(member, CodecOf(member).EncodeCommand(command, CommandsOf(member)));
 
     /// <summary>Asks the state machine at a member and lets time pass until there is an answer.</summary>
     /// <typeparam name="TAnswer">What the state machine answers to such a query.</typeparam>
@@ -65,6 +60,34 @@ public sealed partial class LocalCluster
     private IStateMachine MakeStateMachine(LocalMember member, ActorSystem system) => _options.TypedStateMachine is { } typed
         ? TypedStreams.StateMachineOf(system, () => member.TypedStateMachine = typed(member.Id))()
         : _options.StateMachine!(member.Id);
+
+    private Shape CommandsOf(NodeId member) => MemberOf(member).TypedStateMachine is { } machine
+        ? Shape.Of(ShapeAnalysis.ArgumentOf(machine.GetType(), typeof(IStateMachine<,>)) ?? typeof(object))
+        : Shape.Any;
+
+    /// <summary>Whether an entry is this command in another form: during a deployment, the log gets that of the previous build.</summary>
+    private Func<byte[], bool>? ConversionCheck(NodeId member, byte[] proposal)
+    {
+        if (_options.TypedStateMachine is null || MemberOf(member).Run?.System is null)
+        {
+            return null;
+        }
+
+        (ObjectCodec codec, Shape declared) = (CodecOf(member), CommandsOf(member));
+        return entry =>
+        {
+            try
+            {
+                return ValueFormat.AreEqual(Decode(proposal), Decode(entry), codec.System);
+            }
+            catch (Exception e) when (e is InvalidDataException or RaftActorsException)
+            {
+                return false;
+            }
+        };
+
+        object? Decode(byte[] bytes) => codec.Decode(FinalizedRequests.ValueIn(bytes), declared, ValueUse.Request);
+    }
 
     private ObjectCodec CodecOf(NodeId member) =>
         new((ExtendedActorSystem)(MemberOf(member).Run?.System ?? throw Error($"member {member} does not run")));

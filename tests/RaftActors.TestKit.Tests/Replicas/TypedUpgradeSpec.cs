@@ -65,20 +65,19 @@ public sealed class TypedUpgradeSpec
     [Fact]
     public void Member_must_pause_at_a_property_that_it_does_not_know_and_continue_after_its_upgrade()
     {
-        HashSet<NodeId> deployed = [];
+        HashSet<NodeId> deployed = [One, Two, Three];
         using LocalCluster cluster = Start(6, id => deployed.Contains(id) ? new Second.Till() : new First.Till());
-        cluster.Send(new First.Sell(5));
-        deployed.Add(One);
-        cluster.Redeploy(One);
-        cluster.TransferLeadership(Two);
+        cluster.Send(new Second.Sell(5, 0));
+        Assert.Equal(85, cluster.Send(new Second.Sell(100, Discount: 20)));
 
-        Assert.IsType<CommittedNotApplied>(cluster.Wait(cluster.BeginPropose(One, new Second.Sell(100, Discount: 20))));
+        deployed.Remove(Two);
+        cluster.Redeploy(Two);
 
         Assert.Contains("Discount", cluster.Until(Two, StreamHealth.NeedsUpgrade).HealthReason, StringComparison.Ordinal);
         Assert.IsType<SnapshotFailed>(cluster.TakeSnapshot(Two));
         Assert.Equal(86, cluster.Send(new Second.Sell(1, 0)));
-        deployed.UnionWith([Two, Three]);
-        cluster.Redeploy(Two, Three);
+        deployed.Add(Two);
+        cluster.Redeploy(Two);
         cluster.UntilAll(s => s.IsReady && s.VerifiedIndex == s.CommitIndex);
         Assert.All(cluster.Members, m => Assert.Equal(86, cluster.TypedStateMachine<Second.Till>(m).Save()));
     }

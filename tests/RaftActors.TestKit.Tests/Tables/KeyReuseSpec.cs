@@ -47,9 +47,10 @@ public sealed class KeyReuseSpec
         deployed.Add(One);
         cluster.Redeploy(One);
 
-        // The earlier build cannot know what the new command means. It must not claim that the key was reused, nor pause.
+        // The earlier build cannot know what the new property means. It must not claim that the key was reused, nor pause.
         cluster.TransferLeadership(Two);
-        AssertRefused(cluster, new Second.Charge(5), RefusalCode.VersionNotEffective, One);
+        AssertRefused(cluster, new Second.Charge(5, "USD"), RefusalCode.VersionNotEffective, One);
+        Assert.Equal(1, Once(cluster, new Second.Charge(5), One));
         cluster.TransferLeadership(One);
         Assert.Equal(1, Once(cluster, new Second.Charge(5), One));
         Assert.Equal(1, Once(cluster, new First.Pay(5), Two));

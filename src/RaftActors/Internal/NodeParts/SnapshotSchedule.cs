@@ -314,8 +314,10 @@ internal sealed class SnapshotSchedule(
         End(new SnapshotFailed(notTaken.Reason) { IsNothingNew = notTaken is { Cause: null, Never: false } });
         _isUnsupported |= notTaken.Never;
 
-        // A state that does not read back rarely heals soon, and each attempt stalls the state machine.
-        TimeSpan wait = notTaken.Cause is Typed.SnapshotMismatchException ? Settings.SnapshotTimeout : Settings.SnapshotRetryInterval;
+        // A state that does not read back rarely heals soon, and each attempt stalls the state machine. A finalization ends the wait.
+        TimeSpan wait = notTaken.Cause is Typed.SnapshotMismatchException or Typed.NotFinalizedException
+            ? Settings.SnapshotTimeout
+            : Settings.SnapshotRetryInterval;
         _notBefore = node.Now + wait;
         if (notTaken.Never)
         {
@@ -324,7 +326,7 @@ internal sealed class SnapshotSchedule(
 
         // Nothing need be applied any more that would lead to the next attempt.
         node.Timers.StartSingleTimer(RetryKey, SnapshotRetry.Instance, wait);
-        if (notTaken.Cause is { } cause)
+        if (notTaken.Cause is { } cause and not Typed.NotFinalizedException)
         {
             LogLines.SnapshotNotTaken(node.Log, cause, node.Link.Id, node.Link.Self, notTaken.Reason);
         }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using RaftActors.Internal.Typed;
 using RaftActors.Internal.Values;
 using RaftActors.Internal.Versions;
@@ -11,6 +12,7 @@ namespace RaftActors.Internal.Sessions;
 internal sealed class ClientFormat(ObjectCodec codec, Type commands)
 {
     private static readonly TimeSpan AskAgainAfter = TimeSpan.FromSeconds(10);
+    private static readonly ConcurrentDictionary<(Type Declared, Type Actual), BuildSchema> Schemas = new();
 
     private readonly Shape _commands = Shape.Of(commands);
     private bool _isCurrent;
@@ -47,6 +49,24 @@ internal sealed class ClientFormat(ObjectCodec codec, Type commands)
         {
             // Serializers run the application's constructors and properties, which may throw anything.
             return new ProposalRefused(RefusalCode.VersionNotEffective, e.Message);
+        }
+    }
+
+    /// <summary>A request under the names of the finalized build; null if it has them, or cannot be written with them.</summary>
+    public byte[]? FinalizedFormOf(ReadOnlyMemory<byte> request, bool isQuery, ReadOnlyMemory<byte> schema)
+    {
+        try
+        {
+            Shape declared = isQuery ? Shape.Any : _commands;
+            Type actual = ValueFormat.ShapeOf(FinalizedRequests.ValueIn(request).Span, declared, out _).Type;
+            BuildSchema own = Schemas.GetOrAdd(
+                (declared.Type, actual), static key => new(key.Actual, [key.Declared, key.Actual], null) { IsOfClient = true });
+            return FinalizedRequests.Rewrite(request, declared, own.FormUnder([.. schema.Span]), codec.System);
+        }
+        catch (Exception)
+        {
+            // The member's own answer is the better explanation.
+            return null;
         }
     }
 

@@ -102,6 +102,13 @@ internal sealed class StreamClientActor(Type commands, StreamClientOptions optio
     private static Address[] Resolve(IEnumerable<string> members, ExtendedActorSystem system) =>
         [.. members.Select(member => PeerAddress.Resolve(member, system.Provider.DefaultAddress))];
 
+    /// <summary>Empty if the member has none to give; null if it may have one later.</summary>
+    private static async Task<ReadOnlyMemory<byte>?> SchemaAsync(ActorSelection member, TimeSpan limit)
+    {
+        object answer = await member.Ask<object>(new Query(ObjectCodec.SchemaQuery, ReadConsistency.Stale), limit).ConfigureAwait(false);
+        return answer is ReadFailed { CanRetry: true } ? default(ReadOnlyMemory<byte>?) : (answer as ReadCompleted)?.Result ?? default;
+    }
+
     private void Take(object message)
     {
         byte[] data;
@@ -185,13 +192,36 @@ internal sealed class StreamClientActor(Type commands, StreamClientOptions optio
             member.Tell(new ClientTrace(call.Serial, call.Span), ActorRefs.NoSender);
         }
 
-        return member.Ask<object>(new Propose(data, Forward: attempt.Forward, Timeout: timeout) { Session = call.Serial }, limit);
+        return ProposeAsync(member, new Propose(data, Forward: attempt.Forward, Timeout: timeout) { Session = call.Serial }, limit);
     }
 
-    // A node of release 0.2.0 refuses a query that it cannot read like one that has thrown. Asking it again is harmless in both cases.
+    // A member that runs an earlier build refuses names that it does not know. It tells its own, so this client keeps nothing that a
+    // deployment or a rollback could outdate.
+    private async Task<object> ProposeAsync(ActorSelection member, Propose propose, TimeSpan limit)
+    {
+        object answer = await member.Ask<object>(propose, limit).ConfigureAwait(false);
+        if (answer is not ProposalRefused { Code: RefusalCode.VersionNotEffective } refused)
+        {
+            return answer;
+        }
+
+        return await SchemaAsync(member, limit).ConfigureAwait(false) is not { } schema
+            ? new NotLeader(NodeId.None, null) { Reason = refused.Reason }
+            : _format.FinalizedFormOf(propose.Data, isQuery: false, schema) is { } earlier
+                ? await member.Ask<object>(propose with { Data = earlier }, limit).ConfigureAwait(false)
+                : answer;
+    }
+
+    // An earlier build or release refuses a query that it cannot read like one that has thrown. Asking again is harmless in both cases.
     private async Task<object> QueryAsync(ActorSelection member, Query query, TimeSpan limit)
     {
         object answer = await member.Ask<object>(query, limit).ConfigureAwait(false);
+        if (answer is ReadFailed { CanRetry: false } && await SchemaAsync(member, limit).ConfigureAwait(false) is { } schema
+            && _format.FinalizedFormOf(query.Request, isQuery: true, schema) is { } earlier)
+        {
+            answer = await member.Ask<object>(query with { Request = earlier }, limit).ConfigureAwait(false);
+        }
+
         return answer is ReadFailed { CanRetry: false } && _format.OldFormOf(query.Request) is { } old
             ? await member.Ask<object>(query with { Request = old }, limit).ConfigureAwait(false)
             : answer;

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.Typed;
 using RaftActors.Internal.Values;
 using RaftActors.Internal.Versions;
@@ -18,12 +19,16 @@ internal sealed partial class FsmCallerActor
     private uint? _build;
     private bool _isComparable;
     private bool _hasHashFailed;
+    private bool _areTimersWithheld;
 
     private StateMachineReady Describe(IStateMachine machine)
     {
         _version = machine.StateMachineVersion;
         _tables = (machine as ITypedMachine)?.Tables;
         _isComparable = StateDigest.IsAvailable(machine);
+
+        // Analysing the types takes a while, and must not be left to the node's actor.
+        _ = (machine as ITypedMachine)?.Schema;
         return _version >= 0
             ? new StateMachineReady(machine.SupportsSnapshots, _version, _isComparable, machine as ITypedMachine)
             {
@@ -74,12 +79,26 @@ internal sealed partial class FsmCallerActor
     private void Adopt(LogRules rules, LogIndex index)
     {
         _rules = rules;
-        if (_machine is ITypedMachine typed)
+        (_machine as ITypedMachine)?.Adopt(rules);
+        Context.Parent.Tell(new RulesApplied(index, rules));
+        if (_isSnapshotDeferred)
         {
-            typed.WritesCurrentFormat = rules.Format > 0;
+            _isSnapshotDeferred = false;
+            Context.Parent.Tell(SnapshotRetry.Instance);
+        }
+    }
+
+    private List<byte[]> DueTimers(long now)
+    {
+        ITypedMachine typed = (ITypedMachine)_machine!;
+        List<byte[]> entries = typed.CollectTimers(now, _settings.MaxBatchEntries, _settings.MaxBatchBytes, out string? why);
+        if (why is not null && !_areTimersWithheld)
+        {
+            DeferralLogLines.TimerWithheld(_log, _definition.Id, _definition.NodeId, why);
         }
 
-        Context.Parent.Tell(new RulesApplied(index, rules));
+        _areTimersWithheld = why is not null;
+        return entries;
     }
 
     /// <summary>A skipped command of a session counts as answered, so that its client's retries are not applied either.</summary>

@@ -1,5 +1,7 @@
 using Akka.Actor;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Snapshots;
+using RaftActors.Internal.Typed;
 using RaftActors.Internal.Versions;
 
 namespace RaftActors.Internal.StateMachine;
@@ -8,6 +10,9 @@ namespace RaftActors.Internal.StateMachine;
 internal sealed partial class FsmCallerActor
 {
     private readonly CancellationTokenSource _ending = new();
+
+    // Also set where a snapshot is checked, beside the actor.
+    private volatile bool _isSnapshotDeferred;
 
     private void Capture(CaptureSnapshot capture)
     {
@@ -36,15 +41,55 @@ internal sealed partial class FsmCallerActor
                 }
             }
 
+            CheckRollback(_machine);
             SnapshotWriteStream content = capture.Open(index);
             SnapshotContent.WritePrefix(content, _sessions, _rules, _tables?.Save());
             Task written = _machine.SaveSnapshotAsync(content, _ending.Token);
-            Context.Parent.Tell(new SnapshotCaptured(index, content, written));
+            Context.Parent.Tell(new SnapshotCaptured(index, content, _machine is ITypedMachine ? WatchAsync(written) : written));
+        }
+        catch (NotFinalizedException e)
+        {
+            Defer(e);
+            Context.Parent.Tell(new SnapshotNotTaken(e.Message, e, Never: false));
         }
         catch (Exception e)
         {
             // Saving changes nothing, so the state machine is as good as before.
             Context.Parent.Tell(new SnapshotNotTaken($"the state machine could not save its state: {e.Message}", e, Never: false));
+        }
+    }
+
+    /// <summary>A snapshot replaces the log, so the previous build must be able to load it while that build may come back.</summary>
+    private void CheckRollback(IStateMachine machine)
+    {
+        (machine as ITypedMachine)?.CheckSnapshot();
+
+        // Where the application writes the bytes, only its version can tell that their format may have changed.
+        if (_version > _rules.Version && machine is not (ILogForwarder or ITypedMachine { HasOpaqueState: false }))
+        {
+            throw NotFinalizedException.OfSnapshot($"has version {_rules.Version}, and may not read a snapshot of version {_version}");
+        }
+    }
+
+    private async Task WatchAsync(Task written)
+    {
+        try
+        {
+            await written.ConfigureAwait(false);
+        }
+        catch (NotFinalizedException e)
+        {
+            Defer(e);
+            throw;
+        }
+    }
+
+    private void Defer(NotFinalizedException why)
+    {
+        if (!_isSnapshotDeferred)
+        {
+            _isSnapshotDeferred = true;
+            DeferralLogLines.SnapshotDeferred(_log, _definition.Id, _definition.NodeId, why.Message);
         }
     }
 

@@ -111,8 +111,7 @@ internal sealed partial class FsmCallerActor : UntypedActor
                 OnHashPoll(poll);
                 break;
             case CollectTimers collect:
-                Context.Parent.Tell(new TimersCollected(
-                    _failure is null ? _tables!.Timers.Collect(collect.Now, _settings.MaxBatchEntries, _settings.MaxBatchBytes) : []));
+                Context.Parent.Tell(new TimersCollected(_failure is null ? DueTimers(collect.Now) : []));
                 break;
             case StopApplying stop:
                 Stop(stop.Health, stop.Reason);

@@ -59,11 +59,13 @@ internal sealed class AkkaFormat(ExtendedActorSystem system)
     }
 
     /// <summary>A value in <see cref="ValueFormat"/>, unless it needs the <see cref="LegacyFallback"/>.</summary>
-    public byte[] EncodeExactOrOld(object value, Shape declared, ValueUse use)
+    public byte[] EncodeExactOrOld(object value, Shape declared, ValueUse use, FinalizedForm? form = null)
     {
         try
         {
-            return ValueFormat.Encode(value, declared, use, system);
+            return form is null
+                ? ValueFormat.Encode(value, declared, use, system)
+                : new Translation(form, use).Write(value, declared, system);
         }
         catch (RaftSerializationException refusal) when (LegacyFallback.Carries(value.GetType()))
         {

@@ -113,7 +113,7 @@ internal sealed class ApplyContext(StreamTables tables, MachineCodec codec, bool
         string? why = bytes.Length > MaxCommandBytes ? $"its command has {bytes.Length} bytes, and the limit is {MaxCommandBytes}."
             : required > Version ? $"its command requires state machine version {required}, but the effective version is {Version}."
             : codec.WhyUnhandled(bytes);
-        return why is null ? bytes : throw Refusal(key, why);
+        return why is null ? FinalizedTimers.ToStore(bytes, codec) : throw Refusal(key, why);
     }
 
     private void ChangeTimers()

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text;
 using Akka.Actor;
 using RaftActors.Internal.Values;
@@ -5,9 +6,13 @@ using RaftActors.Internal.Versions;
 
 namespace RaftActors.Internal.Typed;
 
-/// <summary>The commands, replies and snapshots of one type of state machine. Thread-safe.</summary>
+/// <summary>The commands, replies and snapshots of one type of state machine. Thread-safe, except for <see cref="Form"/>.</summary>
 internal sealed class MachineCodec
 {
+    // A catalog starts many streams of one type.
+    private static readonly ConcurrentDictionary<(Type Machine, Type Command, Type Result), Lazy<BuildSchema>> Schemas = new();
+
+    private readonly Lazy<BuildSchema> _schema;
     private readonly ObjectCodec _codec;
     private readonly Shape _result;
     private readonly Shape _state;
@@ -17,8 +22,9 @@ internal sealed class MachineCodec
     /// <exception cref="RaftSerializationException">One of the state machine's types cannot be stored.</exception>
     public MachineCodec(ObjectCodec codec, Type machine, Type command, Type result)
     {
-        Type state = (machine.IsAssignableTo(typeof(IStreamedSnapshots)) ? null : ShapeAnalysis.ArgumentOf(machine, typeof(ISnapshotOf<>)))
-            ?? typeof(object);
+        bool isStreamed = machine.IsAssignableTo(typeof(IStreamedSnapshots));
+        Type? saved = isStreamed ? typeof(Stream) : ShapeAnalysis.ArgumentOf(machine, typeof(ISnapshotOf<>));
+        Type state = (isStreamed ? null : saved) ?? typeof(object);
         ApplicationTypes.AddRoot(machine);
         bool mayBeOld = ShapeAnalysis.ArgumentOf(machine, typeof(IStateMachine<>)) is null && !Handlers.IsTimed(machine);
         DeclarationCheck.Run(codec, [command, result, state, .. Handlers.ContractsOf(machine)], mayBeOld);
@@ -29,11 +35,19 @@ internal sealed class MachineCodec
         _result = Shape.Of(result);
         _state = Shape.Of(state);
         _areResultsPlain = PlainData.ByProperties.CoversAll(result);
+        _schema = Schemas.GetOrAdd(
+            (machine, command, result),
+            new Lazy<BuildSchema>(() => new(machine, [command, result, .. Handlers.ContractsOf(machine)], saved)));
     }
 
     public Shape Command { get; }
 
     public ExtendedActorSystem System => _codec.System;
+
+    public BuildSchema Schema => _schema.Value;
+
+    /// <summary>How replies and snapshots are written during a deployment. Belongs to the state machine's actor.</summary>
+    public FinalizedForm? Form { get; set; }
 
     /// <summary>Changes when a type or member of the commands or the state is added, removed or renamed, but not when it moves.</summary>
     public ulong Contracts => Fingerprint(Command.Type) + Fingerprint(_state.Type);
@@ -69,7 +83,7 @@ internal sealed class MachineCodec
     public object DecodeState(ReadOnlyMemory<byte> state) => Decode(state, _state, ValueUse.State);
 
     public byte[] EncodeResult(object? result, ReadOnlySpan<byte> command) =>
-        _codec.EncodeReply(result, _result, command, "The command was applied, but its result cannot be returned.");
+        _codec.EncodeReply(result, _result, command, "The command was applied, but its result cannot be returned.", Form);
 
     /// <summary>
     /// The last step of applying a command. Encoding can run the application's code, such as a lazy sequence, and that code can change the
@@ -79,7 +93,7 @@ internal sealed class MachineCodec
         !isWanted && (_areResultsPlain || _codec.IsPlainReply(result, command)) ? [] : EncodeResult(result, command);
 
     public byte[] EncodeAnswer(object? answer, ReadOnlySpan<byte> query) =>
-        _codec.EncodeReply(answer, Shape.Any, query, "The answer to the query cannot be returned.");
+        _codec.EncodeReply(answer, Shape.Any, query, "The answer to the query cannot be returned.", Form);
 
     /// <summary>A snapshot that has been read back and compared.</summary>
     public byte[] EncodeState(object state, bool exact)
@@ -90,8 +104,41 @@ internal sealed class MachineCodec
     }
 
     /// <inheritdoc cref="ObjectCodec.EncodeState"/>
-    public byte[] EncodeState(object state, bool exact, out Action? readBack) =>
-        _codec.EncodeState(state ?? throw new RaftSerializationException("Save() returned null."), _state, exact, out readBack);
+    /// <exception cref="NotFinalizedException">The finalized build, or this one, could not load it without loss.</exception>
+    public byte[] EncodeState(object state, bool exact, out Action? readBack)
+    {
+        _ = state ?? throw new RaftSerializationException("Save() returned null.");
+        byte[] own = _codec.EncodeState(state, _state, exact, out readBack);
+        if (Form is null || own is not [ValueFormat.Kind, ..])
+        {
+            return own;
+        }
+
+        Translation translation = new(Form, ValueUse.State);
+        byte[] translated = translation.Write(state, _state, System);
+        if (translation.Lack is { } lack)
+        {
+            throw NotFinalizedException.OfSnapshot(lack);
+        }
+
+        if (!translation.IsChanged)
+        {
+            return own;
+        }
+
+        readBack += () =>
+        {
+            if (translation.Loss(translated, own, _state, System) is { } loss)
+            {
+                throw NotFinalizedException.OfSnapshot(loss);
+            }
+        };
+        return translated;
+    }
+
+    /// <inheritdoc cref="FinalizedRequests.Rewrite"/>
+    public byte[]? Rewrite(ReadOnlyMemory<byte> request, FinalizedForm? form, bool isExact = true) =>
+        FinalizedRequests.Rewrite(request, Command, form, System, isExact);
 
     /// <inheritdoc cref="ObjectCodec.ToLegacy"/>
     public byte[]? ToLegacy(ReadOnlyMemory<byte> command) => _codec.ToLegacy(command, Command);

@@ -10,7 +10,8 @@ namespace RaftActors.Internal.Typed;
 /// <summary>
 /// The objects of typed streams as bytes. The first byte is the kind: 0 null; 1 and 4 <see cref="AkkaFormat"/>; 3
 /// <see cref="ValueFormat"/>; 2 a rejection and 5 a reply that could not be encoded, both followed by the reason as UTF-8; 6 a
-/// refusal with its code and reason, and 7 an overload with its reason, decided when the entry was applied. Thread-safe.
+/// refusal with its code and reason, and 7 an overload with its reason, decided when the entry was applied; 8 the
+/// <see cref="SchemaQuery"/>. Thread-safe.
 /// </summary>
 internal sealed class ObjectCodec(ExtendedActorSystem system)
 {
@@ -27,6 +28,9 @@ internal sealed class ObjectCodec(ExtendedActorSystem system)
     private static readonly ConditionalWeakTable<ExtendedActorSystem, AkkaFormat> Formats = [];
 
     private readonly AkkaFormat _akka = Formats.GetValue(system, static s => new AkkaFormat(s));
+
+    /// <summary>A query that the runtime answers with the finalized <see cref="Schema"/>, which is empty if none is recorded.</summary>
+    public static ReadOnlyMemory<byte> SchemaQuery { get; } = new byte[] { 8 };
 
     public ExtendedActorSystem System => system;
 
@@ -86,11 +90,13 @@ internal sealed class ObjectCodec(ExtendedActorSystem system)
     public byte[] EncodeQuery(object? query) => Encode(query, Shape.Any, ValueUse.Request);
 
     /// <summary>A result or answer, in a format that the sender of the request reads. A failure is encoded too.</summary>
-    public byte[] EncodeReply(object? reply, Shape declared, ReadOnlySpan<byte> request, string ifItFails)
+    public byte[] EncodeReply(object? reply, Shape declared, ReadOnlySpan<byte> request, string ifItFails, FinalizedForm? form = null)
     {
         try
         {
-            return reply is not null && IsLegacy(request) ? EncodeLegacyReply(reply, declared) : Encode(reply, declared, ValueUse.Reply);
+            return reply is not null && IsLegacy(request)
+                ? EncodeLegacyReply(reply, declared)
+                : Encode(reply, declared, ValueUse.Reply, form);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
@@ -183,11 +189,11 @@ internal sealed class ObjectCodec(ExtendedActorSystem system)
             ? text
             : $"{bytes.Length} bytes: {Convert.ToHexString(bytes[..Math.Min(bytes.Length, MaxDescribedBytes / 2)])}";
 
-    private byte[] Encode(object? value, Shape declared, ValueUse use) => value switch
+    private byte[] Encode(object? value, Shape declared, ValueUse use, FinalizedForm? form = null) => value switch
     {
         null => [Null],
         _ when _akka.IsBound(value.GetType()) => _akka.Encode(value, AkkaFormat.BoundKind),
-        _ => _akka.EncodeExactOrOld(value, declared, use),
+        _ => _akka.EncodeExactOrOld(value, declared, use, form),
     };
 
     private byte[] EncodeLegacy(object value, Likeness by) => WhatLegacyChanges(value, by, out byte[]? legacy) is { } change

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Reflection;
 using Akka.Actor;
 using RaftActors.Internal.Dispatch;
@@ -16,6 +17,12 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
     private readonly IObjectSnapshots? _snapshots = machine as IObjectSnapshots;
     private readonly IStreamedSnapshots? _streamed = machine as IStreamedSnapshots;
     private readonly bool _hasHash = StateDigest.ImplementsStateHash(machine.GetType(), typeof(IStateMachine<TCommand, TResult>));
+    private LogRules _rules = LogRules.None;
+
+    // Each attempt stalls the state machine, and what has entered the state rarely leaves it.
+    private volatile Tuple<FinalizedForm?, string>? _unsaved;
+
+    public ImmutableArray<byte> Schema => _codec.Schema.Bytes;
 
     public bool IsTimed { get; } = Handlers.IsTimed(machine.GetType());
 
@@ -27,7 +34,7 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
 
     public bool CanDigest => _hasHash || (_streamed is null && _snapshots is not null && _codec.CanDigest);
 
-    public bool WritesCurrentFormat { get; set; }
+    public bool HasOpaqueState => _streamed is not null || !_codec.CanDigest;
 
     public bool SupportsSnapshots => _streamed is not null || _snapshots is not null;
 
@@ -56,6 +63,33 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
     }
 
     public void OnVersionRaised(int previous, int current) => machine.OnVersionRaised(previous, current);
+
+    public void Adopt(LogRules rules) => (_rules, _codec.Form) = (rules, rules.Format > 0 ? FormUnder(rules.Schema) : null);
+
+    public FinalizedForm? FormUnder(ImmutableArray<byte> finalized) => _codec.Schema.FormUnder(finalized);
+
+    public byte[]? Rewrite(ReadOnlyMemory<byte> command, FinalizedForm? form) => _codec.Rewrite(command, form);
+
+    public List<byte[]> CollectTimers(long now, int maxEntries, long maxBytes, out string? whyWithheld) =>
+        FinalizedTimers.Collect(Tables.Timers, _codec, now, maxEntries, maxBytes, out whyWithheld);
+
+    public void CheckSnapshot()
+    {
+        if (_codec.Form is not { } form)
+        {
+            return;
+        }
+
+        if (_unsaved is ({ } under, var known) && under == form)
+        {
+            throw NotFinalizedException.OfSnapshot(known);
+        }
+
+        if ((form.StateLack ?? FinalizedTimers.Lack(Tables.Timers, _codec)) is { } lack)
+        {
+            throw NotFinalizedException.OfSnapshot(lack);
+        }
+    }
 
     public void Skip(in CommittedEntry entry, byte[] reply)
     {
@@ -93,7 +127,9 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
     {
         try
         {
-            return _codec.EncodeAnswer(machine.Query(_codec.DecodeQuery(query)), query.Span);
+            return query.Span.SequenceEqual(ObjectCodec.SchemaQuery.Span)
+                ? _rules.Schema.AsMemory()
+                : _codec.EncodeAnswer(machine.Query(_codec.DecodeQuery(query)), query.Span);
         }
         catch (CommandRejectedException e)
         {
@@ -113,9 +149,10 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
 
         // Before the first await, in turn with the commands.
         byte[] state;
+        FinalizedForm? form = _codec.Form;
         try
         {
-            state = _codec.EncodeState(_snapshots!.SaveObject(), WritesCurrentFormat, out Action? readBack);
+            state = _codec.EncodeState(_snapshots!.SaveObject(), exact: _rules.Format > 0, out Action? readBack);
 
             // Reading back takes twice as long as encoding, and commands need not wait for it.
             await Scheduling.LeaveActorThread();
@@ -124,6 +161,11 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
         catch (RaftSerializationException e)
         {
             throw new SnapshotMismatchException(e.Message, e);
+        }
+        catch (NotFinalizedException e)
+        {
+            _unsaved = new(form, e.Lack);
+            throw;
         }
 
         await destination.WriteAsync(state, cancellationToken).ConfigureAwait(false);
@@ -137,9 +179,14 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
             return;
         }
 
+        if (_snapshots is null)
+        {
+            throw new NewerVersionNeededException($"This version of {TypeNames.Display(MachineType)} has no snapshots.");
+        }
+
         using MemoryStream state = new();
         await source.CopyToAsync(state, cancellationToken).ConfigureAwait(false);
-        _snapshots!.LoadObject(_codec.DecodeState(state.GetBuffer().AsMemory(0, (int)state.Length)));
+        _snapshots.LoadObject(_codec.DecodeState(state.GetBuffer().AsMemory(0, (int)state.Length)));
     }
 
     public void OnLeaderStart(Term term) => machine.OnLeaderStart(term);

@@ -47,8 +47,14 @@ internal static class ApplicationTypes
     /// <summary>The static classes in the assembly of one of the application's types.</summary>
     public static IEnumerable<Type> StaticClassesBeside(Type type) => IsFramework(type.Assembly)
         ? []
-        : TypesOf(type.Assembly).SelectMany(named => named).Where(t => t is { IsAbstract: true, IsSealed: true, IsGenericType: false })
-            .Distinct().OrderBy(t => t.FullName, StringComparer.Ordinal);
+        : TypesIn(type.Assembly).Where(t => t is { IsAbstract: true, IsSealed: true, IsGenericType: false })
+            .OrderBy(t => t.FullName, StringComparer.Ordinal);
+
+    /// <summary>The application's assemblies that declare a type or its arguments, and those that they reference.</summary>
+    public static IEnumerable<Assembly> AssembliesOf(Type type) =>
+        Flatten(type).Where(t => !IsFramework(t.Assembly)).SelectMany(t => Closures.GetOrAdd(t.Assembly, Closure));
+
+    public static IEnumerable<Type> TypesIn(Assembly assembly) => TypesOf(assembly).SelectMany(named => named).Distinct();
 
     private static IEnumerable<Assembly> Assemblies(Type declared) => AppDomain.CurrentDomain.GetAssemblies()
         .Where(a => Roots.GetOrAdd(a, IsRoot))

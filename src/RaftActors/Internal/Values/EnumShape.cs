@@ -8,6 +8,7 @@ internal sealed class EnumShape : Shape
 {
     private readonly Dictionary<string, object> _values = new(StringComparer.Ordinal);
     private readonly Dictionary<object, string> _names = [];
+    private readonly Dictionary<object, string> _former = [];
     private readonly Shape _number;
 
     public EnumShape(Type type)
@@ -21,17 +22,22 @@ internal sealed class EnumShape : Shape
             foreach (FormerNameAttribute former in member.GetCustomAttributes<FormerNameAttribute>())
             {
                 _values.TryAdd(former.Name, value);
+                _former.TryAdd(value, former.Name);
             }
         }
     }
 
     public override IEnumerable<(string? Name, Type Type)> Parts => _names.Values.Select(name => ((string?)name, _number.Type));
 
+    public object? Find(string name) => _values.GetValueOrDefault(name);
+
+    public string? FormerNameOf(object value) => _former.TryGetValue(value, out string? name) && value.Equals(Find(name)) ? name : null;
+
     public override void Write(ValueWriter writer, object value)
     {
         if (_names.TryGetValue(value, out string? name))
         {
-            writer.Json.WriteStringValue(name);
+            writer.Json.WriteStringValue(writer.Translation?.NameOf(this, value, name) ?? name);
         }
         else
         {
@@ -47,6 +53,6 @@ internal sealed class EnumShape : Shape
         }
 
         string name = json.GetString()!;
-        return _values.GetValueOrDefault(name) ?? throw UnknownName.Of($"value '{name}' of {Type.Name}", name);
+        return Find(name) ?? throw UnknownName.Of($"value '{name}' of {Type.Name}", name);
     }
 }

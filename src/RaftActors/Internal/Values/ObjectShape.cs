@@ -83,6 +83,9 @@ internal sealed class ObjectShape : Shape
     public IEnumerable<(string? Name, Type Type)> PartsThrough(Func<StoredMember, bool> filter) => Members.Where(filter)
         .Select(m => ((string?)m.Name, m.Shape is JsonNetShape ? typeof(string) : m.Field.FieldType)).Concat(Collection?.Parts ?? []);
 
+    /// <summary>The position in <see cref="Members"/> that a stored name is read into; -1 if there is none.</summary>
+    public int PositionOf(string name) => _positions.GetValueOrDefault(name, -1);
+
     public override void Write(ValueWriter writer, object value)
     {
         if (!IsPlain)
@@ -97,10 +100,17 @@ internal sealed class ObjectShape : Shape
             writer.Write(Collection.Copy(value), Collection, BaseCollection);
         }
 
-        foreach (MemberCodec member in Codecs)
+        if (writer.Translation is { } translation)
         {
-            writer.Json.WritePropertyName(member.EncodedName);
-            member.Write(writer, value);
+            translation.WriteMembers(writer, this, Codecs, value);
+        }
+        else
+        {
+            foreach (MemberCodec member in Codecs)
+            {
+                writer.Json.WritePropertyName(member.EncodedName);
+                member.Write(writer, value);
+            }
         }
 
         writer.Json.WriteEndObject();
@@ -121,7 +131,7 @@ internal sealed class ObjectShape : Shape
             // Unless the type has changed, the members come in the order of their declaration.
             string? name = next < codecs.Length && json.ValueTextEquals(codecs[next].Utf8Name) ? null : json.GetString();
             json.Read();
-            if ((name is null ? next : _positions.GetValueOrDefault(name, -1)) is >= 0 and int position)
+            if ((name is null ? next : PositionOf(name)) is >= 0 and int position)
             {
                 codecs[position].Read(ref json, reader, instance);
                 found.Add(position);

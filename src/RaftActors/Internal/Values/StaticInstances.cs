@@ -13,6 +13,7 @@ internal sealed class StaticInstances
 
     private readonly Dictionary<object, string> _names = new(ReferenceEqualityComparer.Instance);
     private readonly Dictionary<string, object> _instances = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, string> _former = new(StringComparer.Ordinal);
 
     public StaticInstances(Type type)
     {
@@ -39,6 +40,8 @@ internal sealed class StaticInstances
     public string? NameOf(object instance) => _names.Count == 0 ? null : _names.GetValueOrDefault(instance);
 
     public object? Find(string name) => _instances.GetValueOrDefault(name);
+
+    public string? FormerNameOf(string name) => _former.GetValueOrDefault(name);
 
     private static bool LooksConstant(Type type, HashSet<Type> seen)
     {
@@ -80,7 +83,10 @@ internal sealed class StaticInstances
                 MemberInfo declaration = (MemberInfo?)field.DeclaringType!.GetProperty(StoredMember.NameOf(field.Name), Static) ?? field;
                 foreach (FormerNameAttribute former in declaration.GetCustomAttributes<FormerNameAttribute>())
                 {
-                    _instances.TryAdd(prefix + StoredMember.NameOf(former.Name), instance);
+                    if (_instances.TryAdd(prefix + StoredMember.NameOf(former.Name), instance))
+                    {
+                        _former.TryAdd(name, prefix + StoredMember.NameOf(former.Name));
+                    }
                 }
             }
         }

@@ -24,11 +24,9 @@ internal sealed class StoredMember
         IEnumerable<FormerNameAttribute> onParameters = owner.GetConstructors(Own).SelectMany(c => c.GetParameters())
             .Where(p => string.Equals(NameOf(p.Name ?? string.Empty), Name, StringComparison.Ordinal))
             .SelectMany(p => p.GetCustomAttributes<FormerNameAttribute>());
-        FormerNames =
-        [
-            .. Attributes<FormerNameAttribute>().Concat(onParameters).Select(a => a.Name),
-            .. Attributes<JsonPropertyAttribute>().Select(a => a.PropertyName).OfType<string>(),
-        ];
+        string[] declared = [.. Attributes<FormerNameAttribute>().Concat(onParameters).Select(a => a.Name)];
+        FormerNames = [.. declared, .. Attributes<JsonPropertyAttribute>().Select(a => a.PropertyName).OfType<string>()];
+        RenamedFrom = declared.Select(NameOf).FirstOrDefault();
     }
 
     public FieldInfo Field { get; }
@@ -38,6 +36,9 @@ internal sealed class StoredMember
     public string Name { get; private set; }
 
     public string[] FormerNames { get; }
+
+    /// <summary>The stored name of its first <see cref="FormerNameAttribute"/>.</summary>
+    public string? RenamedFrom { get; }
 
     public Shape Shape => field ??=
         JsonNetShape.Find(Field.FieldType, (MemberInfo?)Property ?? Field) is { } converted && !IsStorable(Field.FieldType)

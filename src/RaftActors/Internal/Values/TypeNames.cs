@@ -55,6 +55,17 @@ internal sealed class TypeNames(Type declared)
         }
     }
 
+    public static string FullName(Type type) =>
+        $"{(type.DeclaringType is { } outer ? FullName(outer) : type.Namespace)}.{WithoutArity(type.Name)}".TrimStart('.');
+
+    public static int CommonSegments(string first, string second) => Enumerable.Reverse(first.Split('.'))
+        .Zip(Enumerable.Reverse(second.Split('.'))).TakeWhile(p => string.Equals(p.First, p.Second, StringComparison.Ordinal)).Count();
+
+    public static bool EndsWith(string name, string suffix) => $".{name}".EndsWith($".{suffix}", StringComparison.Ordinal);
+
+    /// <summary>The name, with other names for those of its types for which <paramref name="rename"/> has one.</summary>
+    public string Format(Type type, Func<Type, string?>? rename) => Format(type, declared, rename);
+
     /// <exception cref="NotSupportedException">The name must be resolvable, and a reader would not find this type by it.</exception>
     public byte[] NameOf(Type type, bool mustResolve)
     {
@@ -69,7 +80,7 @@ internal sealed class TypeNames(Type declared)
             return known;
         }
 
-        string name = Format(type, declared);
+        string name = Format(type, null);
         if (mustResolve && name.Contains('<', StringComparison.Ordinal))
         {
             throw new NotSupportedException("the name of an anonymous or file-local type changes between builds; declare a record.");
@@ -132,14 +143,6 @@ internal sealed class TypeNames(Type declared)
         return FindOwn(stored, null, arity, isDeclared ? declared : typeof(object));
     }
 
-    private static string FullName(Type type) =>
-        $"{(type.DeclaringType is { } outer ? FullName(outer) : type.Namespace)}.{WithoutArity(type.Name)}".TrimStart('.');
-
-    private static int CommonSegments(string first, string second) => Enumerable.Reverse(first.Split('.'))
-        .Zip(Enumerable.Reverse(second.Split('.'))).TakeWhile(p => string.Equals(p.First, p.Second, StringComparison.Ordinal)).Count();
-
-    private static bool EndsWith(string name, string suffix) => $".{name}".EndsWith($".{suffix}", StringComparison.Ordinal);
-
     private static Type FindFramework(string name, string? assembly, int arity)
     {
         if (assembly is null && BuiltIn.TryGetValue((name, arity), out Type? known))
@@ -181,16 +184,17 @@ internal sealed class TypeNames(Type declared)
         .Union(target.IsSealed ? [] : ApplicationTypes.Named(simpleName, declared))
         .Where(t => t.GetGenericArguments().Length == arity && Derives(t, target));
 
-    private string Format(Type type, Type target)
+    private string Format(Type type, Type target, Func<Type, string?>? rename)
     {
         if (type.IsArray)
         {
-            return $"{Format(type.GetElementType()!, typeof(object))}[{new string(',', type.GetArrayRank() - 1)}]";
+            return $"{Format(type.GetElementType()!, typeof(object), rename)}[{new string(',', type.GetArrayRank() - 1)}]";
         }
 
         Type[] arguments = type.GenericTypeArguments;
-        string name = FormatDefinition(ShapeAnalysis.Definition(type), arguments.Length, target);
-        return arguments.Length == 0 ? name : $"{name}[{string.Join(',', arguments.Select(a => Format(a, typeof(object))))}]";
+        Type definition = ShapeAnalysis.Definition(type);
+        string name = rename?.Invoke(definition) ?? FormatDefinition(definition, arguments.Length, target);
+        return arguments.Length == 0 ? name : $"{name}[{string.Join(',', arguments.Select(a => Format(a, typeof(object), rename)))}]";
     }
 
     private string FormatDefinition(Type type, int arity, Type target)

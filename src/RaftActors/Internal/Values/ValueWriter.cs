@@ -50,6 +50,9 @@ internal sealed class ValueWriter : IDisposable
     /// <summary>For digests: sequences whose order does not count are marked as unordered.</summary>
     public SequenceOrder? Order { get; set; }
 
+    /// <summary>While a deployment is not finalized: the previous build's names.</summary>
+    public Translation? Translation { get; set; }
+
     /// <summary>The definition that was last written for each name of a <see cref="DefinedShape"/>.</summary>
     public Dictionary<(Type Type, string Name), string> Definitions => _definitions ??= [];
 
@@ -72,7 +75,7 @@ internal sealed class ValueWriter : IDisposable
             _seen.Clear();
             _shared.Clear();
             Memo.Clear();
-            (System, Order, Traits, _isInConstant) = (null!, null, ValueTraits.None, false);
+            (System, Order, Translation, Traits, _isInConstant) = (null!, null, null, ValueTraits.None, false);
             _idle = this;
         }
     }
@@ -239,7 +242,11 @@ internal sealed class ValueWriter : IDisposable
         };
     }
 
-    private byte[] NameOf(Shape shape, Shape declared) => declared.Names.NameOf(shape.Type, _use is ValueUse.Request or ValueUse.State);
+    private byte[] NameOf(Shape shape, Shape declared)
+    {
+        byte[] name = declared.Names.NameOf(shape.Type, _use is ValueUse.Request or ValueUse.State);
+        return Translation?.NameOf(shape.Type, declared, name) ?? name;
+    }
 
     private void WritePass(object value, Shape shape, Shape declared)
     {
@@ -319,6 +326,11 @@ internal sealed class ValueWriter : IDisposable
         if (id != 0)
         {
             Json.WriteNumber(Tags.Id, id);
+        }
+
+        if (constant is not null && Translation is not null)
+        {
+            constant = Translation.NameOf(((ObjectShape)shape).Constants, constant);
         }
 
         if ((constant ?? definition) is { } origin)

@@ -1,0 +1,99 @@
+using Akka.Actor;
+
+namespace RaftActors.Internal.Values;
+
+/// <summary>
+/// One value on its way into a <see cref="FinalizedForm"/>. Members that the finalized build lacks are left out, except in a reply, whose
+/// reader ignores what it does not know.
+/// </summary>
+internal sealed class Translation(FinalizedForm form, ValueUse use)
+{
+    private SortedSet<string>? _omitted;
+
+    /// <summary>The bytes may differ from those that this build would write.</summary>
+    public bool IsChanged { get; private set; }
+
+    /// <summary>Why the finalized build cannot read the value, as the predicate of a sentence about that build.</summary>
+    public string? Lack { get; private set; }
+
+    /// <exception cref="RaftSerializationException">The value cannot be stored at all.</exception>
+    public byte[] Write(object value, Shape declared, ExtendedActorSystem system)
+    {
+        using ValueWriter writer = ValueWriter.Rent(system, use);
+        writer.Translation = this;
+        return writer.WriteRoot(value, declared).ToArray();
+    }
+
+    /// <summary>Like <see cref="Lack"/>; null if this build reads the translation as it reads <paramref name="own"/>.</summary>
+    public string? Loss(byte[] translated, byte[] own, Shape declared, ExtendedActorSystem system)
+    {
+        string? difference;
+        try
+        {
+            object copy = ValueFormat.Decode(translated, declared, ValueUse.Comparison, system);
+            difference = ValueFormat.Difference(own, copy, declared, Likeness.Exact, system);
+        }
+        catch (Exception e) when (e is InvalidDataException or NewerVersionNeededException)
+        {
+            difference = e.Message;
+        }
+
+        return difference is null ? null
+            : _omitted is null ? $"has names under which the value does not read back: {difference}"
+            : $"does not have {string.Join(", ", _omitted)}, and without that {difference}";
+    }
+
+    public byte[] NameOf(Type type, Shape declared, byte[] own)
+    {
+        (byte[]? name, string? lack) = form.NameOf(type, declared);
+        Lack ??= lack;
+        IsChanged |= name is not null;
+        return name ?? own;
+    }
+
+    public string NameOf(EnumShape shape, object value, string own)
+    {
+        string? name = form.NameOf(shape, value, own);
+        Lack ??= name is null ? $"does not have the value {shape.Type.Name}.{own}" : null;
+        return Changed(name ?? own, own);
+    }
+
+    // Finding static instances runs static constructors, so no schema lists them. A reader makes a copy of one that it does not know.
+    public string NameOf(StaticInstances constants, string own) => Changed(constants.FormerNameOf(own) ?? own, own);
+
+    public void WriteMembers(ValueWriter writer, ObjectShape shape, MemberCodec[] codecs, object value)
+    {
+        (FinalizedForm.Member?[] members, string? removed) = form.MembersOf(shape);
+        if (removed is not null && use == ValueUse.State)
+        {
+            Lack ??= $"needs {Display(removed)}, which this build does not keep";
+        }
+
+        for (int i = 0; i < codecs.Length; i++)
+        {
+            StoredMember own = shape.Members[i];
+            if (members[i] is null && use != ValueUse.Reply)
+            {
+                IsChanged = true;
+                (_omitted ??= new(StringComparer.Ordinal)).Add(Display(own.Name));
+                continue;
+            }
+
+            if (members[i]?.OtherType is { } type && !form.Fits(own.Field.GetValue(value), type))
+            {
+                Lack ??= $"declares {Display(own.Name)} with a type that cannot hold this value";
+            }
+
+            writer.Json.WritePropertyName(Changed(members[i]?.Name ?? own.Name, own.Name));
+            codecs[i].Write(writer, value);
+        }
+
+        string Display(string member) => $"{TypeNames.Display(shape.Type)}.{member}";
+    }
+
+    private string Changed(string name, string own)
+    {
+        IsChanged |= name != own;
+        return name;
+    }
+}
