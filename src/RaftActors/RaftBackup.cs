@@ -1,21 +1,27 @@
+using System.IO.Pipelines;
 using Akka.Actor;
 using RaftActors.Internal.Backup;
 
 namespace RaftActors;
 
 /// <summary>
-/// Backs up running streams to a file, and founds a new cluster from such files. <see cref="RaftAdmin.BackupAsync"/> backs up a node in
-/// another process. Data is streamed, so memory use does not depend on its size. See docs/BACKUP.md.
+/// Backs up running streams to a file, and founds a new cluster from such files. <see cref="RaftAdmin.BackupAsync"/> backs up from
+/// outside the cluster. Data is streamed, so memory use does not depend on its size. See docs/BACKUP.md.
 /// </summary>
 public static class RaftBackup
 {
-    /// <summary>Backs up streams of this node, leader or not. The file holds every write that was acknowledged before the call.</summary>
+    /// <summary>Backs up the cluster, or streams of this node. The file holds every write that was acknowledged before the call.</summary>
     /// <param name="system">The actor system in which the streams run.</param>
-    /// <param name="path">The file. It appears, or replaces an existing one, only when it is complete and on disk.</param>
-    /// <param name="streams">The streams; null for all that run here.</param>
+    /// <param name="path">
+    /// The file. It appears only when it is on disk. An incomplete backup never replaces a file: <c>.incomplete</c> is then appended.
+    /// </param>
+    /// <param name="streams">Streams that run here; null for all streams of the cluster, wherever they run.</param>
     /// <param name="progress">Called after each megabyte or less.</param>
     /// <param name="cancellationToken">Gives up and removes what was written.</param>
-    /// <exception cref="BackupException">A stream does not run here or has no quorum, or reading or writing failed.</exception>
+    /// <exception cref="BackupException">
+    /// A stream does not run here or has no quorum, or reading or writing failed. If <see cref="BackupException.Missing"/> names streams,
+    /// all others have been written.
+    /// </exception>
     public static Task<IReadOnlyList<StreamBackup>> WriteAsync(
         ActorSystem system,
         string path,
@@ -27,19 +33,36 @@ public static class RaftBackup
         ArgumentException.ThrowIfNullOrEmpty(path);
         StreamId[]? chosen = streams?.ToArray();
         RaftStreams node = RaftStreams.Get(system);
-        return BackupFile.SaveAsync(path, (to, token) => node.Backups.Source(chosen).WriteAsync(to, token), progress, cancellationToken);
+        return BackupFile.SaveAsync(path, ProduceAsync, progress, cancellationToken);
+
+        Task ProduceAsync(PipeWriter to, CancellationToken token) =>
+            chosen is null ? new ClusterBackup(system, node).WriteAsync(to, token) : node.Backups.Source(chosen).WriteAsync(to, token);
     }
 
-    /// <summary>Reads a whole backup and checks its checksums and structure. Needs neither a cluster nor the application's types.</summary>
+    /// <summary>Checks that a backup is intact and complete. Needs neither a cluster nor the application's types.</summary>
     /// <param name="path">The file.</param>
     /// <param name="progress">Called after each megabyte or less.</param>
     /// <param name="cancellationToken">Gives up.</param>
-    /// <exception cref="BackupException">The file cannot be read, is no backup, or is truncated or damaged.</exception>
+    /// <exception cref="BackupException">The file cannot be read, is no backup, or is truncated, damaged or incomplete.</exception>
     public static Task<IReadOnlyList<StreamBackup>> VerifyAsync(
         string path, IProgress<BackupProgress>? progress = null, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
-        return BackupFile.VerifyAsync(path, progress, cancellationToken);
+        return VerifyAllAsync([path], progress, cancellationToken);
+    }
+
+    /// <summary>Checks that backups are intact, and complete when taken together. Returns the copies that a restore would use.</summary>
+    /// <param name="paths">One or more files.</param>
+    /// <param name="progress">Called after each megabyte or less.</param>
+    /// <param name="cancellationToken">Gives up.</param>
+    /// <exception cref="BackupException">A file is unreadable or damaged, or streams are <see cref="BackupException.Missing"/>.</exception>
+    public static async Task<IReadOnlyList<StreamBackup>> VerifyAllAsync(
+        IEnumerable<string> paths, IProgress<BackupProgress>? progress = null, CancellationToken cancellationToken = default)
+    {
+        RestorePlan plan = await BackupFile.VerifyAsync(Files(paths), progress, cancellationToken).ConfigureAwait(false);
+        return plan.Missing.Count == 0
+            ? plan.Streams
+            : throw BackupException.Incomplete(plan.Missing, plan.Streams, "The other streams are intact.");
     }
 
     /// <summary>
@@ -47,12 +70,13 @@ public static class RaftBackup
     /// The streams get a new identity, so they never exchange entries or votes with the cluster that was backed up.
     /// </summary>
     /// <param name="system">An actor system whose configuration names the node's journal and snapshot store.</param>
-    /// <param name="paths">One or more backups, of different streams. They are verified before anything is written.</param>
+    /// <param name="paths">One or more backups, which are verified first. Of a stream that is in several, the newest copy counts.</param>
     /// <param name="options">The new cluster; null to take it from the configuration.</param>
     /// <param name="progress">Called after each megabyte or less that is written.</param>
     /// <param name="cancellationToken">Gives up. The streams then refuse to start until the restore is repeated.</param>
+    /// <returns>The streams that this node holds.</returns>
     /// <exception cref="RaftConfigurationException">The node id or the members are missing or impossible.</exception>
-    /// <exception cref="BackupException">A file is truncated or damaged, the storage is not empty, or writing failed.</exception>
+    /// <exception cref="BackupException">A file is damaged, streams are missing, the storage is not empty, or writing failed.</exception>
     public static Task<IReadOnlyList<StreamBackup>> RestoreAsync(
         ActorSystem system,
         IEnumerable<string> paths,
@@ -61,9 +85,15 @@ public static class RaftBackup
         CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(system);
+        string[] files = Files(paths);
+        return NodeRestore.RunAsync((ExtendedActorSystem)system, files, options ?? new RestoreOptions(), progress, cancellationToken);
+    }
+
+    private static string[] Files(IEnumerable<string> paths)
+    {
         ArgumentNullException.ThrowIfNull(paths);
         string[] files = [.. paths];
         ArgumentOutOfRangeException.ThrowIfZero(files.Length, nameof(paths));
-        return NodeRestore.RunAsync((ExtendedActorSystem)system, files, options ?? new RestoreOptions(), progress, cancellationToken);
+        return files;
     }
 }

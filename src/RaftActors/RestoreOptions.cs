@@ -10,9 +10,22 @@ public sealed record RestoreOptions
 
     /// <summary>
     /// The members of the new cluster, the same on every node. By default a stream of <c>raft-actors.streams</c> gets its configured
-    /// members and quorum rule, and any other stream gets all of <c>raft-actors.nodes</c> as voters.
+    /// members and quorum rule, and any other stream gets all of <c>raft-actors.nodes</c> as voters. The streams of a catalog
+    /// are spread over the catalog's members.
     /// </summary>
     public ImmutableArray<Member> Members { get; init; }
+
+    /// <summary>
+    /// Other members for single streams, the same on every node, such as for a stream that the application starts on some nodes only. A
+    /// node that is not among them gets no copy. Not for the streams that a catalog places.
+    /// </summary>
+    public IReadOnlyDictionary<StreamId, ImmutableArray<Member>>? StreamMembers { get; init; }
+
+    /// <summary>
+    /// True to restore although streams are <see cref="BackupException.Missing"/>. A catalog no longer lists those, and a declared one
+    /// starts empty.
+    /// </summary>
+    public bool AllowIncomplete { get; init; }
 
     /// <summary>
     /// Keeps apart clusters that are restored from the same file with the same node ids. Any text, the same on every node of one cluster.

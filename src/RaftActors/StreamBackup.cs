@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using RaftActors.Internal.Backup;
 
 namespace RaftActors;
 
@@ -43,6 +44,9 @@ public sealed record StreamBackup
     internal Term SnapshotTerm { get; init; }
 
     internal long SnapshotBytes { get; init; }
+
+    /// <summary>The catalog that created the stream; null for any other stream, and in files of release 0.3.0.</summary>
+    internal CatalogKey? Catalog { get; init; }
 
     internal string Label => Name ?? Id.ToString();
 }

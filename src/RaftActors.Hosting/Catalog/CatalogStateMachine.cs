@@ -23,7 +23,16 @@ internal sealed class CatalogStateMachine(Action<CatalogState> publish) : IState
 
     public bool SupportsSnapshots => true;
 
+    public CatalogState State => _state;
+
     public static byte[] Encode(CatalogCommand command) => JsonSerializer.SerializeToUtf8Bytes(command, Json);
+
+    public static byte[] Encode(CatalogState state) => JsonSerializer.SerializeToUtf8Bytes(SnapshotOf(state), Json);
+
+    public static bool IsCommand(ReadOnlySpan<byte> entry) => entry.StartsWith("{\"do\":"u8);
+
+    public static bool IsSnapshot(ReadOnlySpan<byte> start) =>
+        start.StartsWith("{\"index\":"u8) && start["{\"index\":"u8.Length..].TrimStart("0123456789"u8).StartsWith(",\"first_id\":"u8);
 
     public void Apply(CommittedEntries entries)
     {
@@ -45,7 +54,7 @@ internal sealed class CatalogStateMachine(Action<CatalogState> publish) : IState
         try
         {
             // An application that mistakes the catalog for one of its streams must not be able to stop it.
-            _state = entry.StartsWith("{\"do\":"u8)
+            _state = IsCommand(entry)
                 ? CatalogRules.Apply(_state, JsonSerializer.Deserialize<CatalogCommand>(entry, Json)!)
                 : throw new CommandRejectedException("This is a catalog. Send commands to one of its streams.");
         }
@@ -58,11 +67,8 @@ internal sealed class CatalogStateMachine(Action<CatalogState> publish) : IState
         return refusal;
     }
 
-    public Task SaveSnapshotAsync(Stream destination, CancellationToken cancellationToken)
-    {
-        Snapshot snapshot = new(_state.Index, _state.FirstId, _state.NextId, _state.Replicas, _state.Nodes.Values, _state.Streams.Values);
-        return JsonSerializer.SerializeAsync(destination, snapshot, Json, cancellationToken);
-    }
+    public Task SaveSnapshotAsync(Stream destination, CancellationToken cancellationToken) =>
+        JsonSerializer.SerializeAsync(destination, SnapshotOf(_state), Json, cancellationToken);
 
     public async Task LoadSnapshotAsync(Stream source, CancellationToken cancellationToken)
     {
@@ -78,6 +84,9 @@ internal sealed class CatalogStateMachine(Action<CatalogState> publish) : IState
             Ids = snapshot.Streams.ToImmutableDictionary(s => s.Name, s => s.Id, StringComparer.Ordinal),
         });
     }
+
+    private static Snapshot SnapshotOf(CatalogState state) =>
+        new(state.Index, state.FirstId, state.NextId, state.Replicas, state.Nodes.Values, state.Streams.Values);
 
     private sealed record Snapshot(
         long Index, uint FirstId, uint NextId, int Replicas, IEnumerable<CatalogNode> Nodes, IEnumerable<Placement> Streams);

@@ -7,11 +7,15 @@ namespace RaftActors.Node.Commands;
 /// <summary><c>raftactors backup</c>: writes streams of a running cluster to a file, or verifies such a file.</summary>
 internal sealed class BackupCommand
 {
-    private readonly Option<string?> _node = new("--node") { Description = "Any node that holds the state, host:port. It need not lead." };
+    private readonly Option<string?> _node = new("--node") { Description = "Any node, host:port. With --stream, one that runs it." };
     private readonly Option<string> _stream = StreamOption.Create(required: false);
-    private readonly Option<bool> _all = new("--all-streams") { Description = "Every stream that --node runs." };
+    private readonly Option<bool> _all = new("--all-streams") { Description = "Every stream of the cluster, wherever it runs." };
     private readonly Option<string?> _out = new("--out") { Description = "The file to write. It is replaced only by a complete backup." };
-    private readonly Option<string?> _verify = new("--verify") { Description = "Check this backup and list its streams. Needs no node." };
+    private readonly Option<string[]> _verify = new("--verify")
+    {
+        Description = "Check this backup, and list what it holds and lacks. Repeat it for files that belong together. Needs no node.",
+    };
+
     private readonly Option<string?> _config = new("--config") { Description = "Take TLS from this appsettings.json or HOCON file." };
     private readonly Option<double> _timeout = OptionRules.Timeout("Seconds that the node may be silent.", 30);
     private readonly Option<string> _system = new("--system")
@@ -22,17 +26,17 @@ internal sealed class BackupCommand
 
     public static Command Create() => new BackupCommand().Build();
 
-    private static async Task<int> VerifyAsync(string path, CancellationToken cancellationToken)
+    private static async Task<int> VerifyAsync(string[] paths, CancellationToken cancellationToken)
     {
         try
         {
             using BackupOutput output = new("verifying", "verifying");
-            return await BackupOutput.PrintAsync(await RaftBackup.VerifyAsync(path, output, cancellationToken).ConfigureAwait(false))
+            return await BackupOutput.PrintAsync(await RaftBackup.VerifyAllAsync(paths, output, cancellationToken).ConfigureAwait(false))
                 .ConfigureAwait(false);
         }
         catch (BackupException e)
         {
-            return await BackupOutput.FailAsync(e.Message, ExitCode.Failure).ConfigureAwait(false);
+            return await BackupOutput.FailAsync(e).ConfigureAwait(false);
         }
     }
 
@@ -46,7 +50,7 @@ internal sealed class BackupCommand
         command.Validators.Add(result =>
         {
             bool Has(Option option) => result.GetResult(option) is { Implicit: false };
-            bool Names(Option option) => result.GetResult(option) is { Tokens: [{ Value.Length: > 0 }] };
+            bool Names(Option option) => result.GetResult(option) is { Tokens: [_, ..] tokens } && tokens.All(t => t.Value.Length > 0);
             bool isValid = Has(_verify)
                 ? Names(_verify) && !Has(_node) && !Has(_stream) && !Has(_all) && !Has(_out)
                 : Names(_node) && Names(_out) && Has(_stream) != result.GetValue(_all);
@@ -55,7 +59,8 @@ internal sealed class BackupCommand
                 result.AddError("Give --node, --out and either --stream or --all-streams to write a backup, or only --verify FILE.");
             }
         });
-        command.SetAction((parsed, token) => parsed.GetValue(_verify) is { } path ? VerifyAsync(path, token) : RunAsync(parsed, token));
+        command.SetAction((parsed, token) =>
+            parsed.GetValue(_verify) is [_, ..] paths ? VerifyAsync(paths, token) : RunAsync(parsed, token));
         return command;
     }
 
@@ -89,10 +94,13 @@ internal sealed class BackupCommand
                     await admin.BackupAsync(node, system, path, streams, timeout, output, interrupted.Token).ConfigureAwait(false);
                 return await BackupOutput.PrintAsync(written).ConfigureAwait(false);
             }
-            catch (Exception e) when (e is BackupException or OperationCanceledException)
+            catch (BackupException e)
             {
-                string message = e is BackupException ? e.Message : $"Interrupted; {path} was not written.";
-                return await BackupOutput.FailAsync(message, ExitCode.Failure).ConfigureAwait(false);
+                return await BackupOutput.FailAsync(e).ConfigureAwait(false);
+            }
+            catch (OperationCanceledException)
+            {
+                return await BackupOutput.FailAsync($"Interrupted; {path} was not written.", ExitCode.Failure).ConfigureAwait(false);
             }
         }
 

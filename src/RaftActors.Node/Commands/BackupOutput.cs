@@ -48,6 +48,30 @@ internal sealed class BackupOutput : IProgress<BackupProgress>, IDisposable
         return ExitCode.Ok;
     }
 
+    /// <summary>One line for each stream that a backup lacks.</summary>
+    public static async Task PrintAsync(IEnumerable<MissingStream> streams)
+    {
+        foreach (MissingStream stream in streams)
+        {
+            JsonObject line = new()
+            {
+                ["outcome"] = "missing",
+                ["stream_id"] = stream.Id.Value,
+                ["stream"] = stream.Name,
+                ["reason"] = stream.Reason,
+            };
+            await Console.Out.WriteLineAsync(line.ToJsonString()).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Of an incomplete backup, it also prints what is there and what is not.</summary>
+    public static async Task<int> FailAsync(BackupException failure)
+    {
+        await PrintAsync(failure.Streams).ConfigureAwait(false);
+        await PrintAsync(failure.Missing).ConfigureAwait(false);
+        return await FailAsync(failure.Message, ExitCode.Failure).ConfigureAwait(false);
+    }
+
     public static async Task<int> FailAsync(string message, int code)
     {
         await Console.Error.WriteLineAsync($"raftactors: {message}").ConfigureAwait(false);

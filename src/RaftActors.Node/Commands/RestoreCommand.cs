@@ -1,4 +1,6 @@
+using System.Collections.Immutable;
 using System.CommandLine;
+using System.Globalization;
 using Akka.Actor;
 using Akka.Configuration;
 using RaftActors.Configuration;
@@ -22,7 +24,7 @@ internal static class RestoreCommand
 
     public static Command Create()
     {
-        Option<string[]> from = new("--from") { Description = "The backup. Repeat it for backups of different streams.", Required = true };
+        Option<string[]> from = new("--from") { Description = "The backup. Repeat it for several, which may overlap.", Required = true };
         Option<string> config = new("--config") { Description = "The new node's appsettings.json or HOCON file.", Required = true };
         Option<uint?> nodeId = new("--node-id") { Description = "This node's id; overrides the file." };
         Option<string?> dataPath = new("--data-path") { Description = "This node's data folder; overrides Raft:DataPath." };
@@ -30,9 +32,14 @@ internal static class RestoreCommand
         {
             Description = "Keeps this cluster apart from another one restored from the same file. The same text on every node.",
         };
+        Option<string[]> members = new("--members")
+        {
+            Description = "STREAM=ID,ID,..: the nodes of a stream that the application does not start on all. The same on every node.",
+        };
+        Option<string?> confirm = new("--confirm") { Description = "The words that the command asks for if the backup lacks streams." };
         Command command = new("restore", "Found a new cluster from a backup. Run it once for each new node, before the node first starts.")
         {
-            from, config, nodeId, dataPath, label,
+            from, config, nodeId, dataPath, label, members, confirm,
         };
         foreach (Option path in (Option[])[from, config, dataPath])
         {
@@ -45,8 +52,8 @@ internal static class RestoreCommand
             {
                 Config node = await LoadAsync(parsed.GetValue(config)!, parsed.GetValue(nodeId), parsed.GetValue(dataPath), token)
                     .ConfigureAwait(false);
-                RestoreOptions options = new() { Label = parsed.GetValue(label) };
-                return await RunAsync(Offline.WithFallback(node), parsed.GetValue(from)!, options, token).ConfigureAwait(false);
+                Request request = new(parsed.GetValue(from)!, parsed.GetValue(label), parsed.GetValue(members)!, parsed.GetValue(confirm));
+                return await RunAsync(Offline.WithFallback(node), request, token).ConfigureAwait(false);
             }
             catch (BackupException e)
             {
@@ -82,7 +89,7 @@ internal static class RestoreCommand
         return options.ToConfig();
     }
 
-    private static async Task<int> RunAsync(Config config, string[] files, RestoreOptions options, CancellationToken cancellationToken)
+    private static async Task<int> RunAsync(Config config, Request request, CancellationToken cancellationToken)
     {
         RaftSettings settings = new(config);
         string journal = PluginSettings.Journal(config);
@@ -92,12 +99,19 @@ internal static class RestoreCommand
         }
 
         // Before the storage checks, which may create files.
-        foreach (string file in files)
+        (IReadOnlyList<StreamBackup> held, BackupException? gaps) =
+            await VerifyAsync(request.Files, cancellationToken).ConfigureAwait(false);
+        if (gaps is not null && !await IsConfirmedAsync(gaps, request.Confirmation).ConfigureAwait(false))
         {
-            using BackupOutput verifying = new("verifying", "verifying");
-            await RaftBackup.VerifyAsync(file, verifying, cancellationToken).ConfigureAwait(false);
+            return ExitCode.Usage;
         }
 
+        RestoreOptions options = new()
+        {
+            Label = request.Label,
+            AllowIncomplete = gaps is not null,
+            StreamMembers = ReadMembers(request.Members, held, settings),
+        };
         using BackupOutput output = new("restoring", "checking the backup and the storage");
         PluginSettings.Check(config);
         await DatabaseCheck.RunAsync(config, cancellationToken).ConfigureAwait(false);
@@ -107,7 +121,7 @@ internal static class RestoreCommand
         IReadOnlyList<StreamBackup> streams;
         try
         {
-            streams = await RaftBackup.RestoreAsync(system, files, options, output, cancellationToken).ConfigureAwait(false);
+            streams = await RaftBackup.RestoreAsync(system, request.Files, options, output, cancellationToken).ConfigureAwait(false);
         }
         finally
         {
@@ -124,4 +138,60 @@ internal static class RestoreCommand
 
         return await BackupOutput.PrintAsync(streams).ConfigureAwait(false);
     }
+
+    private static async Task<(IReadOnlyList<StreamBackup>, BackupException?)> VerifyAsync(string[] files, CancellationToken token)
+    {
+        try
+        {
+            using BackupOutput output = new("verifying", "verifying");
+            return (await RaftBackup.VerifyAllAsync(files, output, token).ConfigureAwait(false), null);
+        }
+        catch (BackupException e) when (e.Missing.Count > 0)
+        {
+            return (e.Streams, e);
+        }
+    }
+
+    private static async Task<bool> IsConfirmedAsync(BackupException gaps, string? confirmation)
+    {
+        string words = gaps.Missing.Count == 1 ? "restore without 1 stream" : $"restore without {gaps.Missing.Count} streams";
+        await BackupOutput.PrintAsync(gaps.Missing).ConfigureAwait(false);
+        await Console.Error.WriteLineAsync(gaps.Message).ConfigureAwait(false);
+        if (confirmation != words)
+        {
+            await Console.Error.WriteLineAsync($"Nothing was changed. Add the missing files, or to continue: --confirm \"{words}\"")
+                .ConfigureAwait(false);
+        }
+
+        return confirmation == words;
+    }
+
+    private static Dictionary<StreamId, ImmutableArray<Member>> ReadMembers(
+        string[] values, IReadOnlyList<StreamBackup> held, RaftSettings settings)
+    {
+        Dictionary<StreamId, ImmutableArray<Member>> members = [];
+        foreach (string value in values)
+        {
+            int equals = value.LastIndexOf('=');
+            if (equals < 1)
+            {
+                throw Wrong("must be STREAM=ID,ID,.., such as stock=1,2,3");
+            }
+
+            StreamId stream = StreamOption.Find(value[..equals], [.. held.Select(s => (s.Id, s.Name))], out string problem)
+                ?? throw Wrong($"the backup {problem}");
+            members[stream] = [.. value[(equals + 1)..].Split(',').Select(Voter)];
+
+            Member Voter(string word) =>
+                uint.TryParse(word, CultureInfo.InvariantCulture, out uint id) && settings.Nodes.TryGetValue(new(id), out string? address)
+                    ? new Member(new NodeId(id), MemberKind.Voter, address)
+                    : throw Wrong($"'{word}' is not one of the nodes {string.Join(", ", settings.Nodes.Keys)}");
+
+            RaftConfigurationException Wrong(string why) => new("--members", value, why);
+        }
+
+        return members;
+    }
+
+    private sealed record Request(string[] Files, string? Label, string[] Members, string? Confirmation);
 }

@@ -2,10 +2,11 @@ using System.Globalization;
 using System.IO.Pipelines;
 using System.Text.Json;
 using Akka.Actor;
+using RaftActors.Internal.Backup;
 
 namespace RaftActors.Administration;
 
-/// <summary>The operator's side of <see cref="BackupRequests"/>.</summary>
+/// <summary>The asking side of <see cref="BackupRequests"/>: an operator, or a node that backs up the whole cluster.</summary>
 internal sealed class BackupDownload(ActorSystem system, Address node, TimeSpan timeout)
 {
     /// <summary>Requests in flight, so that the round-trip time does not limit the throughput.</summary>
@@ -21,6 +22,12 @@ internal sealed class BackupDownload(ActorSystem system, Address node, TimeSpan 
     public async Task RunAsync(StreamId[]? streams, PipeWriter to, CancellationToken cancellationToken)
     {
         AdminReply begun = await AskAsync(BackupRequests.Begin(streams), cancellationToken).ConfigureAwait(false);
+        if (streams is null && BackupRequests.KnowsNoCluster(begun))
+        {
+            await new ClusterBackup(system, node, timeout).WriteAsync(to, cancellationToken).ConfigureAwait(false);
+            return;
+        }
+
         if (begun is not { Accepted: true, Lines: [var id, ..] })
         {
             string reason = await HasBackupsAsync(cancellationToken).ConfigureAwait(false)
@@ -83,6 +90,8 @@ internal sealed class BackupDownload(ActorSystem system, Address node, TimeSpan 
             await to.WriteAsync(reply.Data, cancellationToken).ConfigureAwait(false);
             if (state == BackupRequests.Last)
             {
+                // They are answered at once. Abandoned, their answers would be logged as dead letters.
+                await ((Task)Task.WhenAll(inFlight)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 return;
             }
         }

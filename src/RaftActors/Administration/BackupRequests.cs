@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Globalization;
+using System.IO.Pipelines;
 using Akka.Actor;
 using RaftActors.Internal.Backup;
 
@@ -9,7 +10,8 @@ namespace RaftActors.Administration;
 /// <remarks>
 /// <c>backup begin all|STREAM,..</c> is answered with an id. <c>backup read ID BYTES</c> is answered with the next bytes of the file as
 /// the reply's data, and two lines: their offset, and <c>more</c> or <c>last</c>. The data is empty while the node prepares a stream.
-/// <c>backup end ID</c> releases the backup, complete or not.
+/// <c>backup end ID</c> releases the backup, complete or not. Listed streams must run on this node. <c>cluster</c> in place of <c>all</c>
+/// also stands for all streams of the cluster, but lets the file lack some, which tools of release 0.3.0 would not notice.
 /// </remarks>
 internal sealed class BackupRequests(ActorSystem system, RaftStreams streams)
 {
@@ -21,6 +23,7 @@ internal sealed class BackupRequests(ActorSystem system, RaftStreams streams)
 
     private const int MaxOpen = 4;
     private const string All = "all";
+    private const string Cluster = "cluster";
 
     /// <summary>Room in a frame for the reply's own fields.</summary>
     private const int ReplyBytes = 256;
@@ -32,20 +35,26 @@ internal sealed class BackupRequests(ActorSystem system, RaftStreams streams)
 
     public SnapshotPins Pins { get; } = new();
 
-    public static string Begin(StreamId[]? chosen) => $"{Verb} begin {(chosen is null ? All : string.Join(',', chosen))}";
+    public IReadOnlyList<CatalogKey> Catalogs => [.. streams.Catalogs.Select(c => new CatalogKey(c.Name, c.First, c.Last))];
+
+    public static string Begin(StreamId[]? chosen) => $"{Verb} begin {(chosen is null ? Cluster : string.Join(',', chosen))}";
+
+    /// <summary>The refusal of release 0.3.0, whose nodes back up only their own streams.</summary>
+    public static bool KnowsNoCluster(AdminReply reply) =>
+        reply is { Accepted: false, Lines: [var usage] } && usage.StartsWith("allowed: backup begin all|STREAM", StringComparison.Ordinal);
 
     public static string Read(string id, int bytes) => string.Create(CultureInfo.InvariantCulture, $"{Verb} read {id} {bytes}");
 
     public static string End(string id) => $"{Verb} end {id}";
 
     /// <exception cref="BackupException">A stream does not run here, or there is none.</exception>
-    public BackupSource Source(StreamId[]? chosen)
+    public BackupSource Source(StreamId[] chosen)
     {
-        RaftStream[] found = [.. (chosen ?? streams.Streams).Distinct().Select(id => streams.TryGetStream(id, out RaftStream? stream)
+        RaftStream[] found = [.. chosen.Distinct().Select(id => streams.TryGetStream(id, out RaftStream? stream)
             ? stream
             : throw new BackupException($"Stream {id} does not run on this node."))];
         return found.Length > 0
-            ? new BackupSource(system, streams.Environment, Pins, found)
+            ? new BackupSource(system, streams.Environment, Pins, found, Catalogs)
             : throw new BackupException("There is no stream to back up.");
     }
 
@@ -55,12 +64,12 @@ internal sealed class BackupRequests(ActorSystem system, RaftStreams streams)
         {
             return words switch
             {
-                [_, "begin", All] => Open(null),
-                [_, "begin", var list] when TryReadIds(list) is { } ids => Open(ids),
+                [_, "begin", All or Cluster] => Open(new ClusterBackup(system, streams) { MayHaveGaps = words[2] == Cluster }.WriteAsync),
+                [_, "begin", var list] when TryReadIds(list) is { } ids => Open(Source(ids).WriteAsync),
                 [_, "read", var id, var size] when int.TryParse(size, CultureInfo.InvariantCulture, out int bytes) && bytes > 0 =>
                     await ReadAsync(id, bytes).ConfigureAwait(false),
                 [_, "end", var id] => Close(id),
-                _ => new AdminReply(false, [$"allowed: {Verb} begin all|STREAM,..; {Verb} read ID BYTES; {Verb} end ID"]),
+                _ => new AdminReply(false, [$"allowed: {Verb} begin cluster|all|STREAM,..; {Verb} read ID BYTES; {Verb} end ID"]),
             };
         }
         catch (BackupException e)
@@ -86,7 +95,7 @@ internal sealed class BackupRequests(ActorSystem system, RaftStreams streams)
     }
 
     // Only the supervisor's turn gets here, so the count cannot rise meanwhile.
-    private AdminReply Open(StreamId[]? chosen)
+    private AdminReply Open(Func<PipeWriter, CancellationToken, Task> produce)
     {
         if (_open.Count >= MaxOpen)
         {
@@ -94,7 +103,7 @@ internal sealed class BackupRequests(ActorSystem system, RaftStreams streams)
         }
 
         string id = Guid.NewGuid().ToString("N");
-        _open[id] = new OutgoingBackup(Source(chosen), system.Scheduler, IdleTimeout, () => Close(id));
+        _open[id] = new OutgoingBackup(produce, system.Scheduler, IdleTimeout, () => Close(id));
         return new AdminReply(true, [id]);
     }
 

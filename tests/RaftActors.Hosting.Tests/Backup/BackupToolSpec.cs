@@ -29,13 +29,24 @@ public sealed class BackupToolSpec
         await Site.UntilAsync(async () => (await nodes[0].GetRaftStream(Visits).GetStatusAsync()).IsReady);
         await AddAsync(nodes[0], Site.Stream, 5);
         await AddAsync(nodes[0], Visits, 7);
+
+        // The tool cannot reach the only node that runs this stream.
+        uint other = (uint)((follower + 1) % 3) + 1;
+        await RaftStreams.Get(nodes[other - 1]).StartStreamAsync(new StreamDefinition
+        {
+            Id = new StreamId(9),
+            Name = "elsewhere",
+            NodeId = new NodeId(other),
+            Members = [new Member(new NodeId(other), MemberKind.Voter, old.AddressOf((int)other))],
+            StateMachine = () => new ChainedHashStateMachine(),
+        });
         using ForwardedPort port = new(old.Ports[follower]);
         string file = old.Folder.File("shop.backup");
         string[] backup = ["backup", "--node", port.Address, "--system", Site.SystemName, "--all-streams", "--out", file, "--config"];
 
         await ExpectAsync(1, "lacks the role operator", [.. backup, Settings(old, new { Tls = old.Tls("web") })]);
         Assert.Empty(Directory.GetFiles(old.Folder.Path, "shop.backup*"));
-        await ExpectAsync(0, "\"stream\":\"stock\"", [.. backup, Settings(old, new { Tls = old.Tls("ops") })]);
+        await ExpectAsync(0, "\"stream\":\"elsewhere\"", [.. backup, Settings(old, new { Tls = old.Tls("ops") })]);
         await ExpectAsync(0, "\"stream\":\"visits\",\"last_index\":\\d+,\"snapshot_index\":0,", "backup", "--verify", file);
 
         await using Site fresh = new(2);
@@ -46,7 +57,7 @@ public sealed class BackupToolSpec
         Assert.Equal([settings], Directory.GetFileSystemEntries(fresh.Folder.Path));
         await ExpectAsync(3, "--node-id", "restore", "--from", file, "--config", settings);
         string[] restore = ["restore", "--from", file, "--config", settings, "--node-id"];
-        await ExpectAsync(0, "Node 1 is restored", [.. restore, "1"]);
+        await ExpectAsync(0, "^(?s)(?!.*elsewhere).*Node 1 is restored", [.. restore, "1", "--members", "elsewhere=2"]);
         await ExpectAsync(5, "is not empty", [.. restore, "1"]);
 
         // The second node restores itself in code, as docs/BACKUP.md shows.

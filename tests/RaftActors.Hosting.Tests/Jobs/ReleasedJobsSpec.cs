@@ -4,6 +4,7 @@ using System.Text.Json.Serialization;
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using RaftActors.Hosting.Tests.Backup;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests.Jobs;
@@ -52,6 +53,22 @@ public sealed class ReleasedJobsSpec : IAsyncLifetime
             Assert.Equal(expected[$"/q/{queue.Name}"].Deserialize<Stats>(Web), await queue.QueryAsync(new GetStats()));
             Assert.Equal(expected[$"/q/{queue.Name}/jobs"].Deserialize<Job[]>(Web), await queue.QueryAsync(new GetJobs(null)));
         }
+    }
+
+    [Fact]
+    public async Task Backup_must_restore_to_four_nodes_with_three_replicas_of_each_queue()
+    {
+        await using HostCluster cluster = new(4, builder => builder.Services.AddRaftCatalog<JobQueue, IQueueCommand>("queues"));
+        string[] file = [Path.Combine(_released.Path, "jobs.backup")];
+
+        var written = await Task.WhenAll(Enumerable.Range(1, 4).Select(node => CatalogBackupSpec.RestoreAsync(cluster, node, 4, file)));
+        await Task.WhenAll(Enumerable.Range(2, 3).Select(node => Task.Run(() => cluster.StartAsync(node))));
+
+        Assert.All(written, streams => Assert.Equal(4, streams.Count));
+        IReadOnlyList<CatalogStream<IQueueCommand>> all = await cluster[2].GetRequiredService<RaftCatalog<IQueueCommand>>().ListAsync();
+        Assert.Equal(["acme", "empty", "globex", "late"], all.Select(queue => queue.Name));
+        Stats[] stats = await Task.WhenAll(all.Select(queue => queue.QueryAsync(new GetStats())));
+        Assert.Equal(6, stats[0].Enqueued);
     }
 
     private async Task<RaftCatalog<IQueueCommand>> StartAsync()

@@ -82,7 +82,7 @@ public sealed class RestoreSpec
             await RaftStreams.Get(system).StopAllAsync();
         }
 
-        await RaftBackup.RestoreAsync(system, [site.File]);
+        await RaftBackup.RestoreAsync(system, [site.File, site.File]);
         Assert.Equal(["kept@3"], await ReadAsync(await StartAsync(system, Voters(1), () => new Ledger(hasSnapshots))));
         Assert.Equal(["second@3"], await ReadAsync(await StartAsync(system, Voters(1), () => new Ledger(hasSnapshots), second)));
     }
@@ -114,7 +114,6 @@ public sealed class RestoreSpec
         ActorSystem joining = site.Node(2, "raft-actors { join = on, nodes { 2 = \"n2:1\" } }");
 
         await RefusedAsync<BackupException>("is truncated", () => RaftBackup.RestoreAsync(system, [truncated]));
-        await RefusedAsync<BackupException>("more than one", () => RaftBackup.RestoreAsync(system, [site.File, site.File]));
         await RefusedAsync<RaftConfigurationException>("must be off", () => RaftBackup.RestoreAsync(joining, [site.File]));
         await RefusedAsync<RaftConfigurationException>(
             "must contain this node", () => RaftBackup.RestoreAsync(system, [site.File], new RestoreOptions { Members = Voters(2) }));

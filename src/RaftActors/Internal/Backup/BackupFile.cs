@@ -9,6 +9,7 @@ internal static class BackupFile
     private const int BufferBytes = 64 * 1024;
 
     /// <summary>Verifies what a producer writes on its way to a temporary file, and renames that file once it is durable.</summary>
+    /// <exception cref="BackupException">Also when the file was written, but lacks streams.</exception>
     public static async Task<IReadOnlyList<StreamBackup>> SaveAsync(
         string path, Func<PipeWriter, CancellationToken, Task> produce, IProgress<BackupProgress>? progress, CancellationToken cancellation)
     {
@@ -22,18 +23,24 @@ internal static class BackupFile
         string temporary = $"{path}.{Guid.NewGuid().ToString("N")[..8]}.partial";
         try
         {
-            IReadOnlyList<StreamBackup> streams;
+            BackupReader saved;
             FileStream file = Create(temporary);
             await using (file.ConfigureAwait(false))
             {
-                streams = await CopyAsync(produce, file, progress, cancellation).ConfigureAwait(false);
+                saved = await CopyAsync(produce, file, progress, cancellation).ConfigureAwait(false);
                 await file.FlushAsync(cancellation).ConfigureAwait(false);
                 await Task.Run(() => Sync(file), cancellation).ConfigureAwait(false);
             }
 
-            File.Move(temporary, path, overwrite: true);
+            // The previous backup may hold the only copy of what this one lacks.
+            IReadOnlyList<MissingStream> missing = saved.Gaps.Missing;
+            string target = missing.Count > 0 && File.Exists(path) ? $"{path}.incomplete" : path;
+            File.Move(temporary, target, overwrite: true);
             await Task.Run(() => DiskSync.SyncFolder(folder), CancellationToken.None).ConfigureAwait(false);
-            return streams;
+            string kept = target == path ? "" : $", and {path} is unchanged";
+            return missing.Count == 0
+                ? saved.Streams
+                : throw BackupException.Incomplete(missing, saved.Streams, $"The other streams are in {target}{kept}.");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -48,9 +55,21 @@ internal static class BackupFile
         }
     }
 
-    public static Task<IReadOnlyList<StreamBackup>> VerifyAsync(
-        string path, IProgress<BackupProgress>? progress, CancellationToken cancellation) =>
-        ReadAsync(path, progress, reader => reader.ReadToEndAsync(cancellation));
+    /// <summary>Reads and checks whole files.</summary>
+    /// <exception cref="BackupException">A file cannot be read, is no backup, or is truncated or damaged.</exception>
+    public static async Task<RestorePlan> VerifyAsync(string[] paths, IProgress<BackupProgress>? progress, CancellationToken cancellation)
+    {
+        List<(List<HeldStream>, BackupGaps)> files = [];
+        foreach (string path in paths)
+        {
+            files.Add(await ReadAsync(path, progress, ScanAsync).ConfigureAwait(false));
+        }
+
+        return new RestorePlan(files, ICatalogFormat.Installed);
+
+        async Task<(List<HeldStream>, BackupGaps)> ScanAsync(BackupReader reader) =>
+            (await StreamScan.ReadAllAsync(reader, null, cancellation).ConfigureAwait(false), reader.Gaps);
+    }
 
     /// <exception cref="BackupException">The file cannot be read.</exception>
     public static async Task<T> ReadAsync<T>(string path, IProgress<BackupProgress>? progress, Func<BackupReader, Task<T>> read)
@@ -70,23 +89,17 @@ internal static class BackupFile
         }
     }
 
-    private static async Task<IReadOnlyList<StreamBackup>> CopyAsync(
-        Func<PipeWriter, CancellationToken, Task> produce, Stream to, IProgress<BackupProgress>? progress, CancellationToken cancellation)
-    {
-        using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        (PipeReader bytes, Task ended) = BackupPipe.Start(produce, stop.Token);
-        try
-        {
-            BackupReader reader = new(bytes.AsStream(), "The backup that arrived", progress, to);
-            return await reader.ReadToEndAsync(cancellation).ConfigureAwait(false);
-        }
-        finally
-        {
-            await stop.CancelAsync().ConfigureAwait(false);
-            await ended.ConfigureAwait(false);
-            await bytes.CompleteAsync().ConfigureAwait(false);
-        }
-    }
+    private static Task<BackupReader> CopyAsync(
+        Func<PipeWriter, CancellationToken, Task> produce, Stream to, IProgress<BackupProgress>? progress, CancellationToken token) =>
+        BackupPipe.ReadAsync(
+            produce,
+            async bytes =>
+            {
+                BackupReader reader = new(bytes, "The backup that arrived", progress, to);
+                await reader.ReadToEndAsync(token).ConfigureAwait(false);
+                return reader;
+            },
+            token);
 
     private static FileStream Create(string path)
     {

@@ -24,7 +24,14 @@ internal static class BackupFormat
     public const byte SnapshotRecord = 3;
     public const byte EndRecord = 4;
 
+    /// <summary>
+    /// Only on the way to a file, never in one: the current stream could not be finished. Its bytes and these are dropped, and the
+    /// checksum continues from before them.
+    /// </summary>
+    public const byte DiscardRecord = 5;
+
     private const int StreamFieldsSize = 88;
+    private const int CatalogFieldsSize = 12;
 
     public static ReadOnlySpan<byte> Magic => "RAFTBKUP"u8;
 
@@ -46,10 +53,10 @@ internal static class BackupFormat
         BinaryPrimitives.WriteInt32LittleEndian(at[80..], stream.EffectiveVersion);
         BinaryPrimitives.WriteInt32LittleEndian(at[84..], name.Length);
         name.CopyTo(at[StreamFieldsSize..]);
-        return bytes;
+        return stream.Catalog is { } catalog ? [.. bytes, .. Encode(catalog)] : bytes;
     }
 
-    /// <summary>Null when the contents are impossible. Bytes after the name are skipped.</summary>
+    /// <summary>Null when the contents are impossible. Bytes after the known fields are skipped.</summary>
     public static StreamBackup? DecodeStream(ReadOnlySpan<byte> at)
     {
         if (at.Length < StreamFieldsSize)
@@ -81,11 +88,33 @@ internal static class BackupFormat
             Bytes = snapshotBytes + entryBytes,
             EffectiveVersion = BinaryPrimitives.ReadInt32LittleEndian(at[80..]),
             Name = name == 0 ? null : Encoding.UTF8.GetString(at.Slice(StreamFieldsSize, name)),
+            Catalog = DecodeCatalog(at[(StreamFieldsSize + name)..]),
         };
         bool hasSnapshot = stream.SnapshotIndex > LogIndex.Zero;
         bool isPossible = stream.LastIndex > LogIndex.Zero && stream.SnapshotIndex >= LogIndex.Zero
             && stream.SnapshotIndex <= stream.LastIndex && stream.SnapshotTerm <= stream.Term
             && hasSnapshot == (snapshotBytes > 0) && hasSnapshot == (stream.SnapshotTerm > Term.Zero);
         return isPossible ? stream : null;
+    }
+
+    private static byte[] Encode(CatalogKey catalog)
+    {
+        byte[] name = Encoding.UTF8.GetBytes(catalog.Name);
+        Span<byte> fields = stackalloc byte[CatalogFieldsSize];
+        BinaryPrimitives.WriteUInt32LittleEndian(fields, catalog.First);
+        BinaryPrimitives.WriteUInt32LittleEndian(fields[4..], catalog.Last);
+        BinaryPrimitives.WriteInt32LittleEndian(fields[8..], name.Length);
+        return [.. fields, .. name];
+    }
+
+    private static CatalogKey? DecodeCatalog(ReadOnlySpan<byte> at)
+    {
+        int length = at.Length < CatalogFieldsSize ? 0 : BinaryPrimitives.ReadInt32LittleEndian(at[8..]);
+        string name = length > 0 && length <= at.Length - CatalogFieldsSize
+            ? Encoding.UTF8.GetString(at.Slice(CatalogFieldsSize, length))
+            : "";
+        return string.IsNullOrWhiteSpace(name)
+            ? null
+            : new CatalogKey(name, BinaryPrimitives.ReadUInt32LittleEndian(at), BinaryPrimitives.ReadUInt32LittleEndian(at[4..]));
     }
 }

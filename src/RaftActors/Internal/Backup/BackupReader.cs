@@ -6,7 +6,7 @@ namespace RaftActors.Internal.Backup;
 /// <param name="source">The bytes.</param>
 /// <param name="name">What messages call them.</param>
 /// <param name="progress">Hears of every record of a stream.</param>
-/// <param name="copy">Gets every byte that is read; null for no copy.</param>
+/// <param name="copy">Gets every byte that is read, except for discarded streams; null for no copy.</param>
 internal sealed class BackupReader(Stream source, string name, IProgress<BackupProgress>? progress, Stream? copy = null)
 {
     private readonly List<StreamBackup> _streams = [];
@@ -19,6 +19,9 @@ internal sealed class BackupReader(Stream source, string name, IProgress<BackupP
     private long _bytes;
     private long _snapshotBytes;
 
+    // Null before the first stream, and after one that was discarded.
+    private (long Position, uint Checksum)? _beforeStream;
+
     /// <summary>The streams so far. The last one is the stream of the current record.</summary>
     public IReadOnlyList<StreamBackup> Streams => _streams;
 
@@ -28,8 +31,11 @@ internal sealed class BackupReader(Stream source, string name, IProgress<BackupP
     /// <summary>The current record, if it holds a part of the snapshot. Valid until the next read.</summary>
     public ReadOnlyMemory<byte> SnapshotData { get; private set; }
 
+    /// <summary>Known at the end.</summary>
+    public BackupGaps Gaps { get; private set; } = BackupGaps.None;
+
     /// <summary>The current record completes its stream.</summary>
-    public bool IsStreamComplete => _streams is [.., var stream]
+    public bool IsStreamComplete => _beforeStream is not null && _streams is [.., var stream]
         && _last.Index == stream.LastIndex && _snapshotBytes == stream.SnapshotBytes && _bytes == stream.Bytes;
 
     /// <exception cref="BackupException">The bytes are no backup, or are truncated or damaged.</exception>
@@ -53,7 +59,7 @@ internal sealed class BackupReader(Stream source, string name, IProgress<BackupP
             await ReadPreambleAsync(cancellationToken).ConfigureAwait(false);
         }
 
-        _recordAt = _position;
+        (_recordAt, uint checksum) = (_position, _checksum);
         ReadOnlyMemory<byte> head =
             await ReadCheckedAsync(BackupFormat.HeadSize - BackupFormat.ChecksumSize, cancellationToken).ConfigureAwait(false);
         byte kind = head.Span[0];
@@ -63,7 +69,19 @@ internal sealed class BackupReader(Stream source, string name, IProgress<BackupP
             throw Damaged($"claims {length} bytes");
         }
 
-        Take(kind, await ReadCheckedAsync(length, cancellationToken).ConfigureAwait(false));
+        ReadOnlyMemory<byte> payload = await ReadCheckedAsync(length, cancellationToken).ConfigureAwait(false);
+        if (kind == BackupFormat.DiscardRecord && copy is not null && _beforeStream is { } before)
+        {
+            (_position, _checksum, _beforeStream) = (before.Position, before.Checksum, null);
+            _ids.Remove(_streams[^1].Id);
+            _streams.RemoveAt(_streams.Count - 1);
+            await copy.FlushAsync(cancellationToken).ConfigureAwait(false);
+            copy.SetLength(_position);
+            return await ReadAsync(cancellationToken).ConfigureAwait(false);
+        }
+
+        Take(kind, payload);
+        _beforeStream = kind == BackupFormat.StreamRecord ? (_recordAt, checksum) : _beforeStream;
         if (kind != BackupFormat.EndRecord)
         {
             progress?.Report(new BackupProgress(_streams[^1], _bytes));
@@ -76,7 +94,7 @@ internal sealed class BackupReader(Stream source, string name, IProgress<BackupP
     private void Take(byte kind, ReadOnlyMemory<byte> payload)
     {
         (Entries, SnapshotData) = (null, default);
-        StreamBackup? stream = _streams.Count == 0 ? null : _streams[^1];
+        StreamBackup? stream = _beforeStream is null ? null : _streams[^1];
         switch (kind)
         {
             case BackupFormat.StreamRecord when stream is null || IsStreamComplete:
@@ -99,7 +117,8 @@ internal sealed class BackupReader(Stream source, string name, IProgress<BackupP
                 _snapshotBytes += payload.Length;
                 _bytes += payload.Length;
                 break;
-            case BackupFormat.EndRecord when IsStreamComplete:
+            case BackupFormat.EndRecord when IsStreamComplete || (stream is null && _streams.Count > 0):
+                Gaps = BackupGaps.Decode(payload.Span) ?? throw Damaged("has an impossible list of missing streams");
                 break;
             case 0 or > BackupFormat.EndRecord:
                 throw new BackupException($"{name} has a record of kind {kind}, which needs a later release of RaftActors.");

@@ -11,7 +11,8 @@ namespace RaftActors.Internal.Backup;
 /// Produces the backup of streams that run on this node, one after the other. Each is a snapshot if the state machine gives one, and
 /// the committed entries that the snapshot does not cover: none, some or the whole log.
 /// </summary>
-internal sealed class BackupSource(ActorSystem system, NodeEnvironment environment, SnapshotPins pins, RaftStream[] streams)
+internal sealed class BackupSource(
+    ActorSystem system, NodeEnvironment environment, SnapshotPins pins, RaftStream[] streams, IReadOnlyList<CatalogKey> catalogs)
 {
     /// <summary>Each lasts <c>snapshot-timeout</c>, which a large state may need several times.</summary>
     private const int MaxSnapshotWaits = 60;
@@ -52,7 +53,7 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
 
     private async Task<StreamBackup> WriteAsync(RaftStream stream, BackupWriter writer, CancellationToken cancellation)
     {
-        DateTimeOffset takenAt = DateTimeOffset.UtcNow;
+        DateTimeOffset takenAt = environment.Clock.Date;
         LogIndex needed = await ReadIndexAsync(stream, cancellation).ConfigureAwait(false);
         Lazy<SnapshotStorage> storage = SnapshotStorage.Of(stream.Link, environment, system);
         using IDisposable pin = pins.Hold(SnapshotStorage.IdOf(PersistenceIds.Of(stream.Id, stream.NodeId)));
@@ -64,6 +65,7 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
             BackupId = _id,
             Id = stream.Id,
             Name = stream.Definition.Name,
+            Catalog = catalogs.FirstOrDefault(c => c.Name == stream.Definition.Catalog),
             Identity = status.Identity,
             TakenAt = takenAt,
             Term = status.Term,
@@ -192,7 +194,7 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
                 throw new BackupException($"it cannot confirm that it has every acknowledged write ({failed.Reason})");
             }
 
-            await Task.Delay(RetryInterval, cancellation).ConfigureAwait(false);
+            await Task.Delay(RetryInterval, environment.Clock.Timers, cancellation).ConfigureAwait(false);
         }
     }
 
@@ -232,7 +234,7 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
                 throw new BackupException(status.HealthReason ?? "its journal does not keep up");
             }
 
-            await Task.Delay(RetryInterval, cancellation).ConfigureAwait(false);
+            await Task.Delay(RetryInterval, environment.Clock.Timers, cancellation).ConfigureAwait(false);
         }
     }
 

@@ -12,6 +12,7 @@ internal sealed class BackupWriter
     private readonly PipeWriter _to;
     private readonly CancellationToken _cancellation;
     private uint _checksum;
+    private uint _checksumBeforeStream;
 
     public BackupWriter(PipeWriter to, CancellationToken cancellation)
     {
@@ -23,7 +24,18 @@ internal sealed class BackupWriter
         Put(preamble);
     }
 
-    public Task BeginStreamAsync(StreamBackup stream) => WriteAsync(BackupFormat.StreamRecord, BackupFormat.Encode(stream));
+    public Task BeginStreamAsync(StreamBackup stream)
+    {
+        _checksumBeforeStream = _checksum;
+        return WriteAsync(BackupFormat.StreamRecord, BackupFormat.Encode(stream));
+    }
+
+    /// <summary>Takes back the stream that was begun last.</summary>
+    public async Task DiscardStreamAsync()
+    {
+        await WriteAsync(BackupFormat.DiscardRecord, default).ConfigureAwait(false);
+        _checksum = _checksumBeforeStream;
+    }
 
     public Task WriteEntriesAsync(EntryBatch batch) => WriteAsync(BackupFormat.EntriesRecord, batch.Encoded);
 
@@ -37,7 +49,7 @@ internal sealed class BackupWriter
         }
     }
 
-    public Task EndAsync() => WriteAsync(BackupFormat.EndRecord, default);
+    public Task EndAsync(BackupGaps? gaps = null) => WriteAsync(BackupFormat.EndRecord, gaps?.Encode());
 
     private async Task WriteAsync(byte kind, ReadOnlyMemory<byte> payload)
     {

@@ -29,11 +29,12 @@ internal static class NodeRestore
         ILoggingAdapter log = Logging.GetLogger(system, typeof(RaftBackup));
         try
         {
-            foreach (StreamBackup backup in await VerifyAsync(paths, token).ConfigureAwait(false))
+            RestorePlan plan = await BackupFile.VerifyAsync(paths, null, token).ConfigureAwait(false);
+            RestoredCluster cluster = new(plan, node, settings, options);
+            foreach ((StreamBackup backup, StreamMembership membership) in cluster.Streams.Where(s => s.Membership.Find(node) is not null))
             {
                 StreamSettings own = settings.ForStream(
                     settings.Streams.FirstOrDefault(s => s.Id == backup.Id)?.Settings, $"stream {backup.Label}.settings");
-                StreamMembership membership = RestoredMembership.Of(backup, node, settings, options);
                 streams.Add(backup.Id, new StreamRestore(system, databases, own, backup, node, membership));
             }
 
@@ -42,7 +43,7 @@ internal static class NodeRestore
             ExtensionSetup.CheckReplayFilter(system, settings, log);
             await databases.PrepareAsync(token).ConfigureAwait(false);
             await RequireEmptyAsync(system, settings, node, streams, token).ConfigureAwait(false);
-            await WriteAsync(paths, streams, progress, token).ConfigureAwait(false);
+            await WriteAsync(paths, cluster.Catalogs, streams, progress, token).ConfigureAwait(false);
         }
         catch (Exception e)
             when (e is SnapshotUnusableException or (RaftActorsException and not (BackupException or RaftConfigurationException)))
@@ -63,19 +64,6 @@ internal static class NodeRestore
         }
 
         return [.. streams.Values.Select(s => s.Backup)];
-    }
-
-    private static async Task<List<StreamBackup>> VerifyAsync(string[] paths, CancellationToken token)
-    {
-        List<StreamBackup> all = [];
-        foreach (string path in paths)
-        {
-            all.AddRange(await BackupFile.VerifyAsync(path, null, token).ConfigureAwait(false));
-        }
-
-        return all.GroupBy(s => s.Id).FirstOrDefault(same => same.Count() > 1) is { } twice
-            ? throw new BackupException($"Stream {twice.First().Label} is in more than one of the backups. Nothing was restored.")
-            : all;
     }
 
     private static async Task RequireEmptyAsync(
@@ -111,32 +99,44 @@ internal static class NodeRestore
 
     // All streams are marked before the first is filled, and released after the last: none may start empty beside restored ones.
     private static async Task WriteAsync(
-        string[] paths, Dictionary<StreamId, StreamRestore> streams, IProgress<BackupProgress>? progress, CancellationToken token)
+        string[] paths,
+        IEnumerable<RestoredCatalog> catalogs,
+        Dictionary<StreamId, StreamRestore> streams,
+        IProgress<BackupProgress>? progress,
+        CancellationToken token)
     {
         await Task.WhenAll(streams.Values.Select(s => s.BeginAsync(token))).ConfigureAwait(false);
         HashSet<StreamId> open = [.. streams.Keys];
+        foreach (RestoredCatalog catalog in catalogs)
+        {
+            await BackupPipe.ReadAsync(catalog.WriteAsync, bytes => FillAsync(new(bytes, "The restored catalog", progress)), token)
+                .ConfigureAwait(false);
+        }
+
         foreach (string path in paths)
         {
-            await BackupFile.ReadAsync(path, progress, async reader =>
+            await BackupFile.ReadAsync(path, progress, FillAsync).ConfigureAwait(false);
+        }
+
+        await Task.WhenAll(open.Count == 0 ? streams.Values.Select(s => s.FinishAsync()) : throw Changed()).ConfigureAwait(false);
+
+        // Passes over other nodes' streams, and over copies that the plan has not chosen.
+        async Task<BackupReader> FillAsync(BackupReader reader)
+        {
+            while (await reader.ReadAsync(token).ConfigureAwait(false))
             {
-                while (await reader.ReadAsync(token).ConfigureAwait(false))
+                if (reader.Streams[^1] is var backup && open.Contains(backup.Id) && streams[backup.Id].Backup == backup)
                 {
-                    StreamBackup backup = reader.Streams[^1];
-                    StreamRestore stream = open.Contains(backup.Id) && streams[backup.Id].Backup == backup
-                        ? streams[backup.Id]
-                        : throw Changed();
-                    await stream.WriteAsync(reader, token).ConfigureAwait(false);
+                    await streams[backup.Id].WriteAsync(reader, token).ConfigureAwait(false);
                     if (reader.IsStreamComplete)
                     {
                         open.Remove(backup.Id);
                     }
                 }
+            }
 
-                return reader.Streams;
-            }).ConfigureAwait(false);
+            return reader;
         }
-
-        await Task.WhenAll(open.Count == 0 ? streams.Values.Select(s => s.FinishAsync()) : throw Changed()).ConfigureAwait(false);
 
         static BackupException Changed() => new("A backup file was replaced during the restore. Run the restore again.");
     }

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Akka.Actor;
+using RaftActors.Internal.Common;
 
 namespace RaftActors.Internal.Backup;
 
@@ -10,16 +11,18 @@ internal sealed class OutgoingBackup : IDisposable
     private readonly Lock _lock = new();
     private readonly CancellationTokenSource _stop = new();
     private readonly PipeReader _bytes;
+    private readonly TimeProvider _time;
     private readonly ICancelable _idleCheck;
     private Task _lastRead = Task.CompletedTask;
     private long _offset;
     private int _idleChecks;
     private bool _isDisposed;
 
-    public OutgoingBackup(BackupSource source, IScheduler scheduler, TimeSpan idleTimeout, Action onIdle)
+    public OutgoingBackup(Func<PipeWriter, CancellationToken, Task> produce, IScheduler scheduler, TimeSpan idleTimeout, Action onIdle)
     {
         const int ChecksPerTimeout = 4;
-        _bytes = BackupPipe.Start(source.WriteAsync, _stop.Token).Bytes;
+        _time = ITimerSource.Of(scheduler);
+        _bytes = BackupPipe.Start(produce, _stop.Token).Bytes;
         _idleCheck = scheduler.Advanced.ScheduleRepeatedlyCancelable(idleTimeout / ChecksPerTimeout, idleTimeout / ChecksPerTimeout, () =>
         {
             if (Interlocked.Increment(ref _idleChecks) > ChecksPerTimeout)
@@ -70,7 +73,7 @@ internal sealed class OutgoingBackup : IDisposable
 
     private async Task<(long, byte[], bool)> ReadAfterAsync(Task previous, int maxBytes, TimeSpan wait)
     {
-        using CancellationTokenSource late = new(wait);
+        using CancellationTokenSource late = new(wait, _time);
 
         // Yields, so that the bytes are not copied on the caller's consensus thread.
         await previous.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);

@@ -9,10 +9,9 @@ namespace RaftActors.Internal.Backup;
 /// <summary>The founding membership and the identity of a restored stream. Every node of the new cluster derives the same.</summary>
 internal static class RestoredMembership
 {
-    /// <exception cref="RaftConfigurationException">The members are impossible, or do not include this node.</exception>
+    /// <exception cref="RaftConfigurationException">The members are impossible, or the cluster does not include this node.</exception>
     public static StreamMembership Of(StreamBackup stream, NodeId node, RaftSettings settings, RestoreOptions options)
     {
-        string key = $"stream {stream.Label}.members";
         ConfiguredStream? configured = settings.Streams.FirstOrDefault(s => s.Id == stream.Id);
         ImmutableArray<Member> members = [.. settings.Nodes.Select(n => new Member(n.Key, MemberKind.Voter, n.Value))];
         QuorumRule quorum = QuorumRule.Majority;
@@ -37,14 +36,23 @@ internal static class RestoredMembership
 
         if (!members.Any(m => m.Id == node))
         {
-            throw new RaftConfigurationException(key, null, $"must contain this node, node {node}");
+            throw new RaftConfigurationException($"stream {stream.Label}.members", null, $"must contain this node, node {node}");
         }
 
+        return options.StreamMembers?.GetValueOrDefault(stream.Id) is { IsDefault: false } own
+            ? Of(stream, own, QuorumRule.Majority, options.Label)
+            : Of(stream, members, quorum, options.Label);
+    }
+
+    /// <exception cref="RaftConfigurationException">The members are impossible.</exception>
+    public static StreamMembership Of(StreamBackup stream, ImmutableArray<Member> members, QuorumRule quorum, string? label)
+    {
+        string key = $"stream {stream.Label}.members";
         try
         {
             StreamMembership membership = new([.. members.OrderBy(m => m.Id)], default, quorum)
             {
-                Identity = IdentityOf(stream, members, options.Label),
+                Identity = IdentityOf(stream, members, label),
             };
             return (membership.Voters.IsEmpty ? "must contain a voter" : quorum.WhyImpossible(members)) is { } problem
                 ? throw new RaftConfigurationException(key, null, problem)

@@ -2,7 +2,7 @@ using Akka.Event;
 
 namespace RaftActors.Internal.Diagnostics;
 
-/// <summary>Log lines about backups. Events 500 to 519.</summary>
+/// <summary>Log lines about backups. Events 500 to 519, and 750 to 759.</summary>
 internal static class BackupLogLines
 {
     public static void BackedUp(ILoggingAdapter log, NodeId node, StreamBackup backup) =>
@@ -17,4 +17,7 @@ internal static class BackupLogLines
         log.Event(502).Info(
             "Stream {Stream} node {Node}: restored a backup up to index {Index}, with {Membership} and the new identity {Identity}",
             backup.Id, node, backup.LastIndex, membership, membership.Identity);
+
+    public static void NodeLeftOut(ILoggingAdapter log, NodeId node, string reason) =>
+        log.Event(750).Warning("A backup continues without node {Node}, and lacks any stream that only it runs: {Reason}", node, reason);
 }

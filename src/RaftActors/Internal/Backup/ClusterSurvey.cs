@@ -1,0 +1,123 @@
+using System.IO.Pipelines;
+using Akka.Actor;
+using Akka.Event;
+using RaftActors.Administration;
+using RaftActors.Configuration;
+using RaftActors.Internal.Diagnostics;
+
+namespace RaftActors.Internal.Backup;
+
+/// <summary>
+/// Finds out which nodes run which streams, and fetches a stream from one of them. It uses only requests that release 0.3.0 knows, and
+/// that a member's certificate allows.
+/// </summary>
+/// <param name="system">The actor system that asks.</param>
+/// <param name="local">The streams of this node; null in a tool.</param>
+/// <param name="first">The node to begin with: this one, or the one that the tool was given.</param>
+/// <param name="timeout">How long a node may be silent.</param>
+internal sealed class ClusterSurvey(ActorSystem system, RaftStreams? local, Address first, TimeSpan timeout)
+{
+    private readonly Dictionary<NodeId, List<Address>> _addresses = [];
+    private readonly HashSet<NodeId> _silent = [];
+    private Dictionary<StreamId, SurveyedReplica[]> _replicas = [];
+
+    /// <summary>One replica of each stream that runs on a node that answers.</summary>
+    public IEnumerable<SurveyedReplica> Streams => _replicas.Values.Select(replicas => replicas[0]);
+
+    /// <summary>The most promising first.</summary>
+    public SurveyedReplica[] ReplicasOf(StreamId stream) => _replicas.GetValueOrDefault(stream, []);
+
+    /// <summary>Adds places to look for nodes, after those that are known. True if one of the nodes is new.</summary>
+    public bool Learn(IEnumerable<Member> members)
+    {
+        int known = _addresses.Count;
+        foreach (Member member in members.Where(m => first.HasGlobalScope && PeerAddress.IsValid(m.Address)))
+        {
+            _addresses.TryAdd(member.Id, []);
+            if (PeerAddress.Resolve(member.Address, first) is var address && !_addresses[member.Id].Contains(address))
+            {
+                _addresses[member.Id].Add(address);
+            }
+        }
+
+        return _addresses.Count > known;
+    }
+
+    /// <exception cref="NodeUnreachableException">The node that a tool was given does not answer.</exception>
+    public async Task RefreshAsync(CancellationToken cancellation)
+    {
+        RaftAdmin admin = new(system);
+        SurveyedReplica[] own = await (local is null ? AskAsync(admin, first, cancellation) : AskSelfAsync(local, cancellation))
+            .ConfigureAwait(false);
+        NodeId self = local?.NodeId ?? own.FirstOrDefault()?.Node ?? NodeId.None;
+        NodeId[] peers = [.. _addresses.Keys.Where(id => id != self)];
+        (SurveyedReplica[] Replicas, string? Problem)[] answers =
+            await Task.WhenAll(peers.Select(id => AskAsync(admin, _addresses[id], own, cancellation))).ConfigureAwait(false);
+        foreach ((NodeId peer, (_, string? problem)) in peers.Zip(answers))
+        {
+            if (problem is not null && _silent.Add(peer))
+            {
+                BackupLogLines.NodeLeftOut(Logging.GetLogger(system, typeof(RaftBackup)), peer, problem);
+            }
+        }
+
+        _replicas = own.Concat(answers.SelectMany(a => a.Replicas)).GroupBy(r => r.Stream).ToDictionary(stream => stream.Key, stream =>
+            stream.Select(r => r with { SeemsToHaveQuorum = r.HasLeader && stream.Count() >= r.Quorum })
+                .OrderBy(r => (!r.SeemsToHaveQuorum, r.Rank)).ToArray());
+    }
+
+    /// <summary>Writes a backup of this one replica.</summary>
+    public Task FetchAsync(SurveyedReplica replica, PipeWriter to, CancellationToken cancellation) => replica.Address is { } node
+        ? new BackupDownload(system, node, timeout).RunAsync([replica.Stream], to, cancellation)
+        : local!.Backups.Source([replica.Stream]).WriteAsync(to, cancellation);
+
+    // An address may have passed to a node of another cluster, for instance the one that this cluster was restored from.
+    private static bool IsForeign(SurveyedReplica[] theirs, SurveyedReplica[] own)
+    {
+        bool[] agree = [.. theirs.Where(r => r.Identity is not null)
+            .Join(own.Where(r => r.Identity is not null), r => r.Stream, r => r.Stream, (a, b) => a.Identity == b.Identity)];
+        return agree.Length > 0 && !agree.Contains(true);
+    }
+
+    private async Task<SurveyedReplica[]> AskSelfAsync(RaftStreams streams, CancellationToken cancellation)
+    {
+        IReadOnlyList<StreamStatus> all = await streams.ProbeAsync(cancellation).ConfigureAwait(false);
+
+        // As for a stream's own peers, the configured address comes before the one in the log.
+        Learn(streams.Settings.Nodes.Select(n => new Member(n.Key, MemberKind.Voter, n.Value)));
+        Learn(streams.All.Where(s => s.Definition.Catalog is null).SelectMany(s => s.Definition.Members));
+        Learn(all.SelectMany(s => s.Membership.Members).Distinct());
+        return [.. all.Select(s => SurveyedReplica.Read(StreamStatusJson.Write(s), null))];
+    }
+
+    private async Task<(SurveyedReplica[], string?)> AskAsync(
+        RaftAdmin admin, List<Address> addresses, SurveyedReplica[] own, CancellationToken cancellation)
+    {
+        string? problem = null;
+        foreach (Address address in addresses)
+        {
+            try
+            {
+                SurveyedReplica[] replicas = await AskAsync(admin, address, cancellation).ConfigureAwait(false);
+                if (!IsForeign(replicas, own))
+                {
+                    return (replicas, null);
+                }
+
+                problem ??= $"{address} belongs to another cluster.";
+            }
+            catch (NodeUnreachableException e)
+            {
+                problem ??= e.Message;
+            }
+        }
+
+        return ([], problem);
+    }
+
+    private async Task<SurveyedReplica[]> AskAsync(RaftAdmin admin, Address node, CancellationToken cancellation)
+    {
+        IReadOnlyList<string> lines = await admin.ProbeAsync(node.ToString(), node.System, timeout, cancellation).ConfigureAwait(false);
+        return [.. lines.Select(line => SurveyedReplica.Read(line, node))];
+    }
+}

@@ -1,0 +1,129 @@
+using System.Buffers.Binary;
+using System.Runtime.InteropServices;
+using RaftActors.Internal.Snapshots;
+using RaftActors.Internal.Versions;
+
+namespace RaftActors.Internal.Backup;
+
+/// <summary>
+/// Watches the records of one stream pass, and reads the stream if it is a catalog. A catalog is recognized by its contents, which works
+/// for the files and nodes of every release. Of any other stream, no more than the start of its snapshot is kept.
+/// </summary>
+internal sealed class StreamScan(StreamBackup backup)
+{
+    private const int PrefixHeadSize = 8;
+    private const int StateStartSize = 64;
+
+    /// <summary>A catalog has no timers, idempotency keys or readers.</summary>
+    private const int MaxPrefixBytes = 1 << 20;
+
+    private readonly List<(LogIndex Index, byte[] Data)> _commands = [];
+    private readonly List<LogRules> _rules = [];
+    private readonly List<byte> _snapshot = [];
+    private EntryId _last = new(backup.SnapshotTerm, backup.SnapshotIndex);
+
+    // Null as soon as the stream is known to be no catalog.
+    private ICatalogFormat? _format =
+        !string.IsNullOrWhiteSpace(backup.Name) && ICatalogFormat.Installed is { } format && format.StreamOf(backup.Name) == backup.Id
+            ? format
+            : null;
+
+    /// <summary>Reads a backup to its end, and shows each record to <paramref name="onRecord"/>.</summary>
+    /// <exception cref="BackupException">The bytes are no backup, or are truncated or damaged.</exception>
+    public static async Task<List<HeldStream>> ReadAllAsync(BackupReader reader, Func<Task>? onRecord, CancellationToken cancellation)
+    {
+        List<HeldStream> streams = [];
+        StreamScan? scan = null;
+        while (await reader.ReadAsync(cancellation).ConfigureAwait(false))
+        {
+            await (onRecord?.Invoke() ?? Task.CompletedTask).ConfigureAwait(false);
+            scan ??= new StreamScan(reader.Streams[^1]);
+            scan.Take(reader);
+            if (reader.IsStreamComplete)
+            {
+                streams.Add(await scan.FinishAsync().ConfigureAwait(false));
+                scan = null;
+            }
+        }
+
+        return streams;
+    }
+
+    private void Take(BackupReader reader)
+    {
+        if (reader.Entries is { } batch && batch.LastIndex > backup.SnapshotIndex)
+        {
+            _last = batch.LastId;
+            TakeEntries(batch);
+        }
+        else if (_format is not null && !reader.SnapshotData.IsEmpty)
+        {
+            _snapshot.AddRange(reader.SnapshotData.Span);
+            _format = MayBeCatalog(_format, CollectionsMarshal.AsSpan(_snapshot)) ? _format : null;
+        }
+    }
+
+    private void TakeEntries(EntryBatch batch)
+    {
+        if (_format is null)
+        {
+            return;
+        }
+
+        if (LogRules.Of(batch) is { } added)
+        {
+            _rules.Add(added);
+        }
+
+        foreach (LogEntry entry in batch)
+        {
+            if (entry.Kind == EntryKind.Normal && entry.Id.Index > backup.SnapshotIndex && _format.IsCommand(entry.Data.Span))
+            {
+                _commands.Add((entry.Id.Index, entry.Data.ToArray()));
+            }
+        }
+    }
+
+    private bool MayBeCatalog(ICatalogFormat format, ReadOnlySpan<byte> soFar)
+    {
+        bool isWhole = soFar.Length == backup.SnapshotBytes;
+        if (soFar.Length < PrefixHeadSize)
+        {
+            return !isWhole;
+        }
+
+        long state = PrefixHeadSize + (long)BinaryPrimitives.ReadUInt32LittleEndian(soFar[4..]);
+        return state <= Math.Min(MaxPrefixBytes, backup.SnapshotBytes)
+            && ((!isWhole && soFar.Length < state + StateStartSize) || format.IsState(soFar[(int)state..]));
+    }
+
+    private async Task<HeldStream> FinishAsync()
+    {
+        HeldStream held = new(backup, _last);
+        if (_format is null)
+        {
+            return held;
+        }
+
+        LogRules rules = LogRules.None;
+        List<SnapshotSection> sections = [];
+        using MemoryStream? state = _snapshot.Count == 0 ? null : new([.. _snapshot]);
+        SessionTable sessions;
+        try
+        {
+            sessions = state is null ? new() : await SnapshotContent.ReadPrefixAsync(state, r => rules = r, sections).ConfigureAwait(false);
+        }
+        catch (SnapshotUnusableException e)
+        {
+            throw new BackupException($"Catalog {backup.Label} cannot be read: {e.Message}.", e);
+        }
+
+        rules = _rules.Aggregate(rules, static (all, added) => all.Merge(added));
+        using MemoryStream prefix = new();
+        SnapshotContent.WritePrefix(prefix, sessions, rules, sections);
+        IEnumerable<byte[]> commands = _commands.Where(c => !rules.Skipped.Contains(c.Index)).Select(c => c.Data);
+        return await _format.ReadAsync(backup.Label, state, commands).ConfigureAwait(false) is { } listing
+            ? held with { Listing = listing, SnapshotPrefix = prefix.ToArray() }
+            : held;
+    }
+}
