@@ -13,6 +13,13 @@ internal sealed class CatalogAdmin(RaftAdmin admin, string node, string system, 
         return reply.Accepted ? [.. reply.Lines.Select(l => l.Split(' ', 3)).Select(w => (Number(w[0]), Number(w[1]), w[2]))] : [];
     }
 
+    /// <summary>Where the nodes listen. Empty for a node of release 0.3.0 or earlier.</summary>
+    public async Task<Dictionary<uint, string>> AddressesAsync(CancellationToken cancellationToken)
+    {
+        AdminReply reply = await admin.SendAsync(node, system, CatalogRequests.Addresses, timeout, cancellationToken).ConfigureAwait(false);
+        return reply.Accepted ? reply.Lines.Select(l => l.Split(' ', 2)).ToDictionary(w => Number(w[0]), w => w[1]) : [];
+    }
+
     /// <summary>Starts draining a node unless that has been done, and returns how many replicas remain on it.</summary>
     /// <exception cref="NodeUnreachableException">The node refused, or did not answer.</exception>
     public async Task<uint> DrainAsync(uint firstId, uint drained, CancellationToken cancellationToken)

@@ -16,6 +16,7 @@ internal static class AllStreams
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan SurveyTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>Prints one JSON line for each stream as it finishes. Exit code 0 when all were done.</summary>
     public static async Task<int> RunAsync(
@@ -40,6 +41,41 @@ internal static class AllStreams
         ];
     }
 
+    /// <summary>Asks every node that one node knows for its streams.</summary>
+    public static async Task<(Outage Outage, IReadOnlyDictionary<uint, string> Addresses)> SurveyAsync(
+        RaftAdmin admin, string node, string system, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        Dictionary<uint, string> addresses =
+            await new CatalogAdmin(admin, node, system, timeout).AddressesAsync(cancellationToken).ConfigureAwait(false);
+        MemberReport[]?[] reports = await Task.WhenAll(addresses.Select(n => AskAsync(n.Key, n.Value))).ConfigureAwait(false);
+        return (new Outage(addresses.Keys.Zip(reports).ToDictionary()), addresses);
+
+        async Task<MemberReport[]?> AskAsync(uint id, string address)
+        {
+            try
+            {
+                IReadOnlyList<string> lines =
+                    await MemberReport.FetchAsync(admin, address, system, SurveyTimeout, cancellationToken).ConfigureAwait(false);
+
+                // A successor may have taken over the address.
+                MemberReport[] streams = [.. lines.Select(MemberReport.TryRead).OfType<MemberReport>()];
+                return streams.Length == 0 || streams.Any(s => s.NodeId == id) ? streams : null;
+            }
+            catch (NodeUnreachableException e)
+            {
+                return e.HasAnswered ? [] : null;
+            }
+        }
+    }
+
+    /// <summary>Prints one stream's answer as a line. Exit code 0 when it was done.</summary>
+    public static Task<int> PrintAsync(MemberReport stream, JsonObject answer)
+    {
+        answer.Insert(0, "stream_id", stream.StreamId);
+        answer.Insert(1, "stream", stream.Stream);
+        return AskingSystem.PrintAsync(answer.ToJsonString());
+    }
+
     public static async Task<int> ChangeEachAsync(
         RaftAdmin admin,
         string node,
@@ -55,9 +91,7 @@ internal static class AllStreams
         {
             IStreamOperator target = admin.OperatorAt(node, system, new StreamId(stream.StreamId), timeout);
             JsonObject answer = await ChangeAsync(target, timeout, request(stream), token).ConfigureAwait(false);
-            answer.Insert(0, "stream_id", stream.StreamId);
-            answer.Insert(1, "stream", stream.Stream);
-            if (await AskingSystem.PrintAsync(answer.ToJsonString()).ConfigureAwait(false) == ExitCode.Ok)
+            if (await PrintAsync(stream, answer).ConfigureAwait(false) == ExitCode.Ok)
             {
                 Interlocked.Increment(ref done);
             }

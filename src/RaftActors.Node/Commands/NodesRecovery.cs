@@ -1,0 +1,79 @@
+using System.Text.Json.Nodes;
+using RaftActors.Protocol;
+
+namespace RaftActors.Node.Commands;
+
+/// <summary><c>raftactors nodes recover</c>: forces the recovery of every stream that has lost its quorum with some nodes.</summary>
+internal sealed class NodesRecovery(RaftAdmin admin, string node, string system, TimeSpan timeout)
+{
+    private const int MaxParallel = 8;
+
+    public async Task<int> RunAsync(uint[] gone, string? confirmation, CancellationToken token)
+    {
+        (Outage outage, IReadOnlyDictionary<uint, string> addresses) =
+            await AllStreams.SurveyAsync(admin, node, system, timeout, token).ConfigureAwait(false);
+        if (gone.Except(outage.Down).ToArray() is [_, ..] wrong)
+        {
+            await Console.Error.WriteLineAsync($"raftactors: {Outage.Nodes(wrong)}: running, or not known to {node}. Nothing was changed.")
+                .ConfigureAwait(false);
+            return ExitCode.Failure;
+        }
+
+        // A member that is only down may have writes that the survivors lack.
+        MemberReport[] streams =
+        [
+            .. outage.WithoutQuorum.Where(s => outage.SurvivorsOf(s) is [_, ..] left && s.Membership.All.Except(left).All(gone.Contains)),
+        ];
+        List<string> lines =
+        [
+            .. streams.Select(s => $"{Watching.TerminalText.Short(s.Name)} continues on {Outage.Nodes(outage.SurvivorsOf(s))}"),
+        ];
+        if (outage.WithoutQuorum.Except(streams).ToArray() is [_, ..] rest)
+        {
+            lines.Add($"Left as they are, because they have no survivor, or a member that is down and not named: {Outage.Names(rest)}.");
+        }
+
+        string words = $"lose data in {streams.Length} stream{(streams.Length == 1 ? string.Empty : "s")}";
+        lines.Add(streams.Length == 0
+            ? "There is nothing to recover."
+            : $"Every acknowledged write that the survivors lack IS LOST. These streams fence {Outage.Nodes(gone)} permanently.");
+        bool isUnconfirmed = streams.Length > 0 && confirmation != words;
+        if (isUnconfirmed)
+        {
+            lines.Add($"Nothing was changed. To continue: --confirm \"{words}\"");
+        }
+
+        await Console.Error.WriteLineAsync(string.Join(Environment.NewLine, lines)).ConfigureAwait(false);
+        if (isUnconfirmed)
+        {
+            return ExitCode.Usage;
+        }
+
+        int code = ExitCode.Ok;
+        ParallelOptions options = new() { MaxDegreeOfParallelism = MaxParallel, CancellationToken = token };
+        await Parallel.ForEachAsync(streams, options, async (stream, cancel) =>
+        {
+            Dictionary<NodeId, string> survivors = outage.SurvivorsOf(stream).ToDictionary(id => new NodeId(id), id => addresses[id]);
+            JsonObject answer = await RecoverAsync(stream, survivors, cancel).ConfigureAwait(false);
+            if (await AllStreams.PrintAsync(stream, answer).ConfigureAwait(false) != ExitCode.Ok)
+            {
+                code = ExitCode.Failure;
+            }
+        }).ConfigureAwait(false);
+        return code;
+    }
+
+    private async Task<JsonObject> RecoverAsync(MemberReport stream, Dictionary<NodeId, string> survivors, CancellationToken token)
+    {
+        try
+        {
+            RecoveryAnswer answer = await admin.RecoverAsync(
+                survivors, system, new StreamId(stream.StreamId), timeout, cancellationToken: token).ConfigureAwait(false);
+            return JsonNode.Parse(OperatorAnswerJson.Write(answer))!.AsObject();
+        }
+        catch (NodeUnreachableException e)
+        {
+            return new JsonObject { ["outcome"] = "unknown", ["reason"] = e.Message };
+        }
+    }
+}

@@ -1,0 +1,106 @@
+using RaftActors.Node.Watching;
+
+namespace RaftActors.Node.Commands;
+
+/// <summary>What the running nodes report while others are down, and what follows from that for a node that is to leave.</summary>
+internal sealed class Outage
+{
+    private const int MaxNamed = 10;
+
+    private readonly HashSet<uint> _running;
+    private readonly MemberReport[] _streams;
+
+    /// <param name="reports">The streams of each known node; null for a node that does not answer.</param>
+    public Outage(IReadOnlyDictionary<uint, MemberReport[]?> reports)
+    {
+        MemberReport[] all = [.. reports.Values.SelectMany(r => r ?? [])];
+
+        // The tool may be unable to reach a node that the others reach.
+        _running = [.. reports.Where(n => n.Value is not null).Select(n => n.Key)];
+        bool seesAll = !all.SelectMany(r => r.Peers).Any(peer => peer.Reachable && !_running.Contains(peer.NodeId));
+        _running.UnionWith(all.SelectMany(r => r.Peers).Where(peer => peer.Reachable).Select(peer => peer.NodeId));
+        Down = [.. reports.Keys.Except(_running).Order()];
+        _streams =
+        [
+            .. all.GroupBy(r => r.StreamId).Where(stream => stream.All(r => r.Health != "starting"))
+                .Select(stream => stream.MaxBy(r => (r.Generation, r.IsLeader, r.Commit, r.LastIndex))!)
+                .Where(r => r.LastIndex > 0 || seesAll).OrderBy(r => r.StreamId),
+        ];
+    }
+
+    public uint[] Down { get; }
+
+    /// <summary>The streams that cannot elect a leader without nodes that are down, as their most advanced members see them.</summary>
+    public IEnumerable<MemberReport> WithoutQuorum =>
+        _streams.Where(s => Down.Length > 0 && !s.IsLeader && s.Membership.ToleratedFailures(_running) < 0);
+
+    public static string Nodes(IReadOnlyCollection<uint> ids) =>
+        ids.Count == 1 ? $"node {ids.First()}" : $"nodes {string.Join(", ", ids.SkipLast(1))} and {ids.Last()}";
+
+    public static string Names(IReadOnlyCollection<MemberReport> streams) =>
+        string.Join(", ", streams.Take(MaxNamed).Select(s => TerminalText.Short(s.Name)))
+        + (streams.Count > MaxNamed ? $" and {streams.Count - MaxNamed} more" : string.Empty);
+
+    /// <summary>The members that a stream can be recovered with; none if no running voter has any of its data.</summary>
+    public uint[] SurvivorsOf(MemberReport stream)
+    {
+        uint[] members = [.. stream.Membership.All.Where(_running.Contains)];
+        return stream.LastIndex > 0 && members.Any(id => stream.Membership.KindOf(id) == Protocol.MemberKind.Voter) ? members : [];
+    }
+
+    /// <summary>Why a node cannot be removed from these streams, which no catalog moves; null if nothing is known against it.</summary>
+    public string? WhyNotRemovable(uint leaving, IReadOnlySet<uint> streams, bool isReplaced, string options)
+    {
+        MemberReport[] fragile =
+        [
+            .. _streams.Where(s => streams.Contains(s.StreamId) && !isReplaced && _running.Contains(leaving))
+                .Where(s => s.Membership.Voters?.Where(id => id != leaving).ToArray() is [_, ..] rest
+                    && rest.Length < s.Membership.Voters.Length && 2 * rest.Count(Down.Contains) >= rest.Length),
+        ];
+        return WhyWithoutQuorum([.. WithoutQuorum.Where(s => streams.Contains(s.StreamId))], options)
+            ?? (fragile.Length == 0 ? null
+                : $"Without node {leaving}, these streams would lose their quorum: {Names(fragile)}. Start or drain {Nodes(Down)} first.");
+    }
+
+    /// <summary>Why the replicas of a catalog do not leave a node; null if they may only be slow.</summary>
+    public string? WhyNotDrained(uint leaving, (uint First, uint Last) catalog, string options)
+    {
+        uint[] others = [.. Down.Where(id => id != leaving)];
+        MemberReport[] cornered =
+        [
+            .. _streams.Where(s => IsConcerned(s) && s.IsLeader && _running.All(id => s.Membership.Voters?.Contains(id) == true))
+                .Where(s => s.Membership.Outgoing is not [_, ..]),
+        ];
+        return WhyWithoutQuorum([.. WithoutQuorum.Where(IsConcerned)], options)
+            ?? (cornered.Length == 0 || others.Length == 0 ? null
+                : $"No running node can take node {leaving}'s replica of {Names(cornered)}. Start {Nodes(others)}, or add another node.");
+
+        // A new replica of a stream whose members are all down knows no members.
+        bool IsConcerned(MemberReport stream) => stream.StreamId >= catalog.First && stream.StreamId <= catalog.Last
+            && (stream.Membership.All.Contains(leaving) || stream.LastIndex == 0);
+    }
+
+    private string? WhyWithoutQuorum(MemberReport[] streams, string options)
+    {
+        if (streams.Length == 0)
+        {
+            return null;
+        }
+
+        MemberReport[] recoverable = [.. streams.Where(s => SurvivorsOf(s).Length > 0)];
+        MemberReport[] lost = [.. streams.Except(recoverable)];
+        List<string> lines = [$"These streams have no quorum without {Nodes(Down)}: {Names(streams)}."];
+        lines.Add("If one of those nodes can return with its data, start it: then nothing is lost. If they are gone for good:");
+        if (recoverable.Length > 0)
+        {
+            lines.Add($"  raftactors nodes recover {string.Join(' ', Down.Select(id => $"--id {id}"))} {options}");
+        }
+
+        if (lost.Length > 0)
+        {
+            lines.Add($"  no running node has a copy of {Names(lost)}: delete those streams, or restore a backup");
+        }
+
+        return string.Join(Environment.NewLine, lines);
+    }
+}
