@@ -2,7 +2,7 @@ using RaftActors.Internal.Replicas;
 
 namespace RaftActors;
 
-// Repairs of state machines that have stopped or diverged.
+// Repairs of state machines that have stopped or diverged, and other requests that ask all members.
 public sealed partial class RaftStream
 {
     /// <inheritdoc/>
@@ -12,4 +12,18 @@ public sealed partial class RaftStream
     /// <inheritdoc/>
     public Task<RepairAnswer> RebuildAsync(TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
         AskAsync(new PendingRebuild(), timeout ?? PendingRebuild.DefaultTimeout, cancellationToken);
+
+    /// <summary>Skips an entry and the later ones that fail like it. Without the words that it answers with, it only shows them.</summary>
+    internal Task<RepairAnswer> SkipAllAsync(LogIndex index, string confirmation) =>
+        AskAsync(new PendingSkip(index, confirmation), _link.Settings.ClientTimeout + (2 * _link.Settings.ElectionTimeoutMax), default);
+
+    /// <summary>Returns whether all members had to be asked.</summary>
+    /// <exception cref="LogCompactedException">A member lacks the commands after the position.</exception>
+    internal async Task<bool> CheckHoldAsync(string reader, LogIndex position, bool isNew, CancellationToken cancellationToken)
+    {
+        PendingHoldCheck check = new(reader, position) { IsNew = isNew };
+        return await AskAsync(check, _link.Settings.ElectionTimeoutMin, cancellationToken).ConfigureAwait(false) is { } compacted
+            ? throw compacted
+            : check.IsNew;
+    }
 }

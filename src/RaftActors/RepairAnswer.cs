@@ -15,6 +15,9 @@ public sealed record RepairAnswer(RepairOutcome Outcome, string Reason)
     /// <summary>Where to ask instead, when the request was refused because only the leader can serve it.</summary>
     public string? LeaderAddress { get; init; }
 
+    /// <summary>The words that confirm a request to skip several entries.</summary>
+    internal string? Confirmation { get; init; }
+
     /// <summary>The answer as one line of JSON, as the <c>raftactors</c> tool prints it.</summary>
     public string ToJson()
     {
@@ -22,6 +25,11 @@ public sealed record RepairAnswer(RepairOutcome Outcome, string Reason)
         if (Entry is not null)
         {
             json["entry"] = Entry;
+        }
+
+        if (Confirmation is not null)
+        {
+            json["confirm"] = Confirmation;
         }
 
         if (LeaderAddress is not null)

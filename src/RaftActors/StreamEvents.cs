@@ -29,6 +29,9 @@ public sealed record StreamFailed(StreamId Stream, NodeId Node, string Reason, E
 {
     /// <summary>Whether the member begins anew by itself, as when its disk was full and there is room again.</summary>
     public bool BeginsAnew { get; init; }
+
+    /// <summary>An entry has stopped the state machine. The member still votes, and a restart would fail at the same entry.</summary>
+    internal bool IsAtEntry { get; init; }
 }
 
 /// <summary>Role, term or leader changed.</summary>

@@ -6,6 +6,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using RaftActors.Configuration;
 using RaftActors.Databases;
+using RaftActors.Hosting;
 using RaftActors.Protocol;
 using RaftActors.Remoting;
 using RaftActors.Transport;
@@ -193,8 +194,15 @@ internal static class NodeCommand
                     return; // The log says what it waits for.
                 }
 
-                bool ran = _started.Contains(message.Stream);
                 string reason = message.Reason.TrimEnd('.');
+                if (ToolInternals.IsAtEntry(message) && message.Cause is not OutOfMemoryException)
+                {
+                    Console.Error.WriteLine(
+                        $"raftactors: stream {message.Stream} failed: {reason}. The node stays up for 'raftactors skip'.");
+                    return;
+                }
+
+                bool ran = _started.Contains(message.Stream);
                 Console.Error.WriteLine(ran
                     ? $"raftactors: stream {message.Stream} failed: {reason}. The node stops; a restart recovers."
                     : $"raftactors: stream {message.Stream} could not be started: {reason}. The node stops.");

@@ -47,7 +47,7 @@ internal readonly struct OperatorAnswerReader : IDisposable
     public RepairAnswer Repair()
     {
         _ = Enum.TryParse(Text("outcome"), ignoreCase: true, out RepairOutcome outcome);
-        return new RepairAnswer(outcome, Reason) { Entry = Text("entry"), LeaderAddress = LeaderAddress };
+        return new RepairAnswer(outcome, Reason) { Entry = Text("entry"), LeaderAddress = LeaderAddress, Confirmation = Text("confirm") };
     }
 
     public RecoveryAnswer Recovery() =>

@@ -61,6 +61,10 @@ internal sealed class RemoteStreamOperator(
     public Task<RepairAnswer> SkipEntryAsync(LogIndex index, bool confirm, CancellationToken cancellationToken) =>
         AskAsync($"{AdminCommands.Skip} {stream} {index} {(confirm ? "confirmed" : "show")}", static a => a.Repair(), cancellationToken);
 
+    /// <inheritdoc cref="RaftStream.SkipAllAsync"/>
+    public Task<RepairAnswer> SkipAllAsync(LogIndex index, string confirmation, CancellationToken cancellationToken) =>
+        AskAsync($"{AdminCommands.Skip} {stream} {index} all {confirmation}".TrimEnd(), static a => a.Repair(), cancellationToken);
+
     public Task<RepairAnswer> RebuildAsync(TimeSpan? timeout, CancellationToken cancellationToken)
     {
         TimeSpan wait = timeout ?? Internal.Replicas.PendingRebuild.DefaultTimeout;

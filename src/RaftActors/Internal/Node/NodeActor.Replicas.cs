@@ -39,7 +39,7 @@ internal sealed partial class NodeActor
         {
             case StreamHealth.Failed:
                 LogLines.StateMachineFailed(_log, failed.Cause, _link.Id, Me, failed.Reason);
-                Context.Parent.Tell(new StateMachineFailed(failed.Reason, failed.Cause));
+                Context.Parent.Tell(new StateMachineFailed(failed.Reason, failed.Cause, failed.Suspects is not null));
                 break;
             case StreamHealth.NeedsUpgrade:
                 ReplicaLogLines.NeedsUpgrade(_log, _link.Id, Me, failed.Reason);

@@ -19,4 +19,4 @@ internal sealed record NodeDrained
 }
 
 /// <summary>From the node: the state machine is in its error state; consensus goes on.</summary>
-internal sealed record StateMachineFailed(string Reason, Exception Cause);
+internal sealed record StateMachineFailed(string Reason, Exception Cause, bool IsAtEntry);

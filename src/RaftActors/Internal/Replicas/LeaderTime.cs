@@ -28,6 +28,13 @@ internal sealed class LeaderTime(INode node, ClusterDate date, MachineTraits mac
     /// <summary>True if this leader may stamp entries. Stamps never fall, so it must have applied those of earlier leaders.</summary>
     public bool Prepare() => date.Confirm() && node.Core.AppliedIndex >= _inherited;
 
+    /// <summary>The same for a leader that applies nothing, but knows the latest stamp in its log.</summary>
+    public bool PrepareAfter(long latest)
+    {
+        Advance(latest);
+        return date.Confirm();
+    }
+
     /// <summary>Only after <see cref="Prepare"/>.</summary>
     public long Now()
     {

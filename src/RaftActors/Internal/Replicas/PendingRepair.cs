@@ -19,9 +19,16 @@ internal abstract class PendingRepair : PendingRequest<RepairAnswer>
 
 internal sealed class PendingSkip(LogIndex entry, bool isConfirmed) : PendingRepair
 {
+    /// <summary>A request to skip the later entries that fail in the same way, too.</summary>
+    public PendingSkip(LogIndex entry, string confirmation)
+        : this(entry, isConfirmed: false) => Confirmation = confirmation;
+
     public LogIndex Entry => entry;
 
     public bool IsConfirmed => isConfirmed;
+
+    /// <summary>Null for a single entry. Otherwise the words that name the entries, or anything else to only show them.</summary>
+    public string? Confirmation { get; }
 }
 
 internal sealed class PendingRebuild : PendingRepair

@@ -6,11 +6,14 @@ using RaftActors.Internal.Wire;
 namespace RaftActors.Internal.Replicas;
 
 /// <summary>Serves a request to skip an entry: the leader asks every member whether it has stopped there, then logs the decision.</summary>
-internal sealed class SkipRequests(INode node, ReplicaPeers peers, RuleEntries rules, Applying applying, MachineTraits machine)
+internal sealed class SkipRequests(
+    INode node, ReplicaPeers peers, RuleEntries rules, Applying applying, MachineTraits machine, SkipSearch search)
 {
     private readonly SortedDictionary<NodeId, SkipReport> _reports = [];
     private PendingSkip? _request;
     private EntryId? _decision;
+    private SkipSelection? _selection;
+    private bool _isSearching;
     private TimeSpan _begunAt;
     private long _poll;
 
@@ -31,9 +34,16 @@ internal sealed class SkipRequests(INode node, ReplicaPeers peers, RuleEntries r
         }
         else
         {
-            (_request, _decision, _begunAt) = (request, null, node.Now);
-            _reports.Clear();
-            _poll++;
+            (_request, _decision, _selection, _isSearching) = (request, null, null, false);
+            Poll();
+        }
+    }
+
+    public void OnTried(EntriesTried tried)
+    {
+        search.OnTried(tried);
+        if (_isSearching)
+        {
             OnTimer();
         }
     }
@@ -76,8 +86,14 @@ internal sealed class SkipRequests(INode node, ReplicaPeers peers, RuleEntries r
         {
             if (node.Core.CommitIndex >= decision.Index)
             {
-                Answer(request, RepairOutcome.Done, $"entry {request.Entry} is skipped; every member replays its log without it");
+                Answer(request, RepairOutcome.Done, _selection is { Entries.Length: > 1 } all
+                    ? $"{all} are skipped; every member replays its log without them"
+                    : $"entry {request.Entry} is skipped; every member replays its log without it");
             }
+        }
+        else if (_isSearching)
+        {
+            Search(request);
         }
         else if (silent.Length > 0 && node.Now - _begunAt < node.Link.Settings.ElectionTimeoutMax)
         {
@@ -89,6 +105,24 @@ internal sealed class SkipRequests(INode node, ReplicaPeers peers, RuleEntries r
         else
         {
             Decide(request, silent);
+        }
+    }
+
+    private void Poll()
+    {
+        _begunAt = node.Now;
+        _reports.Clear();
+        _poll++;
+        OnTimer();
+    }
+
+    private void Search(PendingSkip request)
+    {
+        if (search.Continue(request.Entry) is { } found)
+        {
+            // A member may have been restarted with a fix in the meantime.
+            (_selection, _isSearching) = (found.ConfirmedBy(request.Confirmation!) ?? found, false);
+            Poll();
         }
     }
 
@@ -105,14 +139,28 @@ internal sealed class SkipRequests(INode node, ReplicaPeers peers, RuleEntries r
         {
             Answer(request, RepairOutcome.Refused, $"entry {request.Entry} cannot be skipped: {string.Join("; ", objections)}");
         }
-        else if (!request.IsConfirmed)
+        else if (request.Confirmation is not null && _selection is null)
+        {
+            _isSearching = true;
+            Search(request);
+        }
+        else if (_selection is { } shown && shown.Confirmation != request.Confirmation)
+        {
+            string reason = $"every member has stopped at entry {request.Entry}; confirm to skip {shown} forever{shown.Remark}";
+            request.Answer(new RepairAnswer(RepairOutcome.Unconfirmed, reason)
+            {
+                Entry = shown.Describe(entry => node.Core.BatchAt(entry) is { } batch ? machine.Render(batch[entry].Data) : "?"),
+                Confirmation = shown.Confirmation,
+            });
+        }
+        else if (_selection is null && !request.IsConfirmed)
         {
             Answer(request, RepairOutcome.Unconfirmed, $"every member has stopped at entry {request.Entry}; confirm to skip it forever");
         }
         else
         {
             request.MarkUnderWay();
-            _decision = rules.Append(LogRules.Skip(request.Entry));
+            _decision = rules.Append(LogRules.None with { Skipped = _selection?.Entries ?? [request.Entry] });
             if (_decision is null)
             {
                 Answer(request, RepairOutcome.Refused, "the leader is not accepting entries at the moment; repeat the request");

@@ -20,6 +20,9 @@ internal sealed class TimerTable
     /// <summary>Without the commands, whose bytes may differ between healthy members. The leader's bytes are the ones applied.</summary>
     public ulong Digest { get; private set; }
 
+    /// <summary>The id of the timer that was scheduled last. Ids rise.</summary>
+    public long LastId => _lastId;
+
     public long? NextDue => _byDue.Min?.Due;
 
     public bool Contains(string key) => _byKey.ContainsKey(key);
@@ -53,10 +56,10 @@ internal sealed class TimerTable
     }
 
     /// <summary>The entries that fire the earliest due timers, without their stamps. The timers stay until these are applied.</summary>
-    public List<byte[]> Collect(long now, int maxEntries, long maxBytes)
+    public List<byte[]> Collect(long now, int maxEntries, long maxBytes, long maxId = long.MaxValue)
     {
         List<byte[]> entries = [];
-        foreach (Timer timer in _byDue.TakeWhile(t => t.Due <= now).Take(maxEntries))
+        foreach (Timer timer in _byDue.TakeWhile(t => t.Due <= now).Where(t => t.Id <= maxId).Take(maxEntries))
         {
             maxBytes -= timer.Size;
             if (maxBytes < 0 && entries.Count > 0)

@@ -1,0 +1,17 @@
+using RaftActors.Administration;
+
+namespace RaftActors.Hosting;
+
+/// <summary>What the <c>raftactors</c> tool needs of the runtime beyond its public API.</summary>
+internal static class ToolInternals
+{
+    /// <inheritdoc cref="RaftStream.SkipAllAsync"/>
+    public static Task<RepairAnswer> SkipAllAsync(IStreamOperator remote, LogIndex index, string words, CancellationToken token) =>
+        ((RemoteStreamOperator)remote).SkipAllAsync(index, words, token);
+
+    /// <inheritdoc cref="RepairAnswer.Confirmation"/>
+    public static string? ConfirmationOf(RepairAnswer answer) => answer.Confirmation;
+
+    /// <inheritdoc cref="StreamFailed.IsAtEntry"/>
+    public static bool IsAtEntry(StreamFailed failure) => failure.IsAtEntry;
+}
