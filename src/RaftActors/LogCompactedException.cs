@@ -1,20 +1,38 @@
 namespace RaftActors;
 
 /// <summary>
-/// A subscription needs commands that this member has only as part of a snapshot. Read the state with
+/// A subscription, or a reader that wants to hold the log, needs commands that a member has only as part of a snapshot. Read the state with
 /// <see cref="RaftStream{TCommand, TResult}.QueryWithIndexAsync{TAnswer}(IQuery{TAnswer}, CancellationToken)"/>, and subscribe after the
 /// index that it returns.
 /// </summary>
 public sealed class LogCompactedException : RaftActorsException
 {
-    internal LogCompactedException(LogIndex position, LogIndex earliest)
+    private const string Remedy = "Read the state with QueryWithIndexAsync and subscribe after its index.";
+
+    /// <param name="position">The subscription's position.</param>
+    /// <param name="earliest">What this member has.</param>
+    /// <param name="reader">The nearest named reader at or before the position, or else the lowest; null if the stream has none.</param>
+    internal LogCompactedException(LogIndex position, LogIndex earliest, (string Name, LogIndex Position)? reader = null)
         : base($"The subscription needs the commands after index {position}, but this member has only those after {earliest}. "
-            + "Read the state with QueryWithIndexAsync and subscribe after its index. HoldLogAsync keeps the log for a slow reader.") =>
+            + Explain(position, reader)) =>
         (Position, Earliest) = (position, earliest);
 
-    /// <summary>The index up to which the subscription has delivered everything.</summary>
+    internal LogCompactedException(string reader, LogIndex position, NodeId member, LogIndex earliest)
+        : base($"The log after index {position} cannot be held for reader '{reader}': member {member} has only the commands after "
+            + $"{earliest}. {Remedy}") =>
+        (Position, Earliest) = (position, earliest);
+
+    /// <summary>The index up to which the subscription has delivered everything, or after which the log was to be held.</summary>
     public LogIndex Position { get; }
 
-    /// <summary>The lowest index after which this member could deliver everything when the exception was thrown.</summary>
+    /// <summary>The lowest index after which that member could deliver everything when the exception was thrown.</summary>
     public LogIndex Earliest { get; }
+
+    private static string Explain(LogIndex position, (string Name, LogIndex Position)? reader) => reader switch
+    {
+        null => $"{Remedy} HoldLogAsync keeps the log for a slow reader.",
+        var (name, held) when held > position => $"The lowest position that is held is {held}, by reader '{name}'. {Remedy}",
+        var (name, held) => $"Reader '{name}' holds index {held}, but has lagged by more than its limit, snapshot-reserved-for-readers; "
+            + $"or this member got its snapshot from one that lacked those commands. {Remedy}",
+    };
 }

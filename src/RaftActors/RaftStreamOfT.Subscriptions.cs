@@ -68,12 +68,14 @@ public partial class RaftStream<TCommand, TResult>
 
     /// <summary>
     /// Makes all members keep their log after an index for a named reader, also while that reader is down, up to
-    /// <c>snapshot-reserved-for-readers</c>. This is a write: repeat it now and then as the reader advances, not for each command.
+    /// <c>snapshot-reserved-for-readers</c>. Members that join later get those commands, and so do backups. This is a write: repeat it
+    /// now and then as the reader advances, not for each command.
     /// </summary>
     /// <param name="reader">The reader's name: 1 to 256 bytes in UTF-8. A stream has at most 256 readers.</param>
     /// <param name="after">The position that the reader has saved.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
     /// <exception cref="ProposalFailedException">It may not have been recorded. Repeating it does no harm.</exception>
+    /// <exception cref="LogCompactedException">A member no longer has the commands after that index.</exception>
     public Task HoldLogAsync(string reader, LogIndex after, CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(after.Value, nameof(after));
@@ -92,6 +94,13 @@ public partial class RaftStream<TCommand, TResult>
         CommandEnvelope.CheckKey(reader, "A reader's name", nameof(reader));
         byte[] data = CommandEnvelope.Wrap(EnvelopeKind.Reader, position, reader, []);
         RaftStream stream = await _stream.WaitAsync(cancellationToken).ConfigureAwait(false);
+        bool isNew = position != CommandEnvelope.Released
+            && await stream.CheckHoldAsync(reader, new LogIndex(position), isNew: false, cancellationToken).ConfigureAwait(false);
         TypedAnswers.ResultOf<object?>(_codec, await stream.ProposeAsync(data, null, cancellationToken).ConfigureAwait(false));
+        if (isNew)
+        {
+            // A member may have compacted its log just before it learned of the reader.
+            await stream.CheckHoldAsync(reader, new LogIndex(position), isNew, cancellationToken).ConfigureAwait(false);
+        }
     }
 }

@@ -58,7 +58,9 @@ internal sealed class CatalogLeader(CatalogLink catalog, RaftStream stream, Term
 
         foreach ((uint id, TimeSpan since) in _moving)
         {
-            if (state.Find(id) is not { IsSettled: false } || catalog.Now - since > SlowMove)
+            // Without a quorum it copies nothing.
+            if (state.Find(id) is not { IsSettled: false } moving || catalog.Now - since > SlowMove
+                || 2 * moving.Holders.Count(node => !state.Nodes[node].IsUp) >= Math.Max(2, state.Replicas))
             {
                 _moving.Remove(id);
             }

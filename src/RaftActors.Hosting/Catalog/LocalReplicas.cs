@@ -125,6 +125,12 @@ internal sealed class LocalReplicas(CatalogLink catalog, Func<IStateMachine> sta
             return;
         }
 
+        // A change for an earlier placement may still wait for a new member that has died. Removing that member withdraws the change.
+        foreach (NodeId learner in current.Learners.Where(id => !placement.Nodes.Contains(id.Value)))
+        {
+            await stream.ChangeMembershipAsync(new MembershipChange.Remove(learner), cancellationToken: stopping).ConfigureAwait(false);
+        }
+
         ImmutableArray<Member> members =
         [
             .. placement.Nodes.Select(id =>
@@ -150,13 +156,13 @@ internal sealed class LocalReplicas(CatalogLink catalog, Func<IStateMachine> sta
         }
     }
 
-    /// <summary>A change can wait long for a dead node, and must not delay the deletion of its stream.</summary>
+    /// <summary>A change can wait long for a dead node, and must not delay the next placement or the deletion of its stream.</summary>
     private async Task<MembershipAnswer?> UnlessOvertakenAsync(
         Task<MembershipAnswer> change, Placement placement, CancellationToken stopping)
     {
         using CancellationTokenSource done = CancellationTokenSource.CreateLinkedTokenSource(stopping);
-        await Task.WhenAny(change, catalog.View.UntilAsync(s => s.Find(placement.Id) is not { IsSettled: false }, done.Token))
-            .ConfigureAwait(false);
+        bool IsOvertaken(CatalogState state) => state.Find(placement.Id) is not { IsSettled: false } now || now.Version > placement.Version;
+        await Task.WhenAny(change, catalog.View.UntilAsync(IsOvertaken, done.Token)).ConfigureAwait(false);
         await done.CancelAsync().ConfigureAwait(false);
         return change.IsCompleted ? await change.ConfigureAwait(false) : null;
     }

@@ -45,7 +45,11 @@ internal sealed class MovePlanner
 
     private List<uint>? Repair(Placement stream)
     {
-        if (stream.Nodes.All(id => _state.Nodes[id].MayHold) && (stream.Nodes.Length == _state.Replicas || !stream.IsSettled))
+        // A stream that has to leave a node must not wait for another one that is down. That one may never catch up, or a forced recovery
+        // may have excluded it.
+        bool isEvacuating = stream.Holders.Any(id => !_state.Nodes[id].MayHold);
+        bool mayWait = isEvacuating && stream.Nodes.Any(id => !_state.Nodes[id].IsUp);
+        if (!mayWait && stream.Nodes.All(id => _state.Nodes[id].MayHold) && (stream.Nodes.Length == _state.Replicas || !stream.IsSettled))
         {
             return null;
         }
@@ -54,7 +58,8 @@ internal sealed class MovePlanner
 
         // A draining node keeps its replica until another node can take it.
         IEnumerable<uint> draining = stream.Nodes.Where(id => _state.Nodes[id] is { IsMember: true, IsDraining: true });
-        return [.. staying.Concat(Candidates(stream)).Concat(draining).Take(_state.Replicas)];
+        IEnumerable<uint> first = staying.Where(id => !isEvacuating || _state.Nodes[id].IsUp);
+        return [.. first.Concat(Candidates(stream)).Union(staying).Concat(draining).Take(_state.Replicas)];
     }
 
     private List<uint>? Balance(Placement stream)

@@ -23,6 +23,7 @@ internal sealed class CatchUp
     private LogIndex _match;
     private TimeSpan _roundSince;
     private TimeSpan _progressAt;
+    private long _snapshotBytes;
     private int _round = 1;
 
     public CatchUp(NodeId id, LogIndex target, TimeSpan now)
@@ -34,6 +35,15 @@ internal sealed class CatchUp
     }
 
     public NodeId Id { get; }
+
+    /// <summary>A snapshot, with the log that readers hold, may take longer than the time limit. Each further block is progress.</summary>
+    public void NoteSnapshot(long bytesStored, TimeSpan now)
+    {
+        if (bytesStored > _snapshotBytes)
+        {
+            (_snapshotBytes, _progressAt) = (bytesStored, now);
+        }
+    }
 
     /// <summary>Looks again.</summary>
     /// <param name="match">What the member has on disk.</param>

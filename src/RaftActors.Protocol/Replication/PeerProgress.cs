@@ -81,6 +81,9 @@ internal sealed class PeerProgress
     /// <summary>The peer gets a snapshot, or has got one and what follows it from the log, and is not yet where the others are.</summary>
     public bool IsBehindSnapshot { get; private set; }
 
+    /// <summary>The most that it has stored of any snapshot from this leader.</summary>
+    public long SnapshotBytesStored { get; set; }
+
     /// <summary>The log must not begin behind this, or the peer begins again with another snapshot.</summary>
     public LogIndex NeedsBehind => State == PeerState.InstallingSnapshot ? Installing.Index : Match;
 

@@ -149,6 +149,7 @@ internal sealed class SnapshotTransfer
         }
         else if (peer.State == PeerState.InstallingSnapshot && peer.Installing.Index == reply.Snapshot)
         {
+            peer.SnapshotBytesStored = Math.Max(peer.SnapshotBytesStored, reply.Offset);
             _state.Emit(new Effect.SnapshotAcknowledged(from, reply.Snapshot, reply.Id, reply.Offset, reply.Accepted));
         }
 

@@ -35,7 +35,7 @@ internal static class AdminCommands
     private const string Usage =
         "allowed: status; recover STREAM ID,.. ID:TERM:INDEX:TERM:INDEX,..|- strict|shorter [ID=ADDRESS,..] LOSS-ACCEPTED; "
         + MembershipWords.Usage + "; transfer STREAM ID|0 MS; pause STREAM ID MS; read-only STREAM on|off; step-down STREAM; elect STREAM; "
-        + "snapshot STREAM; truncate STREAM INDEX; tune STREAM JSON; skip STREAM INDEX show|confirmed; rebuild STREAM MS; "
+        + "snapshot STREAM; truncate STREAM INDEX; tune STREAM JSON; skip STREAM INDEX show|confirmed|all; rebuild STREAM MS; "
         + "finalize within MS";
 
     /// <summary>Does what the words say.</summary>
@@ -94,6 +94,8 @@ internal static class AdminCommands
                 [Tune, _, var json] when TryTuning(json, out RaftTuning? tuning) => Say(stream.TuneAsync(tuning!)),
                 [Skip, _, var index, "show" or "confirmed"] when long.TryParse(index, CultureInfo.InvariantCulture, out long entry) =>
                     Say(stream.SkipEntryAsync(new LogIndex(entry), words[3] == "confirmed"), static a => a.ToJson()),
+                [Skip, _, var index, "all", .. var confirmation] when long.TryParse(index, CultureInfo.InvariantCulture, out long entry) =>
+                    Say(stream.SkipAllAsync(new LogIndex(entry), string.Join(' ', confirmation)), static a => a.ToJson()),
                 [Rebuild, _, var wait] when MembershipWords.TryTime(wait, out TimeSpan t) => Say(stream.RebuildAsync(t), a => a.ToJson()),
                 [Snapshot, _] => Say(stream.TakeSnapshotAsync(), OperatorAnswerJson.Write),
                 [ReadOnly, _, "on"] => Say(stream.EnterReadOnlyModeAsync()),

@@ -1,5 +1,6 @@
 using System.IO.Pipelines;
 using Akka.Actor;
+using RaftActors.Internal.Clients;
 using RaftActors.Internal.Common;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Snapshots;
@@ -60,6 +61,12 @@ internal sealed class BackupSource(
         using Contents contents = await TryReuseSnapshotAsync(stream, storage, needed, cancellation).ConfigureAwait(false)
             ?? await WithNewSnapshotAsync(stream, storage, needed, cancellation).ConfigureAwait(false);
         (StreamStatus status, StoredSnapshotHeader? snapshot, CommittedLog log) = contents;
+        if (snapshot is not null)
+        {
+            snapshot = await new HeldLogExport(stream.Link, environment.Clock, storage.Value, cancellation).ExtendAsync(snapshot)
+                .ConfigureAwait(false);
+        }
+
         StreamBackup backup = new()
         {
             BackupId = _id,

@@ -10,9 +10,13 @@ namespace RaftActors.Internal.Clients;
 internal sealed record CommandPage(IReadOnlyList<EntryBatch> Batches, LogIndex First, LogIndex Last, List<long> Ineffective)
 {
     public IEnumerable<(LogIndex Index, CommandEnvelope Entry)> Commands() =>
+        Entries().Select(entry => (entry.Id.Index, CommandEnvelope.Read(entry.Data)));
+
+    /// <summary>The entries of the commands that took effect.</summary>
+    public IEnumerable<LogEntry> Entries() =>
         from batch in Batches
         from entry in batch
         let index = entry.Id.Index
         where entry.Kind == EntryKind.Normal && index >= First && index <= Last && Ineffective.BinarySearch(index.Value) < 0
-        select (index, CommandEnvelope.Read(entry.Data));
+        select entry;
 }

@@ -16,7 +16,11 @@ internal sealed class PendingCommandPage(LogIndex after, bool waits) : PendingRe
 
     public sealed record Found(CommandPage Page) : Outcome;
 
-    public sealed record Compacted(LogIndex Earliest) : Outcome;
+    public sealed record Compacted(LogIndex Earliest) : Outcome
+    {
+        /// <summary>The named reader that the error should speak of.</summary>
+        public (string Name, LogIndex Position)? Reader { get; init; }
+    }
 
     public sealed record NotReached : Outcome;
 

@@ -5,7 +5,7 @@ using RaftActors.Internal.StateMachine;
 namespace RaftActors.Internal.Node;
 
 /// <summary>Serves subscriptions with applied entries, from memory or the journal. It keeps only their waiting requests.</summary>
-internal sealed class CommandPages(INode node, Applying applying, MachineTraits machine, JournalReads journal)
+internal sealed class CommandPages(INode node, Applying applying, MachineTraits machine, JournalReads journal, HeldLog held)
 {
     private const int PageBytes = 256 * 1024;
     private const int MaxBatchesFromMemory = 256;
@@ -94,8 +94,7 @@ internal sealed class CommandPages(INode node, Applying applying, MachineTraits 
 
         if (first <= core.LogBase.Index)
         {
-            machine.Tables!.Ineffective.Within(first, first, out LogIndex knownAfter);
-            request.Answer(new PendingCommandPage.Compacted(LogIndex.Max(core.LogBase.Index, knownAfter)));
+            held.Take(request);
             return true;
         }
 
@@ -128,7 +127,7 @@ internal sealed class CommandPages(INode node, Applying applying, MachineTraits 
         LogIndex last = LogIndex.Min(batches[^1].LastIndex, upTo);
         List<long> ineffective = machine.Tables!.Ineffective.Within(first, last, out LogIndex knownAfter);
         request.Answer(request.After < knownAfter || batches[0].FirstIndex > first
-            ? new PendingCommandPage.Compacted(LogIndex.Max(knownAfter, node.Core.LogBase.Index))
+            ? held.Compacted(request.After)
             : new PendingCommandPage.Found(new CommandPage(batches, first, last, ineffective)));
     }
 }

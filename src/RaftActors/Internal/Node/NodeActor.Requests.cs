@@ -38,6 +38,9 @@ internal sealed partial class NodeActor
                 _replicas.Take(repair);
                 AfterReplicaEvent();
                 break;
+            case PendingHoldCheck check:
+                _replicas.Holds.Take(check);
+                break;
             case PendingEntryRead entry:
                 _journalReads.Take(entry);
                 break;

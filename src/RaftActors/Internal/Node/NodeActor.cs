@@ -102,8 +102,8 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
         _reads = new Reads(this, _health, _applying, _stateMachine);
         _commitNotice = new CommitNotice(this);
         MachineTraits machine = new();
-        _pages = new CommandPages(this, _applying, machine, _journalReads);
-        _snapshots = new SnapshotSchedule(this, _applying, _stateMachine, _snapshotActor, storage, environment.Randomness, machine);
+        _snapshots = new(this, _applying, _stateMachine, _snapshotActor, storage, environment.Randomness, environment.Clock, machine);
+        _pages = new CommandPages(this, _applying, machine, _journalReads, _snapshots.Held);
         _unreadable = new UnreadableStorage(this, _snapshots);
         _operators = new OperatorRequests(this, _channels, _snapshots);
         _replicas = new ReplicaOversight(

@@ -55,6 +55,9 @@ internal sealed class OperatorRequests(INode node, MemberChannels channels, Snap
                 LogLines.Tuned(node.Log, Id, Me, node.Link.Status.Tuning);
                 tuning.Done();
                 break;
+            case PendingReaders readers:
+                snapshots.Held.Take(readers);
+                break;
             case PendingTruncation truncation:
                 Truncate(truncation);
                 break;
@@ -224,6 +227,14 @@ internal sealed class OperatorRequests(INode node, MemberChannels channels, Snap
                 : "there is no snapshot";
             string lost = $"entries up to {request.FirstKept.Previous} would be lost. Take a snapshot first (RaftStream.TakeSnapshotAsync)";
             request.Answer(new LogNotTruncated($"{covered}: {lost}", highest));
+            return;
+        }
+
+        if (snapshots.Held.Readers is [var (reader, position), ..] && LogIndex.Max(position, core.LogBase.Index).Next is var held
+            && request.FirstKept > held)
+        {
+            string why = $"reader '{reader}' holds the log after index {position}. If it is gone for good, release it (ReleaseLogAsync)";
+            request.Answer(new LogNotTruncated(why, held));
             return;
         }
 

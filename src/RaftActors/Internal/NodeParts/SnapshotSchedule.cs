@@ -20,6 +20,7 @@ internal sealed class SnapshotSchedule(
     IActorRef snapshots,
     Lazy<SnapshotStorage> storage,
     RaftRandomness randomness,
+    RaftClock clock,
     MachineTraits machine)
 {
     private static readonly object IntervalKey = new();
@@ -30,6 +31,7 @@ internal sealed class SnapshotSchedule(
     // What the state machine was told to load and has not: its blocks are read while it loads.
     private readonly Queue<LogIndex> _loading = new();
     private LogIndex _previous;
+    private LogIndex _recorded;
     private LogIndex _keptFrom;
     private LogIndex _underWay;
     private long _stateBytes;
@@ -45,6 +47,8 @@ internal sealed class SnapshotSchedule(
     /// <summary>The newest snapshot is damaged: the log has to stay until there is another one.</summary>
     public bool IsNewestUnusable { get; private set; }
 
+    public HeldLog Held { get; } = new(node, machine, storage);
+
     private StreamSettings Settings => node.Link.Settings;
 
     private LogIndex Newest => node.Core.Snapshot?.Last.Index ?? LogIndex.Zero;
@@ -52,7 +56,8 @@ internal sealed class SnapshotSchedule(
     /// <summary>The node runs. Parts that a crash or a full disk may have left of a snapshot go before a new one is begun.</summary>
     public void Start(NodeStart start)
     {
-        _previous = start.Snapshot;
+        _previous = _recorded = start.Snapshot;
+        ExtendTransfers();
         _stateBytes = start.SnapshotBytes;
         IsNewestUnusable = start.IsNewestUnusable;
         _draw = Draw();
@@ -179,6 +184,7 @@ internal sealed class SnapshotSchedule(
                 TakeWhenDue();
                 break;
             case SnapshotsRestarted:
+                ExtendTransfers();
                 End(new SnapshotFailed("the actor that takes it was restarted"));
                 foreach (PeerStatus peer in node.Core.Peers.Where(p => p.State == PeerState.InstallingSnapshot).ToArray())
                 {
@@ -224,6 +230,15 @@ internal sealed class SnapshotSchedule(
         _requests.Clear();
     }
 
+    private void ExtendTransfers()
+    {
+        if (machine.Tables is not null)
+        {
+            StreamLink link = node.Link;
+            snapshots.Tell(new ExtendSnapshots((header, end) => new HeldLogExport(link, clock, storage.Value, end).ExtendAsync(header)));
+        }
+    }
+
     /// <summary>From 0 to below 1: members should not all save at the same time.</summary>
     private double Draw() => Settings.SnapshotSpread == 0 ? 0 : (randomness.Next() >> 11) / (double)(1L << 53);
 
@@ -245,6 +260,7 @@ internal sealed class SnapshotSchedule(
 
         _isTaking = true;
         _begunAt = node.Now;
+        Held.Prepare();
         int blockBytes = Settings.SnapshotBlockBytes;
         _isRewriting = isRewriting;
         LogIndex covered = isRewriting ? Newest.Previous : Newest;
@@ -295,17 +311,17 @@ internal sealed class SnapshotSchedule(
     /// <summary>Lets the log drop what the snapshot covers and no named reader needs.</summary>
     private void Compact(SnapshotOnDisk onDisk)
     {
-        long before = node.Core.LogBase.Index.Value;
-        KeyValuePair<string, long>[] readers = [.. machine.Tables?.Readers.Where(r => r.Value >= before) ?? []];
+        LogIndex before = node.Core.LogBase.Index;
+        (string Name, LogIndex Position)[] readers = Held.Readers;
         node.Step(new RaftInput.SnapshotTaken(onDisk.Info)
         {
             Bytes = onDisk.Bytes,
-            Readers = readers.Length == 0 ? null : [.. readers.Select(r => new LogIndex(r.Value))],
+            Readers = readers.Length == 0 ? null : [.. readers.Select(r => LogIndex.Max(r.Position, before))],
             MaxReaderLag = Settings.SnapshotReservedForReaders,
         });
-        foreach ((string name, long position) in readers.Where(r => r.Value < node.Core.LogBase.Index.Value))
+        foreach ((string name, LogIndex position) in readers.Where(r => LogIndex.Max(r.Position, before) < node.Core.LogBase.Index))
         {
-            TableLogLines.ReaderLeftBehind(node.Log, node.Link.Id, node.Link.Self, name, position);
+            TableLogLines.ReaderLeftBehind(node.Log, node.Link.Id, node.Link.Self, name, position.Value);
         }
     }
 
@@ -340,7 +356,13 @@ internal sealed class SnapshotSchedule(
     {
         LogIndex index = compaction.Snapshot.Last.Index;
         IsNewestUnusable = false;
-        machine.Tables?.Ineffective.ForgetUpTo(compaction.Base.Index);
+        if (index != _underWay && index > _recorded)
+        {
+            // The snapshot is the leader's. After a rebuild, the own ones before it are no fallback.
+            _previous = LogIndex.Zero;
+        }
+
+        _recorded = index;
         _keptFrom = _previous > LogIndex.Zero && _previous >= compaction.Base.Index ? _previous : index;
         Prune();
         if (index != _underWay)
@@ -348,6 +370,9 @@ internal sealed class SnapshotSchedule(
             return;
         }
 
+        // What a reader needs before the log is kept too: a member that is rebuilt from this one may have that part as its log.
+        LogIndex logBase = compaction.Base.Index;
+        machine.Tables?.Ineffective.ForgetUpTo(Held.Readers is [var lowest, ..] ? LogIndex.Min(lowest.Position, logBase) : logBase);
         long bytes = _stateBytes;
         LogLines.SnapshotTaken(node.Log, node.Link.Id, node.Link.Self, compaction, bytes);
         node.Publish(new StreamSnapshotTaken(node.Link.Id, node.Link.Self, index, bytes));
@@ -362,6 +387,12 @@ internal sealed class SnapshotSchedule(
     /// <summary>
     /// A newer snapshot may come while the state machine is still at an older one, which it must be able to read to the end.
     /// </summary>
-    private void Prune() =>
-        snapshots.Tell(new PruneSnapshots(_loading.TryPeek(out LogIndex loading) ? LogIndex.Min(loading, _keptFrom) : _keptFrom));
+    private void Prune()
+    {
+        // A member that is being rebuilt may not know the readers.
+        LogIndex logBase = node.Core.LogBase.Index;
+        bool isHeld = machine.Tables is not null && (applying.HasStopped || Held.Readers.Any(r => r.Position < logBase));
+        LogIndex below = _loading.TryPeek(out LogIndex loading) ? LogIndex.Min(loading, _keptFrom) : _keptFrom;
+        snapshots.Tell(new PruneSnapshots(below, isHeld ? logBase : null));
+    }
 }

@@ -61,7 +61,6 @@ internal sealed class ReplicaOversight
         _versions = new VersionRaising(node, _peers, _rules, applying, _build, _builds);
         _publisher = new BuildPublisher(node, self, _peers, _rules, applying, health, _versions, _build, _builds);
         _skipped = new SkippedEntries(node, _rules);
-        _skipRequests = new SkipRequests(node, _peers, _rules, applying, _machine);
         _comparison = new StateComparison(node, _peers, _machine, stateMachine);
         _verdicts = new OwnVerdicts(node, applying, self, stateMachine, storage);
         _source = new RebuildSource(node, _peers, _rules, applying, snapshots, storage);
@@ -69,10 +68,15 @@ internal sealed class ReplicaOversight
         _time = new LeaderTime(node, _date, _machine);
         _firing = new TimerFiring(node, _time, applying, _machine, stateMachine);
         Gate = new CommandGate(node, _rules, _versions, _time, applying, _machine);
+        SkipSearch search = new(node, _time, _rules, _machine, stateMachine);
+        _skipRequests = new SkipRequests(node, _peers, _rules, applying, _machine, search);
+        Holds = new HoldChecks(node, _peers, _rules, snapshots.Held, _machine);
         applying.Admit = _skipped.Admit;
     }
 
     public CommandGate Gate { get; }
+
+    public HoldChecks Holds { get; }
 
     /// <summary>Why the node has to restart with a new state machine; null when it need not.</summary>
     public string? RestartReason =>
@@ -238,6 +242,9 @@ internal sealed class ReplicaOversight
             case TimersCollected collected:
                 _firing.OnCollected(collected);
                 break;
+            case EntriesTried tried:
+                _skipRequests.OnTried(tried);
+                break;
             case RebuildWritten written:
                 _rebuild?.OnWritten(written);
                 break;
@@ -327,6 +334,12 @@ internal sealed class ReplicaOversight
                 break;
             case SkipReport report when isToLeader:
                 _skipRequests.OnReport(from, report);
+                break;
+            case HoldPoll poll when isFromMember:
+                Holds.OnPoll(from, poll);
+                break;
+            case HoldReport report:
+                Holds.OnReport(from, report);
                 break;
             case HashPoll poll when isFromLeader:
                 _hashFor = from;

@@ -110,7 +110,14 @@ internal sealed class StateRebuild(
         {
             request.MarkUnderWay();
             node.Step(new RaftInput.Applied(_snapshot!.Last.Index));
-            node.Step(new RaftInput.SnapshotTaken(_snapshot) { Bytes = _content!.Length });
+
+            // The log stays until the next snapshot: only the new state says which part of it readers hold.
+            node.Step(new RaftInput.SnapshotTaken(_snapshot)
+            {
+                Bytes = _content!.Length,
+                Readers = [node.Core.LogBase.Index],
+                MaxReaderLag = long.MaxValue,
+            });
         }
     }
 

@@ -3,8 +3,9 @@ using RaftActors.Persistence;
 namespace RaftActors.Internal.Snapshots;
 
 /// <summary>A snapshot on its way to a peer.</summary>
-internal sealed class OutgoingSnapshot(SnapshotInfo snapshot)
+internal sealed class OutgoingSnapshot(SnapshotInfo snapshot) : IDisposable
 {
+    private readonly CancellationTokenSource _ended = new();
     private (int Number, Task<StoredSnapshotBlock> Block)? _ahead;
 
     public SnapshotInfo Snapshot { get; } = snapshot;
@@ -18,6 +19,11 @@ internal sealed class OutgoingSnapshot(SnapshotInfo snapshot)
 
     /// <summary>A block is being read, or waits for its turn.</summary>
     public bool Reading { get; set; }
+
+    public CancellationToken Ended => _ended.Token;
+
+    /// <summary>Ends the reads. The source has no timer, and its token may still be asked for.</summary>
+    public void Dispose() => _ended.Cancel();
 
     /// <summary>Begins to read a block while the peer stores the one before.</summary>
     public void ReadAhead(SnapshotStorage storage, int number)

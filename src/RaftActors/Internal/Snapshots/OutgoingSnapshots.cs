@@ -32,7 +32,8 @@ internal sealed class OutgoingSnapshots(int most, long bytesPerSecond)
     /// <summary>A peer needs no snapshot any more, or cannot get it.</summary>
     public void End(NodeId peer)
     {
-        _underWay.Remove(peer);
+        _underWay.Remove(peer, out OutgoingSnapshot? transfer);
+        transfer?.Dispose();
         _waiting.RemoveAll(w => w.Peer == peer);
     }
 
@@ -54,7 +55,7 @@ internal sealed class OutgoingSnapshots(int most, long bytesPerSecond)
     public NodeId[] Clear()
     {
         NodeId[] peers = [.. _underWay.Keys];
-        _underWay.Clear();
+        Array.ForEach(peers, End);
         _waiting.Clear();
         return peers;
     }

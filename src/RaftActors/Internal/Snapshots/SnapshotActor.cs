@@ -17,12 +17,17 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
 {
     private const int MaxTries = 5;
 
+    /// <summary>After so many transfers, a peer gets the snapshot without the held commands: the quorum may need it.</summary>
+    private const int MaxHeldLogFailures = 3;
+
     private readonly StreamContext _member;
     private readonly Lazy<SnapshotStorage> _storage;
     private readonly RaftClock _clock;
     private readonly StreamSettings _settings;
     private readonly ILoggingAdapter _log;
     private readonly OutgoingSnapshots _outgoing;
+    private readonly Dictionary<NodeId, int> _heldLogFailures = [];
+    private ExtendSnapshots? _extension;
     private IncomingSnapshot? _incoming;
     private bool _deleting;
 
@@ -49,6 +54,12 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
         Context.Parent.Tell(SnapshotsRestarted.Instance);
     }
 
+    protected override void PostStop()
+    {
+        _outgoing.Clear();
+        base.PostStop();
+    }
+
     protected override void OnReceive(object message)
     {
         switch (message)
@@ -67,7 +78,10 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
                 Context.Parent.Tell(deleted);
                 break;
             case PruneSnapshots prune:
-                Prune(prune.Below);
+                Prune(prune.Below, prune.Except);
+                break;
+            case ExtendSnapshots extension:
+                _extension = extension;
                 break;
             case Effect.SendSnapshot send:
                 Begin(send);
@@ -163,7 +177,7 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
         }
     }
 
-    private void Prune(LogIndex below)
+    private void Prune(LogIndex below, LogIndex? except)
     {
         // A peer may be in the middle of an older one; beginning anew with each snapshot, a slow peer would never end.
         below = LogIndex.Min(below, _outgoing.Oldest ?? below);
@@ -172,7 +186,12 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
         {
             try
             {
-                await _storage.Value.DeleteBelowAsync(below).ConfigureAwait(false);
+                // This first, even if it deletes nothing: it waits for running backups.
+                await _storage.Value.DeleteBelowAsync(LogIndex.Min(below, except ?? below)).ConfigureAwait(false);
+                if (except < below)
+                {
+                    await _storage.Value.DeleteBetweenAsync(except.Value, below).ConfigureAwait(false);
+                }
             }
             catch (SnapshotUnusableException e)
             {
@@ -193,11 +212,20 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
         }
 
         LogLines.SendingSnapshot(_log, _member.Id, _member.Self, send.Peer, send.Snapshot);
+        ExtendSnapshots? extension = _extension;
+        if (_heldLogFailures.GetValueOrDefault(send.Peer) >= MaxHeldLogFailures)
+        {
+            TableLogLines.SentWithoutHeldLog(_log, _member.Id, _member.Self, send.Peer);
+            extension = null;
+        }
+
         async Task<HeaderRead> ReadAsync()
         {
             try
             {
-                return new HeaderRead(send.Peer, transfer, await _storage.Value.LoadHeaderAsync(send.Snapshot.Last.Index).ConfigureAwait(false), null);
+                StoredSnapshotHeader header = await _storage.Value.LoadHeaderAsync(send.Snapshot.Last.Index).ConfigureAwait(false);
+                header = extension is null ? header : await extension.Extend(header, transfer.Ended).ConfigureAwait(false);
+                return new HeaderRead(send.Peer, transfer, header, null);
             }
             catch (Exception e)
             {
@@ -310,6 +338,10 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
         Context.Parent.Tell(new RaftInput.SnapshotBlockRead(read.Peer, header.Info, header.Id, begins + skip, header.TotalSize, data, checksum));
         Timers.StartSingleTimer((read.Peer, "answer"), new BlockUnanswered(read.Peer), _settings.SnapshotRetryInterval);
         read.Transfer.ReadAhead(_storage.Value, read.Number + 1);
+        if (read.Number == header.Blocks.Count - 1)
+        {
+            _heldLogFailures.Remove(read.Peer);
+        }
     }
 
     private void OnUnanswered(NodeId peer)
@@ -337,6 +369,13 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
 
     private void OnUnreadable(NodeId peer, OutgoingSnapshot transfer, Exception error)
     {
+        if (error is HeldLogException)
+        {
+            _heldLogFailures[peer] = _heldLogFailures.GetValueOrDefault(peer) + 1;
+            Fail(peer, error.Message);
+            return;
+        }
+
         End(peer);
         bool isDamaged = !StorageTrouble.MayBeTransient(error);
         Context.Parent.Tell(new SnapshotUnreadable(peer, transfer.Snapshot.Last.Index, error.Message, isDamaged));

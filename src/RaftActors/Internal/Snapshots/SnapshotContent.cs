@@ -7,13 +7,17 @@ namespace RaftActors.Internal.Snapshots;
 /// What stands in front of the state machine's own bytes: version 1, reserved 3, length 4 of the runtime's own part, that part. The part is a row of sections, each of which is
 /// there only when it has something to say: kind 1, reserved 3, length 4, bytes. Kinds: 1 the client sessions (<see cref="SessionTable"/>). Little-endian, extend-only; a reader skips sections that it
 /// does not know. Kind 2 holds the <see cref="LogRules"/>, and kinds 3 to 6 the tables of a typed stream (<c>StreamTables</c>).
+/// Kind 7 holds the <see cref="HeldCommands"/>. The reserved bytes are bits 32 to 55 of the length, which only that section can need.
 /// </summary>
 internal static class SnapshotContent
 {
-    private const int PrefixSize = 8;
-    private const int SectionSize = 8;
+    /// <summary>The size of the version or kind together with the length.</summary>
+    public const int HeadSize = 8;
+
+    private const int SectionSize = HeadSize;
     private const byte Sessions = 1;
     private const byte Rules = 2;
+    private const byte Held = 7;
 
     /// <summary>Writes what comes before the state machine's bytes.</summary>
     public static void WritePrefix(Stream to, SessionTable sessions, LogRules? rules = null, List<SnapshotSection>? further = null)
@@ -22,19 +26,23 @@ internal static class SnapshotContent
         byte[] table = sessions.Count == 0 && sessions.LogTime == TimeSpan.Zero ? [] : sessions.Encode();
         SnapshotSection[] sections = [new(Sessions, table), new(Rules, rules is { IsNone: false } ? rules.Encode() : []), .. further ?? []];
         sections = Array.FindAll(sections, s => s.Bytes.Length > 0);
-        WriteHead(1, sections.Sum(s => SectionSize + s.Bytes.Length));
+        to.Write(Head(1, sections.Sum(s => SectionSize + s.Bytes.Length)));
         foreach ((byte kind, ReadOnlyMemory<byte> bytes) in sections)
         {
-            WriteHead(kind, bytes.Length);
+            to.Write(Head(kind, bytes.Length));
             to.Write(bytes.Span);
         }
+    }
 
-        void WriteHead(byte first, int length)
-        {
-            Span<byte> head = [first, 0, 0, 0, 0, 0, 0, 0];
-            BinaryPrimitives.WriteInt32LittleEndian(head[4..], length);
-            to.Write(head);
-        }
+    /// <summary>The start of a content, up to the bytes of its <see cref="HeldCommands"/>.</summary>
+    public static byte[] HeadWithHeld(long otherSections, long held) =>
+        [.. Head(1, otherSections + HeadSize + held), .. Head(Held, held)];
+
+    /// <summary>The size of all sections, and of the one with the <see cref="HeldCommands"/>, which is 0 without it.</summary>
+    public static async Task<(long Sections, long Held)> MeasureAsync(PiecedBytes content)
+    {
+        long sections = LengthIn(await content.ReadAsync(0, HeadSize).ConfigureAwait(false));
+        return (sections, sections == 0 ? 0 : HeldSizeIn(await content.ReadAsync(HeadSize, HeadSize).ConfigureAwait(false)));
     }
 
     /// <summary>Reads what comes before the state machine's bytes.</summary>
@@ -42,18 +50,47 @@ internal static class SnapshotContent
     public static async Task<SessionTable> ReadPrefixAsync(
         Stream from, Action<LogRules>? onRules = null, List<SnapshotSection>? further = null)
     {
-        byte[] prefix = new byte[PrefixSize];
+        byte[] prefix = new byte[HeadSize];
         await from.ReadExactlyAsync(prefix).ConfigureAwait(false);
-        int length = BinaryPrimitives.ReadInt32LittleEndian(prefix.AsSpan(4));
-        if (prefix[0] != 1 || length < 0)
+        if (prefix[0] != 1)
         {
             throw new SnapshotUnusableException($"the snapshot has format version {prefix[0]}");
         }
 
+        byte[] first = new byte[Math.Min(HeadSize, LengthIn(prefix))];
+        await from.ReadExactlyAsync(first).ConfigureAwait(false);
+        long held = HeldSizeIn(first);
+        long length = LengthIn(prefix) - held;
+        if (length is < 0 or > int.MaxValue)
+        {
+            throw new SnapshotUnusableException("the runtime's part of the snapshot is damaged");
+        }
+
+        // The held commands may be far larger than the state.
+        byte[] skipped = new byte[Math.Min(held, 1 << 16)];
+        for (long left = held - HeadSize; left > 0; left -= skipped.Length)
+        {
+            await from.ReadExactlyAsync(skipped.AsMemory(0, (int)Math.Min(left, skipped.Length))).ConfigureAwait(false);
+        }
+
         byte[] part = new byte[length];
-        await from.ReadExactlyAsync(part).ConfigureAwait(false);
+        int read = held == 0 ? first.Length : 0;
+        first.AsSpan(0, read).CopyTo(part);
+        await from.ReadExactlyAsync(part.AsMemory(read)).ConfigureAwait(false);
         return Read(part, onRules, further);
     }
+
+    private static byte[] Head(byte first, long length)
+    {
+        byte[] head = new byte[HeadSize];
+        BinaryPrimitives.WriteUInt64LittleEndian(head, first | ((ulong)length >> 32 << 8) | ((ulong)length << 32));
+        return head;
+    }
+
+    private static long LengthIn(byte[] head) =>
+        ((long)(BinaryPrimitives.ReadUInt32LittleEndian(head) >> 8) << 32) | BinaryPrimitives.ReadUInt32LittleEndian(head.AsSpan(4));
+
+    private static long HeldSizeIn(byte[] head) => head is [Held, _, _, _, _, _, _, _] ? HeadSize + LengthIn(head) : 0;
 
     private static SessionTable Read(ReadOnlyMemory<byte> all, Action<LogRules>? onRules, List<SnapshotSection>? further)
     {

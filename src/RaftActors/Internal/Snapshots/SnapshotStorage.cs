@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Persistence;
 using RaftActors.Configuration;
@@ -32,6 +33,8 @@ internal sealed class SnapshotStorage(
     private const int BlockBits = 20;
     private const int HeaderNumber = (1 << BlockBits) - 1;
     private const long VerdictNumber = 1;
+
+    private readonly ConditionalWeakTable<StoredSnapshotHeader, PiecedBytes> _composed = [];
 
     // An id of its own, because old snapshots are deleted by range. Akka's local store finds files by the beginning of the id.
     private string VerdictId => $"verdict-of-{persistenceId}";
@@ -70,10 +73,34 @@ internal sealed class SnapshotStorage(
         await LoadAsync(NumberOf(snapshot, HeaderNumber), $"the header of snapshot {snapshot}").ConfigureAwait(false) as StoredSnapshotHeader
         ?? throw new SnapshotUnusableException($"the header of snapshot {snapshot} has an unexpected type");
 
+    /// <summary>A snapshot that is not stored. <see cref="LoadBlockAsync"/> reads its blocks from the content.</summary>
+    public async Task<StoredSnapshotHeader> ComposeAsync(
+        SnapshotInfo info, PiecedBytes content, int blockBytes, CancellationToken cancellation)
+    {
+        List<int> blocks = [];
+        uint checksum = 0;
+        for (long offset = 0; offset < content.Length; offset += blockBytes)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            blocks.Add((int)Math.Min(blockBytes, content.Length - offset));
+            checksum = Crc32C.Compute(await content.ReadAsync(offset, blocks[^1]).ConfigureAwait(false), checksum);
+        }
+
+        StoredSnapshotHeader header = new(info, checksum, blocks);
+        _composed.Add(header, content);
+        return header;
+    }
+
     /// <summary>One block of a snapshot, checked.</summary>
     /// <exception cref="SnapshotUnusableException">There is none, or it cannot be read.</exception>
     public async Task<StoredSnapshotBlock> LoadBlockAsync(StoredSnapshotHeader header, int block)
     {
+        if (_composed.TryGetValue(header, out PiecedBytes? content))
+        {
+            byte[] bytes = await content.ReadAsync((long)block * header.Blocks[0], header.Blocks[block]).ConfigureAwait(false);
+            return new StoredSnapshotBlock(bytes, Crc32C.Compute(bytes));
+        }
+
         string what = $"block {block} of snapshot {header.Info.Last.Index}";
         StoredSnapshotBlock? data = await LoadAsync(NumberOf(header.Info.Last.Index, block), what).ConfigureAwait(false) as StoredSnapshotBlock;
         return data?.Data.Length == header.Blocks[block] ? data : throw new SnapshotUnusableException($"{what} has an unexpected type");
@@ -116,6 +143,22 @@ internal sealed class SnapshotStorage(
     /// <summary>Deletes every snapshot below <paramref name="index"/>.</summary>
     public Task DeleteBelowAsync(LogIndex index) =>
         DeleteAsync(new DeleteSnapshots(persistenceId, new SnapshotSelectionCriteria(NumberOf(index, 0) - 1, DateTime.MaxValue, 0, null)), "old snapshots");
+
+    /// <summary>Deletes the snapshots between two, one by one: a store can delete no range but a prefix.</summary>
+    public async Task DeleteBetweenAsync(LogIndex older, LogIndex newer)
+    {
+        while ((newer = await NewestBelowAsync(newer).ConfigureAwait(false)) > older)
+        {
+            try
+            {
+                await DeleteAsync(newer, (await LoadHeaderAsync(newer).ConfigureAwait(false)).Blocks.Count).ConfigureAwait(false);
+            }
+            catch (SnapshotUnusableException e) when (!StorageTrouble.MayBeTransient(e))
+            {
+                // Blocks without a header go with the older snapshot.
+            }
+        }
+    }
 
     /// <summary>Deletes every snapshot, and the verdict about them.</summary>
     public async Task DeleteAllAsync()

@@ -128,7 +128,7 @@ internal sealed partial class FsmCallerActor
     {
         for (LogIndex index = run.From; index <= run.To && _failure is null; index = index.Next)
         {
-            Apply(run with { From = index, To = index });
+            Apply(run with { From = index, To = index, Skipped = run.Skipped!.Contains(index) ? [index] : null });
         }
     }
 

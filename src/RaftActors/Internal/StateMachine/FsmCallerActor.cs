@@ -113,6 +113,9 @@ internal sealed partial class FsmCallerActor : UntypedActor
             case CollectTimers collect:
                 Context.Parent.Tell(new TimersCollected(_failure is null ? DueTimers(collect.Now) : []));
                 break;
+            case TryEntries trial:
+                Context.Parent.Tell(Try(trial));
+                break;
             case StopApplying stop:
                 Stop(stop.Health, stop.Reason);
                 break;

@@ -231,7 +231,8 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
         }
         else
         {
-            Context.System.EventStream.Publish(new StreamFailed(_link.Id, _link.Self, failed.Reason, failed.Cause));
+            Context.System.EventStream.Publish(
+                new StreamFailed(_link.Id, _link.Self, failed.Reason, failed.Cause) { IsAtEntry = failed.IsAtEntry });
         }
     }
 

@@ -11,6 +11,9 @@ internal sealed class IneffectiveEntries
     private List<long> _indexes = [];
     private long _knownAfter;
 
+    /// <summary>They are complete after this index.</summary>
+    public LogIndex KnownAfter => new(Volatile.Read(ref _knownAfter));
+
     public void Add(LogIndex index)
     {
         lock (_lock)
@@ -22,7 +25,7 @@ internal sealed class IneffectiveEntries
         }
     }
 
-    /// <summary>The log starts after this index.</summary>
+    /// <summary>No subscription can start before this index any more.</summary>
     public void ForgetUpTo(LogIndex index)
     {
         lock (_lock)

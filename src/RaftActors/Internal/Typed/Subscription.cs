@@ -63,7 +63,7 @@ internal sealed class Subscription(RaftStream stream, LogIndex after)
                     (_position, _isPositionChecked) = (found.Page.Last, true);
                     return found.Page;
                 case PendingCommandPage.Compacted compacted:
-                    throw new LogCompactedException(_position, compacted.Earliest);
+                    throw new LogCompactedException(_position, compacted.Earliest, compacted.Reader);
                 case PendingCommandPage.Failed failed when !failed.MayPass || ++failures >= MaxFailures:
                     throw new RaftActorsException($"The subscription to {stream} has failed after index {_position}: {failed.Reason}.");
                 case PendingCommandPage.NotReached when await CheckPositionAsync(cancellationToken).ConfigureAwait(false):

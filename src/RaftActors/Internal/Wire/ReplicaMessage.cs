@@ -20,6 +20,11 @@ internal sealed record SkipPoll(long Poll, LogIndex Entry) : ReplicaMessage;
 /// <summary>The text is the entry in readable form if the member has stopped at it, and otherwise its objection.</summary>
 internal sealed record SkipReport(long Poll, bool HasStopped, string Text) : ReplicaMessage;
 
+/// <summary>From any member: after which index can you deliver every command to a reader?</summary>
+internal sealed record HoldPoll(long Poll) : ReplicaMessage;
+
+internal sealed record HoldReport(long Poll, LogIndex Earliest) : ReplicaMessage;
+
 /// <summary>From the leader: hash your state when you have applied exactly this index.</summary>
 internal sealed record HashPoll(LogIndex Index) : ReplicaMessage
 {

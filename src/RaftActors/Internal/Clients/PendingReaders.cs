@@ -1,0 +1,9 @@
+namespace RaftActors.Internal.Clients;
+
+/// <summary>Asks for the positions of the named readers that this member serves, ascending. Null if it cannot say now.</summary>
+internal sealed class PendingReaders : PendingRequest<LogIndex[]?>
+{
+    public override void Abandon(string reason, RefusalCode code) => Answer(null);
+
+    public override void TimeOut() => Answer(null);
+}

@@ -1,0 +1,124 @@
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.Databases;
+using RaftActors.Internal.Dispatch;
+using RaftActors.Internal.Snapshots;
+using RaftActors.Internal.StateMachine;
+
+namespace RaftActors.Internal.NodeParts;
+
+/// <summary>
+/// What this member has for named readers: its log, and before that the <see cref="HeldCommands"/> of the snapshot that it received.
+/// That snapshot is the one at the log's base, and the base stays there while a reader needs it.
+/// </summary>
+internal sealed class HeldLog(INode node, MachineTraits machine, Lazy<SnapshotStorage> storage)
+{
+    private Task<HeldCommands?> _received = Task.FromResult<HeldCommands?>(null);
+    private LogIndex _receivedAt;
+
+    /// <summary>The readers whose commands this member has, or may have, lowest first.</summary>
+    public (string Name, LogIndex Position)[] Readers => [.. All.Where(r => r.Position >= Base || MayHaveReceived(r.Position))];
+
+    private IEnumerable<(string Name, LogIndex Position)> All =>
+        machine.Tables?.Readers.OrderBy(r => r.Value).Select(r => (r.Key, new LogIndex(r.Value))) ?? [];
+
+    private LogIndex Base => node.Core.LogBase.Index;
+
+    private LogIndex KnownAfter => machine.Tables?.Ineffective.KnownAfter ?? default;
+
+    private Task<HeldCommands?> Received
+    {
+        get
+        {
+            if (_receivedAt != Base || _received.Exception is not null)
+            {
+                (_receivedAt, _received) = (Base, LoadAsync(Base));
+            }
+
+            return _received;
+        }
+    }
+
+    /// <summary>Starts to find out what <see cref="Readers"/> would otherwise have to assume.</summary>
+    public void Prepare() => _ = Readers;
+
+    /// <summary>The lowest index after which this member can deliver every command.</summary>
+    public Task<LogIndex> EarliestAsync() => EarliestAsync(Received, Base, KnownAfter);
+
+    /// <summary>The answer for a position that this member no longer has.</summary>
+    public PendingCommandPage.Compacted Compacted(LogIndex position)
+    {
+        (string Name, LogIndex Position)[] all = [.. All];
+        return new(LogIndex.Max(Base, KnownAfter))
+        {
+            Reader = all.Length == 0 ? null : all.LastOrDefault(r => r.Position <= position, all[0]),
+        };
+    }
+
+    public void Take(PendingReaders request) =>
+        _ = AnswerAsync(request, node.Core.AppliedIndex < Base ? null : [.. All.Select(r => r.Position)]);
+
+    /// <summary>Serves a position before the log.</summary>
+    public void Take(PendingCommandPage request) => _ = ServeAsync(request, Received, Base, Compacted(request.After));
+
+    private static async Task<LogIndex> EarliestAsync(Task<HeldCommands?> received, LogIndex logBase, LogIndex knownAfter) =>
+        knownAfter > logBase ? knownAfter : (await received.ConfigureAwait(false))?.After ?? logBase;
+
+    private static async Task ServeAsync(
+        PendingCommandPage request, Task<HeldCommands?> received, LogIndex logBase, PendingCommandPage.Compacted compacted)
+    {
+        try
+        {
+            HeldCommands? held = await received.ConfigureAwait(false);
+            if (held is null || request.After < held.After)
+            {
+                request.Answer(held is null ? compacted : compacted with { Earliest = held.After });
+                return;
+            }
+
+            await Scheduling.LeaveActorThread();
+            (List<(LogIndex Index, byte[] Entry)> commands, LogIndex last) =
+                await held.ReadAsync(request.After).ConfigureAwait(false) ?? ([], logBase);
+
+            // Subscriptions deliver no terms.
+            EntryBatch[] batches = [.. commands.Select(c => EntryBatch.Create(new Term(1), c.Index, [new(EntryKind.Normal, c.Entry)]))];
+            request.Answer(new PendingCommandPage.Found(new CommandPage(batches, request.After.Next, last, [])));
+        }
+        catch (Exception e)
+        {
+            // Snapshot store plugins may throw anything. A compaction may also have overtaken the read; the next attempt tells.
+            request.Answer(new PendingCommandPage.Failed(e.Message, MayPass: true));
+        }
+    }
+
+    private async Task AnswerAsync(PendingReaders request, LogIndex[]? positions)
+    {
+        try
+        {
+            LogIndex earliest = positions is [_, ..] ? await EarliestAsync().ConfigureAwait(false) : default;
+            request.Answer(positions?.Where(p => p >= earliest).ToArray());
+        }
+        catch (Exception)
+        {
+            // The snapshot store does not answer at the moment.
+            request.Answer(null);
+        }
+    }
+
+    private async Task<HeldCommands?> LoadAsync(LogIndex snapshot)
+    {
+        try
+        {
+            return snapshot == LogIndex.Zero || machine.Tables is null
+                ? null
+                : await HeldCommands.LoadAsync(storage.Value, snapshot).ConfigureAwait(false);
+        }
+        catch (SnapshotUnusableException e) when (!StorageTrouble.MayBeTransient(e))
+        {
+            // Usually the log starts between two snapshots.
+            return null;
+        }
+    }
+
+    private bool MayHaveReceived(LogIndex position) =>
+        Received is not { IsCompletedSuccessfully: true } known || known.Result?.After <= position;
+}
