@@ -189,12 +189,20 @@ public sealed partial class RaftCore
     public Term? TermAt(LogIndex index) =>
         index > LogIndex.Zero && index >= LogBase.Index && index <= LastEntry.Index ? _state.Log.TermAt(index) : null;
 
+    /// <summary>The index itself, unless it lies in a gap of the log: then the index of the entry that ends the gap.</summary>
+    public LogIndex EntryFrom(LogIndex index) => _state.Log.Gaps.EntryFrom(index);
+
+    /// <summary>The number of entries after one index of the log up to another, without the indexes in gaps.</summary>
+    public long CountEntries(LogIndex after, LogIndex last) => _state.Log.Gaps.Count(after, last);
+
     /// <summary>
     /// What a snapshot of the state machine stands for that has applied everything up to <paramref name="applied"/>; null when the log has moved beyond it, or while <see cref="DurableIndex"/> is in front of it:
     /// a state machine that is ahead of its log (<see cref="RaftOptions.ApplyBeforeOwnDisk"/>) can be saved, but the snapshot counts only when the log is there too.
     /// </summary>
     public SnapshotInfo? DescribeSnapshot(LogIndex applied) =>
-        applied > LogIndex.Zero && applied >= LogBase.Index && applied <= _state.MayBeSnapshotUpTo ? new SnapshotInfo(_state.Log.IdAt(applied), MembershipAt(applied).Of(_state.Identity)) : null;
+        applied > LogIndex.Zero && applied >= LogBase.Index && applied <= _state.MayBeSnapshotUpTo && EntryFrom(applied) == applied
+            ? new SnapshotInfo(_state.Log.IdAt(applied), MembershipAt(applied).Of(_state.Identity))
+            : null;
 
     /// <summary>Takes one input and returns what has to be done, in order.</summary>
     /// <param name="now">Time since an arbitrary origin; never goes back.</param>

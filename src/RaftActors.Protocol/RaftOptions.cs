@@ -181,6 +181,14 @@ public sealed record RaftOptions
     public NodeId FirstLeader { get; init; }
 
     /// <summary>
+    /// The term of the date at this start (<see cref="Epochs.Begin"/>). A member that would begin an epoch campaigns in it, or above.
+    /// </summary>
+    public Term EpochTerm { get; init; }
+
+    /// <summary>The stream's first leader begins an epoch.</summary>
+    public bool FoundsInEpoch { get; init; }
+
+    /// <summary>
     /// How long a voter with a higher <see cref="Member.Priority"/> than the leader's must have been up to date before the leader hands over to it; zero: never.
     /// </summary>
     public TimeSpan PrioritySwitchAfter { get; init; } = TimeSpan.FromSeconds(10);

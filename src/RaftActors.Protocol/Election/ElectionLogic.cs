@@ -254,7 +254,7 @@ internal sealed class ElectionLogic
         }
 
         bool isOfThisRound = reply.PreVote
-            ? _state.Role == Role.PreCandidate && reply.RequestTerm == _state.Term.Next
+            ? _state.Role == Role.PreCandidate && reply.RequestTerm == _state.NextTerm
             : _state.Role == Role.Candidate && reply.RequestTerm == _state.Term;
         if (isOfThisRound)
         {
@@ -275,7 +275,7 @@ internal sealed class ElectionLogic
         _state.Clock.StartVoteTimer(_silentRounds);
         if (!others.IsEmpty)
         {
-            _state.Emit(new Effect.BeginVoteRound(new RequestVote(_state.Term.Next, _state.Log.Last, PreVote: true) { Joined = _state.Membership.JoinedAt(_state.Self) }, others));
+            _state.Emit(new Effect.BeginVoteRound(new RequestVote(_state.NextTerm, _state.Log.Last, PreVote: true) { Joined = _state.Membership.JoinedAt(_state.Self) }, others));
         }
 
         Count(_state.Self, granted: true);

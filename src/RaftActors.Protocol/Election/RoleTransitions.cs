@@ -50,7 +50,7 @@ internal sealed class RoleTransitions
     {
         Invariant.That(_state.Role == Role.PreCandidate || !_state.Options.PreVote || isTransfer, "A candidate must have won its pre-vote.");
         Invariant.That(_state.Role != Role.Leader, "A leader does not campaign.");
-        _state.Persist(_state.TermState with { Term = _state.Term.Next, VotedFor = _state.Self });
+        _state.Persist(_state.TermState with { Term = _state.NextTerm, VotedFor = _state.Self });
         Enter(Role.Candidate, NodeId.None, reason);
         _state.Tally = new VoteTally(_state.Membership);
     }

@@ -17,5 +17,8 @@ public abstract partial record RaftInput
     {
         /// <summary>Where members are now; the first for each counts, and who is not named keeps its address.</summary>
         public ImmutableArray<(NodeId Id, string Address)> Places { get; init; } = [];
+
+        /// <summary>The date of the new epoch (<see cref="Epochs"/>); null to continue with the next term and index.</summary>
+        public DateTimeOffset? Date { get; init; }
     }
 }

@@ -12,7 +12,8 @@ namespace RaftActors.Protocol;
 /// Format, version 1, little-endian. Header of 32 bytes: version 1, flags 1, reserved 2, body length 4, term 8, first index 8,
 /// count 4, CRC32C 4 (over the 28 bytes before it, then the body). Body: per entry kind 1, flags 1, reserved 2, data length 4,
 /// [key 8 when flag 1], [session 8 and serial 8 when flag 2], data. The format is extend-only: flags and reserved bytes that are not 0 belong to a later
-/// version and are refused.
+/// version and are refused. Flag 1 of the header marks a gap: the batch holds one no-op or membership, whose key is the number of indexes
+/// that are left out before it.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class EntryBatch : IEnumerable<LogEntry>
@@ -25,15 +26,17 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
 
     private const byte FormatVersion = 1;
     private const int EntryHeaderSize = 8;
+    private const byte FlagGap = 1;
     private const byte FlagKey = 1;
     private const byte FlagSession = 2;
 
     private byte[]? _withRoom;
 
-    private EntryBatch(Term term, LogIndex firstIndex, int count, ReadOnlyMemory<byte> encoded)
+    private EntryBatch(Term term, LogIndex firstIndex, int count, ReadOnlyMemory<byte> encoded, long gap = 0)
     {
         Term = term;
         FirstIndex = firstIndex;
+        FirstEntryIndex = firstIndex + gap;
         Count = count;
         Encoded = encoded;
     }
@@ -41,14 +44,17 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
     /// <summary>The term of every entry in the batch.</summary>
     public Term Term { get; }
 
-    /// <summary>The index of the first entry.</summary>
+    /// <summary>The index that follows the batch before this one. It is that of the first entry, unless there is a gap.</summary>
     public LogIndex FirstIndex { get; }
+
+    /// <summary>The index of the first entry. Any indexes from <see cref="FirstIndex"/> to just before it are a gap.</summary>
+    public LogIndex FirstEntryIndex { get; }
 
     /// <summary>The number of entries, at least 1.</summary>
     public int Count { get; }
 
     /// <summary>The index of the last entry.</summary>
-    public LogIndex LastIndex => FirstIndex + (Count - 1);
+    public LogIndex LastIndex => FirstEntryIndex + (Count - 1);
 
     /// <summary>Term and index of the last entry.</summary>
     public EntryId LastId => new(Term, LastIndex);
@@ -57,8 +63,8 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
     public bool IsMembership => Count == 1 && MembershipCodec.IsMembership(FirstKind);
 
     /// <summary>The identity that the first leader of a stream has given it: the data of a no-op, which stands alone in its batch. Older versions skip that data.</summary>
-    public StreamIdentity Identity => Count == 1 && FirstKind == EntryKind.NoOp && Encoded.Length >= HeaderSize + EntryHeaderSize + sizeof(uint)
-        ? new StreamIdentity(BinaryPrimitives.ReadUInt32LittleEndian(Encoded.Span[(HeaderSize + EntryHeaderSize)..]) & StreamIdentity.Highest)
+    public StreamIdentity Identity => Count == 1 && FirstKind == EntryKind.NoOp && this[LastIndex].Data is { Length: >= sizeof(uint) } data
+        ? new StreamIdentity(BinaryPrimitives.ReadUInt32LittleEndian(data.Span) & StreamIdentity.Highest)
         : default;
 
     /// <summary>Header and body, as they go to journal and wire.</summary>
@@ -106,6 +112,31 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
         return new EntryBatch(term, firstIndex, entries.Length, bytes.AsMemory(room)) { _withRoom = room == 0 ? null : bytes };
     }
 
+    /// <summary>Encodes one entry of the protocol that stands after a gap (<see cref="Epochs"/>).</summary>
+    /// <param name="term">The leader's term, greater than 0.</param>
+    /// <param name="firstIndex">The index that follows the log.</param>
+    /// <param name="index">The index of the entry; <paramref name="firstIndex"/> for no gap.</param>
+    /// <param name="entry">A no-op or a membership.</param>
+    /// <exception cref="ArgumentException">Another kind of entry, or a term or index that no entry can have.</exception>
+    public static EntryBatch AfterGap(Term term, LogIndex firstIndex, LogIndex index, ProposedEntry entry)
+    {
+        if (index < firstIndex || !MayEndGap(entry.Kind))
+        {
+            throw new ArgumentException($"A gap from {firstIndex} cannot end with a {entry.Kind} entry at {index}.", nameof(entry));
+        }
+
+        long gap = index - firstIndex;
+        EntryBatch plain = Create(term, firstIndex, [entry with { Key = (ulong)gap }]);
+        if (gap == 0)
+        {
+            return plain;
+        }
+
+        byte[] bytes = plain.Encoded.ToArray();
+        WriteHeader(bytes, term, firstIndex, 1, FlagGap);
+        return new EntryBatch(term, firstIndex, 1, bytes, gap);
+    }
+
     /// <summary>
     /// The array that this batch is the end of, with the room that <see cref="Create"/> has left in front: its sender need not copy it.
     /// Given away once only, because what is written there must not change any more once it is sent. A batch that was read, cut or joined
@@ -151,7 +182,7 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
             return false;
         }
 
-        if (span[1] != 0 || span[2] != 0 || span[3] != 0)
+        if ((span[1] & ~FlagGap) != 0 || span[2] != 0 || span[3] != 0)
         {
             error = "entry batch has flags that this version does not know";
             return false;
@@ -198,12 +229,19 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
             return false;
         }
 
+        long gap = 0;
+        if (span[1] == FlagGap && !TryReadGap(span[HeaderSize..], first, count, out gap))
+        {
+            error = $"entry batch has an impossible gap after index {first - 1}";
+            return false;
+        }
+
         error = null;
-        batch = new EntryBatch(new Term(term), new LogIndex(first), (int)count, encoded);
+        batch = new EntryBatch(new Term(term), new LogIndex(first), (int)count, encoded, gap);
         return true;
     }
 
-    /// <summary>The entry at <paramref name="index"/>; walks the batch from its start.</summary>
+    /// <summary>The entry at <paramref name="index"/>, or after its gap; walks the batch from its start.</summary>
     /// <exception cref="ArgumentOutOfRangeException">The batch has no such index.</exception>
     public LogEntry this[LogIndex index]
     {
@@ -239,6 +277,13 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
         if (first == FirstIndex && last == LastIndex)
         {
             return this;
+        }
+
+        if (HasGap)
+        {
+            // Only readers of a journal cut a gap, and only one that a later leader has replaced.
+            LogEntry entry = this[LastIndex];
+            return AfterGap(Term, first, last, last == LastIndex ? new(entry.Kind, entry.Data) : new(EntryKind.NoOp, default));
         }
 
         ReadOnlySpan<byte> span = Encoded.Span;
@@ -310,7 +355,17 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
     /// <inheritdoc/>
     public override string ToString() => $"[{Term}:{FirstIndex}..{LastIndex}]";
 
+    internal bool HasGap => FirstEntryIndex != FirstIndex;
+
     private EntryKind FirstKind => (EntryKind)Encoded.Span[HeaderSize];
+
+    private static bool MayEndGap(EntryKind kind) => kind is EntryKind.NoOp or EntryKind.Membership;
+
+    private static bool TryReadGap(ReadOnlySpan<byte> body, long first, uint count, out long gap)
+    {
+        gap = body[1] == FlagKey ? BinaryPrimitives.ReadInt64LittleEndian(body[EntryHeaderSize..]) : 0;
+        return count == 1 && MayEndGap((EntryKind)body[0]) && gap > 0 && gap < long.MaxValue - first;
+    }
 
     private static int Write(in ProposedEntry entry, Span<byte> target)
     {
@@ -340,10 +395,10 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
         return at + entry.Data.Length;
     }
 
-    private static void WriteHeader(Span<byte> bytes, Term term, LogIndex firstIndex, int count)
+    private static void WriteHeader(Span<byte> bytes, Term term, LogIndex firstIndex, int count, byte flags = 0)
     {
         bytes[0] = FormatVersion;
-        bytes[1] = 0;
+        bytes[1] = flags;
         bytes[2] = 0;
         bytes[3] = 0;
         BinaryPrimitives.WriteUInt32LittleEndian(bytes[4..], (uint)(bytes.Length - HeaderSize));
@@ -423,7 +478,7 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
 
             int length = (int)BinaryPrimitives.ReadUInt32LittleEndian(span[4..]);
             Current = new LogEntry(
-                new EntryId(_batch.Term, _batch.FirstIndex + _seen),
+                new EntryId(_batch.Term, _batch.FirstEntryIndex + _seen),
                 (EntryKind)span[0],
                 key,
                 session,

@@ -30,7 +30,7 @@ internal sealed partial class RaftLog
     public long BytesInMemory => End - StoredEnd;
 
     /// <summary>Entries in memory.</summary>
-    public long EntriesInMemory => Last.Index - StoredLast.Index;
+    public long EntriesInMemory => Gaps.Count(StoredLast.Index, Last.Index);
 
     /// <summary>The part of <see cref="BytesInMemory"/> that is on disk and so could be forgotten.</summary>
     public long DurableBytesInMemory => _durableSlots > 0 ? _slots[_durableSlots - 1].End - StoredEnd : 0;
@@ -151,7 +151,7 @@ internal sealed partial class RaftLog
         long keepBytes = _maxBytes - (_maxBytes / 4);
         long keepEntries = _maxEntries - (_maxEntries / 4);
         int count = 0;
-        while (count < _durableSlots && (End - EndOf(count) > keepBytes || Last.Index - LastOf(count) > keepEntries))
+        while (count < _durableSlots && (End - EndOf(count) > keepBytes || Gaps.Count(LastOf(count), Last.Index) > keepEntries))
         {
             count++;
         }
@@ -233,6 +233,7 @@ internal sealed partial class RaftLog
 
     private long EndAt(LogIndex index)
     {
+        index = Gaps.EntryUpTo(index);
         if (index <= Base.Index)
         {
             return _baseEnd;
@@ -246,8 +247,8 @@ internal sealed partial class RaftLog
 
         int i = RunOf(index);
         long before = i == 0 ? _baseEnd : _stored[i - 1].End;
-        long count = _stored[i].Last - FirstOf(i) + 1;
-        return _stored[i].End - (long)((double)(_stored[i].End - before) * (_stored[i].Last - index) / count);
+        long count = Gaps.Count(FirstOf(i).Previous, _stored[i].Last);
+        return _stored[i].End - (long)((double)(_stored[i].End - before) * Gaps.Count(index, _stored[i].Last) / count);
     }
 
     /// <summary>Consecutive entries of one term that are only on disk; they begin behind the run before, or behind the base. A term may have several.</summary>

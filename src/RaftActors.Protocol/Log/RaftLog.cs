@@ -8,7 +8,7 @@ namespace RaftActors.Protocol;
 /// Only the newest entries are in memory, up to a bound (ERaftKV: a log with two stores). Of older ones the log knows what protocol needs, one line for each term: who wants
 /// their bytes reads them from the journal (<see cref="EntryReads"/>). What is not on disk yet stays in memory, whatever the bound.
 ///
-/// Invariants: the first index is the one behind <see cref="Base"/>, which only grows, and there are no gaps; terms never fall from one batch to the next; the marks of the
+/// Invariants: the first index is the one behind <see cref="Base"/>, which only grows, and each batch follows the one before; terms never fall from one batch to the next; the marks of the
 /// writes rise with the index, so what is durable is always a prefix.
 /// </remarks>
 internal sealed partial class RaftLog
@@ -20,6 +20,9 @@ internal sealed partial class RaftLog
 
     /// <summary>The last entry that a snapshot stands for and the log no longer holds.</summary>
     public EntryId Base { get; private set; }
+
+    /// <summary>The indexes after the base that have no entries. They count as part of the term that follows them.</summary>
+    public LogGaps Gaps { get; } = new();
 
     /// <summary>The last entry, durable or not.</summary>
     public EntryId Last => _slots.Count == 0 ? StoredLast : _slots[^1].Batch.LastId;
@@ -50,7 +53,8 @@ internal sealed partial class RaftLog
     /// True when the log holds this entry, and so, by the Log Matching property, everything before it as the sender has
     /// it (Raft paper section 5.3). What lies in front of the base is committed, so every leader has it.
     /// </summary>
-    public bool Matches(EntryId id) => id.Index < Base.Index || (id.Index <= Last.Index && TermAt(id.Index) == id.Term);
+    public bool Matches(EntryId id) =>
+        id.Index < Base.Index || (id.Index <= Last.Index && TermAt(id.Index) == id.Term && Gaps.EntryUpTo(id.Index) == id.Index);
 
     /// <summary>The write that makes everything up to <paramref name="index"/> durable.</summary>
     public JournalMark MarkOf(LogIndex index) =>
@@ -133,6 +137,7 @@ internal sealed partial class RaftLog
         Invariant.That(batch.Term >= Last.Term, $"Entries of term {batch.Term} cannot follow entry {Last}.");
         Invariant.That(_slots.Count == 0 || _slots[^1].Mark <= mark, "Journal marks must rise with the log.");
         _slots.Add(new Slot(batch, mark, End + batch.Encoded.Length));
+        Gaps.Add(batch);
         if (mark == JournalMark.Zero)
         {
             _durableSlots = _slots.Count;
@@ -162,8 +167,8 @@ internal sealed partial class RaftLog
     {
         if (index < FirstInMemory)
         {
-            // Of these no batch is held that could be cut.
-            return LogIndex.Max(index, Base.Index);
+            // Of these no batch is held that could be cut, but a gap stays whole.
+            return LogIndex.Max(Gaps.EntryUpTo(index), Base.Index);
         }
 
         int behind = FirstSlotWhere(static (batch, wanted) => batch.LastIndex > wanted, index);
@@ -180,6 +185,7 @@ internal sealed partial class RaftLog
         _stored.RemoveRange(0, _stored.FindIndex(run => run.Last > newBase.Index) is >= 0 and int runs ? runs : _stored.Count);
         _slots.RemoveRange(0, slots);
         _durableSlots -= slots;
+        Gaps.CompactTo(newBase.Index);
         _baseMark = newBase == Base ? _baseMark : JournalMark.Zero;
         _baseEnd = end;
         Base = newBase;
@@ -194,6 +200,7 @@ internal sealed partial class RaftLog
         _baseEnd = End;
         _slots.Clear();
         _stored.Clear();
+        Gaps.Clear();
         _durableSlots = 0;
         Base = newBase;
         _baseMark = mark;
@@ -288,6 +295,7 @@ internal sealed partial class RaftLog
             }
         }
 
+        Gaps.TruncateFrom(first);
         _durableSlots = Math.Min(_durableSlots, _slots.Count);
     }
 

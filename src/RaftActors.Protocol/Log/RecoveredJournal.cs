@@ -4,7 +4,7 @@ namespace RaftActors.Protocol;
 
 /// <summary>
 /// What a journal holds, as the constructor of <see cref="RaftCore"/> takes it, without the bytes of older entries: a start needs no more memory than the tail that the core keeps.
-/// Memberships keep their bytes, because the core has to know all of them.
+/// Memberships and gaps keep their bytes, because the core has to know all of them.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RecoveredJournal
@@ -62,7 +62,7 @@ public sealed class RecoveredJournal
 
         _bytes -= batch.Encoded.Length;
         _entries -= batch.Count;
-        if (batch.IsMembership || batch.Identity.IsGiven)
+        if (batch.IsMembership || batch.Identity.IsGiven || batch.HasGap)
         {
             _old.Add(fact);
         }

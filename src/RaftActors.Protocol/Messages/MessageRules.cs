@@ -14,10 +14,11 @@ internal static class MessageRules
     public const long HighestPosition = 1L << 62;
 
     /// <summary>
-    /// How far a peer's term may be ahead. A term costs its member a write to disk, so no member falls that far behind; but a
-    /// member that believed it would write it down, and one wrong message would use up the terms of the stream for good.
+    /// How far a peer's term may be ahead. A term costs its member a write to disk, and an epoch counts time (<see cref="Epochs"/>), so no
+    /// member falls that far behind; but one that believed it would write it down, and one wrong message would use up the terms of the
+    /// stream for good.
     /// </summary>
-    public const long FurthestTerm = 1L << 32;
+    public const long FurthestTerm = 1L << 38;
 
     /// <summary>Why this message is impossible, in words; null when it is not.</summary>
     public static string? WhyImpossible(StreamMembership membership, Term term, NodeId self, NodeId from, PeerMessage message)

@@ -48,17 +48,20 @@ internal sealed class ForcedRecovery
 
         // Everybody begins another tenure: no promise of the former history counts, so anyone who has to come back with an empty disk may.
         Generation generation = new(_state.Generation.Number + 1, _state.Self);
-        Term since = _state.Term.Next;
         EntryId last = _state.Log.Last;
+        Term since = input.Date is { } date ? Epochs.Begin(date, _state.Term, last.Index) : _state.Term.Next;
+
+        // The gap comes before the membership, which would otherwise take an index that the lost history has used.
+        LogIndex index = input.Date is null ? last.Index.Next : Epochs.FirstIndex(since, last);
         StreamMembership membership = new StreamMembership(members) { Recovery = new RecoveryInfo(generation, since, last, excluded).Without(members) }
             .Of(_state.Identity)
-            .Following(StreamMembership.Empty, new EntryId(since, last.Index.Next));
+            .Following(StreamMembership.Empty, new EntryId(since, index));
 
         _roles.BecomeFollower(_state.Term, NodeId.None, NodeId.None, "a recovery is forced");
         ProposedEntry entry = new(EntryKind.Membership, MembershipCodec.Encode(membership));
         _state.Persist(new RecoveryForced(
             new TermState(since, _state.Self) { Generation = generation, Since = since },
-            EntryBatch.Create(since, last.Index.Next, [entry])));
+            EntryBatch.AfterGap(since, last.Index.Next, index, entry)));
         _state.WasRemoved = false;
         _toPromote.Clear();
         _toPromote.AddRange(known.Where(m => m.Kind != MemberKind.Learner && m.Id != _state.Self && input.Survivors.Contains(m.Id)));

@@ -38,7 +38,7 @@ internal static class ConflictSearch
             next = lastCommon >= refusal.ConflictHint.Index ? lastCommon.Next : refusal.ConflictHint.Index;
         }
 
-        // Always backwards, so that the search ends whatever the peer says; never into what it has acknowledged.
-        return LogIndex.Max(match.Next, LogIndex.Min(next, refused.Previous));
+        // Always backwards, so that the search ends whatever the peer says; never into what it has acknowledged, nor into a gap.
+        return LogIndex.Max(match, log.Gaps.EntryUpTo(LogIndex.Min(next, refused.Previous).Previous)).Next;
     }
 }

@@ -52,7 +52,9 @@ internal sealed class LeaderReplication
 
         // Nobody can have another identity for a stream that has not begun: what a former leader wrote was not committed, or it would be in this log.
         bool isFirst = _state.Options.Identifies && !_state.Identity.IsGiven && _state.Log.Last == EntryId.Zero;
-        _state.Persist(new EntriesAppended(EntryBatch.Create(_state.Term, noOp, [new ProposedEntry(EntryKind.NoOp, isFirst ? NewIdentity() : default)])));
+        ProposedEntry entry = new(EntryKind.NoOp, isFirst ? NewIdentity() : default);
+        LogIndex index = Epochs.FirstIndex(_state.Term, _state.Log.Last);
+        _state.Persist(new EntriesAppended(EntryBatch.AfterGap(_state.Term, noOp, index, entry)));
         Sender.SendAppends(leadership);
 
         _state.Timers.Start(RaftTimer.Heartbeat, _state.Options.HeartbeatInterval);
@@ -147,7 +149,7 @@ internal sealed class LeaderReplication
         Leadership leadership = _state.Leadership!;
         PeerProgress peer = leadership.Find(from)!;
 
-        bool isPossible = reply.Token < leadership.NextToken && (!reply.Accepted || reply.CurrentIndex <= _state.Log.Last.Index);
+        bool isPossible = reply.Token < leadership.NextToken && (!reply.Accepted || MayBeHeld(reply.CurrentIndex));
         if (!isPossible)
         {
             return false;
@@ -320,6 +322,8 @@ internal sealed class LeaderReplication
             TryCommit();
         }
     }
+
+    private bool MayBeHeld(LogIndex index) => index <= _state.Log.Last.Index && _state.Log.Gaps.EntryUpTo(index) == index;
 
     private void ReviewConsensus(Leadership leadership)
     {

@@ -16,8 +16,8 @@ internal sealed class Pacing(RaftState state)
         reason = null;
         if (state.IsApplyQueueFull)
         {
-            long behind = Math.Max(0, state.CommitIndex - state.Log.DurableIndex);
-            reason = $"the state machine has {state.CommitIndex - state.AppliedIndex} committed entries to apply, "
+            long behind = Math.Max(0, state.Log.Gaps.Count(state.Log.DurableIndex, state.CommitIndex));
+            reason = $"the state machine has {state.Log.Gaps.Count(state.AppliedIndex, state.CommitIndex)} committed entries to apply, "
                 + $"and this member's disk lacks {behind} (max-unapplied-entries, max-unapplied-bytes)";
         }
         else if (IsOn(state.Options))
@@ -52,7 +52,7 @@ internal sealed class Pacing(RaftState state)
     private string? WhyBehind(PeerProgress peer)
     {
         RaftOptions options = state.Options;
-        long entries = state.Log.Last.Index - peer.Match;
+        long entries = state.Log.Gaps.Count(peer.Match, state.Log.Last.Index);
         if (options.PaceLagEntries > 0 && entries >= options.PaceLagEntries)
         {
             return $"member {peer.Id} is {entries} entries behind (pace-lag-entries)";
@@ -71,7 +71,7 @@ internal sealed class Pacing(RaftState state)
 
         if (options.PaceApplyTime > TimeSpan.Zero && peer.Flow.Rate is { } rate && peer.Flow.Applied < state.Log.Last.Index)
         {
-            double seconds = (state.Log.Last.Index - peer.Flow.Applied) / rate;
+            double seconds = state.Log.Gaps.Count(peer.Flow.Applied, state.Log.Last.Index) / rate;
             if (seconds >= options.PaceApplyTime.TotalSeconds)
             {
                 return $"member {peer.Id} would need {seconds:0.0} s to apply what it lacks (pace-apply-time)";

@@ -32,7 +32,7 @@ internal sealed class SnapshotTransfer
         Invariant.That(
             snapshot.Last.Index <= LogIndex.Min(_state.AppliedIndex, _state.MayBeSnapshotUpTo) && _state.Log.IdAt(snapshot.Last.Index) == snapshot.Last,
             $"{snapshot} was taken, but this member has applied {_state.AppliedIndex}, and has {_state.Log.DurableIndex} on its disk.");
-        LogIndex byCount = new(Math.Max(0, snapshot.Last.Index.Value - _state.Options.ReservedEntries));
+        LogIndex byCount = _state.Log.Gaps.Back(snapshot.Last.Index, _state.Options.ReservedEntries);
         LogIndex byBytes = _state.Log.FirstWithin(snapshot.Last.Index, Math.Max(bytes, _state.Options.ReservedBytes));
         LogIndex target = NeededAsFallback(NeededByPeers(LogIndex.Max(byCount, byBytes)));
         foreach (LogIndex reader in taken.Readers ?? [])

@@ -20,8 +20,8 @@ internal sealed class ApplyQueue
     /// <summary>How many entries more may be given.</summary>
     public long Room => RoomForBytes == 0 ? 0 : Math.Max(0, _options.MaxUnappliedEntries - Entries);
 
-    /// <summary>Batches are given, from <paramref name="first"/> up to <paramref name="last"/>.</summary>
-    public void Add(LogIndex first, LogIndex last, IReadOnlyList<EntryBatch> batches)
+    /// <summary>So many entries of these batches are given, up to <paramref name="last"/>.</summary>
+    public void Add(long entries, LogIndex last, IReadOnlyList<EntryBatch> batches)
     {
         long bytes = 0;
         for (int i = 0; i < batches.Count; i++)
@@ -29,7 +29,6 @@ internal sealed class ApplyQueue
             bytes += batches[i].Encoded.Length;
         }
 
-        long entries = last - first + 1;
         _given.Enqueue((last, entries, bytes));
         Entries += entries;
         Bytes += bytes;

@@ -20,7 +20,7 @@ internal sealed partial class RaftState
     /// would be of no use to the stream meanwhile. Nor does a state machine that applies nothing any more, or never did: waiting for it would have no end.
     /// </summary>
     public bool IsApplyQueueFull =>
-        (CommitIndex - LogIndex.Max(IsDoneUpTo, _recoveredLast) >= Options.MaxUnappliedEntries
+        (Unapplied >= Options.MaxUnappliedEntries
             || (Applying.Bytes >= Options.MaxUnappliedBytes && CommitIndex > HandedOver && HandedOver > _recoveredLast)
             || (MayBeAhead && Log.BytesBetween(Log.DurableIndex, CommitIndex) >= Options.MaxUnappliedBytes))
         && !_applyingEnded
@@ -29,8 +29,10 @@ internal sealed partial class RaftState
     /// <summary>So much of it is applied again that a leader which was told to wait may go on.</summary>
     public bool IsApplyQueueHalfEmpty =>
         !IsApplyQueueFull
-        && CommitIndex - LogIndex.Max(IsDoneUpTo, _recoveredLast) <= Options.MaxUnappliedEntries / 2
+        && Unapplied <= Options.MaxUnappliedEntries / 2
         && (Applying.Bytes <= Options.MaxUnappliedBytes / 2 || CommitIndex == HandedOver);
+
+    private long Unapplied => Log.Gaps.Count(LogIndex.Max(IsDoneUpTo, _recoveredLast), CommitIndex);
 
     /// <summary>A leader may give its state machine what a quorum has on disk and its own disk has not yet (<see cref="RaftOptions.ApplyBeforeOwnDisk"/>, thesis section 10.2.1).</summary>
     /// <remarks>Who only takes care, or is no longer wanted as a leader, serves nobody whom that would help.</remarks>
@@ -165,7 +167,7 @@ internal sealed partial class RaftState
     private void HandOver(LogIndex first, LogIndex last, IReadOnlyList<EntryBatch> batches)
     {
         HandedOver = last;
-        Applying.Add(first, last, batches);
+        Applying.Add(Log.Gaps.Count(first.Previous, last), last, batches);
         Effects.Add(new Effect.Commit(first, last, batches));
     }
 }

@@ -64,6 +64,12 @@ internal sealed partial class RaftState
 
     public Term Term { get; private set; }
 
+    /// <summary>The term that this member would campaign in.</summary>
+    public Term NextTerm =>
+        Options.EpochTerm > Term && (Epochs.IsDue(Term, Log.Last) || (Options.FoundsInEpoch && Log.Last == EntryId.Zero))
+            ? Options.EpochTerm
+            : Term.Next;
+
     public NodeId VotedFor { get; private set; }
 
     /// <summary>Which history this member belongs to (<see cref="ForcedRecovery"/>).</summary>
@@ -317,6 +323,7 @@ internal sealed partial class RaftState
     public void AdvanceCommit(LogIndex commit)
     {
         Invariant.That(commit <= Log.Last.Index, "An index beyond the end of the log was treated as committed.");
+        commit = Log.Gaps.EntryUpTo(commit);
         if (commit <= CommitIndex)
         {
             return;

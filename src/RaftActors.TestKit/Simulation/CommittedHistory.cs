@@ -10,34 +10,58 @@ namespace RaftActors.TestKit.Simulation;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CommittedHistory : IClusterInvariant
 {
-    private readonly List<Term> _terms = [];
-    private readonly List<Term> _committedIn = [];
+    private readonly List<LogIndex> _indexes = [];
+    private readonly List<(Term Term, Term CommittedIn)> _terms = [];
     private readonly Dictionary<NodeId, (int Run, LogIndex Seen)> _seen = [];
 
+    // Over all histories, also those that were given up.
+    private EntryId _highestEver;
+
     /// <summary>The highest index that any member took for committed.</summary>
-    public LogIndex HighestIndex => new(_terms.Count);
+    public LogIndex HighestIndex => _indexes.Count == 0 ? LogIndex.Zero : _indexes[^1];
+
+    /// <summary>Every committed index, ascending. They are consecutive except for gaps.</summary>
+    internal IReadOnlyList<LogIndex> Indexes => _indexes;
 
     /// <summary>The term of a committed entry.</summary>
-    public Term TermAt(LogIndex index) => _terms[(int)index.Value - 1];
+    public Term TermAt(LogIndex index) => _terms[PlaceOf(index)].Term;
+
+    /// <inheritdoc/>
+    void IClusterInvariant.OnEffect(SimulatedMember member, Effect effect)
+    {
+        if (effect is Effect.Persist { Event: RecoveryForced { Batch: { HasGap: true, LastId: var first } } }
+            && (first.Term <= _highestEver.Term || first.Index <= _highestEver.Index))
+        {
+            throw new InvariantBrokenException($"an epoch begins with entry {first}, but the stream has committed {_highestEver}");
+        }
+    }
 
     /// <inheritdoc/>
     public void OnRecovery(SimulatedMember survivor)
     {
+        RaftCore core = survivor.Core!;
+        RecoveryInfo recovery = core.Membership.Recovery!;
         int kept = 0;
-        while (kept < _terms.Count && (kept + 1 <= survivor.Core!.LogBase.Index.Value || (survivor.Core.TermAt(new LogIndex(kept + 1)) == _terms[kept] && _terms[kept] < survivor.Core.Membership.Recovery!.Since)))
+        while (kept < _terms.Count && (_indexes[kept] <= core.LogBase.Index
+            || (core.TermAt(_indexes[kept]) == _terms[kept].Term && _terms[kept].Term < recovery.Since)))
         {
             kept++;
         }
 
         _terms.RemoveRange(kept, _terms.Count - kept);
-        _committedIn.RemoveRange(kept, _committedIn.Count - kept);
+        _indexes.RemoveRange(kept, _indexes.Count - kept);
     }
 
     /// <inheritdoc/>
     public void OnFollowed(SimulatedMember member) => _seen.Remove(member.Id);
 
     /// <summary>The term of the member that first took an entry for committed: its leader's.</summary>
-    public Term CommittedIn(LogIndex index) => _committedIn[(int)index.Value - 1];
+    public Term CommittedIn(LogIndex index) => _terms[PlaceOf(index)].CommittedIn;
+
+    /// <summary>How many committed entries precede this one.</summary>
+    internal int PlaceOf(LogIndex index) => _indexes.BinarySearch(index) is >= 0 and int place
+        ? place
+        : throw new InvariantBrokenException($"state machine safety: no entry was committed at index {index}");
 
     /// <inheritdoc/>
     public void OnStepped(SimulatedMember member)
@@ -58,12 +82,13 @@ public sealed class CommittedHistory : IClusterInvariant
         seen = LogIndex.Max(seen, core.LogBase.Index.Previous);
         while (seen < core.CommitIndex)
         {
-            seen = seen.Next;
+            seen = core.EntryFrom(seen.Next);
             Term term = core.TermAt(seen)!.Value;
             if (seen > HighestIndex)
             {
-                _terms.Add(term);
-                _committedIn.Add(core.Term);
+                _indexes.Add(seen);
+                _terms.Add((term, core.Term));
+                _highestEver = seen > _highestEver.Index ? new EntryId(term, seen) : _highestEver;
             }
             else if (TermAt(seen) != term)
             {

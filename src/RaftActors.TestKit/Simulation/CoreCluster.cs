@@ -286,13 +286,25 @@ public sealed class CoreCluster
     }
 
     /// <summary>An operator forces a recovery on a survivor, and has asked all of them how far they are.</summary>
-    public OperatorRequest ForceRecovery(SimulatedMember at, IReadOnlyCollection<SimulatedMember> survivors)
+    public OperatorRequest ForceRecovery(SimulatedMember at, IReadOnlyCollection<SimulatedMember> survivors) =>
+        ForceRecovery(at, survivors, beginsEpoch: true);
+
+    /// <summary>The same; without a new epoch it is a recovery among survivors of release 0.3.0.</summary>
+    internal OperatorRequest ForceRecovery(SimulatedMember at, IReadOnlyCollection<SimulatedMember> survivors, bool beginsEpoch)
     {
         OperatorRequest request = new(++_ticket);
         Requests.Add(request);
-        at.Submit(request, new RaftInput.ForceRecovery(request.Ticket, [.. survivors.Select(m => m.Id)], [.. survivors.Where(m => m != at && m.IsUp).Select(m => m.Report())]));
+        RaftInput.ForceRecovery input = new(
+            request.Ticket, [.. survivors.Select(m => m.Id)], [.. survivors.Where(m => m != at && m.IsUp).Select(m => m.Report())]);
+        at.Submit(request, beginsEpoch ? input with { Date = Date } : input);
         return request;
     }
+
+    /// <summary>See <see cref="RaftOptions.FoundsInEpoch"/>.</summary>
+    internal bool FoundsInEpoch { get; set; }
+
+    /// <summary>The date, late enough for epochs to follow it.</summary>
+    internal DateTimeOffset Date => new DateTimeOffset(2040, 1, 1, 0, 0, 0, TimeSpan.Zero) + Time.Now;
 
     /// <summary>How often a member that was fenced had to be replaced.</summary>
     public int Replaced { get; private set; }

@@ -5,12 +5,14 @@ namespace RaftActors.TestKit.Simulation;
 
 /// <summary>
 /// The worst day of an operator: a majority is gone, some for good, some only cut off and alive; what is left is brought back by force, with the survivor that is furthest; and in the end those
-/// that were gone come back with their old disks.
+/// that were gone come back with their old disks. Members also leap to a new epoch's term, as in a restore, but one by one and
+/// amid other faults, so that leaders compete with their gaps.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RandomDisasters(CoreCluster cluster, SimulationSchedule schedule)
 {
     private readonly SimulationRandom _random = new SimulationRandom(schedule.Seed).Fork(32);
+    private readonly SimulationRandom _epochs = new SimulationRandom(schedule.Seed).Fork(134);
 
     /// <summary>Recoveries that were forced.</summary>
     public int Recoveries { get; private set; }
@@ -27,6 +29,29 @@ public sealed class RandomDisasters(CoreCluster cluster, SimulationSchedule sche
         if (_random.Chance(0.3))
         {
             cluster.Time.In(_random.Between(schedule.HostileTime / 2, schedule.HostileTime * 0.8), Strike);
+        }
+
+        for (int leaps = _epochs.Below(8); leaps > 0; leaps--)
+        {
+            cluster.Time.In(_epochs.Between(TimeSpan.Zero, schedule.HostileTime * 0.8), Leap);
+        }
+    }
+
+    /// <summary>Before the members start: some streams are founded in an epoch, like those of a restored catalog.</summary>
+    internal void ChooseFounding() => cluster.FoundsInEpoch = cluster.Profile.Disasters && _epochs.Chance(0.2);
+
+    private void Leap()
+    {
+        SimulatedMember member = _epochs.Pick(cluster.Members);
+
+        // Earlier than now, because a restore takes time, and a recovery that follows must be able to outrun it.
+        Term term = Epochs.Begin(cluster.Date - TimeSpan.FromSeconds(2), Term.Zero, LogIndex.Zero);
+        if (member.Core is { } core && core.Term < term && member.Journal.DurableIndex > LogIndex.Zero)
+        {
+            cluster.Crash(member);
+            member.Journal.EnterTerm(term);
+            cluster.Restart(member);
+            cluster.NobodyActs();
         }
     }
 
@@ -66,7 +91,7 @@ public sealed class RandomDisasters(CoreCluster cluster, SimulationSchedule sche
             SimulatedMember[] named = [.. survivors.Where(m => candidate.Core is { } core && core.Membership.Find(m.Id) is not null)];
             if (candidate.IsUp && named.Contains(candidate))
             {
-                OperatorRequest request = cluster.ForceRecovery(candidate, named);
+                OperatorRequest request = cluster.ForceRecovery(candidate, named, beginsEpoch: _epochs.Chance(0.8));
                 cluster.NobodyActs();
                 if (request.Answer is not Effect.RecoveryRefused)
                 {

@@ -96,7 +96,7 @@ internal sealed class ServiceCheck(CoreCluster cluster, SimulationSchedule sched
 
         cluster.HealLinks();
         LogIndex needed = leader.Core!.CommitIndex;
-        return cluster.RunUntil(() => returning.Applied.Count >= needed.Value, Bound)
+        return cluster.RunUntil(() => returning.AppliedIndex >= needed, Bound)
             ? Serves("after a member has caught up")
             : $"member {returning.Id} is not brought up to date, since member {leader.Id} cannot read what it needs";
     }

@@ -12,6 +12,8 @@ public sealed class SimulatedJournal
 {
     private readonly List<RaftEvent> _durable = [];
     private readonly List<(JournalMark Mark, RaftEvent Event)> _unsynced = [];
+
+    // The last entry of each term.
     private readonly List<EntryId> _durableLog = [];
     private LogIndex _base;
 
@@ -25,7 +27,7 @@ public sealed class SimulatedJournal
     public TermState DurableTerm { get; private set; } = TermState.Initial;
 
     /// <summary>The last index that a restart will find.</summary>
-    public LogIndex DurableIndex => new(_durableLog.Count);
+    public LogIndex DurableIndex => _durableLog.Count == 0 ? LogIndex.Zero : _durableLog[^1].Index;
 
     /// <summary>Whether everything written is confirmed.</summary>
     public bool IsIdle => _unsynced.Count == 0;
@@ -47,7 +49,7 @@ public sealed class SimulatedJournal
 
     /// <summary>The term of a durable entry; null when the disk does not hold the index.</summary>
     public Term? DurableTermAt(LogIndex index) =>
-        index > LogIndex.Zero && index <= DurableIndex ? _durableLog[(int)index.Value - 1].Term : null;
+        index > LogIndex.Zero && index <= DurableIndex ? _durableLog.Find(last => last.Index >= index).Term : null;
 
     /// <summary>Brings everything written so far to disk.</summary>
     /// <returns>The newest confirmed mark.</returns>
@@ -136,6 +138,13 @@ public sealed class SimulatedJournal
     /// <summary>True when the disk holds the entry, or a snapshot that stands for it.</summary>
     public bool Holds(LogIndex index, Term term) => index < _base || DurableTermAt(index) == term;
 
+    /// <summary>Enters a term while the member is down, as a restore does.</summary>
+    internal void EnterTerm(Term term)
+    {
+        Write(JournalMark.Zero, DurableTerm with { Term = term, VotedFor = NodeId.None });
+        Sync();
+    }
+
     private EntryBatch? FirstWriteOf(LogIndex index)
     {
         EntryBatch? batch = _durable.Select(BatchIn).FirstOrDefault(b => b?.FirstIndex <= index && b.LastIndex >= index);
@@ -204,10 +213,7 @@ public sealed class SimulatedJournal
                     {
                         // The snapshot takes the place of the log; what it stands for is counted as there.
                         _durableLog.Clear();
-                        for (long i = 1; i <= last.Index.Value; i++)
-                        {
-                            _durableLog.Add(new EntryId(last.Term, new LogIndex(i)));
-                        }
+                        _durableLog.Add(last);
                     }
 
                     _base = LogIndex.Max(_base, last.Index);
@@ -220,11 +226,19 @@ public sealed class SimulatedJournal
 
     private void Keep(EntryBatch batch)
     {
-        int keep = (int)batch.FirstIndex.Value - 1;
-        _durableLog.RemoveRange(keep, _durableLog.Count - keep);
-        for (int i = 0; i < batch.Count; i++)
+        LogIndex previous = batch.FirstIndex.Previous;
+        if (previous > DurableIndex)
         {
-            _durableLog.Add(new EntryId(batch.Term, batch.FirstIndex + i));
+            throw new InvariantBrokenException($"storage: {batch} is written after a log that ends at {DurableIndex}");
         }
+
+        Term? before = DurableTermAt(previous);
+        _durableLog.RemoveAll(last => last.Index >= previous);
+        if (before is { } term && term != batch.Term)
+        {
+            _durableLog.Add(new EntryId(term, previous));
+        }
+
+        _durableLog.Add(batch.LastId);
     }
 }

@@ -68,7 +68,7 @@ public sealed partial class SimulatedMember
             return;
         }
 
-        if (Core!.Snapshot is not { } newest || Applied.Count > newest.Last.Index.Value)
+        if (Core!.Snapshot is not { } newest || AppliedIndex > newest.Last.Index)
         {
             BeginSnapshot();
         }

@@ -42,6 +42,7 @@ public sealed partial class SimulatedMember
         }
 
         RestoreFrom(bytes);
+        AppliedIndex = last.Index;
     }
 
     private void ForgetTransfers()
@@ -55,7 +56,7 @@ public sealed partial class SimulatedMember
     private void SnapshotWhenDue()
     {
         int every = _cluster.Profile.SnapshotEvery;
-        if (every > 0 && !_takingSnapshot && Core is not null && Applied.Count - (Core.Snapshot?.Last.Index.Value ?? 0) >= every)
+        if (every > 0 && !_takingSnapshot && Core?.CountEntries(Core.Snapshot?.Last.Index ?? LogIndex.Zero, AppliedIndex) >= every)
         {
             BeginSnapshot();
         }
@@ -64,7 +65,7 @@ public sealed partial class SimulatedMember
     private void BeginSnapshot()
     {
         _takingSnapshot = true;
-        LogIndex at = new(Applied.Count);
+        LogIndex at = AppliedIndex;
         byte[] bytes = SnapshotBytes();
         bool fills = _cluster.Profile.Faults.HasFlag(FaultKinds.FullDisk) && Random.Chance(0.1);
         Later(Random.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(60)), () =>

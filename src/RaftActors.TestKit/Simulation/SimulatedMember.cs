@@ -78,8 +78,11 @@ public sealed partial class SimulatedMember
     /// <summary>The state machine: the values in the order applied, by index; 0 for entries without a value.</summary>
     public List<ulong> Applied { get; } = [];
 
+    /// <summary>The index of the last entry in <see cref="Applied"/>.</summary>
+    internal LogIndex AppliedIndex { get; private set; }
+
     /// <summary>Whether its state machine has applied more than its disk has.</summary>
-    public bool IsAhead => IsUp && Applied.Count > Journal.DurableIndex.Value;
+    public bool IsAhead => IsUp && AppliedIndex > Journal.DurableIndex;
 
     /// <summary>How often it crashed when its state machine had applied more than its disk has.</summary>
     public int CrashesAhead { get; private set; }
@@ -108,6 +111,7 @@ public sealed partial class SimulatedMember
         _pausedUntil = TimeSpan.Zero;
         _cluster.Recorder?.Add(TraceKind.Started, Id, NodeId.None, $"(run {Run}, journal of {Journal.Durable.Count} writes)");
         Applied.Clear();
+        AppliedIndex = LogIndex.Zero;
         ForgetSessions();
         RaftOptions options = _cluster.Profile.OptionsOf(Id, EditedList ?? _membership, Random.Next()) with
         {
@@ -115,6 +119,8 @@ public sealed partial class SimulatedMember
             Identifies = Run > _cluster.Profile.OldStarts,
             StoresFounding = Run > _cluster.Profile.OldStarts + _cluster.Profile.StartsWithoutFounding,
             WaitsForAllFounders = EditedList is not null,
+            EpochTerm = Epochs.Begin(_cluster.Date - TimeSpan.FromSeconds(1), Term.Zero, LogIndex.Zero),
+            FoundsInEpoch = _cluster.FoundsInEpoch,
         };
         try
         {
@@ -484,6 +490,7 @@ public sealed partial class SimulatedMember
                 if (entry.Id.Index >= first && entry.Id.Index <= last)
                 {
                     Applied.Add(ApplyOne(entry));
+                    AppliedIndex = entry.Id.Index;
                 }
             }
         }

@@ -30,6 +30,7 @@ public static class Simulator
         SimulationFailure? failure = null;
         try
         {
+            disasters.ChooseFounding();
             cluster.StartAll();
             clients.Begin();
             sessions.Begin();
@@ -162,7 +163,7 @@ public static class Simulator
         MembershipChange all = new MembershipChange.Replace(cluster.InitialMembership.Members) { Quorum = cluster.InitialMembership.Quorum };
 
         // A member that begins with nothing is brought the whole log, piece by piece: some worlds allow small pieces only.
-        TimeSpan end = cluster.Time.Now + PeacefulTime + (CatchUpPerEntry * (int)cluster.Participants.Select(m => m.Core?.LastEntry.Index.Value ?? 0).DefaultIfEmpty().Max());
+        TimeSpan end = cluster.Time.Now + PeacefulTime + (CatchUpPerEntry * cluster.History.Indexes.Count);
         while (cluster.Time.Now < end)
         {
             cluster.ReplaceFenced();
@@ -224,5 +225,5 @@ public static class Simulator
         && leader.TransferTarget.IsNone
         && IsMostWanted(leader)
         && cluster.Members.All(m => m.IsUp && m.Waiting == 0 && m.Journal.IsIdle)
-        && cluster.Participants.All(m => m.Core!.Term == leader.Term && m.Applied.Count == leader.CommitIndex.Value);
+        && cluster.Participants.All(m => m.Core!.Term == leader.Term && m.AppliedIndex == leader.CommitIndex);
 }

@@ -155,7 +155,8 @@ public sealed class EntryBatchSpec
     // Offset, new value, what the error has to name. The checksum is made right again, so that the rule itself is met.
     [Theory]
     [InlineData(0, 2, "version 2")]
-    [InlineData(1, 1, "flags")]
+    [InlineData(1, 1, "impossible gap")]
+    [InlineData(1, 2, "flags")]
     [InlineData(2, 1, "flags")]
     [InlineData(3, 1, "flags")]
     [InlineData(4, 1, "body")]

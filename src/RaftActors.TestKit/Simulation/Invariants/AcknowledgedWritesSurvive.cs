@@ -58,7 +58,7 @@ public sealed class AcknowledgedWritesSurvive : IClusterInvariant
             {
                 for (int i = 0; i < write.Count; i++)
                 {
-                    int at = (int)write.First.Index.Value - 1 + i;
+                    int at = cluster.History.PlaceOf(write.First.Index) + i;
                     if (at >= member.Applied.Count || member.Applied[at] != write.FirstValue + (ulong)i)
                     {
                         throw new InvariantBrokenException($"durability: write {write.Ticket} was acknowledged at {write.First}; member {member.Id} does not have it");

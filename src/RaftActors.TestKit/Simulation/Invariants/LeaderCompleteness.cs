@@ -18,7 +18,7 @@ public sealed class LeaderCompleteness(CommittedHistory history) : IClusterInvar
             return;
         }
 
-        for (LogIndex index = LogIndex.Max(new LogIndex(1), member.Core!.LogBase.Index); index <= history.HighestIndex; index = index.Next)
+        foreach (LogIndex index in history.Indexes.Where(index => index >= member.Core!.LogBase.Index))
         {
             // By the term in which it was committed, not its own: a candidate may win a term that others have left already.
             if (history.CommittedIn(index) <= member.Core!.Term && member.Core.TermAt(index) != history.TermAt(index))

@@ -87,7 +87,7 @@ public sealed class SessionsAreExactlyOnce : IClusterInvariant
 
             foreach ((EntryId id, ulong value, _) in _applied.Values)
             {
-                int at = (int)id.Index.Value - 1;
+                int at = cluster.History.PlaceOf(id.Index);
                 if (at < member.Applied.Count && member.Applied[at] != value)
                 {
                     throw new InvariantBrokenException($"after the run, member {member.Id} does not have what session command {id} wrote");

@@ -66,6 +66,7 @@ public sealed class StateMachineSafety : IClusterInvariant
 
         foreach (LogEntry entry in commit.Batches.SelectMany(b => b).Where(e => e.Id.Index >= commit.First && e.Id.Index <= commit.Last))
         {
+            expected = commit.Batches.FirstOrDefault(b => b.FirstIndex == expected)?.FirstEntryIndex ?? expected;
             if (entry.Id.Index != expected)
             {
                 throw new InvariantBrokenException($"member {member.Id} was given {entry.Id.Index} where {expected} was due");
