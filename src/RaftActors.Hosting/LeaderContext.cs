@@ -24,6 +24,12 @@ public sealed class LeaderContext
     /// </summary>
     public Term Term { get; }
 
+    /// <summary>
+    /// A fencing token for a resource that outlives a catalog's stream. Unlike <see cref="Term"/>, it also grows when the name is deleted
+    /// and created again, and unlike the stream's id it grows across a restore. For any other stream it is the term.
+    /// </summary>
+    public long FencingToken => Stream.Definition.Catalog is null ? Term.Value : TokenInCatalog(Stream.Id, Term);
+
     /// <summary>This node's member of the stream.</summary>
     public RaftStream Stream { get; }
 
@@ -31,4 +37,8 @@ public sealed class LeaderContext
     /// <typeparam name="TCommand">The base type of all commands.</typeparam>
     public RaftStream<TCommand> Typed<TCommand>()
         where TCommand : notnull => Stream.Typed<TCommand>(_system);
+
+    // Ids order the streams of a name until a restore takes them back. From then on terms do, because each new stream starts at the date.
+    internal static long TokenInCatalog(StreamId id, Term term) =>
+        (Epochs.IsAfterLeap(term) ? 1L << 52 : (long)id.Value << 20) + term.Value;
 }

@@ -38,4 +38,8 @@ public sealed record CommittedEntryCompacted(LogIndex FirstIndex) : CommittedEnt
 /// <summary>The stream could not answer.</summary>
 /// <param name="Reason">Why.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record CommittedEntryUnavailable(string Reason) : CommittedEntryAnswer;
+public sealed record CommittedEntryUnavailable(string Reason) : CommittedEntryAnswer
+{
+    /// <summary>The index lies in a gap of the log, which ends with this entry.</summary>
+    internal LogIndex? GapEnd { get; init; }
+}

@@ -22,11 +22,20 @@ public sealed class LogCompactedException : RaftActorsException
             + $"{earliest}. {Remedy}") =>
         (Position, Earliest) = (position, earliest);
 
+    private LogCompactedException(string message, LogIndex position, LogIndex earliest)
+        : base(message) => (Position, Earliest) = (position, earliest);
+
     /// <summary>The index up to which the subscription has delivered everything, or after which the log was to be held.</summary>
     public LogIndex Position { get; }
 
     /// <summary>The lowest index after which that member could deliver everything when the exception was thrown.</summary>
     public LogIndex Earliest { get; }
+
+    internal static LogCompactedException Lost(LogIndex position, LogIndex next) => new(
+        $"Position {position} belongs to a history that was lost in a restore or a forced recovery; the log continues at {next}. "
+        + $"The reader has seen commands that the stream no longer has. {Remedy}",
+        position,
+        next);
 
     private static string Explain(LogIndex position, (string Name, LogIndex Position)? reader) => reader switch
     {

@@ -212,7 +212,11 @@ public sealed partial class RaftStream : IStreamOperator
     internal Task<RecoveryAnswer> RecoverAsync(
         ImmutableArray<NodeId> survivors, ImmutableArray<SurvivorReport> reports, bool acceptShorterLog, ImmutableArray<(NodeId Id, string Address)> places, CancellationToken cancellationToken = default)
     {
-        RaftInput.ForceRecovery input = new(0, survivors, reports, acceptShorterLog) { Places = places };
+        RaftInput.ForceRecovery input = new(0, survivors, reports, acceptShorterLog)
+        {
+            Places = places,
+            Date = reports.Any(r => r.IsOlderRelease) ? null : _clock.Date,
+        };
         return AskAsync(new PendingRecovery(input), _link.Settings.ClientTimeout, cancellationToken);
     }
 

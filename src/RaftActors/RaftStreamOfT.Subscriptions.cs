@@ -17,7 +17,7 @@ public partial class RaftStream<TCommand, TResult>
     /// </remarks>
     /// <param name="after">The index of the last command that the reader has processed; zero for all commands.</param>
     /// <param name="cancellationToken">Ends the subscription.</param>
-    /// <exception cref="LogCompactedException">The log no longer has the next command.</exception>
+    /// <exception cref="LogCompactedException">The log no longer has the next command, or a restore has lost the index.</exception>
     /// <exception cref="ArgumentOutOfRangeException">The index is beyond the end of the stream.</exception>
     /// <exception cref="RaftActorsException">
     /// The journal cannot be read, or this member has no typed state machine, has failed for good or was removed.
@@ -75,7 +75,7 @@ public partial class RaftStream<TCommand, TResult>
     /// <param name="after">The position that the reader has saved.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
     /// <exception cref="ProposalFailedException">It may not have been recorded. Repeating it does no harm.</exception>
-    /// <exception cref="LogCompactedException">A member no longer has the commands after that index.</exception>
+    /// <exception cref="LogCompactedException">A member no longer has the commands after that index, or a restore has lost it.</exception>
     public Task HoldLogAsync(string reader, LogIndex after, CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(after.Value, nameof(after));
@@ -94,6 +94,7 @@ public partial class RaftStream<TCommand, TResult>
         CommandEnvelope.CheckKey(reader, "A reader's name", nameof(reader));
         byte[] data = CommandEnvelope.Wrap(EnvelopeKind.Reader, position, reader, []);
         RaftStream stream = await _stream.WaitAsync(cancellationToken).ConfigureAwait(false);
+        await Subscription.RefuseIfLostAsync(stream, new LogIndex(position), cancellationToken).ConfigureAwait(false);
         bool isNew = position != CommandEnvelope.Released
             && await stream.CheckHoldAsync(reader, new LogIndex(position), isNew: false, cancellationToken).ConfigureAwait(false);
         TypedAnswers.ResultOf<object?>(_codec, await stream.ProposeAsync(data, null, cancellationToken).ConfigureAwait(false));

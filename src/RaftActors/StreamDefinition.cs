@@ -53,6 +53,12 @@ public sealed record StreamDefinition
     /// <summary>The catalog that placed this replica here; null for a stream that the application starts itself.</summary>
     internal string? Catalog { get; init; }
 
+    /// <summary>
+    /// How far that catalog's log was when it placed the replica. A restored or recovered catalog gives out the names and ids of its lost
+    /// history again, so its new streams begin in a new epoch too.
+    /// </summary>
+    internal LogIndex CatalogIndex { get; init; }
+
     /// <summary>The stream is a catalog. Its commands delete and move streams, so remote clients must not send any.</summary>
     internal bool IsCatalog { get; init; }
 

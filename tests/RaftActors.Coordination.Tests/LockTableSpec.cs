@@ -33,6 +33,21 @@ public sealed class LockTableSpec
     }
 
     [Fact]
+    public void A_session_must_not_keep_its_locks_across_a_restore()
+    {
+        LockTable table = new();
+        table.Apply(Renew(Ann, 1, ["a"]), 7, default);
+        long restored = 1L << 46;
+
+        // In the lost history Ann has acquired more, which she would go on trusting.
+        Assert.Equal(RenewStatus.UnknownSession, table.Apply(Renew(Ann, 5, []), restored + 1, default).Status);
+        Assert.Equal([RenewResult.Taken, restored + 2], table.Apply(Renew(Bob, 1, ["a", "b"]), restored + 2, Timeout / 2).Tokens);
+
+        Assert.Equal(1, table.Apply(Assert.Single(table.Overdue(Timeout)).Command));
+        Assert.Equal([restored + 9], table.Apply(Renew(Bob, 2, ["a"]), restored + 9, Timeout).Tokens);
+    }
+
+    [Fact]
     public void A_delayed_request_must_not_undo_a_later_one()
     {
         LockTable table = new();

@@ -33,6 +33,11 @@ internal sealed class LockTable(int maxLocks = LockLimits.Locks, int maxSessions
         {
             return new RenewResult(RenewStatus.Overtaken, []);
         }
+        else if (!renew.HoldsNothing && Epochs.MayBeApart(new LogIndex(session.RenewedAt), new LogIndex(index)))
+        {
+            // The holder may count on grants and releases that a restore or a forced recovery has lost. Its session is left to expire.
+            return new RenewResult(RenewStatus.UnknownSession, []);
+        }
 
         (session.Sequence, session.RenewedAt, session.SeenAt) = (renew.Sequence, index, now);
         Free(session, renew.HoldsNothing ? [.. session.Locks.Keys] : renew.Releases);

@@ -41,6 +41,7 @@ internal sealed class LocalReplicas(CatalogLink catalog, Func<IStateMachine> sta
             Id = new StreamId(placement.Id),
             Name = $"{catalog.Name}/{placement.Name}",
             Catalog = catalog.Name,
+            CatalogIndex = new LogIndex(state.Index),
             NodeId = new NodeId(catalog.Self),
             Members = [.. placement.Holders.Order().Select(id => catalog.MemberOf(state.Nodes[id]))],
             Join = !mayFound,

@@ -13,4 +13,7 @@ internal static class NodeRelease
 
     /// <summary>Since 0.3.0.</summary>
     public static bool HasBackups(JsonElement status) => status.TryGetProperty("state_machine_version", out _);
+
+    /// <summary>After 0.3.0.</summary>
+    public static bool ReadsGaps(JsonElement status) => status.TryGetProperty("log_format", out _);
 }

@@ -36,7 +36,10 @@ public sealed partial class RaftAdmin
             reports.Add(new SurvivorReport(
                 id,
                 new EntryId(new Term(Long(status, "last_term")), new LogIndex(Long(status, "last_index"))),
-                Long(status, "commit_term") == 0 ? EntryId.Zero : new EntryId(new Term(Long(status, "commit_term")), new LogIndex(Long(status, "commit")))));
+                Long(status, "commit_term") == 0 ? EntryId.Zero : new EntryId(new Term(Long(status, "commit_term")), new LogIndex(Long(status, "commit"))))
+            {
+                IsOlderRelease = !NodeRelease.ReadsGaps(status),
+            });
             if (HasHealth(status, StreamHealth.NeedsUpgrade, StreamHealth.Diverged, StreamHealth.CatchingUp))
             {
                 // Its log counts against a shorter one, but the stream could not be served from it.
@@ -92,7 +95,9 @@ public sealed partial class RaftAdmin
                 "No voter among the survivors answered and can serve: there is no member to force the recovery on.");
         }
 
-        SurvivorReport[] others = [.. plan.Reports.Where(r => r.Id != target)];
+        // An older target takes reports only in the older form.
+        bool isOlder = plan.Reports.Any(r => r.IsOlderRelease);
+        SurvivorReport[] others = [.. plan.Reports.Where(r => r.Id != target).Select(r => r with { IsOlderRelease = isOlder })];
         string how = acceptShorterLog ? "shorter" : "strict";
         string verb = $"{AdminCommands.Recover} {stream} {RecoveryWords.Write(plan.Survivors)} {RecoveryWords.Write(others)} {how}";
 

@@ -7,10 +7,14 @@ namespace RaftActors.Administration;
 /// <summary>Survivors and what they report, as words of a request: <c>1,2</c> and <c>2:LASTTERM:LASTINDEX:COMMITTERM:COMMITINDEX,...</c>; a dash for none.</summary>
 internal static class RecoveryWords
 {
+    // Ends the report of a survivor that reads gaps. Tools up to 0.3.0 never say so, and nodes up to 0.3.0 refuse it.
+    private const string ReadsGaps = ":gaps";
+
     public static string Write(IEnumerable<NodeId> survivors) => string.Join(',', survivors.Select(id => id.Value.ToString(CultureInfo.InvariantCulture)));
 
     public static string Write(IReadOnlyCollection<SurvivorReport> reports) => reports.Count == 0 ? "-" : string.Join(',', reports.Select(r =>
-        string.Create(CultureInfo.InvariantCulture, $"{r.Id.Value}:{r.Last.Term.Value}:{r.Last.Index.Value}:{r.Committed.Term.Value}:{r.Committed.Index.Value}")));
+        string.Create(CultureInfo.InvariantCulture, $"{r.Id.Value}:{r.Last.Term.Value}:{r.Last.Index.Value}:{r.Committed.Term.Value}:{r.Committed.Index.Value}")
+        + (r.IsOlderRelease ? string.Empty : ReadsGaps)));
 
     /// <summary>Where survivors are: <c>1=HOST:PORT,2=HOST:PORT</c>.</summary>
     public static string Write(IReadOnlyDictionary<NodeId, string> places) => string.Join(',', places.OrderBy(p => p.Key).Select(p => $"{p.Key}={p.Value}"));
@@ -47,7 +51,8 @@ internal static class RecoveryWords
         reports = [];
         foreach (string one in word == "-" ? [] : word.Split(','))
         {
-            string[] parts = one.Split(':');
+            bool readsGaps = one.EndsWith(ReadsGaps, StringComparison.Ordinal);
+            string[] parts = (readsGaps ? one[..^ReadsGaps.Length] : one).Split(':');
             long[] numbers = new long[5];
             for (int i = 0; i < numbers.Length; i++)
             {
@@ -60,7 +65,10 @@ internal static class RecoveryWords
             read.Add(new SurvivorReport(
                 new NodeId((uint)numbers[0]),
                 new EntryId(new Term(numbers[1]), new LogIndex(numbers[2])),
-                new EntryId(new Term(numbers[3]), new LogIndex(numbers[4]))));
+                new EntryId(new Term(numbers[3]), new LogIndex(numbers[4])))
+            {
+                IsOlderRelease = !readsGaps,
+            });
         }
 
         reports = read.ToImmutable();

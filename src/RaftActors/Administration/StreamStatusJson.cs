@@ -57,6 +57,9 @@ public static class StreamStatusJson
             json.WriteNumber("effective_version", status.EffectiveVersion);
             json.WriteBoolean("rollback_possible", status.IsRollbackPossible);
             json.WriteString("finalization_waits_for", status.FinalizationWaitsFor);
+
+            // 2 has gaps. A recovery asks whether all survivors read them.
+            json.WriteNumber("log_format", 2);
             WriteMembership(json, status.Membership);
             WritePeers(json, status.Peers);
             WriteQueues(json, status.Queues);

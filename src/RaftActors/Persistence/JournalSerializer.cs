@@ -44,7 +44,8 @@ public sealed class JournalSerializer : SerializerWithStringManifest, IMemorySer
         JournaledTermState { State: var state } => IsShort(state) ? TermManifest : RecoveryRecords.TermWithGeneration,
         JournaledRecovery recovery => RecoveryRecords.ManifestOf(recovery.Event),
         JournaledIncarnation incarnation => IncarnationRecords.ManifestOf(incarnation.Event),
-        JournaledCompaction => SnapshotRecords.Compaction,
+        JournaledCompaction { Compaction.Snapshot.Last.Index: var index } =>
+            Epochs.IsAfterGap(index) ? SnapshotRecords.CompactionAfterGap : SnapshotRecords.Compaction,
         StoredSnapshotBlock block => block.Compressed is null ? SnapshotRecords.Block : SnapshotRecords.CompressedBlock,
         StoredSnapshotHeader => SnapshotRecords.Header,
         _ => throw new ArgumentException($"Not a journal event: {o?.GetType()}.", nameof(o)),

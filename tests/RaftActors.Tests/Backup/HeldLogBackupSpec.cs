@@ -14,6 +14,7 @@ public sealed class HeldLogBackupSpec
         RaftStream<int, int> stream = await StartAsync(system);
         await stream.HoldLogAsync("outbox", LogIndex.Zero);
         List<int> written = [];
+        List<LogIndex> lost = [];
         for (int round = 0; round < 2; round++)
         {
             foreach (int number in Enumerable.Range(10 * round, 5))
@@ -24,6 +25,8 @@ public sealed class HeldLogBackupSpec
 
             string file = site.Folder.File($"{round}.backup");
             await RaftBackup.WriteAsync(system, file);
+            await stream.ProposeAsync(99);
+            lost.Add((await stream.Stream.GetStatusAsync()).CommitIndex);
             await system.Terminate();
             system = site.Node(1);
             await RaftBackup.RestoreAsync(system, [file], new RestoreOptions { Members = Voters(1) });
@@ -31,6 +34,12 @@ public sealed class HeldLogBackupSpec
 
             Assert.True((await stream.Stream.GetStatusAsync()).SnapshotIndex > LogIndex.Zero);
             Assert.Equal(written, await stream.SubscribeAsync().Take(written.Count).Select(c => c.Command).ToListAsync());
+            foreach (LogIndex position in lost)
+            {
+                LogCompactedException e =
+                    await Assert.ThrowsAsync<LogCompactedException>(async () => await stream.SubscribeAsync(position).FirstAsync());
+                Assert.Contains("was lost in a restore", e.Message);
+            }
         }
     }
 

@@ -56,6 +56,20 @@ public sealed class OlderNodeSpec : IAsyncLifetime
         Assert.Equal(hasAddresses, (await _request.Task).Contains(Address, StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData("log_format", true)]
+    [InlineData("", false)]
+    public async Task Recovery_plan_must_name_a_survivor_that_cannot_read_gaps(string missingKey, bool isOlder)
+    {
+        StartStandIn(missingKey);
+        Dictionary<NodeId, string> survivors = new() { [new NodeId(1)] = Address };
+
+        RecoveryPlan plan =
+            await new RaftAdmin(_operator).PlanRecoveryAsync(survivors, "tests", LocalCluster.Stream, TimeSpan.FromSeconds(30));
+
+        Assert.Equal(isOlder, Assert.Single(plan.Reports).IsOlderRelease);
+    }
+
     private static string StatusWithout(string key)
     {
         using VirtualCluster cluster = new(members: 1);

@@ -10,7 +10,7 @@ using RaftActors.Internal.Streams;
 
 namespace RaftActors.Internal.Backup;
 
-/// <summary>Writes one stream of a backup into the storage of a new member. Indexes and terms are kept.</summary>
+/// <summary>Writes one stream of a backup into the storage of a new member. Entries keep their ids; a new epoch follows them.</summary>
 /// <remarks>
 /// Until the last write, the journal's founding record names <see cref="Unfinished"/> as its owner. A member refuses another node's
 /// journal, so an interrupted restore cannot be taken for a stream with less data, and the next restore knows that it may erase it.
@@ -38,7 +38,9 @@ internal sealed class StreamRestore(
 
     private string PersistenceId => PersistenceIds.Of(backup.Id, node);
 
-    private TermState State => new(backup.Term, NodeId.None) { Identity = membership.Identity };
+    // The same on all nodes, so that none deposes a leader. The first candidate then leaps to the term of its own date.
+    private TermState State =>
+        new(Epochs.Begin(backup.TakenAt, backup.Term, backup.LastIndex), NodeId.None) { Identity = membership.Identity };
 
     private bool HasSnapshot => backup.SnapshotIndex > LogIndex.Zero;
 
@@ -143,7 +145,7 @@ internal sealed class StreamRestore(
         {
             byte[] identity = new byte[sizeof(uint)];
             BinaryPrimitives.WriteUInt32LittleEndian(identity, membership.Identity.Value);
-            return EntryBatch.Create(batch.Term, batch.FirstIndex, [new ProposedEntry(EntryKind.NoOp, identity)]);
+            return EntryBatch.AfterGap(batch.Term, batch.FirstIndex, batch.LastIndex, new ProposedEntry(EntryKind.NoOp, identity));
         }
 
         return EntryBatch.TryDecode(batch.Encoded.ToArray(), out EntryBatch? copy, out string? error)

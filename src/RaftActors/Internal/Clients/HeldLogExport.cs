@@ -97,9 +97,17 @@ internal sealed class HeldLogExport(StreamLink link, RaftClock clock, SnapshotSt
         {
             CommandPage page = await ReadPageAsync(last).ConfigureAwait(false);
             last = LogIndex.Min(page.Last, upTo);
-            foreach (LogEntry entry in page.Entries().TakeWhile(e => e.Id.Index <= upTo))
+            foreach (EntryBatch batch in page.Batches.Where(b => b.LastIndex >= page.First && b.FirstEntryIndex <= last))
             {
-                HeldCommands.WriteCommand(to, after, entry.Id.Index, entry.Data.Span);
+                if (batch.FirstEntryIndex != batch.FirstIndex)
+                {
+                    HeldCommands.WriteGap(to, after, batch);
+                }
+
+                foreach (LogEntry entry in (page with { Batches = [batch], Last = last }).Entries())
+                {
+                    HeldCommands.WriteCommand(to, after, entry.Id.Index, entry.Data.Span);
+                }
             }
         }
 

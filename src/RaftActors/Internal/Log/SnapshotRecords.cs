@@ -20,6 +20,11 @@ internal static class SnapshotRecords
     /// <summary>As S2, with the data as <see cref="PackedBytes"/>; the checksum is that of the plain data.</summary>
     public const string CompressedBlock = "S4";
 
+    /// <summary>
+    /// As S1, with a snapshot after a gap. The gap itself may be compacted, and releases up to 0.3.0 must still refuse the journal.
+    /// </summary>
+    public const string CompactionAfterGap = "S5";
+
     private const int GenerationSize = 16;
 
     // The largest that settings allow (snapshot-block-bytes).
@@ -84,7 +89,7 @@ internal static class SnapshotRecords
     /// <summary>Null for manifests of others.</summary>
     public static object? Read(byte[] bytes, string manifest) => manifest switch
     {
-        Compaction => ReadCompaction(bytes),
+        Compaction or CompactionAfterGap => ReadCompaction(bytes),
         Block => ReadBlock(bytes, isCompressed: false),
         CompressedBlock => ReadBlock(bytes, isCompressed: true),
         Header => ReadHeader(bytes),

@@ -44,6 +44,11 @@ internal sealed class JournalReads(INode node, IActorRef journal)
             request.Answer(new CommittedEntryUnavailable(
                 $"entry {request.Index} is compacted: the log starts after {core.LogBase.Index}"));
         }
+        else if (core.EntryFrom(request.Index) is var next && next != request.Index)
+        {
+            string reason = $"there is no entry {request.Index}: after a restore or a forced recovery, the log continues at {next}";
+            request.Answer(new CommittedEntryUnavailable(reason) { GapEnd = next });
+        }
         else if (core.BatchAt(request.Index) is { } batch)
         {
             Answer(request, batch);

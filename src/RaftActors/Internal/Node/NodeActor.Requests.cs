@@ -189,7 +189,7 @@ internal sealed partial class NodeActor
                 WaitingForLeader = _openProposals.Leaderless,
                 Forwarded = _openProposals.Forwarded.Count,
                 Waiters = _openProposals.InLog,
-                ApplyQueue = _core.CommitIndex - _core.AppliedIndex,
+                ApplyQueue = _core.CountEntries(_core.AppliedIndex, _core.CommitIndex),
                 JournalWrites = _writes.Count,
                 JournalBytes = _writes.Bytes,
                 JournalWriteTime = _writes.AverageTime,

@@ -93,7 +93,7 @@ internal sealed class OperatorRequests(INode node, MemberChannels channels, Snap
                 OnPauseAnswered(answered);
                 return true;
             case Effect.RecoveryDone done:
-                Asked<PendingRecovery>(done.Ticket)?.Answer(new RecoveryForcedHere(done.Generation, done.Base));
+                OnRecoveryDone(done);
                 return true;
             case Effect.RecoveryRefused refused:
                 LogLines.RecoveryRefused(node.Log, Id, Me, refused.Reason);
@@ -143,6 +143,17 @@ internal sealed class OperatorRequests(INode node, MemberChannels channels, Snap
         }
 
         _handedOver.Clear();
+    }
+
+    private void OnRecoveryDone(Effect.RecoveryDone done)
+    {
+        PendingRecovery? request = Asked<PendingRecovery>(done.Ticket);
+        if (request is { Input.Date: null })
+        {
+            EpochLogLines.NoEpoch(node.Log, Id, Me, done.Base.Index);
+        }
+
+        request?.Answer(new RecoveryForcedHere(done.Generation, done.Base));
     }
 
     private void OnChangeRefused(Effect.ChangeRefused refused)

@@ -53,7 +53,7 @@ internal sealed class Applying(int window, OpenProposals proposals)
         for (int i = 0; i < commit.Batches.Count; i++)
         {
             EntryBatch batch = commit.Batches[i];
-            LogIndex from = LogIndex.Max(batch.FirstIndex, commit.First);
+            LogIndex from = LogIndex.Max(batch.FirstEntryIndex, commit.First);
             LogIndex to = LogIndex.Min(batch.LastIndex, commit.Last);
             ApplyRun run = new(batch, from, to, proposals.Commit(batch, to));
             if (!HasStopped)

@@ -62,7 +62,7 @@ internal sealed class EntryTraces(MemberChannels channels)
         }
 
         List<ActivityContext> traces = [];
-        for (LogIndex index = batch.FirstIndex; index <= batch.LastIndex; index = index.Next)
+        for (LogIndex index = batch.FirstEntryIndex; index <= batch.LastIndex; index = index.Next)
         {
             if (_expected.Remove(index, out ActivityContext trace))
             {

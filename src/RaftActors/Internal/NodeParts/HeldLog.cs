@@ -78,10 +78,7 @@ internal sealed class HeldLog(INode node, MachineTraits machine, Lazy<SnapshotSt
             await Scheduling.LeaveActorThread();
             (List<(LogIndex Index, byte[] Entry)> commands, LogIndex last) =
                 await held.ReadAsync(request.After).ConfigureAwait(false) ?? ([], logBase);
-
-            // Subscriptions deliver no terms.
-            EntryBatch[] batches = [.. commands.Select(c => EntryBatch.Create(new Term(1), c.Index, [new(EntryKind.Normal, c.Entry)]))];
-            request.Answer(new PendingCommandPage.Found(new CommandPage(batches, request.After.Next, last, [])));
+            request.Answer(new PendingCommandPage.Found(new CommandPage(HeldCommands.ToBatches(commands), request.After.Next, last, [])));
         }
         catch (Exception e)
         {

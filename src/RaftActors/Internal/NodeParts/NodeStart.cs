@@ -186,6 +186,8 @@ internal sealed class NodeStart(
             StoresFounding = true,
             BatchRoom = PeerBody.RoomOfAppend,
             FirstLeader = definition.FirstLeader,
+            EpochTerm = Epochs.Begin(environment.Clock.Date, Term.Zero, definition.CatalogIndex),
+            FoundsInEpoch = Epochs.IsAfterGap(definition.CatalogIndex),
             ElectionOrder = node.Link.Id.Value + 1UL,
         };
         return node.Link.Status.Tuning.ApplyTo(options);

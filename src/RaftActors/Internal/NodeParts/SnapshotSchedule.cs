@@ -118,7 +118,7 @@ internal sealed class SnapshotSchedule(
         double part = 1 - (Settings.SnapshotSpread * _draw);
         long entries = (long)Math.Ceiling(Settings.SnapshotEveryEntries * part);
         long bytes = (long)Math.Ceiling(BytesBetweenSnapshots() * part);
-        long since = node.Core.AppliedIndex - Newest;
+        long since = node.Core.CountEntries(Newest, node.Core.AppliedIndex);
         bool isDue = (entries > 0 && since >= entries)
             || (bytes > 0 && applying.AppliedBytes - _appliedBytes >= bytes)
             || (IsNewestUnusable && since > 0);

@@ -108,7 +108,7 @@ internal sealed class SkipSearch(INode node, LeaderTime time, RuleEntries rules,
         while (index < node.Core.CommitIndex && node.Core.BatchAt(index.Next) is { } batch
             && !(LogRules.Of(batch)?.Version > rules.Applied.Version))
         {
-            ApplyRun run = new(batch, index.Next, LogIndex.Min(batch.LastIndex, node.Core.CommitIndex), null);
+            ApplyRun run = new(batch, node.Core.EntryFrom(index.Next), LogIndex.Min(batch.LastIndex, node.Core.CommitIndex), null);
             index = run.To;
             yield return run;
         }

@@ -10,7 +10,8 @@ namespace RaftActors.Internal.Snapshots;
 /// <remarks>
 /// Section 7, always the first. Little-endian: the index after which it starts 8, number of chunks 4, then for each chunk the last index
 /// that it covers 8 and its size 4, then the chunks. A chunk has, for each command, the distance of its index from the start of the chunk
-/// and the size of the entry as varints, then the entry.
+/// and the size of the entry as varints, then the entry. A gap in the log is two empty entries: at its first index, and at the entry that
+/// ends it.
 /// </remarks>
 internal sealed class HeldCommands
 {
@@ -47,6 +48,28 @@ internal sealed class HeldCommands
         chunk.Write7BitEncodedInt64(index.Value - chunkAfter.Value);
         chunk.Write7BitEncodedInt(entry.Length);
         chunk.Write(entry);
+    }
+
+    /// <summary>Without its gaps, the section would accept the positions of a lost history.</summary>
+    public static void WriteGap(BinaryWriter chunk, LogIndex chunkAfter, EntryBatch gap)
+    {
+        WriteCommand(chunk, chunkAfter, gap.FirstIndex, []);
+        WriteCommand(chunk, chunkAfter, gap.FirstEntryIndex, []);
+    }
+
+    /// <summary>What <see cref="ReadAsync"/> has found, in the form of a log. Subscriptions deliver no terms.</summary>
+    public static List<EntryBatch> ToBatches(List<(LogIndex Index, byte[] Entry)> commands)
+    {
+        List<EntryBatch> batches = [];
+        for (int i = 0; i < commands.Count; i++)
+        {
+            (LogIndex index, byte[] entry) = commands[i];
+            batches.Add(entry.Length > 0
+                ? EntryBatch.Create(new Term(1), index, [new(EntryKind.Normal, entry)])
+                : EntryBatch.AfterGap(new Term(1), index, commands[++i].Index, new(EntryKind.NoOp, default)));
+        }
+
+        return batches;
     }
 
     /// <summary>Null if the snapshot has no such section.</summary>

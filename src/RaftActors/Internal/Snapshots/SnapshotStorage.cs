@@ -28,13 +28,14 @@ internal sealed class SnapshotStorage(
     public const int MaxBlocks = HeaderNumber;
 
     /// <summary>Above every index that a snapshot may have.</summary>
-    public static readonly LogIndex Highest = new(1L << 42);
+    public static readonly LogIndex Highest = new(1L << 62);
 
-    private const int BlockBits = 20;
-    private const int HeaderNumber = (1 << BlockBits) - 1;
+    private const int HeaderNumber = SnapshotNumbers.Header;
+    private const long Markers = SnapshotNumbers.Markers;
     private const long VerdictNumber = 1;
 
     private readonly ConditionalWeakTable<StoredSnapshotHeader, PiecedBytes> _composed = [];
+    private readonly SnapshotNumbers _numbers = new(persistenceId);
 
     // An id of its own, because old snapshots are deleted by range. Akka's local store finds files by the beginning of the id.
     private string VerdictId => $"verdict-of-{persistenceId}";
@@ -51,26 +52,35 @@ internal sealed class SnapshotStorage(
     public static string IdOf(string persistenceId) => $"{persistenceId}-snapshots";
 
     /// <summary>To be called before the first block: what an unfinished snapshot may have left under this index is none from here on.</summary>
-    public Task BeginAsync(LogIndex snapshot) => DeleteOneAsync(NumberOf(snapshot, HeaderNumber));
+    public async Task BeginAsync(LogIndex snapshot)
+    {
+        await MarkRangeAsync(snapshot).ConfigureAwait(false);
+        await DeleteOneAsync(_numbers.PlaceOf(snapshot, HeaderNumber)).ConfigureAwait(false);
+    }
 
     /// <summary>Stores a block, in the place of one that an unfinished snapshot may have left. How many it left is not known, and a store that is asked may not find a damaged one; so each place is cleared when its turn comes.</summary>
     public async Task SaveBlockAsync(LogIndex snapshot, int block, StoredSnapshotBlock data)
     {
-        await DeleteOneAsync(NumberOf(snapshot, block)).ConfigureAwait(false);
+        await DeleteOneAsync(_numbers.PlaceOf(snapshot, block)).ConfigureAwait(false);
         if (compression is not null && PackedBytes.Pack(compression, data.Data.Span, 0) is { } compressed)
         {
             data = new StoredSnapshotBlock(data.Data, data.Checksum) { Compressed = compressed };
         }
 
-        await SaveAsync(NumberOf(snapshot, block), data).ConfigureAwait(false);
+        await SaveAsync(_numbers.PlaceOf(snapshot, block), data).ConfigureAwait(false);
     }
 
-    public Task SaveHeaderAsync(StoredSnapshotHeader header) => SaveAsync(NumberOf(header.Info.Last.Index, HeaderNumber), header);
+    public async Task SaveHeaderAsync(StoredSnapshotHeader header)
+    {
+        // An empty snapshot was never begun.
+        await MarkRangeAsync(header.Info.Last.Index).ConfigureAwait(false);
+        await SaveAsync(_numbers.PlaceOf(header.Info.Last.Index, HeaderNumber), header).ConfigureAwait(false);
+    }
 
     /// <summary>The header of a snapshot.</summary>
     /// <exception cref="SnapshotUnusableException">There is none, or it cannot be read.</exception>
     public async Task<StoredSnapshotHeader> LoadHeaderAsync(LogIndex snapshot) =>
-        await LoadAsync(NumberOf(snapshot, HeaderNumber), $"the header of snapshot {snapshot}").ConfigureAwait(false) as StoredSnapshotHeader
+        await LoadAsync(snapshot, HeaderNumber, $"the header of snapshot {snapshot}").ConfigureAwait(false) as StoredSnapshotHeader
         ?? throw new SnapshotUnusableException($"the header of snapshot {snapshot} has an unexpected type");
 
     /// <summary>A snapshot that is not stored. <see cref="LoadBlockAsync"/> reads its blocks from the content.</summary>
@@ -102,7 +112,7 @@ internal sealed class SnapshotStorage(
         }
 
         string what = $"block {block} of snapshot {header.Info.Last.Index}";
-        StoredSnapshotBlock? data = await LoadAsync(NumberOf(header.Info.Last.Index, block), what).ConfigureAwait(false) as StoredSnapshotBlock;
+        StoredSnapshotBlock? data = await LoadAsync(header.Info.Last.Index, block, what).ConfigureAwait(false) as StoredSnapshotBlock;
         return data?.Data.Length == header.Blocks[block] ? data : throw new SnapshotUnusableException($"{what} has an unexpected type");
     }
 
@@ -122,16 +132,14 @@ internal sealed class SnapshotStorage(
     }
 
     /// <summary>The newest snapshot below <paramref name="index"/>, whole or not; zero when there is none.</summary>
-    public async Task<LogIndex> NewestBelowAsync(LogIndex index) => new(await NewestNumberBelowAsync(index).ConfigureAwait(false) >> BlockBits);
+    public async Task<LogIndex> NewestBelowAsync(LogIndex index) => (await NewestPartBelowAsync(index).ConfigureAwait(false)).Index;
 
     /// <summary>Deletes the blocks of snapshots above <paramref name="newest"/> that never got a header, because a crash or a full disk ended them. Before a new one is begun.</summary>
     public async Task DeleteUnfinishedAsync(LogIndex newest)
     {
         for (LogIndex index = Highest; index > newest;)
         {
-            long number = await NewestNumberBelowAsync(index).ConfigureAwait(false);
-            index = new LogIndex(number >> BlockBits);
-            int block = (int)(number & HeaderNumber);
+            (index, int block) = await NewestPartBelowAsync(index).ConfigureAwait(false);
             if (index > newest && block != HeaderNumber)
             {
                 // The one behind it too: it was being written, and a store does not find what it cannot read.
@@ -141,8 +149,18 @@ internal sealed class SnapshotStorage(
     }
 
     /// <summary>Deletes every snapshot below <paramref name="index"/>.</summary>
-    public Task DeleteBelowAsync(LogIndex index) =>
-        DeleteAsync(new DeleteSnapshots(persistenceId, new SnapshotSelectionCriteria(NumberOf(index, 0) - 1, DateTime.MaxValue, 0, null)), "old snapshots");
+    public async Task DeleteBelowAsync(LogIndex index)
+    {
+        // The first id first: that deletion waits for backups which read an older snapshot.
+        long range = SnapshotNumbers.RangeOf(index);
+        long most = SnapshotNumbers.NumberOf(index, 0) - 1;
+        await DeleteUpToAsync(0, range == 0 ? most : Markers, "old snapshots").ConfigureAwait(false);
+        if (range > 0)
+        {
+            await DeleteRangesBelowAsync(range).ConfigureAwait(false);
+            await DeleteUpToAsync(range, most, "old snapshots").ConfigureAwait(false);
+        }
+    }
 
     /// <summary>Deletes the snapshots between two, one by one: a store can delete no range but a prefix.</summary>
     public async Task DeleteBetweenAsync(LogIndex older, LogIndex newer)
@@ -163,8 +181,8 @@ internal sealed class SnapshotStorage(
     /// <summary>Deletes every snapshot, and the verdict about them.</summary>
     public async Task DeleteAllAsync()
     {
-        SnapshotSelectionCriteria all = new(long.MaxValue, DateTime.MaxValue, 0, null);
-        await DeleteAsync(new DeleteSnapshots(persistenceId, all), "the snapshots").ConfigureAwait(false);
+        await DeleteUpToAsync(0, Markers, "the snapshots").ConfigureAwait(false);
+        await DeleteRangesBelowAsync(SnapshotNumbers.RangeOf(Highest)).ConfigureAwait(false);
         await StoreVerdictAsync(null).ConfigureAwait(false);
     }
 
@@ -186,7 +204,7 @@ internal sealed class SnapshotStorage(
         await DeleteAsync(new DeleteSnapshot(place), "the verdict").ConfigureAwait(false);
         if (verdict?.Encode() is { } bytes)
         {
-            await SaveAsync(VerdictNumber, new StoredSnapshotBlock(bytes, Crc32C.Compute(bytes)), VerdictId).ConfigureAwait(false);
+            await SaveAsync((VerdictId, VerdictNumber), new StoredSnapshotBlock(bytes, Crc32C.Compute(bytes))).ConfigureAwait(false);
         }
     }
 
@@ -196,14 +214,60 @@ internal sealed class SnapshotStorage(
         await BeginAsync(snapshot).ConfigureAwait(false);
         for (int block = 0; block < blocks; block++)
         {
-            await DeleteOneAsync(NumberOf(snapshot, block)).ConfigureAwait(false);
+            await DeleteOneAsync(_numbers.PlaceOf(snapshot, block)).ConfigureAwait(false);
         }
     }
 
-    private async Task<long> NewestNumberBelowAsync(LogIndex index)
+    private async Task<(LogIndex Index, int Block)> NewestPartBelowAsync(LogIndex index)
     {
-        long most = NumberOf(index, 0) - 1;
-        object answer = await AskAsync(new LoadSnapshot(persistenceId, new SnapshotSelectionCriteria(most), most)).ConfigureAwait(false);
+        for (LogIndex last = index.Previous; ;)
+        {
+            long range = SnapshotNumbers.RangeOf(last);
+            long number = await NewestNumberAsync(0, range == 0 ? SnapshotNumbers.NumberOf(last, HeaderNumber) : Markers + range)
+                .ConfigureAwait(false);
+            if (number < Markers)
+            {
+                return SnapshotNumbers.PartAt(0, number);
+            }
+
+            range = number - Markers;
+            last = LogIndex.Min(last, SnapshotNumbers.Before(range + 1));
+            number = await NewestNumberAsync(range, SnapshotNumbers.NumberOf(last, HeaderNumber)).ConfigureAwait(false);
+            if (number > 0)
+            {
+                return SnapshotNumbers.PartAt(range, number);
+            }
+
+            last = SnapshotNumbers.Before(range);
+        }
+    }
+
+    private async Task MarkRangeAsync(LogIndex snapshot)
+    {
+        long marker = Markers + SnapshotNumbers.RangeOf(snapshot);
+        if (marker > Markers && await NewestNumberAsync(0, marker).ConfigureAwait(false) != marker)
+        {
+            byte[] content = [1];
+            await DeleteOneAsync((persistenceId, marker)).ConfigureAwait(false);
+            await SaveAsync((persistenceId, marker), new StoredSnapshotBlock(content, Crc32C.Compute(content))).ConfigureAwait(false);
+        }
+    }
+
+    private async Task DeleteRangesBelowAsync(long range)
+    {
+        for (long marker = Markers + range; (marker = await NewestNumberAsync(0, marker - 1).ConfigureAwait(false)) > Markers;)
+        {
+            await DeleteUpToAsync(marker - Markers, long.MaxValue, "old snapshots").ConfigureAwait(false);
+            await DeleteOneAsync((persistenceId, marker)).ConfigureAwait(false);
+        }
+    }
+
+    private Task DeleteUpToAsync(long range, long most, string what) =>
+        DeleteAsync(new DeleteSnapshots(_numbers.IdOf(range), new SnapshotSelectionCriteria(most, DateTime.MaxValue, 0, null)), what);
+
+    private async Task<long> NewestNumberAsync(long range, long most)
+    {
+        object answer = await AskAsync(new LoadSnapshot(_numbers.IdOf(range), new(most), most)).ConfigureAwait(false);
         return answer switch
         {
             LoadSnapshotResult { Snapshot: { } found } => found.Metadata.SequenceNr,
@@ -213,9 +277,8 @@ internal sealed class SnapshotStorage(
         };
     }
 
-    private static long NumberOf(LogIndex snapshot, int block) => checked((snapshot.Value << BlockBits) | (long)block);
-
-    private Task DeleteOneAsync(long number) => DeleteAsync(new DeleteSnapshot(new SnapshotMetadata(persistenceId, number, DateTime.MinValue)), "an unfinished snapshot");
+    private Task DeleteOneAsync((string Id, long Number) place) =>
+        DeleteAsync(new DeleteSnapshot(new SnapshotMetadata(place.Id, place.Number, DateTime.MinValue)), "an unfinished snapshot");
 
     private async Task DeleteAsync(object request, string what)
     {
@@ -226,17 +289,23 @@ internal sealed class SnapshotStorage(
         }
     }
 
-    private async Task SaveAsync(long number, object data, string? id = null)
+    private async Task SaveAsync((string Id, long Number) at, object data)
     {
-        SnapshotMetadata place = new(id ?? persistenceId, number, DateTime.UtcNow);
+        SnapshotMetadata place = new(at.Id, at.Number, DateTime.UtcNow);
         if (await AskAsync(new SaveSnapshot(place, data)).ConfigureAwait(false) is SaveSnapshotFailure failure)
         {
             throw new SnapshotUnusableException($"the snapshot store failed to write: {failure.Cause.Message}", failure.Cause);
         }
     }
 
-    private async Task<object> LoadAsync(long number, string what) =>
-        await AskAsync(new LoadSnapshot(persistenceId, new SnapshotSelectionCriteria(number, DateTime.MaxValue, number, null), number)).ConfigureAwait(false) switch
+    private Task<object> LoadAsync(LogIndex snapshot, int block, string what)
+    {
+        (string id, long number) = _numbers.PlaceOf(snapshot, block);
+        return LoadAsync(id, number, what);
+    }
+
+    private async Task<object> LoadAsync(string id, long number, string what) =>
+        await AskAsync(new LoadSnapshot(id, new(number, DateTime.MaxValue, number, null), number)).ConfigureAwait(false) switch
         {
             LoadSnapshotResult { Snapshot: { } other } when other.Metadata.SequenceNr != number => throw new SnapshotUnusableException($"{what} is not in the snapshot store"),
             LoadSnapshotResult { Snapshot.Snapshot: UnreadableEvent unreadable } => throw new SnapshotUnusableException($"{what} is {unreadable.Error}"),

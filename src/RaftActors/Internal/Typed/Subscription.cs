@@ -38,6 +38,22 @@ internal sealed class Subscription(RaftStream stream, LogIndex after)
         }
     }
 
+    /// <exception cref="LogCompactedException">The position lies in a gap of this member's log.</exception>
+    public static async Task RefuseIfLostAsync(RaftStream stream, LogIndex position, CancellationToken cancellationToken)
+    {
+        CommittedEntryAnswer entry = await stream.ReadCommittedAsync(position, cancellationToken).ConfigureAwait(false);
+        if (entry is CommittedEntryNotYet)
+        {
+            await stream.ReadBarrierAsync(ReadConsistency.Linearizable, cancellationToken).ConfigureAwait(false);
+            entry = await stream.ReadCommittedAsync(position, cancellationToken).ConfigureAwait(false);
+        }
+
+        if (entry is CommittedEntryUnavailable { GapEnd: { } next })
+        {
+            throw LogCompactedException.Lost(position, next);
+        }
+    }
+
     /// <summary>Waits for applied entries; null when the subscription is over.</summary>
     public async Task<CommandPage?> NextPageAsync(CancellationToken cancellationToken)
     {
@@ -59,6 +75,8 @@ internal sealed class Subscription(RaftStream stream, LogIndex after)
 
             switch (await AskAsync(gate, cancellationToken).ConfigureAwait(false))
             {
+                case PendingCommandPage.Found found when found.Page.Batches.FirstOrDefault(IsInGapOf) is { } gap:
+                    throw LogCompactedException.Lost(_position, gap.FirstEntryIndex);
                 case PendingCommandPage.Found found:
                     (_position, _isPositionChecked) = (found.Page.Last, true);
                     return found.Page;
@@ -75,6 +93,8 @@ internal sealed class Subscription(RaftStream stream, LogIndex after)
         }
     }
 
+    private bool IsInGapOf(EntryBatch batch) => _position >= batch.FirstIndex && _position < batch.FirstEntryIndex;
+
     private async Task<PendingCommandPage.Outcome> AskAsync(RequestGate gate, CancellationToken cancellationToken)
     {
         PendingCommandPage request = new(_position, waits: _isPositionChecked);
@@ -87,7 +107,7 @@ internal sealed class Subscription(RaftStream stream, LogIndex after)
     }
 
     /// <summary>
-    /// This member may only lag. But after a restore from a backup a reader can be ahead of the whole stream, and waiting for its index
+    /// This member may only lag. But a position from another stream can be ahead of this whole stream, and waiting for its index
     /// would silently drop the commands up to there.
     /// </summary>
     private async Task<bool> CheckPositionAsync(CancellationToken cancellationToken)
