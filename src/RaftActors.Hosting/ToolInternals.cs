@@ -5,6 +5,9 @@ namespace RaftActors.Hosting;
 /// <summary>What the <c>raftactors</c> tool needs of the runtime beyond its public API.</summary>
 internal static class ToolInternals
 {
+    /// <inheritdoc cref="RaftAdmin.Time"/>
+    public static TimeProvider TimeOf(RaftAdmin admin) => admin.Time;
+
     /// <inheritdoc cref="RaftStream.SkipAllAsync"/>
     public static Task<RepairAnswer> SkipAllAsync(IStreamOperator remote, LogIndex index, string words, CancellationToken token) =>
         ((RemoteStreamOperator)remote).SkipAllAsync(index, words, token);

@@ -1,5 +1,5 @@
-using System.Diagnostics;
 using System.Text.Json.Nodes;
+using RaftActors.Hosting;
 using RaftActors.Hosting.Catalog;
 using RaftActors.Node.Watching;
 using RaftActors.Protocol;
@@ -90,7 +90,8 @@ internal static class AllStreams
         await Parallel.ForEachAsync(streams, options, async (stream, token) =>
         {
             IStreamOperator target = admin.OperatorAt(node, system, new StreamId(stream.StreamId), timeout);
-            JsonObject answer = await ChangeAsync(target, timeout, request(stream), token).ConfigureAwait(false);
+            JsonObject answer =
+                await ChangeAsync(target, ToolInternals.TimeOf(admin), timeout, request(stream), token).ConfigureAwait(false);
             if (await PrintAsync(stream, answer).ConfigureAwait(false) == ExitCode.Ok)
             {
                 Interlocked.Increment(ref done);
@@ -111,9 +112,9 @@ internal static class AllStreams
 
     // Among many streams some are always electing or transferring leadership.
     private static async Task<JsonObject> ChangeAsync(
-        IStreamOperator stream, TimeSpan timeout, OperatorOptions.Request request, CancellationToken cancellationToken)
+        IStreamOperator stream, TimeProvider time, TimeSpan timeout, OperatorOptions.Request request, CancellationToken cancellationToken)
     {
-        long began = Stopwatch.GetTimestamp();
+        long began = time.GetTimestamp();
         while (true)
         {
             JsonObject answer;
@@ -129,12 +130,12 @@ internal static class AllStreams
             bool isFinal = (string?)answer["outcome"] is "done"
                 || (Enum.TryParse((string?)answer["refusal"], ignoreCase: true, out ChangeRefusal refusal)
                     && refusal is ChangeRefusal.Invalid or ChangeRefusal.DidNotCatchUp or ChangeRefusal.Withdrawn);
-            if (isFinal || Stopwatch.GetElapsedTime(began) >= timeout)
+            if (isFinal || time.GetElapsedTime(began) >= timeout)
             {
                 return answer;
             }
 
-            await Task.Delay(RetryAfter, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(RetryAfter, time, cancellationToken).ConfigureAwait(false);
         }
     }
 }

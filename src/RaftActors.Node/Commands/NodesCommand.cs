@@ -1,6 +1,6 @@
 using System.CommandLine;
-using System.Diagnostics;
 using System.Text.Json.Nodes;
+using RaftActors.Hosting;
 using RaftActors.Hosting.Catalog;
 using RaftActors.Protocol;
 
@@ -157,14 +157,15 @@ internal sealed class NodesCommand(RaftAdmin admin, string node, string system, 
 
     private async Task<int> DrainAsync(CatalogAdmin catalogs, (uint First, uint Last) ids, string name, CancellationToken token)
     {
-        long surveyedAt = Stopwatch.GetTimestamp();
-        (uint Remaining, long At) progress = (uint.MaxValue, Stopwatch.GetTimestamp());
+        TimeProvider time = ToolInternals.TimeOf(admin);
+        long surveyedAt = time.GetTimestamp();
+        (uint Remaining, long At) progress = (uint.MaxValue, time.GetTimestamp());
         while (true)
         {
             uint remaining = await catalogs.DrainAsync(ids.First, old, token).ConfigureAwait(false);
             if (remaining != progress.Remaining)
             {
-                progress = (remaining, Stopwatch.GetTimestamp());
+                progress = (remaining, time.GetTimestamp());
                 JsonObject line = new() { ["catalog"] = name, ["outcome"] = remaining == 0 ? "done" : "moving", ["remaining"] = remaining };
                 await Console.Out.WriteLineAsync(line.ToJsonString()).ConfigureAwait(false);
             }
@@ -174,11 +175,11 @@ internal sealed class NodesCommand(RaftAdmin admin, string node, string system, 
                 return ExitCode.Ok;
             }
 
-            bool isLate = Stopwatch.GetElapsedTime(progress.At) > timeout;
-            if (isLate || Stopwatch.GetElapsedTime(Math.Max(progress.At, surveyedAt)) > SurveyInterval)
+            bool isLate = time.GetElapsedTime(progress.At) > timeout;
+            if (isLate || time.GetElapsedTime(Math.Max(progress.At, surveyedAt)) > SurveyInterval)
             {
                 Outage outage = await SurveyAsync(token).ConfigureAwait(false);
-                surveyedAt = Stopwatch.GetTimestamp();
+                surveyedAt = time.GetTimestamp();
                 if ((outage.WhyNotDrained(old, ids, Options) ?? (isLate ? WhyLate(outage) : null)) is { } why)
                 {
                     string[] lines =
@@ -190,7 +191,7 @@ internal sealed class NodesCommand(RaftAdmin admin, string node, string system, 
                 }
             }
 
-            await Task.Delay(PollInterval, token).ConfigureAwait(false);
+            await Task.Delay(PollInterval, time, token).ConfigureAwait(false);
         }
     }
 

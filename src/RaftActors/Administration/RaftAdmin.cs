@@ -79,6 +79,9 @@ public sealed partial class RaftAdmin
         return answer.Repair();
     }
 
+    /// <summary>For the delays of a procedure that asks repeatedly.</summary>
+    internal TimeProvider Time => Internal.Common.ITimerSource.Of(_system.Scheduler);
+
     /// <summary>The status for whatever polls: the node computes no state hash, unless its release always does.</summary>
     internal async Task<IReadOnlyList<string>> ProbeAsync(
         string nodeAddress, string systemName, TimeSpan timeout, CancellationToken cancellationToken)

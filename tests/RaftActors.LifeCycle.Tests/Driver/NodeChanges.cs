@@ -1,4 +1,3 @@
-using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.LifeCycle.Tests.Model;
 using RaftActors.LifeCycle.Tests.Virtual;
 
@@ -73,21 +72,16 @@ internal sealed class NodeChanges(Cluster cluster, Tool tool, Deployments deploy
         // Once every replica has every write, the recoveries below lose nothing.
         await clients.PauseAsync();
         await EventLoop.DelayAsync(10);
-        Tenant[] tenants = await cluster.AnyNode().Client.ListAsync();
         ServiceNode[] dead = [await TakeOutAsync(60 + (pick % 5)), await TakeOutAsync(60 + (pick / 5 % 4))];
         clients.Resume();
         await EventLoop.DelayAsync(5);
         Tool.Result first = await tool.RunAsync($"nodes drain --node {Any} --id {dead[0].Id}".Split(' '));
-        bool namesOther = first.Output.Contains($"node {dead[1].Id}", StringComparison.OrdinalIgnoreCase);
+        bool namesOther = first.Output.Contains($"--id {dead[1].Id}", StringComparison.Ordinal);
         ViolationException.ThrowUnless(
             tool.MayFail || first.ExitCode == 0 || (namesOther && first.Duration.TotalSeconds < 100),
             "a drain neither finishes nor names the other dead node",
             () => first.Output);
-        foreach (Tenant tenant in tenants.Where(t => dead.All(d => t.Nodes.Contains(new NodeId(d.Id)))))
-        {
-            await RecoverAsync($"{IAppClient.Catalog}/{tenant.Name}", cluster.Nodes.Single(n => tenant.Nodes.Contains(new NodeId(n.Id))));
-        }
-
+        await tool.DoAsync($"nodes recover --node {Any} --id {dead[0].Id} --id {dead[1].Id}", confirms: true);
         foreach (ServiceNode node in dead)
         {
             await tool.DoAsync($"nodes drain --node {Any} --id {node.Id}");

@@ -85,7 +85,7 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
         {
             if (!machine.IsKilled)
             {
-                cluster.Resource.Lead(leader.Name, leader.Stream.Id, leader.Term, cluster.History);
+                cluster.Resource.Lead(leader.Name, leader.Stream.Id, leader.FencingToken, cluster.History);
             }
         });
         try

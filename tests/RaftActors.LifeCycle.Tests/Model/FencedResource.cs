@@ -8,11 +8,11 @@ internal sealed class FencedResource
     private readonly List<(string Name, StreamId Stream, long Term, int History)> _leaders = [];
     private long _lockToken;
 
-    public void Lead(string name, StreamId stream, Term term, int history)
+    public void Lead(string name, StreamId stream, long token, int history)
     {
         lock (_leaders)
         {
-            _leaders.Add((name, stream, term.Value, history));
+            _leaders.Add((name, stream, token, history));
         }
     }
 
