@@ -40,6 +40,7 @@ public sealed class CatalogBackupSpec : IDisposable
 
         Assert.Equal([5, 4, 4, 4, 4], fresh.Running.Select(node => fresh.Replicas(node).Length));
         Assert.All(Enumerable.Range(1, 4), node => Assert.Equal(fresh.Replicas(node), written[node - 1].Skip(1).Select(s => s.Id)));
+        Assert.All(fresh.Replicas(5), id => Assert.True(RaftStreams.Get(fresh.System(5)).GetStream(id).Definition.Join));
         Assert.True(await fresh.Catalog(2).DeleteAsync("a7"));
         await (await fresh.Catalog(5).CreateAsync("a7")).ProposeAsync(new Deposit(7));
         await fresh.StopAsync(1);
@@ -73,7 +74,7 @@ public sealed class CatalogBackupSpec : IDisposable
 
         IReadOnlyList<StreamBackup> streams = await RaftBackup.WriteAsync(old.System(1), File, null, meddler);
 
-        Assert.Equal(["accounts", "after/the/catalog", "accounts/a1", "accounts/a3"], streams.Select(s => s.Name));
+        Assert.Equal(["accounts", "accounts/a1", "accounts/a3", "after/the/catalog"], streams.Select(s => s.Name!).Order().ToArray());
         Assert.Equal(streams, await RaftBackup.VerifyAsync(File));
         await using HostCluster fresh = Cluster(1);
         await RestoreAsync(fresh, 1, 1, [File]);

@@ -107,7 +107,7 @@ internal sealed class StreamScan(StreamBackup backup)
 
         LogRules rules = LogRules.None;
         List<SnapshotSection> sections = [];
-        using MemoryStream? state = _snapshot.Count == 0 ? null : new([.. _snapshot]);
+        MemoryStream? state = _snapshot.Count == 0 ? null : new([.. _snapshot]);
         SessionTable sessions;
         try
         {
@@ -119,7 +119,7 @@ internal sealed class StreamScan(StreamBackup backup)
         }
 
         rules = _rules.Aggregate(rules, static (all, added) => all.Merge(added));
-        using MemoryStream prefix = new();
+        MemoryStream prefix = new();
         SnapshotContent.WritePrefix(prefix, sessions, rules, sections);
         IEnumerable<byte[]> commands = _commands.Where(c => !rules.Skipped.Contains(c.Index)).Select(c => c.Data);
         return await _format.ReadAsync(backup.Label, state, commands).ConfigureAwait(false) is { } listing
