@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using System.Text.Json;
 using Akka.Actor;
 using RaftActors.Internal.Backup;
+using RaftActors.Internal.Common;
 
 namespace RaftActors.Administration;
 
@@ -46,8 +47,7 @@ internal sealed class BackupDownload(ActorSystem system, Address node, TimeSpan 
             await reading.CancelAsync().ConfigureAwait(false);
 
             // Awaited, so that it leaves before a tool exits. If it is lost, the node drops the backup after its idle timeout.
-            Task ended = _supervisor.Ask<AdminReply>(
-                new AdminRequest(BackupRequests.End(id)), BackupRequests.MaxWait, CancellationToken.None);
+            Task ended = AskAsync(BackupRequests.End(id), BackupRequests.MaxWait, CancellationToken.None);
             await ended.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
@@ -97,14 +97,18 @@ internal sealed class BackupDownload(ActorSystem system, Address node, TimeSpan 
         }
     }
 
-    private async Task<AdminReply> AskAsync(string verb, CancellationToken cancellationToken)
+    private Task<AdminReply> AskAsync(string verb, CancellationToken cancellationToken) =>
+        AskAsync(verb, timeout + BackupRequests.MaxWait, cancellationToken);
+
+    private async Task<AdminReply> AskAsync(string verb, TimeSpan wait, CancellationToken cancellationToken)
     {
+        using CancellationTokenSource late = new(wait, ITimerSource.Of(system.Scheduler));
+        using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
         try
         {
-            TimeSpan wait = timeout + BackupRequests.MaxWait;
-            return await _supervisor.Ask<AdminReply>(new AdminRequest(verb), wait, cancellationToken).ConfigureAwait(false);
+            return await _supervisor.Ask<AdminReply>(new AdminRequest(verb), Timeout.InfiniteTimeSpan, limit.Token).ConfigureAwait(false);
         }
-        catch (AskTimeoutException e)
+        catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
         {
             throw new NodeUnreachableException(
                 string.Create(CultureInfo.InvariantCulture, $"{node} has not answered for {timeout.TotalSeconds:0.#} s during the backup."),
