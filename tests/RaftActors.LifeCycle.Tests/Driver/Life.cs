@@ -75,6 +75,11 @@ internal sealed class Life
 
     private async Task TakeAsync(Step step)
     {
+        if (step.Procedure == Procedure.Rebuild)
+        {
+            await _repairs.DamageAsync(step.Pick);
+        }
+
         // These reason about a fixed set of tenants.
         bool churns = step.Disturbance.HasFlag(Disturbance.Churn)
             && step.Procedure is not (Procedure.Restore or Procedure.Recover or Procedure.LoseTwoNodes or Procedure.Skip

@@ -131,27 +131,20 @@ internal sealed partial class Repairs(
             isDone: async _ => (await MembersAsync(stream)).Any(m => m.Status.IsReady));
     }
 
-    /// <summary>A follower's state is damaged in memory.</summary>
-    public async Task RebuildAsync(int pick)
+    /// <summary>Damages a member's state in memory. No fault may happen until that is noticed, or a snapshot could spread it.</summary>
+    public async Task DamageAsync(int pick)
     {
         // States are compared only between members of the same build.
         await deployments.RollBackAsync(1);
         await nodes.GrowAndSettleAsync(3);
         ServiceNode node = cluster.Nodes[pick % cluster.Nodes.Count];
+        await clients.WriteAsync(IAppClient.Orders, before: node.Get<MemoryFault>().Arm);
         await Cluster.UntilAsync("a divergence is not noticed", async () =>
-        {
-            if ((await MembersAsync(IAppClient.Orders)).Any(m => m.Node == node && m.Status.Health == StreamHealth.Diverged))
-            {
-                return null;
-            }
-
-            // Again, because a restart may have healed it.
-            await clients.WriteAsync(IAppClient.Orders, before: node.Get<MemoryFault>().Arm);
-            await EventLoop.DelayAsync(5);
-            return $"{node}";
-        });
-        await tool.DoAsync($"rebuild --node {node.Address} --stream {IAppClient.Orders}");
+            (await node.StatusAsync()).Any(s => s.Health == StreamHealth.Diverged) ? null : $"{node}");
     }
+
+    public Task RebuildAsync(int pick) =>
+        tool.DoAsync($"rebuild --node {cluster.Nodes[pick % cluster.Nodes.Count].Address} --stream {IAppClient.Orders}");
 
     [GeneratedRegex(@"\d+")]
     private static partial Regex FirstNumber();

@@ -121,7 +121,7 @@ public sealed class RaftSettingsSpec
             nameof(RaftOptions.Self), nameof(RaftOptions.Membership), nameof(RaftOptions.BatchRoom), nameof(RaftOptions.MaxPendingReads),
             nameof(RaftOptions.CommitNoticesAfterApply), nameof(RaftOptions.FirstLeader), nameof(RaftOptions.Incarnation),
             nameof(RaftOptions.Identifies), nameof(RaftOptions.RandomSeed), nameof(RaftOptions.ElectionOrder),
-            nameof(RaftOptions.StoresFounding),
+            nameof(RaftOptions.StoresFounding), nameof(RaftOptions.EpochTerm), nameof(RaftOptions.FoundsInEpoch),
         ];
         StreamSettings defaults = new RaftSettings(RaftSettings.Reference()).StreamDefaults;
         StreamSettings others = defaults with { };
