@@ -87,7 +87,7 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
             await AwaitFinalizationAsync();
         }
 
-        await Cluster.UntilAsync("wrong effective version", async () =>
+        await Cluster.UntilAsync("wrong state of the deployment", async () =>
         {
             foreach (ServiceNode node in cluster.Nodes)
             {
@@ -96,6 +96,11 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
                     if (status.EffectiveVersion != Finalized.Version)
                     {
                         return $"{status.Name} on {node} has {status.EffectiveVersion}, and the cluster {Finalized.Version}";
+                    }
+
+                    if (status.IsRollbackPossible != (node.Build != Finalized))
+                    {
+                        return $"{status.Name} on {node} ({node.Build}) says that a rollback is possible: {status.IsRollbackPossible}";
                     }
                 }
             }

@@ -20,6 +20,7 @@ internal sealed partial class Repairs(
         (ServiceModel before, string file) = (cluster.Model.Copy(), cluster.NewFile("backup"));
         ServiceNode node = cluster.Nodes[pick % cluster.Nodes.Count];
         Tool.Result result = await tool.DoAsync($"backup --node {node.Address} --all-streams --out {file}");
+        await tool.DoAsync($"backup --verify {file}");
         long last = result.Output.Split('\n').Where(line => line.StartsWith('{')).Select(line => JsonNode.Parse(line)!)
             .Single(line => (string?)line["stream"] == IAppClient.Orders)["last_index"]!.GetValue<long>();
         _latest = () => new Backup(file, before.Permitting(cluster.Model), deployments.Finalized, cluster.History, new LogIndex(last));
