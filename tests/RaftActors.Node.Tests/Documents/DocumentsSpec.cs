@@ -47,8 +47,11 @@ public sealed partial class DocumentsSpec
     {
         string[] commands = [.. Manual.Commands("./build.sh ")];
         Assert.NotEmpty(commands);
-        foreach (string[] words in commands.Select(c => c.Split(' ', StringSplitOptions.RemoveEmptyEntries)))
+        foreach (string command in commands)
         {
+            // What is in quotes is an option's value.
+            string unquoted = string.Concat(command.Split('"').Where((_, i) => i % 2 == 0));
+            string[] words = unquoted.Split(' ', StringSplitOptions.RemoveEmptyEntries);
             string script = Path.Combine(Repository.Root, "build.sh");
             ProcessStartInfo info = new("bash", [script, words[1], "--help"]) { RedirectStandardOutput = true };
             using Process build = Process.Start(info)!;
