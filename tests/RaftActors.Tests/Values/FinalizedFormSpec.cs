@@ -64,6 +64,22 @@ public sealed class FinalizedFormSpec(Codecs codecs) : IClassFixture<Codecs>
         Assert.Contains("Call.Fax", Assert.Throws<NotFinalizedException>(() => codec.EncodeState(new New.Call("1"), exact: true)).Message);
     }
 
+    [Theory]
+    [InlineData("""Call {"Number":"1","Fax":"2"}""", """Call {"Phone":"1"}""")]
+    [InlineData("""Set[Int32] {"To":1}""", """Set[Int32] {"Value":1}""")]
+    [InlineData("""Set[Int32] {"To":1,"Draft":true}""", """Set[Int32] {"Value":1}""")]
+    [InlineData("""Clear {"Draft":true}""", "Clear {}")]
+    public void Command_of_a_client_whose_build_was_never_finalized_must_get_the_old_names(string sent, string written)
+    {
+        MachineCodec codec = Deployed();
+        string scope = $"{typeof(FinalizedFormSpec).FullName}.New{(sent.StartsWith("Clear", StringComparison.Ordinal) ? ".Cart" : "")}";
+
+        byte[] rewritten = codec.Rewrite(Codecs.Stored($"{scope}/{sent}"), codec.Form)!;
+
+        Assert.EndsWith(written, Encoding.UTF8.GetString(rewritten));
+        Assert.NotNull(codecs.Decode<Old.IOrder>(rewritten));
+    }
+
     [Fact]
     public void Answer_must_have_the_old_names_and_keep_new_members()
     {
@@ -139,6 +155,7 @@ public sealed class FinalizedFormSpec(Codecs codecs) : IClassFixture<Codecs>
 
         public sealed record Order(IReadOnlyList<Item> Lines, IWrapping? Wrapping, List<long> Sizes, int? Floor) : IOrder;
 
+        [RemovedMember("Draft")]
         public sealed record Set<T>([FormerName("Value")] T To, bool Force = false) : IOrder;
 
         [RemovedMember("Fax")]
@@ -149,6 +166,7 @@ public sealed class FinalizedFormSpec(Codecs codecs) : IClassFixture<Codecs>
 
         public static class Cart
         {
+            [RemovedMember("Draft")]
             public sealed record Clear : IOrder;
         }
 

@@ -17,11 +17,17 @@ internal static class FinalizedRequests
     /// <param name="form">Null only checks that this build can read the request.</param>
     /// <param name="system">Resolves actor references.</param>
     /// <param name="isExact">False drops the members that the finalized build lacks, whatever their values.</param>
+    /// <param name="isTimer">It was scheduled by this build, or by one that was finalized before it.</param>
     /// <exception cref="NotFinalizedException">The finalized build has no form for it.</exception>
     /// <exception cref="NewerVersionNeededException">It names something that this build does not have.</exception>
     /// <exception cref="InvalidDataException">This build cannot read it.</exception>
     public static byte[]? Rewrite(
-        ReadOnlyMemory<byte> request, Shape declared, FinalizedForm? form, ExtendedActorSystem system, bool isExact = true)
+        ReadOnlyMemory<byte> request,
+        Shape declared,
+        FinalizedForm? form,
+        ExtendedActorSystem system,
+        bool isExact = true,
+        bool isTimer = false)
     {
         ReadOnlyMemory<byte> original = ValueIn(request);
         if (original.Span is not [ValueFormat.Kind, ..])
@@ -42,7 +48,10 @@ internal static class FinalizedRequests
             throw NotFinalizedException.OfCommand(lack);
         }
 
-        if (!translation.IsChanged || ValueDigest.WithFullNames(translated) == ValueDigest.WithFullNames(original.Span))
+        // A client may run a build that was never finalized, such as the one that this build is a fix for.
+        bool mayBeUnfinalized = form.IsRecorded && !isTimer;
+        if ((!translation.IsChanged && !mayBeUnfinalized) || original.Span.SequenceEqual(translated)
+            || ValueDigest.WithFullNames(translated) == ValueDigest.WithFullNames(original.Span))
         {
             return null;
         }
@@ -55,6 +64,8 @@ internal static class FinalizedRequests
 
         // A request of an earlier build may hold more than this build reads, such as a member that was removed.
         bool isOwn = KeyedCommand.DigestOf(original.Span) == KeyedCommand.DigestOf(own);
-        return isOwn ? [.. request.Span[..^original.Length], .. translated] : null;
+        return isOwn || (mayBeUnfinalized && !translation.IsCompatible(translated, original.Span))
+            ? [.. request.Span[..^original.Length], .. translated]
+            : null;
     }
 }

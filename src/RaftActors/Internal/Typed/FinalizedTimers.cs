@@ -75,7 +75,7 @@ internal static class FinalizedTimers
         lack = null;
         try
         {
-            return codec.Rewrite(command, codec.Form, isExact) ?? command;
+            return codec.Rewrite(command, codec.Form, isExact, isTimer: true) ?? command;
         }
         catch (NotFinalizedException e)
         {

@@ -137,8 +137,8 @@ internal sealed class MachineCodec
     }
 
     /// <inheritdoc cref="FinalizedRequests.Rewrite"/>
-    public byte[]? Rewrite(ReadOnlyMemory<byte> request, FinalizedForm? form, bool isExact = true) =>
-        FinalizedRequests.Rewrite(request, Command, form, System, isExact);
+    public byte[]? Rewrite(ReadOnlyMemory<byte> request, FinalizedForm? form, bool isExact = true, bool isTimer = false) =>
+        FinalizedRequests.Rewrite(request, Command, form, System, isExact, isTimer);
 
     /// <inheritdoc cref="ObjectCodec.ToLegacy"/>
     public byte[]? ToLegacy(ReadOnlyMemory<byte> command) => _codec.ToLegacy(command, Command);

@@ -115,11 +115,11 @@ internal sealed class FinalizedForm
         if (Find(shape.Type) is not { } entry)
         {
             IEnumerable<string> names = shape.Members.Select((m, i) => m.RenamedFrom is { } n && shape.PositionOf(n) == i ? n : m.Name);
-            return new([.. names.Select(name => new Member(name, null))], null);
+            return new([.. names.Select(name => new Member(name, null))], [.. shape.Dropped], IsListed: false);
         }
 
         Member?[] members = new Member?[shape.Members.Length];
-        string? removed = null;
+        List<string> removed = [];
         foreach ((string name, string type) in entry.Members.OrderByDescending(m => Array.Exists(shape.Members, own => own.Name == m.Name)))
         {
             if (shape.PositionOf(name) is >= 0 and int at && members[at] is null)
@@ -128,11 +128,11 @@ internal sealed class FinalizedForm
             }
             else
             {
-                removed ??= name;
+                removed.Add(name);
             }
         }
 
-        return new(members, removed);
+        return new(members, [.. removed], IsListed: true);
     }
 
     /// <param name="Name">What the finalized build calls it.</param>
@@ -140,6 +140,7 @@ internal sealed class FinalizedForm
     internal sealed record Member(string Name, string? OtherType);
 
     /// <param name="Own">For each of <see cref="ObjectShape.Members"/>; null if the finalized build lacks it.</param>
-    /// <param name="Removed">A member that only the finalized build has.</param>
-    internal sealed record Members(Member?[] Own, string? Removed);
+    /// <param name="Removed">The members that only the finalized build has, or may have if the type is not listed.</param>
+    /// <param name="IsListed">The finalized schema describes the type.</param>
+    internal sealed record Members(Member?[] Own, string[] Removed, bool IsListed);
 }

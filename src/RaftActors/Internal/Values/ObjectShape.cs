@@ -50,6 +50,9 @@ internal sealed class ObjectShape : Shape
     /// <summary>The application's members that are not stored.</summary>
     public StoredMember[] Ignored { get; }
 
+    /// <summary>The stored names that reading skips.</summary>
+    public IReadOnlyCollection<string> Dropped => _dropped;
+
     public bool HasIgnored => Ignored.Length > 0;
 
     /// <summary>Those of them that are <see cref="UnmarkedMembers"/>.</summary>

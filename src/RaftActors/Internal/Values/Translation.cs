@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Akka.Actor;
 
 namespace RaftActors.Internal.Values;
@@ -9,6 +10,7 @@ namespace RaftActors.Internal.Values;
 internal sealed class Translation(FinalizedForm form, ValueUse use)
 {
     private SortedSet<string>? _omitted;
+    private HashSet<string>? _removed;
 
     /// <summary>The bytes may differ from those that this build would write.</summary>
     public bool IsChanged { get; private set; }
@@ -43,6 +45,18 @@ internal sealed class Translation(FinalizedForm form, ValueUse use)
             : $"does not have {string.Join(", ", _omitted)}, and without that {difference}";
     }
 
+    /// <summary>
+    /// Whether another build's form of the value has the names of the translation. It may lack members, and may have those that only the
+    /// finalized build has.
+    /// </summary>
+    public bool IsCompatible(ReadOnlySpan<byte> translated, ReadOnlySpan<byte> other)
+    {
+        HashSet<string> without = MemberNamesIn(translated);
+        without.ExceptWith(MemberNamesIn(other));
+        without.UnionWith(_removed ?? []);
+        return ValueDigest.WithFullNames(translated, without) == ValueDigest.WithFullNames(other, without);
+    }
+
     public byte[] NameOf(Type type, Shape declared, byte[] own)
     {
         (byte[]? name, string? lack) = form.NameOf(type, declared);
@@ -63,10 +77,14 @@ internal sealed class Translation(FinalizedForm form, ValueUse use)
 
     public void WriteMembers(ValueWriter writer, ObjectShape shape, MemberCodec[] codecs, object value)
     {
-        (FinalizedForm.Member?[] members, string? removed) = form.MembersOf(shape);
-        if (removed is not null && use == ValueUse.State)
+        (FinalizedForm.Member?[] members, string[] removed, bool isListed) = form.MembersOf(shape);
+        if (removed.Length > 0 && use == ValueUse.Request)
         {
-            Lack ??= $"needs {Display(removed)}, which this build does not keep";
+            (_removed ??= new(StringComparer.Ordinal)).UnionWith(removed);
+        }
+        else if (removed.Length > 0 && use == ValueUse.State && isListed)
+        {
+            Lack ??= $"needs {Display(removed[0])}, which this build does not keep";
         }
 
         for (int i = 0; i < codecs.Length; i++)
@@ -89,6 +107,21 @@ internal sealed class Translation(FinalizedForm form, ValueUse use)
         }
 
         string Display(string member) => $"{TypeNames.Display(shape.Type)}.{member}";
+    }
+
+    private static HashSet<string> MemberNamesIn(ReadOnlySpan<byte> encoded)
+    {
+        HashSet<string> names = new(StringComparer.Ordinal);
+        Utf8JsonReader json = ValueFormat.Open(encoded[(encoded.IndexOf(ValueFormat.Separator) + 1)..]);
+        while (json.Read())
+        {
+            if (json.TokenType == JsonTokenType.PropertyName && json.ValueSpan is not [(byte)'$' or (byte)'#', ..])
+            {
+                names.Add(json.GetString()!);
+            }
+        }
+
+        return names;
     }
 
     private string Changed(string name, string own)

@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 
 namespace RaftActors.Internal.Values;
@@ -6,7 +7,7 @@ namespace RaftActors.Internal.Values;
 /// A 64-bit digest of an encoded value that is the same in every process. It does not depend on the order of members or of hash tables,
 /// nor on which of several references to an instance was written first. Members exchange it, so the function must not change.
 /// </summary>
-internal sealed class ValueDigest(Likeness likeness, bool hasFullNames = false)
+internal sealed class ValueDigest(Likeness likeness, bool hasFullNames = false, IReadOnlySet<string>? without = null)
 {
     private readonly Dictionary<int, ulong> _acyclic = [];
     private Dictionary<int, ulong> _cyclic = [];
@@ -17,7 +18,10 @@ internal sealed class ValueDigest(Likeness likeness, bool hasFullNames = false)
     public static ulong Of(ReadOnlySpan<byte> encoded, Likeness likeness) => new ValueDigest(likeness).Compute(encoded);
 
     /// <summary>Like <see cref="Likeness.Content"/>, but own types count with their namespaces, outer types and arguments.</summary>
-    public static ulong WithFullNames(ReadOnlySpan<byte> encoded) => new ValueDigest(Likeness.Content, true).Compute(encoded);
+    /// <param name="encoded">The value.</param>
+    /// <param name="without">The names of members that do not count.</param>
+    public static ulong WithFullNames(ReadOnlySpan<byte> encoded, IReadOnlySet<string>? without = null) =>
+        new ValueDigest(Likeness.Content, true, without).Compute(encoded);
 
     /// <summary>The part of an own type's name that <see cref="Likeness.Content"/> counts; empty for any other type.</summary>
     public static ReadOnlySpan<byte> SimpleName(ReadOnlySpan<byte> name)
@@ -166,6 +170,7 @@ internal sealed class ValueDigest(Likeness likeness, bool hasFullNames = false)
         }
 
         // What the path of an actor resolves to depends on the node, and on whether the actor is still alive.
-        return !name.SequenceEqual(Tags.Static) && !name.SequenceEqual(Tags.Actor);
+        return !name.SequenceEqual(Tags.Static) && !name.SequenceEqual(Tags.Actor)
+            && without?.Contains(Encoding.UTF8.GetString(name)) != true;
     }
 }
