@@ -127,6 +127,11 @@ public sealed partial class LocalCluster
                 member.Failure = failed.Reason;
                 member.Role = Role.Follower;
                 break;
+            case StreamStarted:
+                // Also without a restart of the process, as after a skip.
+                Note(member.Id, nameof(StreamStarted));
+                member.Failure = null;
+                break;
             case StreamMembershipChanged changed:
                 Note(member.Id, $"has {changed.Membership} from {changed.Index} on");
                 member.Membership = changed.Membership;

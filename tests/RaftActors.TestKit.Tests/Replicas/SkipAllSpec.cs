@@ -89,6 +89,23 @@ public sealed class SkipAllSpec
         cluster.AssertBalance(23);
     }
 
+    [Fact]
+    public void Local_cluster_must_find_the_leader_again_after_a_skip()
+    {
+        using LocalCluster cluster = Start(4, _ => new SavedLedger());
+        cluster.Send(new Deposit(100));
+        LogIndex entry = cluster.Status(cluster.Serving()).LastEntry.Index.Next;
+        cluster.BeginPropose(cluster.Serving(), new Divide(0));
+        cluster.UntilAll(s => s.Health == StreamHealth.Failed);
+        cluster.Pass(5);
+        Assert.Null(cluster.Leader);
+
+        Assert.Equal(RepairOutcome.Done, cluster.Skip(entry).Outcome);
+
+        cluster.AssertBalance(100);
+        Assert.Equal(105, cluster.Propose<long>(cluster.WaitForLeader(), new Deposit(5)));
+    }
+
     private static RepairAnswer SkipAll(LocalCluster cluster, LogIndex index, string words) => cluster.Wait(cluster.Begin(
         cluster.UntilAny(s => s.Role == Role.Leader).Node,
         "skip all",
