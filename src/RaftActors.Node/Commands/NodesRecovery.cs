@@ -19,23 +19,17 @@ internal sealed class NodesRecovery(RaftAdmin admin, string node, string system,
             return ExitCode.Failure;
         }
 
-        // A member that is only down may have writes that the survivors lack.
-        MemberReport[] streams =
-        [
-            .. outage.WithoutQuorum.Where(s => outage.SurvivorsOf(s) is [_, ..] left && s.Membership.All.Except(left).All(gone.Contains)),
-        ];
+        MemberReport[] streams = outage.Recoverable(gone);
+        string[] remaining = outage.WhyNotRecoverable(gone);
         List<string> lines =
         [
             .. streams.Select(s => $"{Watching.TerminalText.Short(s.Name)} continues on {Outage.Nodes(outage.SurvivorsOf(s))}"),
+            .. remaining,
         ];
-        if (outage.WithoutQuorum.Except(streams).ToArray() is [_, ..] rest)
-        {
-            lines.Add($"Left as they are, because they have no survivor, or a member that is down and not named: {Outage.Names(rest)}.");
-        }
 
         string words = $"lose data in {streams.Length} stream{(streams.Length == 1 ? string.Empty : "s")}";
         lines.Add(streams.Length == 0
-            ? "There is nothing to recover."
+            ? remaining.Length == 0 ? "There is nothing to recover." : "Nothing was changed."
             : $"Every acknowledged write that the survivors lack IS LOST. These streams fence {Outage.Nodes(gone)} permanently.");
         bool isUnconfirmed = streams.Length > 0 && confirmation != words;
         if (isUnconfirmed)
@@ -49,7 +43,7 @@ internal sealed class NodesRecovery(RaftAdmin admin, string node, string system,
             return ExitCode.Usage;
         }
 
-        int code = ExitCode.Ok;
+        int code = remaining.Length == 0 ? ExitCode.Ok : ExitCode.Failure;
         ParallelOptions options = new() { MaxDegreeOfParallelism = MaxParallel, CancellationToken = token };
         await Parallel.ForEachAsync(streams, options, async (stream, cancel) =>
         {

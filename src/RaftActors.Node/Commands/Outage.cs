@@ -48,6 +48,30 @@ internal sealed class Outage
         return stream.LastIndex > 0 && members.Any(id => stream.Membership.KindOf(id) == Protocol.MemberKind.Voter) ? members : [];
     }
 
+    /// <summary>Not those that have another member down, which may have writes that the survivors lack.</summary>
+    public MemberReport[] Recoverable(uint[] gone) =>
+        [.. WithoutQuorum.Where(s => SurvivorsOf(s) is [_, ..] left && s.Membership.All.Except(left).All(gone.Contains))];
+
+    /// <summary>What to do about the streams that a recovery leaves without a quorum; empty if there are none.</summary>
+    public string[] WhyNotRecoverable(uint[] gone)
+    {
+        MemberReport[] lost = [.. WithoutQuorum.Where(s => SurvivorsOf(s).Length == 0)];
+        MemberReport[] waiting = [.. WithoutQuorum.Except(lost).Except(Recoverable(gone))];
+        uint[] unnamed = [.. waiting.SelectMany(s => s.Membership.All).Except(_running).Except(gone).Order()];
+        List<string> lines = [];
+        if (waiting.Length > 0)
+        {
+            lines.Add($"Left without a quorum: {Names(waiting)}. Start {Nodes(unnamed)}, or if gone for good, add {Ids(unnamed)}.");
+        }
+
+        if (lost.Length > 0)
+        {
+            lines.Add($"Left without a quorum, because {NoCopyOf(lost)}.");
+        }
+
+        return [.. lines];
+    }
+
     /// <summary>Why a node cannot be removed from these streams, which no catalog moves; null if nothing is known against it.</summary>
     public string? WhyNotRemovable(uint leaving, IReadOnlySet<uint> streams, bool isReplaced, string options)
     {
@@ -80,6 +104,11 @@ internal sealed class Outage
             && (stream.Membership.All.Contains(leaving) || stream.LastIndex == 0);
     }
 
+    private static string Ids(uint[] nodes) => string.Join(' ', nodes.Select(id => $"--id {id}"));
+
+    private static string NoCopyOf(MemberReport[] streams) =>
+        $"no running node has a copy of {Names(streams)}: delete those streams, or restore a backup";
+
     private string? WhyWithoutQuorum(MemberReport[] streams, string options)
     {
         if (streams.Length == 0)
@@ -93,12 +122,12 @@ internal sealed class Outage
         lines.Add("If one of those nodes can return with its data, start it: then nothing is lost. If they are gone for good:");
         if (recoverable.Length > 0)
         {
-            lines.Add($"  raftactors nodes recover {string.Join(' ', Down.Select(id => $"--id {id}"))} {options}");
+            lines.Add($"  raftactors nodes recover {Ids(Down)} {options}");
         }
 
         if (lost.Length > 0)
         {
-            lines.Add($"  no running node has a copy of {Names(lost)}: delete those streams, or restore a backup");
+            lines.Add($"  {NoCopyOf(lost)}");
         }
 
         return string.Join(Environment.NewLine, lines);
