@@ -1,3 +1,4 @@
+using Akka.Configuration;
 using RaftActors.Protocol;
 using RaftActors.TestKit.Tests.Tables;
 using static RaftActors.TestKit.Tests.Replicas.Clusters;
@@ -159,6 +160,45 @@ public sealed class PreviousBuildSpec
 
         Deploy(cluster, Three, joined);
         cluster.SnapshotAll();
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Refused_rebuild_during_a_hold_must_name_remedies_that_work(bool rollsBack)
+    {
+        using LocalCluster cluster = new(new LocalClusterOptions
+        {
+            TypedStateMachine = id => _deployed.Contains(id) ? new StreamedLedger(1) : new StreamedLedger(0),
+            Seed = 8,
+            SystemConfig = ConfigurationFactory.ParseString("raft-actors.finalize = manual"),
+        });
+        cluster.Send(new Deposit(5));
+        cluster.SnapshotAll();
+        Deploy(cluster, One, Two, Three);
+        cluster.TransferLeadership(One);
+        cluster.Ledger(Three).Balance++;
+        cluster.Send(new Deposit(5));
+        cluster.Until(Three, StreamHealth.Diverged);
+
+        RepairAnswer refused = cluster.Wait(cluster.BeginRebuild(Three));
+
+        Assert.Equal(RepairOutcome.Refused, refused.Outcome);
+        Assert.Matches("until the deployment is finalized.*Restart the member.*roll one node back", refused.Reason);
+        if (rollsBack)
+        {
+            _deployed.Remove(Two);
+            cluster.Redeploy(Two);
+            cluster.TransferLeadership(Two);
+            cluster.UntilAll(s => s.Leader == Two);
+            cluster.Rebuild(Three);
+        }
+        else
+        {
+            cluster.Redeploy(Three);
+        }
+
+        cluster.AssertBalance(10);
     }
 
     [Fact]

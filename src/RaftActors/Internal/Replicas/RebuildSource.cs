@@ -9,8 +9,18 @@ namespace RaftActors.Internal.Replicas;
 
 /// <summary>On the leader: serves a fresh snapshot to a member's <see cref="StateRebuild"/>, which repeats unanswered requests.</summary>
 internal sealed class RebuildSource(
-    INode node, ReplicaPeers peers, RuleEntries rules, Applying applying, SnapshotSchedule snapshots, Lazy<SnapshotStorage> storage)
+    INode node,
+    ReplicaPeers peers,
+    RuleEntries rules,
+    VersionRaising versions,
+    Applying applying,
+    SnapshotSchedule snapshots,
+    Lazy<SnapshotStorage> storage)
 {
+    // A diverged member prevents the finalization that a deferred snapshot waits for.
+    private const string DuringDeployment = "Restart the member instead: it replays its log, and serves if its state then matches. "
+        + "Otherwise roll one node back and let it lead, or replace the member with an empty one";
+
     private PendingSnapshot? _taking;
 
     public void OnWanted(NodeId member, StateWanted wanted)
@@ -20,7 +30,7 @@ internal sealed class RebuildSource(
             return;
         }
 
-        string? failure = applying.Failure ?? (_taking?.Task is { IsCompleted: true, Result: SnapshotFailed no } ? no.Reason : null);
+        string? failure = applying.Failure ?? (_taking?.Task is { IsCompleted: true, Result: SnapshotFailed no } ? Why(no) : null);
         _taking = null;
         if (failure is not null)
         {
@@ -43,6 +53,9 @@ internal sealed class RebuildSource(
     }
 
     public void OnWanted(NodeId member, StateBlockWanted wanted) => peers.Send(member, ReadAsync(wanted));
+
+    private string Why(SnapshotFailed failed) =>
+        versions.IsRollbackPossible ? $"{failed.Reason.TrimEnd('.')}. {DuringDeployment}" : failed.Reason;
 
     private async Task<ReplicaMessage> ReadAsync(StateBlockWanted wanted)
     {

@@ -63,7 +63,7 @@ internal sealed class ReplicaOversight
         _skipped = new SkippedEntries(node, _rules);
         _comparison = new StateComparison(node, _peers, _machine, stateMachine);
         _verdicts = new OwnVerdicts(node, applying, self, stateMachine, storage);
-        _source = new RebuildSource(node, _peers, _rules, applying, snapshots, storage);
+        _source = new RebuildSource(node, _peers, _rules, _versions, applying, snapshots, storage);
         _date = new ClusterDate(node, _peers, environment.Clock);
         _time = new LeaderTime(node, _date, _machine);
         _firing = new TimerFiring(node, _time, applying, _machine, stateMachine);
