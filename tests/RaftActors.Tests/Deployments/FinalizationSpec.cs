@@ -39,13 +39,45 @@ public sealed class FinalizationSpec
 
         fleet.Deploy(2, 1, 2, 3);
 
-        AssertOpen(fleet, "version 2 on nodes 1, 2, 3 and version 1 on node 4", 1, Tenant);
+        AssertOpen(fleet, "version 2 on nodes 1, 2, 3 and version 1 on node 4 (finalized)", 1, Tenant);
         Assert.Equal(1, fleet.Found(Tenant + 1, 1, 2, 3));
         fleet.Deploy(1, 1, 2, 3);
         AssertFinalized(fleet, 1, 1, Tenant, Tenant + 1);
         fleet.Deploy(2, 4, 3, 2, 1);
         AssertFinalized(fleet, 2, 1, Tenant, Tenant + 1);
         Assert.Equal(2, fleet.Found(Tenant + 2, 2, 3, 4));
+    }
+
+    [Fact]
+    public void Status_must_name_the_finalized_build_when_a_node_is_rolled_back_too_late()
+    {
+        using Fleet fleet = WithCatalog();
+        foreach (byte schema in new byte[] { 1, 2 })
+        {
+            fleet.TenantSchema = [schema];
+            fleet.Deploy(1, 1, 2, 3, 4);
+        }
+
+        fleet.TenantSchema = [1];
+        fleet.Deploy(1, 4);
+
+        Assert.Matches(@"on nodes 1, 2, 3 \(finalized\) and .* on node 4$", fleet.FinalizeAt(4).Reason);
+        Assert.Matches(@"on nodes 1, 2, 3 \(finalized\) and .* on node 4$", fleet.Status(Catalog, 4).FinalizationWaitsFor);
+    }
+
+    [Fact]
+    public void Node_that_lacks_a_stream_must_not_be_called_down()
+    {
+        using Fleet fleet = new(3);
+        fleet.Found(1, 1, 2, 3);
+        fleet.Found(2, 1, 2, 3);
+
+        fleet.Stop(2, 3);
+
+        Assert.EndsWith(
+            "node 3 does not answer for stream s2 (it is running, but has not started that stream)",
+            fleet.FinalizeAt(1).Reason,
+            StringComparison.Ordinal);
     }
 
     [Fact]

@@ -147,7 +147,7 @@ internal sealed class Fleet : IDisposable
         });
     }
 
-    private void Stop(uint stream, uint node)
+    public void Stop(uint stream, uint node)
     {
         _ = this[node].StopStreamAsync(new StreamId(stream));
         Local.RunUntil(() => !this[node].TryGetStream(new StreamId(stream), out _));

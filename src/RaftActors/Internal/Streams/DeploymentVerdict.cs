@@ -24,8 +24,10 @@ internal sealed class DeploymentVerdict
         }
 
         _blockers.AddRange(_nodes.Where(node => node.Trouble.Length > 0).Select(node => $"node {node.Id} {node.Trouble}"));
-        _blockers.InsertRange(0, _silent.Select(silent =>
-            $"node {silent.Key} does not answer for stream {silent.Value} (it is down or starting, or runs RaftActors 0.3.0 or earlier)"));
+        _blockers.InsertRange(0, _silent.Select(silent => $"node {silent.Key} does not answer for stream {silent.Value} "
+            + (_nodes.Any(node => node.Id == silent.Key)
+                ? "(it is running, but has not started that stream)"
+                : "(it is down or starting, lacks a stream that its peers declare, or runs RaftActors 0.3.0 or earlier)")));
         if (_nodes.DistinctBy(node => node.Format).Count() > 1)
         {
             BlockForGood("the nodes run releases of RaftActors with different formats");
@@ -111,9 +113,11 @@ internal sealed class DeploymentVerdict
         bool schemasDiffer = known.Select(m => m.SchemaHash).Where(hash => hash != 0).Distinct().Count() > 1;
         if (schemasDiffer || known.DistinctBy(m => m.Version).Count() > 1)
         {
+            // Otherwise a node that was rolled back too late looks like the first of a deployment. A lower version has no gap either.
+            MemberSurvey? finalized = known.Where(m => m is { IsCurrent: true, Gap: BuildGap.None }).MaxBy(m => m.Version);
             IEnumerable<string> builds = known
                 .GroupBy(m => schemasDiffer ? $"version {m.Version} with types {(uint)m.SchemaHash:x8}" : $"version {m.Version}")
-                .Select(build => $"{build.Key} on {Nodes(build.Select(m => m.Node))}");
+                .Select(build => $"{build.Key} on {Nodes(build.Select(m => m.Node))}{(build.Contains(finalized) ? " (finalized)" : "")}");
             BlockForGood($"stream {members[0].Label} has {string.Join(" and ", builds)}");
         }
     }
