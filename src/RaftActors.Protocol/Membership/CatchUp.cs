@@ -36,12 +36,19 @@ internal sealed class CatchUp
 
     public NodeId Id { get; }
 
-    /// <summary>A snapshot, with the log that readers hold, may take longer than the time limit. Each further block is progress.</summary>
-    public void NoteSnapshot(long bytesStored, TimeSpan now)
+    /// <summary>
+    /// A snapshot, with the log that readers hold, may take longer than the time limit. Each further block is progress. Before the first
+    /// one the leader reads all of that log, and the member only has to answer.
+    /// </summary>
+    public void NoteSnapshot(PeerProgress? peer, TimeSpan now)
     {
-        if (bytesStored > _snapshotBytes)
+        if (peer?.SnapshotBytesStored > _snapshotBytes)
         {
-            (_snapshotBytes, _progressAt) = (bytesStored, now);
+            (_snapshotBytes, _progressAt) = (peer.SnapshotBytesStored, now);
+        }
+        else if (peer is { AwaitsFirstBlock: true } && peer.LastHeard > _progressAt)
+        {
+            _progressAt = peer.LastHeard;
         }
     }
 

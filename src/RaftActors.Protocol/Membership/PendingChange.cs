@@ -49,7 +49,7 @@ internal sealed class PendingChange
         CatchUpState all = CatchUpState.Done;
         foreach (CatchUp newcomer in _newcomers)
         {
-            newcomer.NoteSnapshot(leadership.Find(newcomer.Id)?.SnapshotBytesStored ?? 0, now);
+            newcomer.NoteSnapshot(leadership.Find(newcomer.Id), now);
             CatchUpState one = newcomer.Look(leadership.Find(newcomer.Id)?.Match ?? LogIndex.Zero, last, now, options);
             if (one == CatchUpState.Failed)
             {

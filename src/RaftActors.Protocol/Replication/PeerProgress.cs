@@ -20,6 +20,7 @@ internal sealed class PeerProgress
     private ulong _probingSince;
     private TimeSpan _progressAt;
     private int _denials;
+    private bool _hasTriedInstalling;
 
     public PeerProgress(NodeId id, LogIndex next, ulong nextToken, TimeSpan now, RaftOptions options)
     {
@@ -71,6 +72,7 @@ internal sealed class PeerProgress
     /// <summary>The peer gets a snapshot; nothing else until it has it.</summary>
     public void BecomeInstalling(EntryId snapshot)
     {
+        (AwaitsFirstBlock, _hasTriedInstalling) = (!_hasTriedInstalling, true);
         State = PeerState.InstallingSnapshot;
         Installing = snapshot;
         IsBehindSnapshot = true;
@@ -80,6 +82,9 @@ internal sealed class PeerProgress
 
     /// <summary>The peer gets a snapshot, or has got one and what follows it from the log, and is not yet where the others are.</summary>
     public bool IsBehindSnapshot { get; private set; }
+
+    /// <summary>The leader is still preparing its snapshot. Only the first attempt counts, because failed ones may never end.</summary>
+    public bool AwaitsFirstBlock { get => field && State == PeerState.InstallingSnapshot; set; }
 
     /// <summary>The most that it has stored of any snapshot from this leader.</summary>
     public long SnapshotBytesStored { get; set; }
@@ -96,6 +101,7 @@ internal sealed class PeerProgress
         Invariant.That(State == PeerState.InstallingSnapshot, "Only an installation can end.");
         State = PeerState.Replicating;
         Next = Match.Next;
+        _hasTriedInstalling = false;
     }
 
     /// <summary>Answers to older tokens are those of a former stay in the stream.</summary>

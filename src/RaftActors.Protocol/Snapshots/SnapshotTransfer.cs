@@ -117,6 +117,7 @@ internal sealed class SnapshotTransfer
             return;
         }
 
+        peer.AwaitsFirstBlock = false;
         _state.Send(
             block.Peer,
             new InstallSnapshot(_state.Term, leadership.TakeToken(), block.Snapshot, block.Id, block.Offset, block.TotalSize, block.Data, block.Checksum));

@@ -108,6 +108,38 @@ public sealed class HeldLogSpec
             (await cluster.FinishAsync(TakeAsync(cluster, added, held, 20))).Select(c => (Forget)c.Command));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task New_member_that_answers_must_be_waited_for_until_the_leader_begins_to_send(bool crashes)
+    {
+        const string Slow = "snapshot-block-bytes = 64KiB, snapshot-bytes-per-second = 256KiB, max-snapshot-transfers = 1";
+        using LocalCluster cluster = Open(7, $"{NoReserve}, catch-up-timeout = 4s, {Slow}", members: 1);
+        Fill(cluster, 1);
+        cluster.SnapshotAll();
+        LogIndex held = await HoldAsync(cluster);
+        Fill(cluster, 25, padding: 65_000);
+        cluster.SnapshotAll();
+        Member learner = cluster.AsMember(cluster.StartNode()) with { Kind = MemberKind.Learner };
+        cluster.Wait(cluster.BeginChangeMembership(One, new MembershipChange.Add(learner)));
+        cluster.Pass(1);
+
+        NodeId added = cluster.StartNode();
+        cluster.BeginChangeMembership(One, new MembershipChange.Add(cluster.AsMember(added)));
+        cluster.Pass(2);
+        if (crashes)
+        {
+            cluster.Crash(added);
+            cluster.Pass(6);
+            Assert.Null(cluster.Status(One).Membership.Find(added));
+        }
+        else
+        {
+            cluster.UntilAll(s => s.Membership.Voters.Contains(added));
+            await AssertReadableAsync(cluster, held);
+        }
+    }
+
     [Fact]
     public async Task Truncation_must_be_refused_beyond_a_held_position()
     {
