@@ -40,6 +40,9 @@ public sealed record CommittedEntryCompacted(LogIndex FirstIndex) : CommittedEnt
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CommittedEntryUnavailable(string Reason) : CommittedEntryAnswer
 {
-    /// <summary>The index lies in a gap of the log, which ends with this entry.</summary>
-    internal LogIndex? GapEnd { get; init; }
+    /// <summary>The index of the next entry if a restore or a forced recovery has left this index out; otherwise null.</summary>
+    public LogIndex? GapEnd { get; internal init; }
+
+    /// <summary>The entry after this one is compacted too.</summary>
+    internal bool IsBeforeLog { get; init; }
 }

@@ -54,6 +54,8 @@ public sealed class EpochSpec : IAsyncLifetime
         ProposalAnswer retry = await node.Stream.ProposeAsync(new byte[1], new ProposeOptions { Session = new(sessionId, 1) });
         Assert.Equal(RefusalCode.SessionExpired, Assert.IsType<ProposalRefused>(retry).Code);
         await AssertLostAsync(node, lost);
+        LogIndex? next = Assert.IsType<CommittedEntryUnavailable>(await node.Stream.ReadCommittedAsync(backup.Last.Index.Next)).GapEnd;
+        Assert.Equal(next, Assert.IsType<CommittedEntryFound>(await node.Stream.ReadCommittedAsync(next!.Value)).Index);
         await node.Typed.HoldLogAsync("reader", backup.Last.Index);
         Assert.Equal(301, await node.Typed.SubscribeAsync(backup.Last.Index).Take(301).CountAsync());
 
@@ -161,7 +163,8 @@ public sealed class EpochSpec : IAsyncLifetime
         node = await RestoreAsync(node, await BackUpAsync(node, "second"), [], hasSnapshots: true);
         node = await RestoreAsync(node, await BackUpAsync(node, "third"), [], hasSnapshots: true);
 
-        await Assert.ThrowsAsync<LogCompactedException>(() => NextAsync(node, lost));
+        await AssertLostAsync(node, lost);
+        await node.Typed.HoldLogAsync("outbox", held);
         Applied[] all = await node.Typed.ProposeAsync(new Add());
         List<long> read = await node.Typed.SubscribeAsync(held).Take(all.Length - 1).Select(c => c.Index.Value).ToListAsync();
         Assert.Equal(all[1..].Select(a => a.Index), read);

@@ -41,8 +41,8 @@ internal sealed class JournalReads(INode node, IActorRef journal)
         }
         else if (request.Index <= core.LogBase.Index)
         {
-            request.Answer(new CommittedEntryUnavailable(
-                $"entry {request.Index} is compacted: the log starts after {core.LogBase.Index}"));
+            string reason = $"entry {request.Index} is compacted: the log starts after {core.LogBase.Index}";
+            request.Answer(new CommittedEntryUnavailable(reason) { IsBeforeLog = request.Index < core.LogBase.Index });
         }
         else if (core.EntryFrom(request.Index) is var next && next != request.Index)
         {

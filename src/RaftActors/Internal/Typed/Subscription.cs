@@ -38,7 +38,7 @@ internal sealed class Subscription(RaftStream stream, LogIndex after)
         }
     }
 
-    /// <exception cref="LogCompactedException">The position lies in a gap of this member's log.</exception>
+    /// <exception cref="LogCompactedException">The position lies in a gap of this member's log or held commands.</exception>
     public static async Task RefuseIfLostAsync(RaftStream stream, LogIndex position, CancellationToken cancellationToken)
     {
         CommittedEntryAnswer entry = await stream.ReadCommittedAsync(position, cancellationToken).ConfigureAwait(false);
@@ -51,6 +51,11 @@ internal sealed class Subscription(RaftStream stream, LogIndex after)
         if (entry is CommittedEntryUnavailable { GapEnd: { } next })
         {
             throw LogCompactedException.Lost(position, next);
+        }
+
+        if (entry is CommittedEntryUnavailable { IsBeforeLog: true } && position > LogIndex.Zero)
+        {
+            await new Subscription(stream, position).RefuseIfLostBeforeLogAsync(cancellationToken).ConfigureAwait(false);
         }
     }
 
@@ -90,6 +95,17 @@ internal sealed class Subscription(RaftStream stream, LogIndex after)
                     await Task.Delay(RetryAfter, stream.Clock.Timers, cancellationToken).ConfigureAwait(false);
                     break;
             }
+        }
+    }
+
+    // A member that delivers nothing at the moment cannot tell, which is no reason to refuse.
+    private async Task RefuseIfLostBeforeLogAsync(CancellationToken cancellationToken)
+    {
+        using CancellationTokenSource limit = new(stream.Link.Settings.ElectionTimeoutMin, stream.Clock.Timers);
+        if (await AskAsync(stream.Link.Gate, limit.Token).WaitAsync(cancellationToken).ConfigureAwait(false)
+            is PendingCommandPage.Found found && found.Page.Batches.FirstOrDefault(IsInGapOf) is { } gap)
+        {
+            throw LogCompactedException.Lost(_position, gap.FirstEntryIndex);
         }
     }
 
