@@ -44,7 +44,10 @@ public sealed class Projection(RaftCatalog<IVenueCommand> venues, [FromKeyedServ
     {
         try
         {
-            db.Write("INSERT OR IGNORE INTO venues VALUES (@id, @Name, 0)", new { id = (long)venue.Id.Value, venue.Name });
+            // After a restore, a new venue may get the id of one that was lost.
+            db.Write(
+                "DELETE FROM venues WHERE id = @id AND name <> @Name; INSERT OR IGNORE INTO venues VALUES (@id, @Name, 0)",
+                new { id = (long)venue.Id.Value, venue.Name });
             await (venue.Local is { } replica ? FollowAsync(venue.Id.Value, replica, stopping) : Task.CompletedTask);
         }
         catch (Exception e) when (!stopping.IsCancellationRequested)

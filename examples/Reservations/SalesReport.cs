@@ -5,7 +5,7 @@ namespace Reservations;
 /// <summary>Runs on each venue's leader, and reports its sales to a database that all nodes share.</summary>
 public sealed class SalesReport([FromKeyedServices("report")] Database db, IConfiguration configuration) : ILeaderService
 {
-    public const string Schema = "CREATE TABLE IF NOT EXISTS sales (venue PRIMARY KEY, sold INTEGER, node INTEGER, stream, term)";
+    public const string Schema = "CREATE TABLE IF NOT EXISTS sales (venue PRIMARY KEY, sold INTEGER, node INTEGER, token INTEGER)";
 
     public async Task RunAsync(LeaderContext leader, CancellationToken cancellationToken)
     {
@@ -17,11 +17,11 @@ public sealed class SalesReport([FromKeyedServices("report")] Database db, IConf
             int sold = seats.Count(seat => seat.Sold);
             db.Write(
                 """
-                INSERT INTO sales VALUES (@Name, @sold, @node, @stream, @term)
-                ON CONFLICT DO UPDATE SET sold = @sold, node = @node, stream = @stream, term = @term
-                WHERE (stream, term) <= (@stream, @term)
+                INSERT INTO sales VALUES (@Name, @sold, @node, @FencingToken)
+                ON CONFLICT DO UPDATE SET sold = @sold, node = @node, token = @FencingToken
+                WHERE token <= @FencingToken
                 """,
-                new { leader.Name, sold, node, stream = (long)leader.Stream.Id.Value, term = leader.Term.Value });
+                new { leader.Name, sold, node, leader.FencingToken });
         }
         while (await timer.WaitForNextTickAsync(cancellationToken));
     }

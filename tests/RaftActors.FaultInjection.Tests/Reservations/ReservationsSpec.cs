@@ -119,7 +119,7 @@ public sealed class ReservationsSpec(ITestOutputHelper output) : IAsyncLifetime
             _nodes.Links.Cut(other, before.Node);
         }
 
-        await ReportAsync("opera", report => report.Node != before.Node && report.Term > before.Term);
+        await ReportAsync("opera", report => report.Node != before.Node && report.Token > before.Token);
 
         // Long enough for the connections to be closed, and for all holds that the old leader knows to become due.
         DateTimeOffset end = customers.Holds.Max(hold => hold.From).AddSeconds(5);
@@ -140,7 +140,7 @@ public sealed class ReservationsSpec(ITestOutputHelper output) : IAsyncLifetime
         Report before = await ReportAsync("arena", _ => true);
         Note($"killing node {before.Node}");
         await _nodes.KillAsync(before.Node);
-        await ReportAsync("arena", report => report.Node != before.Node && report.Term > before.Term);
+        await ReportAsync("arena", report => report.Node != before.Node && report.Token > before.Token);
         await ExpectAsync(HttpStatusCode.OK, 1, HttpMethod.Delete, "/venues/club");
         await ExpectAsync(HttpStatusCode.OK, 1, HttpMethod.Put, "/venues/club");
         customers.Visit("club");
@@ -198,5 +198,5 @@ public sealed class ReservationsSpec(ITestOutputHelper output) : IAsyncLifetime
         _nodes.Log.Enqueue($"--- {what}");
     }
 
-    private sealed record Report(string Venue, int Sold, int Node, long Term);
+    private sealed record Report(string Venue, int Sold, int Node, long Token);
 }
