@@ -42,13 +42,25 @@ public sealed class StatusTableSpec
 
     [Theory]
     [InlineData(true, "Rollback: possible. Not finalized: node 4 is down")]
-    [InlineData(false, "Rollback: not possible. What these nodes run is finalized.")]
+    [InlineData(false, "Rollback: not possible past the finalized build. These nodes run nothing newer.")]
     public void Last_line_must_say_whether_a_rollback_is_possible(bool isPossible, string line)
     {
         MemberReport old = Report(1, "leader", 1, 1) with { RollbackPossible = false };
         MemberReport other = old with { NodeId = 2, RollbackPossible = isPossible, FinalizationWaitsFor = "node 4 is down" };
 
         Assert.Contains(line, Shown(StatusTable.Make([new NodeAnswer("a:1", [old, other], null)])).Select(l => l.Trim()));
+    }
+
+    [Theory]
+    [InlineData("healthy", "Rollback: possible. Not finalized: the build on node 2")]
+    [InlineData("needs-upgrade", "not possible past the finalized build. Deploy that build where a member needs an upgrade: node 2")]
+    public void Last_line_must_tell_a_first_new_follower_from_one_that_was_rolled_back_too_late(string health, string line)
+    {
+        MemberReport leader = Report(1, "leader", 1, 1) with { RollbackPossible = false };
+        MemberReport other = leader with { NodeId = 2, Health = health, RollbackPossible = true };
+
+        Assert.Contains(
+            Shown(StatusTable.Make([new NodeAnswer("a:1", [leader, other], null)])), l => l.Contains(line, StringComparison.Ordinal));
     }
 
     [Fact]

@@ -41,10 +41,22 @@ internal static class StatusTable
     /// <summary>Null if no node is of a release that says.</summary>
     private static Text? RollbackOf(MemberReport[] members)
     {
-        string waitsFor = members.Max(m => m.FinalizationWaitsFor) ?? "the nodes are being asked";
+        const string NotPossible = "Rollback: not possible past the finalized build.";
+
+        // A node that was rolled back too late has other types than the finalized ones, like the first node of a deployment.
+        if (members.Any(m => m.RollbackPossible is not null) && NodesOf(m => m.Health == "needs-upgrade") is { Length: > 0 } paused)
+        {
+            return Cell($"{NotPossible} Deploy that build where a member needs an upgrade: {paused}", Middling);
+        }
+
+        // Only a leader that runs the new build asks the nodes.
+        string waitsFor = members.Max(m => m.FinalizationWaitsFor) ?? $"the build on {NodesOf(m => m.RollbackPossible == true)}";
         return members.Any(m => m.RollbackPossible == true) ? Cell($"Rollback: possible. Not finalized: {waitsFor}", Middling)
-            : members.Any(m => m.RollbackPossible == false) ? Cell("Rollback: not possible. What these nodes run is finalized.")
+            : members.Any(m => m.RollbackPossible == false) ? Cell($"{NotPossible} These nodes run nothing newer.")
             : null;
+
+        string NodesOf(Func<MemberReport, bool> filter) =>
+            string.Join(", ", members.Where(filter).Select(m => m.NodeId).Distinct().Order().Select(id => $"node {id}"));
     }
 
     private static IEnumerable<Text[]> MembersOf(IReadOnlyList<NodeAnswer> answers)
