@@ -1,4 +1,5 @@
 using Akka.Actor;
+using RaftActors.Hosting.Catalog;
 
 namespace RaftActors.Hosting;
 
@@ -6,10 +7,12 @@ namespace RaftActors.Hosting;
 public sealed class LeaderContext
 {
     private readonly ActorSystem _system;
+    private readonly CatalogLink? _catalog;
 
-    internal LeaderContext(ActorSystem system, RaftStream stream, Term term)
+    internal LeaderContext(ActorSystem system, RaftStream stream, Term term, CatalogLink? catalogLink)
     {
         _system = system;
+        _catalog = catalogLink;
         Stream = stream;
         Term = term;
         Name = stream.Definition.Catalog is { } catalog ? stream.Definition.Label[(catalog.Length + 1)..] : stream.Definition.Label;
@@ -26,9 +29,12 @@ public sealed class LeaderContext
 
     /// <summary>
     /// A fencing token for a resource that outlives a catalog's stream. Unlike <see cref="Term"/>, it also grows when the name is deleted
-    /// and created again, and unlike the stream's id it grows across a restore. For any other stream it is the term.
+    /// and created again, and unlike the stream's id it grows across a restore. It needs 64 bits.
+    /// For any other stream it is the term.
     /// </summary>
-    public long FencingToken => Stream.Definition.Catalog is null ? Term.Value : TokenInCatalog(Stream.Id, Term);
+    public long FencingToken => _catalog is null
+        ? Term.Value
+        : TokenInCatalog(Stream.Id.Value - _catalog.FirstId, Term, new LogIndex(_catalog.View.State.Index));
 
     /// <summary>This node's member of the stream.</summary>
     public RaftStream Stream { get; }
@@ -38,7 +44,8 @@ public sealed class LeaderContext
     public RaftStream<TCommand> Typed<TCommand>()
         where TCommand : notnull => Stream.Typed<TCommand>(_system);
 
-    // Ids order the streams of a name until a restore takes them back. From then on terms do, because each new stream starts at the date.
-    internal static long TokenInCatalog(StreamId id, Term term) =>
-        (Epochs.IsAfterLeap(term) ? 1L << 52 : (long)id.Value << 20) + term.Value;
+    // Ids order the streams of a name until a restore or a recovery of the catalog takes them back. From then on terms do, because each new
+    // stream starts at the date. An id's place in the range has 24 bits, and terms stay below 2^38.
+    internal static long TokenInCatalog(uint place, Term term, LogIndex catalogIndex) =>
+        (Epochs.IsAfterGap(catalogIndex) && Epochs.IsAfterLeap(term) ? 1L << 62 : (long)place << 38) + term.Value;
 }

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using RaftActors.Hosting.Catalog;
 using RaftActors.Hosting.Leaders;
 
 namespace RaftActors.Hosting;
@@ -25,6 +26,9 @@ public static class RaftLeaderServiceExtensions
             : services
                 .AddKeyedScoped<ILeaderService, TService>(key)
                 .AddSingleton<IHostedService>(provider => new LeaderServiceHost(
-                    provider.GetRequiredService<ActorSystem>(), provider.GetRequiredService<IServiceScopeFactory>(), key));
+                    provider.GetRequiredService<ActorSystem>(),
+                    provider.GetRequiredService<IServiceScopeFactory>(),
+                    key,
+                    (provider as IKeyedServiceProvider)?.GetKeyedService<CatalogHost>(key.Item2)?.Link));
     }
 }

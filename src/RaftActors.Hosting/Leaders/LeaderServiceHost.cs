@@ -2,12 +2,14 @@ using Akka.Actor;
 using Akka.Event;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using RaftActors.Hosting.Catalog;
 
 namespace RaftActors.Hosting.Leaders;
 
 /// <summary>Keeps one run of a leader service going for each matching stream that this node leads.</summary>
 /// <remarks>It starts after all hosted services and stops before them, so the order of registration does not matter.</remarks>
-internal sealed class LeaderServiceHost(ActorSystem system, IServiceScopeFactory scopes, (Type Service, string Name) key)
+internal sealed class LeaderServiceHost(
+    ActorSystem system, IServiceScopeFactory scopes, (Type Service, string Name) key, CatalogLink? catalog)
     : IHostedLifecycleService, IDisposable
 {
     private static readonly TimeSpan MinBackoff = TimeSpan.FromSeconds(1);
@@ -88,7 +90,7 @@ internal sealed class LeaderServiceHost(ActorSystem system, IServiceScopeFactory
             previous?.Cancel();
             if (term != Term.Zero)
             {
-                Run run = new(new LeaderContext(system, stream!, term));
+                Run run = new(new LeaderContext(system, stream!, term, catalog));
                 run.Ended = Task.Run(() => LeadAsync(run, previous?.Ended ?? Task.CompletedTask), CancellationToken.None);
                 _runs[id] = run;
             }

@@ -7,20 +7,23 @@ public sealed class FencingTokenSpec
     public void Token_must_grow_with_elections_new_streams_and_restores()
     {
         DateTimeOffset restored = new(2027, 1, 1, 0, 0, 0, TimeSpan.Zero);
-        (uint Id, Term Term)[] leaders =
+        (LogIndex before, LogIndex after) = (new(700), new(1L << 46));
+        (uint Place, Term Term, LogIndex Catalog)[] leaders =
         [
-            (5, new Term(1)),
-            (5, new Term(900)),
-            (0xFEFFFFFF, new Term(1)),
-            (5, Epochs.Begin(restored, new Term(900), LogIndex.Zero)),
-            (6, Epochs.Begin(restored.AddSeconds(1), Term.Zero, LogIndex.Zero)),
-            (5, Epochs.Begin(restored.AddYears(100), new Term(900), LogIndex.Zero)),
+            (5, new Term(1), before),
+            (5, new Term(900), before),
+
+            // The stream alone is recovered, and later created again.
+            (5, Epochs.Begin(restored.AddDays(-1), new Term(900), LogIndex.Zero), before),
+            (0xFFFFFF, new Term(1), before),
+            (5, Epochs.Begin(restored, new Term(900), LogIndex.Zero), after),
+            (6, Epochs.Begin(restored.AddSeconds(1), Term.Zero, LogIndex.Zero), after),
+            (5, Epochs.Begin(restored.AddYears(100), new Term(900), LogIndex.Zero), after),
         ];
 
-        long[] tokens = [.. leaders.Select(leader => LeaderContext.TokenInCatalog(new StreamId(leader.Id), leader.Term))];
+        long[] tokens = [.. leaders.Select(leader => LeaderContext.TokenInCatalog(leader.Place, leader.Term, leader.Catalog))];
 
         Assert.Equal(tokens.Distinct().Order(), tokens);
-        Assert.Equal((5_242_881, 4_503_600_653_299_712), (tokens[0], tokens[3]));
-        Assert.True(tokens[^1] < 1L << 53);
+        Assert.Equal((1_374_389_534_721, 4_611_686_019_453_317_120), (tokens[0], tokens[4]));
     }
 }

@@ -23,7 +23,7 @@ internal sealed class FencedResource
         _lockToken = token;
     }
 
-    /// <summary>Within a history, a former leader may arrive late and be refused. A leader of a later history must never be.</summary>
+    /// <summary>Within a stream, a former leader may arrive late and be refused. One of a later history or stream must never be.</summary>
     public void VerifyTerms()
     {
         lock (_leaders)
@@ -35,8 +35,9 @@ internal sealed class FencedResource
 
             foreach (var leader in _leaders)
             {
-                long highest = _leaders.Where(l => l.Name == leader.Name && l.History < leader.History).Select(l => l.Term)
-                    .DefaultIfEmpty().Max();
+                long highest = _leaders
+                    .Where(l => l.Name == leader.Name && (l.History, l.Stream).CompareTo((leader.History, leader.Stream)) < 0)
+                    .Select(l => l.Term).DefaultIfEmpty().Max();
                 ThrowUnless(leader.Term > highest, "term went back", () => $"{leader.Name} has term {leader.Term} after {highest}");
             }
         }
