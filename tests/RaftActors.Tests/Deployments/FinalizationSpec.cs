@@ -96,6 +96,22 @@ public sealed class FinalizationSpec
     }
 
     [Fact]
+    public void Learner_of_another_class_must_only_support_the_version_of_the_voters()
+    {
+        using Fleet fleet = new(3) { OtherClassOn = 3 };
+        Member learner = fleet.Member(3, MemberKind.Learner);
+        fleet.Declare(FirstTyped, [fleet.Member(1, MemberKind.Voter), fleet.Member(2, MemberKind.Voter), learner]);
+        fleet.Pass(8);
+
+        fleet.Deploy(2, 1, 2);
+        Assert.All(fleet.Statuses(FirstTyped), status => Assert.Equal(1, status.EffectiveVersion));
+        fleet.Deploy(3, 3);
+
+        Assert.All(fleet.Statuses(FirstTyped), status => Assert.Equal((2, StreamHealth.Healthy), (status.EffectiveVersion, status.Health)));
+        Assert.Equal(RepairOutcome.Done, fleet.FinalizeAt(1).Outcome);
+    }
+
+    [Fact]
     public void Hold_must_keep_a_rollback_possible_and_its_release_must_last_for_one_deployment()
     {
         using Fleet fleet = WithCatalog(holds: true);

@@ -44,6 +44,9 @@ internal sealed class Fleet : IDisposable
     /// <summary>The schema that the catalog reports on nodes that start from now on.</summary>
     public byte[] TenantSchema { get; set; } = [];
 
+    /// <summary>This node runs a typed state machine where the others have one of bytes, and the reverse.</summary>
+    public uint OtherClassOn { get; init; }
+
     public HashSet<uint> Drained { get; } = [];
 
     public IEnumerable<uint> Running => Local.Running.Select(node => node.Value);
@@ -141,7 +144,7 @@ internal sealed class Fleet : IDisposable
             IsCatalog = stream == Catalog,
             Catalog = stream > Catalog ? CatalogName : null,
             Members = [.. _streams[stream]],
-            StateMachine = TypedStreams.StateMachineOf(system, () => stream >= FirstTyped && stream < Catalog
+            StateMachine = TypedStreams.StateMachineOf(system, () => (stream >= FirstTyped && stream < Catalog) != (node == OtherClassOn)
                 ? new TypedEcho(version)
                 : new Echo(version, fails)),
         });

@@ -65,13 +65,16 @@ public sealed class ReplicaFormatSpec
             Required = [new NodeId(4)],
             Trouble = "b",
             HasStopped = true,
+            Class = "c",
+            IsLearner = true,
         };
         (ReplicaMessage, string)[] messages =
         [
             (new DeploymentPoll(7, 3, true, "a", ["b"]), "0103" + N3 + N7 + N1 + "0161" + "01000000" + "0162"),
             (new DeploymentReport(7, 3, 2, new NodeReport(new NodeId(4), true, 1, "a", new Finalization(3, [7]), [member])),
                 "0F03" + N3 + N7 + N2 + "04000000" + "01" + "01" + "0161" + N3 + "01000000" + N7 + "01000000"
-                + "05000000" + "04000000" + "0173" + N7 + "02000000" + N3 + "02" + "01" + "0100000004000000" + "00000000" + "0162" + "01"),
+                + "05000000" + "04000000" + "0173" + N7 + "02000000" + N3 + "02" + "01" + "0100000004000000" + "00000000" + "0162" + "01"
+                + "0163" + "01"),
         ];
         foreach ((ReplicaMessage message, string frozen) in messages)
         {

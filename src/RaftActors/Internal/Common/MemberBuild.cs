@@ -10,6 +10,9 @@ namespace RaftActors.Internal.Common;
 /// <param name="Membership">Who belongs to the stream, as far as it knows.</param>
 internal sealed record MemberBuild(IActorRef Node, Build Build, long Key, StreamMembership Membership)
 {
+    /// <summary>The simple name of its state machine's class.</summary>
+    public string Class { get; init; } = "";
+
     /// <summary>What holds at the end of its log; null while it is blank or loading its snapshot.</summary>
     public FinalizedBuild? Finalized { get; init; }
 

@@ -47,6 +47,7 @@ internal sealed class BuildPublisher(
         _isStale = false;
         _published = new MemberBuild(self, own.Value, own.Key, node.Core.Membership)
         {
+            Class = own.Class,
             Finalized = isBlank || !knowsRules ? null : own.FinalizedIn(rules.AtEnd),
             Gap = own.NeedsRules && knowsRules ? own.GapTo(rules.Applied) : BuildGap.None,
             IsBlank = isBlank,

@@ -22,6 +22,8 @@ internal sealed class OwnBuild(StreamDefinition stream, MachineTraits machine, L
 
     public long Key => _key ??= Value.KeyFor(_catalog ?? $"{machine.Class}");
 
+    public string Class => machine.Class?.Name ?? "";
+
     public bool StandsForTenants { get; } = stream is { IsCatalog: true, Name: { } name } && builds.Catalogs.ContainsKey(name);
 
     public bool NeedsRules => machine.NeedsRules || StandsForTenants;

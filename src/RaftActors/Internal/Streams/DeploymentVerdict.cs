@@ -86,6 +86,11 @@ internal sealed class DeploymentVerdict
 
     private static string Nodes(IEnumerable<NodeId> ids) => ids.Count() == 1 ? $"node {ids.First()}" : $"nodes {string.Join(", ", ids)}";
 
+    /// <summary>A learner that keeps a state of its own never runs the voters' build. It only has to support their version.</summary>
+    private static bool HasOwnApplication(MemberSurvey member, MemberSurvey[] all) =>
+        member is { IsLearner: true, Key: not 0 } && all.Any(m => !m.IsLearner)
+        && all.Where(m => !m.IsLearner).All(voter => voter.Class != member.Class && voter.Version <= member.Version);
+
     private void Judge(MemberSurvey[] members)
     {
         // A member that does not serve may have been removed without knowing it, so the others' view of the membership counts.
@@ -100,7 +105,8 @@ internal sealed class DeploymentVerdict
 
         _lacksOptional |= optional.Except(present).Any();
         MemberSurvey[] counted = [.. members.Where(m => required.Contains(m.Node) || (optional.Contains(m.Node) && m.Key != 0))];
-        _counted.AddRange(counted);
+        MemberSurvey[] compared = [.. counted.Where(m => !HasOwnApplication(m, counted))];
+        _counted.AddRange(compared);
         foreach (MemberSurvey troubled in counted.Where(m => m.Trouble.Length > 0))
         {
             _blockers.Add($"on node {troubled.Node}, {troubled.Trouble}");
@@ -109,7 +115,7 @@ internal sealed class DeploymentVerdict
         }
 
         // A byte state machine, such as a learner that forwards the log, has no schema to differ in.
-        MemberSurvey[] known = [.. counted.Where(m => m.Key != 0)];
+        MemberSurvey[] known = [.. compared.Where(m => m.Key != 0)];
         bool schemasDiffer = known.Select(m => m.SchemaHash).Where(hash => hash != 0).Distinct().Count() > 1;
         if (schemasDiffer || known.DistinctBy(m => m.Version).Count() > 1)
         {

@@ -75,6 +75,8 @@ internal sealed class NodeSurvey(RaftStreams streams, NodeEnvironment environmen
         survey = survey with
         {
             Key = build.Key,
+            Class = build.Class,
+            IsLearner = build.Membership.Find(link.Self) is { Kind: MemberKind.Learner },
             Version = build.Build.Version,
             SchemaHash = build.Build.SchemaHash,
             Gap = build.Gap,

@@ -9,7 +9,8 @@ namespace RaftActors.Internal.Wire;
 /// </summary>
 /// <remarks>
 /// Poll: text, list of texts. Report: node 4, holds 1, format 1, text, the decision's number 8, list of keys 8, list of members.
-/// Member: stream 4, node 4, text, key 8, version 4, schema hash 8, gap 1, is current 1, two lists of nodes 4, text, has stopped 1.
+/// Member: stream 4, node 4, text, key 8, version 4, schema hash 8, gap 1, is current 1, two lists of nodes 4, text, has stopped 1,
+/// class as text, is learner 1.
 /// </remarks>
 internal static class DeploymentBody
 {
@@ -41,6 +42,8 @@ internal static class DeploymentBody
             WriteList(to, member.Optional, id => to.Write(id.Value));
             to.Write(member.Trouble);
             to.Write(member.HasStopped);
+            to.Write(member.Class);
+            to.Write(member.IsLearner);
         });
     });
 
@@ -70,6 +73,8 @@ internal static class DeploymentBody
             Optional = ReadList(from, () => new NodeId(from.ReadUInt32())),
             Trouble = from.ReadString(),
             HasStopped = from.ReadBoolean(),
+            Class = from.ReadString(),
+            IsLearner = from.ReadBoolean(),
         };
 
     private static byte[] Write(Action<BinaryWriter> write)

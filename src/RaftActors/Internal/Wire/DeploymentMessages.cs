@@ -56,4 +56,9 @@ internal sealed record MemberSurvey(StreamId Stream, NodeId Node, string Label)
 
     /// <summary>The trouble will not pass by itself.</summary>
     public bool HasStopped { get; init; }
+
+    /// <summary>The simple name of its state machine's class.</summary>
+    public string Class { get; init; } = "";
+
+    public bool IsLearner { get; init; }
 }
