@@ -3,7 +3,6 @@ using System.IO.Pipelines;
 using System.Text.Json;
 using Akka.Actor;
 using RaftActors.Internal.Backup;
-using RaftActors.Internal.Common;
 
 namespace RaftActors.Administration;
 
@@ -47,7 +46,7 @@ internal sealed class BackupDownload(ActorSystem system, Address node, TimeSpan 
             await reading.CancelAsync().ConfigureAwait(false);
 
             // Awaited, so that it leaves before a tool exits. If it is lost, the node drops the backup after its idle timeout.
-            Task ended = AskAsync(BackupRequests.End(id), BackupRequests.MaxWait, CancellationToken.None);
+            Task ended = AdminAsk.SendAsync(system, _supervisor, BackupRequests.End(id), BackupRequests.MaxWait, CancellationToken.None);
             await ended.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
@@ -97,18 +96,14 @@ internal sealed class BackupDownload(ActorSystem system, Address node, TimeSpan 
         }
     }
 
-    private Task<AdminReply> AskAsync(string verb, CancellationToken cancellationToken) =>
-        AskAsync(verb, timeout + BackupRequests.MaxWait, cancellationToken);
-
-    private async Task<AdminReply> AskAsync(string verb, TimeSpan wait, CancellationToken cancellationToken)
+    private async Task<AdminReply> AskAsync(string verb, CancellationToken cancellationToken)
     {
-        using CancellationTokenSource late = new(wait, ITimerSource.Of(system.Scheduler));
-        using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
         try
         {
-            return await _supervisor.Ask<AdminReply>(new AdminRequest(verb), Timeout.InfiniteTimeSpan, limit.Token).ConfigureAwait(false);
+            TimeSpan wait = timeout + BackupRequests.MaxWait;
+            return await AdminAsk.SendAsync(system, _supervisor, verb, wait, cancellationToken).ConfigureAwait(false);
         }
-        catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
+        catch (AskTimeoutException e)
         {
             throw new NodeUnreachableException(
                 string.Create(CultureInfo.InvariantCulture, $"{node} has not answered for {timeout.TotalSeconds:0.#} s during the backup."),

@@ -197,7 +197,9 @@ public sealed partial class RaftAdmin
         string address = AddressOf(nodeAddress, systemName);
         try
         {
-            return LinesOf(address, await SupervisorAt(address).Ask<AdminReply>(new AdminRequest(verb), timeout, cancellationToken).ConfigureAwait(false));
+            AdminReply reply =
+                await AdminAsk.SendAsync(_system, SupervisorAt(address), verb, timeout, cancellationToken).ConfigureAwait(false);
+            return LinesOf(address, reply);
         }
         catch (AskTimeoutException e)
         {
