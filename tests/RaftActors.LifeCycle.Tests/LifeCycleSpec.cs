@@ -29,7 +29,8 @@ public sealed class LifeCycleSpec
     public Task Readers_and_operators_get_through_changes_of_nodes() => RunPlansAsync(
         "11 3 automatic 25 Wait ReaderLeaves Wait Replace:0 Rebuild Restore:0 ReaderReturns",
         "12 5 automatic 100000 LoseTwoNodes:0",
-        "13 3 automatic 100000 Skip:0 Skip:1");
+        "13 3 automatic 100000 Skip:0 Skip:1",
+        "14 3 automatic 25 MoveNode:0+Churn MoveNode:1+Churn MoveNode:2+Churn MoveNode:0+Churn");
 
     [Fact]
     public Task A_service_keeps_its_promises_through_random_lives() => RunAsync(

@@ -50,9 +50,11 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
     public Member MemberOf(CatalogNode node)
     {
         NodeId id = new(node.Id);
-        bool hasMoved = _firstAddresses.GetOrAdd(node.Id, node.Address) != node.Address;
-        return new Member(id, MemberKind.Voter, hasMoved ? node.Address : Streams.Settings.Nodes.GetValueOrDefault(id) ?? node.Address);
+        return new(id, MemberKind.Voter, HasMoved(node) ? node.Address : Streams.Settings.Nodes.GetValueOrDefault(id) ?? node.Address);
     }
+
+    /// <summary>An operator has given the node another address since this node started.</summary>
+    public bool HasMoved(CatalogNode node) => _firstAddresses.GetOrAdd(node.Id, node.Address) != node.Address;
 
     /// <summary>A linearizable read. Retries until it is cancelled.</summary>
     /// <exception cref="QueryFailedException">The actor system has stopped.</exception>

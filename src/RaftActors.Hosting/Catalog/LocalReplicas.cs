@@ -16,6 +16,9 @@ internal sealed class LocalReplicas(CatalogLink catalog, Func<IStateMachine> sta
     // Replicas that have not been ready since they started, with the time of their next check.
     private readonly ConcurrentDictionary<uint, (TimeSpan Since, TimeSpan Due)> _unconfirmed = new();
 
+    // The moved nodes whose addresses a replica's membership was last seen to have.
+    private readonly ConcurrentDictionary<uint, Member[]> _readdressed = new();
+
     public RaftStream? Find(uint id) => _started.GetValueOrDefault(id);
 
     public bool HasTriedToStart(uint id) => _started.ContainsKey(id);
@@ -28,6 +31,7 @@ internal sealed class LocalReplicas(CatalogLink catalog, Func<IStateMachine> sta
         !catalog.Streams.TryGetStream(new StreamId(placement.Id), out RaftStream? stream) ? StartAsync
         : !placement.IsSettled && stream.Link.Status.Leading.Current != Term.Zero ? SettleAsync
         : _unconfirmed.TryGetValue(placement.Id, out var check) && check.Due <= catalog.Now ? ConfirmAsync
+        : stream.Link.Status.Leading.Current != Term.Zero && HasNewAddresses(placement) ? ReaddressAsync
         : null;
 
     public async Task StartAsync(Placement placement, CancellationToken stopping)
@@ -66,6 +70,7 @@ internal sealed class LocalReplicas(CatalogLink catalog, Func<IStateMachine> sta
         StreamId stream = new(id);
         _started.TryRemove(id, out _);
         _unconfirmed.TryRemove(id, out _);
+        _readdressed.TryRemove(id, out _);
         if (catalog.Streams.TryGetStream(stream, out _))
         {
             await catalog.Streams.StopStreamAsync(stream, stopping).ConfigureAwait(false);
@@ -74,6 +79,45 @@ internal sealed class LocalReplicas(CatalogLink catalog, Func<IStateMachine> sta
         await catalog.Streams.DeleteDataAsync(stream, new NodeId(catalog.Self), stopping).ConfigureAwait(false);
         await catalog.WriteAsync(new Release(id, catalog.Self), stopping).ConfigureAwait(false);
         CatalogLogLines.Deleted(catalog.Log, catalog.Name, stream);
+    }
+
+    private Member[] MovedNodes(Placement placement) =>
+        [.. placement.Nodes.Select(id => catalog.View.State.Nodes[id]).Where(catalog.HasMoved).Select(catalog.MemberOf)];
+
+    private bool HasNewAddresses(Placement placement) =>
+        MovedNodes(placement) is [_, ..] moved && !moved.SequenceEqual(_readdressed.GetValueOrDefault(placement.Id, []));
+
+    /// <summary>
+    /// On a stream's leader: stores the new address of a node in the membership. Members follow a peer that they know by themselves, but
+    /// not one that moved before they met it.
+    /// </summary>
+    private async Task ReaddressAsync(Placement placement, CancellationToken stopping)
+    {
+        RaftStream stream = catalog.Streams.GetStream(new StreamId(placement.Id));
+        StreamMembership current = (await stream.ProbeAsync(stopping).ConfigureAwait(false)).Membership;
+        Member[] moved = MovedNodes(placement);
+        foreach (Member node in moved)
+        {
+            if (current.Find(node.Id) is { } member && member.Address != node.Address
+                && await UnlessMovedAsync(new MembershipChange.Add(member with { Address = node.Address })).ConfigureAwait(false)
+                    is not MembershipCommitted)
+            {
+                await Task.Delay(RetryAfter, catalog.Time, stopping).ConfigureAwait(false);
+                return;
+            }
+        }
+
+        _readdressed[placement.Id] = moved;
+
+        // Adding a member that a move has removed meanwhile would undo that move.
+        async Task<MembershipAnswer?> UnlessMovedAsync(MembershipChange change)
+        {
+            Term term = stream.Link.Status.Leading.Current;
+            CatalogState state = await catalog.ReadAsync(stopping).ConfigureAwait(false);
+            return state.Find(placement.Id)?.Version == placement.Version && stream.Link.Status.Leading.Current == term
+                ? await stream.ChangeMembershipAsync(change, cancellationToken: stopping).ConfigureAwait(false)
+                : null;
+        }
     }
 
     /// <summary>Watches a replica until it serves.</summary>

@@ -52,15 +52,18 @@ internal sealed class Clients(Cluster cluster)
     {
         while (!_isPaused)
         {
-            StreamModel[] streams = [.. cluster.Model.Streams];
+            ServiceModel model = cluster.Model;
+            StreamModel[] streams = [.. model.Streams];
             string name = cluster.Random.Next(2) == 0 ? IAppClient.Orders : streams[cluster.Random.Next(streams.Length)].Name;
             try
             {
                 ServiceNode node = cluster.AnyNode();
-                if (await node.Client.FindAsync(name) is { } stream)
+                await node.CallAsync(async client =>
                 {
-                    await CallAsync(node, stream, cluster.Model.Of(stream.Id, name));
-                }
+                    IAppStream? stream = await client.FindAsync(name);
+                    await (stream is null ? Task.CompletedTask : CallAsync(node, stream, model.Of(stream.Id, name)));
+                    return stream;
+                });
             }
             catch (Exception e) when (Cluster.IsOrdinary(e))
             {
@@ -73,7 +76,7 @@ internal sealed class Clients(Cluster cluster)
 
     private async Task CallAsync(ServiceNode node, IAppStream stream, StreamModel model)
     {
-        int way = cluster.Random.Next(4);
+        (int way, int history) = (cluster.Random.Next(4), cluster.History);
         if (way == 0)
         {
             int least = model.MinCount;
@@ -102,12 +105,15 @@ internal sealed class Clients(Cluster cluster)
         }
 
         // Only these kinds are the same command in both builds.
-        if (key is not null && kind is CommandKind.Plain or CommandKind.Remind
-            && await cluster.AnyNode().Client.FindAsync(model.Name) is { } again && again.Id == stream.Id)
+        if (key is not null && kind is CommandKind.Plain or CommandKind.Remind && cluster.History == history
+            && await cluster.AnyNode().CallAsync(RepeatAsync) is { } second)
         {
-            int second = await again.ProposeAsync(kind, number, key, inSession: false);
             ViolationException.ThrowUnless(second == (place ?? second), "false answer", () => $"{key} got {place}, then {second}");
             model.Acknowledge(number, second);
         }
+
+        async Task<int?> RepeatAsync(IAppClient client) => await client.FindAsync(model.Name) is { } again && again.Id == stream.Id
+            ? await again.ProposeAsync(kind, number, key, inSession: false)
+            : null;
     }
 }

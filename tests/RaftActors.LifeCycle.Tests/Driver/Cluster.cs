@@ -123,6 +123,7 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
         };
         if (node is not null)
         {
+            raft["Nodes"]![$"{node.Id}"] = node.Address;
             (raft["NodeId"], raft["Join"], raft["WaitForAllFounders"]) = (node.Id, node.Joins, true);
         }
 

@@ -12,6 +12,7 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
 {
     // The operator and a fault take turns.
     private Task _turn = Task.CompletedTask;
+    private TaskCompletionSource _ended = new();
     private IHost? _host;
 
     public uint Id => id;
@@ -39,6 +40,13 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
 
     public T Get<T>()
         where T : notnull => (_host ?? throw new RaftActorsException($"Node {id} is down.")).Services.GetRequiredService<T>();
+
+    /// <summary>A caller dies with its process, so it waits no longer than that.</summary>
+    public async Task<T> CallAsync<T>(Func<IAppClient, Task<T>> call)
+    {
+        (Task ended, Task<T> answer) = (_ended.Task, call(Client));
+        return await Task.WhenAny(answer, ended) == answer ? await answer : throw new RaftActorsException($"Node {id} has ended.");
+    }
 
     public async Task<StreamStatus[]> StatusAsync()
     {
@@ -115,5 +123,6 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
         }
 
         cluster.Bury(Machine!, host);
+        Interlocked.Exchange(ref _ended, new()).SetResult();
     }
 }
