@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using System.Text.Json;
 using Akka.Actor;
 using RaftActors.Internal.Backup;
+using RaftActors.Internal.Common;
 
 namespace RaftActors.Administration;
 
@@ -46,7 +47,8 @@ internal sealed class BackupDownload(ActorSystem system, Address node, TimeSpan 
             await reading.CancelAsync().ConfigureAwait(false);
 
             // Awaited, so that it leaves before a tool exits. If it is lost, the node drops the backup after its idle timeout.
-            Task ended = AdminAsk.SendAsync(system, _supervisor, BackupRequests.End(id), BackupRequests.MaxWait, CancellationToken.None);
+            Task ended = _supervisor.AskWithin<AdminReply>(
+                new AdminRequest(BackupRequests.End(id)), BackupRequests.MaxWait, system, CancellationToken.None);
             await ended.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
@@ -101,7 +103,7 @@ internal sealed class BackupDownload(ActorSystem system, Address node, TimeSpan 
         try
         {
             TimeSpan wait = timeout + BackupRequests.MaxWait;
-            return await AdminAsk.SendAsync(system, _supervisor, verb, wait, cancellationToken).ConfigureAwait(false);
+            return await _supervisor.AskWithin<AdminReply>(new AdminRequest(verb), wait, system, cancellationToken).ConfigureAwait(false);
         }
         catch (AskTimeoutException e)
         {

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using RaftActors.Administration;
 using RaftActors.Configuration;
+using RaftActors.Internal.Common;
 
 namespace RaftActors;
 
@@ -80,7 +81,7 @@ public sealed partial class RaftAdmin
     }
 
     /// <summary>For the delays of a procedure that asks repeatedly.</summary>
-    internal TimeProvider Time => Internal.Common.ITimerSource.Of(_system.Scheduler);
+    internal TimeProvider Time => ITimerSource.Of(_system.Scheduler);
 
     /// <summary>The status for whatever polls: the node computes no state hash, unless its release always does.</summary>
     internal async Task<IReadOnlyList<string>> ProbeAsync(
@@ -197,8 +198,8 @@ public sealed partial class RaftAdmin
         string address = AddressOf(nodeAddress, systemName);
         try
         {
-            AdminReply reply =
-                await AdminAsk.SendAsync(_system, SupervisorAt(address), verb, timeout, cancellationToken).ConfigureAwait(false);
+            AdminReply reply = await SupervisorAt(address)
+                .AskWithin<AdminReply>(new AdminRequest(verb), timeout, _system, cancellationToken).ConfigureAwait(false);
             return LinesOf(address, reply);
         }
         catch (AskTimeoutException e)

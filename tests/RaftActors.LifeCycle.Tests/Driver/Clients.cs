@@ -39,12 +39,13 @@ internal sealed class Clients(Cluster cluster)
     {
         long number = ++Last;
         before?.Invoke(number);
-        await Cluster.RetryAsync($"a stream takes no write", async () =>
+        await Cluster.RetryAsync("a stream takes no write", async () =>
         {
-            IAppStream stream = await cluster.AnyNode().Client.FindAsync(name) ?? throw new ViolationException("lost tenant", name);
+            ServiceNode node = cluster.AnyNode();
+            IAppStream stream = await node.CallAsync(client => client.FindAsync(name)) ?? throw new ViolationException("lost tenant", name);
             StreamModel model = cluster.Model.Of(stream.Id, name);
             model.Begin(number, setsTimer: false);
-            model.Acknowledge(number, await stream.ProposeAsync(kind, number, $"key {number}", inSession: false));
+            model.Acknowledge(number, await node.CallAsync(_ => stream.ProposeAsync(kind, number, $"key {number}", inSession: false)));
         });
     }
 

@@ -4,6 +4,7 @@ using Akka.Actor;
 using Akka.Remote;
 using RaftActors.Configuration;
 using RaftActors.Internal.Clients;
+using RaftActors.Internal.Common;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Retries;
 using RaftActors.Internal.Typed;
@@ -103,11 +104,14 @@ internal sealed class StreamClientActor(Type commands, StreamClientOptions optio
         [.. members.Select(member => PeerAddress.Resolve(member, system.Provider.DefaultAddress))];
 
     /// <summary>Empty if the member has none to give; null if it may have one later.</summary>
-    private static async Task<ReadOnlyMemory<byte>?> SchemaAsync(ActorSelection member, TimeSpan limit)
+    private async Task<ReadOnlyMemory<byte>?> SchemaAsync(ActorSelection member, TimeSpan limit)
     {
-        object answer = await member.Ask<object>(new Query(ObjectCodec.SchemaQuery, ReadConsistency.Stale), limit).ConfigureAwait(false);
+        object answer = await AskAsync(member, new Query(ObjectCodec.SchemaQuery, ReadConsistency.Stale), limit).ConfigureAwait(false);
         return answer is ReadFailed { CanRetry: true } ? default(ReadOnlyMemory<byte>?) : (answer as ReadCompleted)?.Result ?? default;
     }
+
+    private Task<object> AskAsync(ActorSelection member, object request, TimeSpan limit) =>
+        member.AskWithin<object>(request, limit, codec.System);
 
     private void Take(object message)
     {
@@ -184,7 +188,7 @@ internal sealed class StreamClientActor(Type commands, StreamClientOptions optio
 
         if (call.Request is { } request)
         {
-            return member.Ask<object>(request with { Wait = timeout }, limit);
+            return AskAsync(member, request with { Wait = timeout }, limit);
         }
 
         if (call.Span != default)
@@ -199,7 +203,7 @@ internal sealed class StreamClientActor(Type commands, StreamClientOptions optio
     // deployment or a rollback could outdate.
     private async Task<object> ProposeAsync(ActorSelection member, Propose propose, TimeSpan limit)
     {
-        object answer = await member.Ask<object>(propose, limit).ConfigureAwait(false);
+        object answer = await AskAsync(member, propose, limit).ConfigureAwait(false);
         if (answer is not ProposalRefused { Code: RefusalCode.VersionNotEffective } refused)
         {
             return answer;
@@ -208,22 +212,22 @@ internal sealed class StreamClientActor(Type commands, StreamClientOptions optio
         return await SchemaAsync(member, limit).ConfigureAwait(false) is not { } schema
             ? new NotLeader(NodeId.None, null) { Reason = refused.Reason }
             : _format.FinalizedFormOf(propose.Data, isQuery: false, schema) is { } earlier
-                ? await member.Ask<object>(propose with { Data = earlier }, limit).ConfigureAwait(false)
+                ? await AskAsync(member, propose with { Data = earlier }, limit).ConfigureAwait(false)
                 : answer;
     }
 
     // An earlier build or release refuses a query that it cannot read like one that has thrown. Asking again is harmless in both cases.
     private async Task<object> QueryAsync(ActorSelection member, Query query, TimeSpan limit)
     {
-        object answer = await member.Ask<object>(query, limit).ConfigureAwait(false);
+        object answer = await AskAsync(member, query, limit).ConfigureAwait(false);
         if (answer is ReadFailed { CanRetry: false } && await SchemaAsync(member, limit).ConfigureAwait(false) is { } schema
             && _format.FinalizedFormOf(query.Request, isQuery: true, schema) is { } earlier)
         {
-            answer = await member.Ask<object>(query with { Request = earlier }, limit).ConfigureAwait(false);
+            answer = await AskAsync(member, query with { Request = earlier }, limit).ConfigureAwait(false);
         }
 
         return answer is ReadFailed { CanRetry: false } && _format.OldFormOf(query.Request) is { } old
-            ? await member.Ask<object>(query with { Request = old }, limit).ConfigureAwait(false)
+            ? await AskAsync(member, query with { Request = old }, limit).ConfigureAwait(false)
             : answer;
     }
 
