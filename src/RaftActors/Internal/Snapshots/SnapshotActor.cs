@@ -17,8 +17,11 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
 {
     private const int MaxTries = 5;
 
-    /// <summary>After so many transfers, a peer gets the snapshot without the held commands: the quorum may need it.</summary>
-    private const int MaxHeldLogFailures = 3;
+    /// <summary>
+    /// After failing for so many client timeouts, a peer gets the snapshot without the held commands: the quorum may need it. A leader
+    /// that is stopping or starting cannot read them either, but that ends sooner.
+    /// </summary>
+    private const int HeldLogTimeouts = 3;
 
     private readonly StreamContext _member;
     private readonly Lazy<SnapshotStorage> _storage;
@@ -26,7 +29,7 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
     private readonly StreamSettings _settings;
     private readonly ILoggingAdapter _log;
     private readonly OutgoingSnapshots _outgoing;
-    private readonly Dictionary<NodeId, int> _heldLogFailures = [];
+    private readonly Dictionary<NodeId, (TimeSpan First, TimeSpan Last)> _heldLogFailures = [];
     private ExtendSnapshots? _extension;
     private IncomingSnapshot? _incoming;
     private bool _deleting;
@@ -213,7 +216,8 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
 
         LogLines.SendingSnapshot(_log, _member.Id, _member.Self, send.Peer, send.Snapshot);
         ExtendSnapshots? extension = _extension;
-        if (_heldLogFailures.GetValueOrDefault(send.Peer) >= MaxHeldLogFailures)
+        if (_heldLogFailures.TryGetValue(send.Peer, out var failed)
+            && failed.Last - failed.First >= _settings.ClientTimeout * HeldLogTimeouts)
         {
             TableLogLines.SentWithoutHeldLog(_log, _member.Id, _member.Self, send.Peer);
             extension = null;
@@ -371,7 +375,7 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
     {
         if (error is HeldLogException)
         {
-            _heldLogFailures[peer] = _heldLogFailures.GetValueOrDefault(peer) + 1;
+            _heldLogFailures[peer] = (_heldLogFailures.TryGetValue(peer, out var failed) ? failed.First : _clock.Now, _clock.Now);
             Fail(peer, error.Message);
             return;
         }
