@@ -30,7 +30,8 @@ public sealed class LifeCycleSpec
         "11 3 automatic 25 Wait ReaderLeaves Wait Replace:0 Rebuild Restore:0 ReaderReturns",
         "12 5 automatic 100000 LoseTwoNodes:0",
         "13 3 automatic 100000 Skip:0 Skip:1",
-        "14 3 automatic 25 MoveNode:0+Churn MoveNode:1+Churn MoveNode:2+Churn MoveNode:0+Churn");
+        "14 3 automatic 25 MoveNode:0+Churn MoveNode:1+Churn MoveNode:2+Churn MoveNode:0+Churn",
+        "15 1 automatic 25 Add Add LoseDisk:60");
 
     [Fact]
     public Task A_service_keeps_its_promises_through_random_lives() => RunAsync(

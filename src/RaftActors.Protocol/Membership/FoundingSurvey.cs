@@ -75,7 +75,10 @@ internal sealed class FoundingSurvey(RaftState state)
 
         // A founder that starts late takes the stored membership, whatever its own list says by now.
         StreamMembership founders = theirs.IsExact ? theirs.Membership : current;
-        if (founders.Find(state.Self) is null || founders.JoinedAt(state.Self) != EntryId.Zero)
+
+        // Only the sole founder can have added other voters, so it has lost its disk. As a founder it would elect itself again.
+        bool hasOutgrownSelf = founders.Voters is [var sole] && sole == state.Self && current.Voters.Any(id => id != state.Self);
+        if (hasOutgrownSelf || founders.Find(state.Self) is null || founders.JoinedAt(state.Self) != EntryId.Zero)
         {
             return Joining(theirs);
         }
