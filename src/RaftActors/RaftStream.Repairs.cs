@@ -19,9 +19,9 @@ public sealed partial class RaftStream
 
     /// <summary>Returns whether all members had to be asked.</summary>
     /// <exception cref="LogCompactedException">A member lacks the commands after the position.</exception>
-    internal async Task<bool> CheckHoldAsync(string reader, LogIndex position, bool isNew, CancellationToken cancellationToken)
+    internal async Task<bool> CheckHoldAsync(string reader, LogIndex position, LogIndex recorded, CancellationToken cancellationToken)
     {
-        PendingHoldCheck check = new(reader, position) { IsNew = isNew };
+        PendingHoldCheck check = new(reader, position) { IsNew = recorded > LogIndex.Zero, Recorded = recorded };
         return await AskAsync(check, _link.Settings.ElectionTimeoutMin, cancellationToken).ConfigureAwait(false) is { } compacted
             ? throw compacted
             : check.IsNew;

@@ -96,12 +96,13 @@ public partial class RaftStream<TCommand, TResult>
         RaftStream stream = await _stream.WaitAsync(cancellationToken).ConfigureAwait(false);
         await Subscription.RefuseIfLostAsync(stream, new LogIndex(position), cancellationToken).ConfigureAwait(false);
         bool isNew = position != CommandEnvelope.Released
-            && await stream.CheckHoldAsync(reader, new LogIndex(position), isNew: false, cancellationToken).ConfigureAwait(false);
-        TypedAnswers.ResultOf<object?>(_codec, await stream.ProposeAsync(data, null, cancellationToken).ConfigureAwait(false));
-        if (isNew)
+            && await stream.CheckHoldAsync(reader, new LogIndex(position), LogIndex.Zero, cancellationToken).ConfigureAwait(false);
+        ProposalAnswer answer = await stream.ProposeAsync(data, null, cancellationToken).ConfigureAwait(false);
+        TypedAnswers.ResultOf<object?>(_codec, answer);
+        if (isNew && answer is ProposalCommitted recorded)
         {
             // A member may have compacted its log just before it learned of the reader.
-            await stream.CheckHoldAsync(reader, new LogIndex(position), isNew, cancellationToken).ConfigureAwait(false);
+            await stream.CheckHoldAsync(reader, new LogIndex(position), recorded.Index, cancellationToken).ConfigureAwait(false);
         }
     }
 }

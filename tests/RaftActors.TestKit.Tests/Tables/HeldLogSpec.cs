@@ -176,6 +176,21 @@ public sealed class HeldLogSpec
     }
 
     [Fact]
+    public async Task New_position_must_be_known_to_a_lagging_follower_that_compacts_at_once()
+    {
+        using LocalCluster cluster = Open(8, NoReserve);
+        Fill(cluster, 2);
+        NodeId follower = cluster.Follower();
+        RaftStream<IDiaryCommand, object?> leader = cluster.Typed<IDiaryCommand>(cluster.Serving());
+        await cluster.FinishAsync(leader.Stream.PauseReplicationAsync(follower, TimeSpan.FromMilliseconds(100)));
+
+        await cluster.FinishAsync(leader.HoldLogAsync("outbox", default));
+
+        cluster.TakeSnapshot(follower);
+        await AssertReadableAsync(cluster, default);
+    }
+
+    [Fact]
     public async Task Reader_beyond_its_limit_must_be_told_so_by_old_and_new_members()
     {
         using LocalCluster cluster = Open(6, $"snapshot-reserved-for-readers = 8KiB, {NoReserve}", members: 1);

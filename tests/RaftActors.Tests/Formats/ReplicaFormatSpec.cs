@@ -35,7 +35,7 @@ public sealed class ReplicaFormatSpec
         (new StateBlock(Seven, 1, 2, 3, "a"u8.ToArray()), "0C04" + N7 + N1 + N2 + N3 + "61"),
         (new DatePoll(3), "0D01" + N3),
         (new DateReport(3, 7), "0E02" + N3 + N7),
-        (new HoldPoll(3), "2001" + N3),
+        (new HoldPoll(3, new LogIndex(7)), "2002" + N3 + N7),
         (new HoldReport(3, Seven), "2102" + N3 + N7),
     ];
 

@@ -8,7 +8,10 @@ namespace RaftActors.Internal.Replicas;
 /// <summary>Asks the members whether they still have a position that a reader wants to hold. Silence is no objection.</summary>
 internal sealed class HoldChecks(INode node, ReplicaPeers peers, RuleEntries rules, HeldLog held, MachineTraits machine)
 {
+    private const int MaxWaiting = 256;
+
     private readonly Dictionary<long, PendingHoldCheck> _open = [];
+    private readonly List<(NodeId From, HoldPoll Poll)> _waiting = [];
 
     // A restarted node must not take a late answer to its predecessor.
     private long _poll = node.Now.Ticks;
@@ -27,13 +30,35 @@ internal sealed class HoldChecks(INode node, ReplicaPeers peers, RuleEntries rul
         _open[++_poll] = request;
         foreach (NodeId member in request.Waiting)
         {
-            peers.Send(member, new HoldPoll(_poll));
+            peers.Send(member, new HoldPoll(_poll, request.Recorded));
         }
 
         request.EndIfComplete();
     }
 
-    public void OnPoll(NodeId from, HoldPoll poll) => peers.Send(from, ReportAsync(poll.Poll));
+    public void OnPoll(NodeId from, HoldPoll poll)
+    {
+        if (_waiting.Count == MaxWaiting)
+        {
+            _waiting.RemoveAt(0);
+        }
+
+        _waiting.Add((from, poll));
+        Review();
+    }
+
+    /// <summary>Answers the polls whose reader this member now knows. Until then it could still compact what it reports.</summary>
+    public void Review()
+    {
+        for (int i = _waiting.Count - 1; i >= 0; i--)
+        {
+            if (_waiting[i] is var (from, poll) && poll.Applied <= node.Core.AppliedIndex)
+            {
+                _waiting.RemoveAt(i);
+                peers.Send(from, ReportAsync(poll.Poll));
+            }
+        }
+    }
 
     public void OnReport(NodeId from, HoldReport report)
     {
@@ -73,6 +98,9 @@ internal sealed class PendingHoldCheck(string reader, LogIndex position) : Pendi
 
     /// <summary>The reader is new or moves back, so all members are asked.</summary>
     public bool IsNew { get; set; }
+
+    /// <summary>The entry that has recorded the position; zero before that write.</summary>
+    public LogIndex Recorded { get; init; }
 
     public HashSet<NodeId> Waiting { get; } = [];
 

@@ -86,7 +86,11 @@ internal sealed class ReplicaOversight
     public void Start(NodeStart start) => _verdicts.Start(start);
 
     /// <summary>The running node has handled a message.</summary>
-    public void AfterMessage() => _publisher.Review();
+    public void AfterMessage()
+    {
+        _publisher.Review();
+        Holds.Review();
+    }
 
     public StreamStatus Complete(StreamStatus status) => status with
     {

@@ -72,7 +72,7 @@ internal static class ReplicaBody
 
         // Release 0.3.0 takes it for a VersionPoll, where it would log a new kind as a bad frame.
         DeploymentPoll m => (1, [m.Round, m.Origin, m.IsReleased ? 1 : 0], DeploymentBody.Encode(m)),
-        HoldPoll m => (32, [m.Poll], default),
+        HoldPoll m => (32, [m.Poll, m.Applied.Value], default),
         HoldReport m => (33, [m.Poll, m.Earliest.Value], default),
         _ => throw new ArgumentException($"There is no frame for a {message.GetType().Name}.", nameof(message)),
     };
@@ -98,7 +98,7 @@ internal static class ReplicaBody
         (13, [_, ..]) => new DatePoll(n[0]),
         (14, [_, > 0, ..]) when n[1] <= DateTimeOffset.MaxValue.UtcTicks => new DateReport(n[0], n[1]),
         (15, [_, _, _, ..]) => DeploymentBody.DecodeReport(n[1], n[0], n[2], rest),
-        (32, [_, ..]) => new HoldPoll(n[0]),
+        (32, [_, >= 0, ..]) => new HoldPoll(n[0], new LogIndex(n[1])),
         (33, [_, >= 0, ..]) => new HoldReport(n[0], new LogIndex(n[1])),
         _ => null,
     };

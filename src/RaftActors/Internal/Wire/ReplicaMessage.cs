@@ -21,7 +21,9 @@ internal sealed record SkipPoll(long Poll, LogIndex Entry) : ReplicaMessage;
 internal sealed record SkipReport(long Poll, bool HasStopped, string Text) : ReplicaMessage;
 
 /// <summary>From any member: after which index can you deliver every command to a reader?</summary>
-internal sealed record HoldPoll(long Poll) : ReplicaMessage;
+/// <param name="Poll">The number of the poll.</param>
+/// <param name="Applied">The answer waits until this entry, which has recorded the reader, is applied.</param>
+internal sealed record HoldPoll(long Poll, LogIndex Applied) : ReplicaMessage;
 
 internal sealed record HoldReport(long Poll, LogIndex Earliest) : ReplicaMessage;
 
