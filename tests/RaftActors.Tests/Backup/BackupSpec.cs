@@ -255,19 +255,23 @@ public sealed class BackupSpec
         Assert.Empty(Directory.GetFiles(site.Folder.Path));
     }
 
-    [Fact]
-    public async Task A_backup_that_waits_for_a_quorum_must_end_when_its_stream_is_stopped()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_backup_that_waits_for_a_quorum_must_end_when_its_stream_is_stopped(bool isOfCluster)
     {
         await using BackupSite site = new();
         ActorSystem node = site.Node(1, "raft-actors.stream-defaults { client-timeout = 1m, stop-timeout = 100ms }");
         await StartAsync(node, Voters(1, 2), () => new Ledger(true));
-        Task backup = RaftBackup.WriteAsync(node, site.File);
+        Task backup = RaftBackup.WriteAsync(node, site.File, isOfCluster ? null : [BackupSite.Stream]);
         await Poll.UntilAsync(() => RaftStreams.Get(node).GetStream(BackupSite.Stream).Link.Gate.OpenRequests > 0);
 
         await RaftStreams.Get(node).StopAllAsync();
 
         BackupException ended = await Assert.ThrowsAsync<BackupException>(() => backup.WaitAsync(TimeSpan.FromSeconds(30)));
-        Assert.Contains("has been stopped on this node", ended.Message, StringComparison.Ordinal);
+
+        // A backup of the cluster first asks for the status, so the stop may also come before its copy begins.
+        Assert.Matches(isOfCluster ? "cannot be backed up|no stream to back up" : "has been stopped on this node", ended.Message);
         Assert.Empty(Directory.GetFiles(site.Folder.Path));
     }
 
