@@ -8,12 +8,8 @@ internal static class FinalizeCommand
     public static Command Create()
     {
         Option<string> node = new("--node") { Description = "Any node of the cluster, host:port.", Required = true };
-        Option<string?> config = new("--config") { Description = "Take TLS from this HOCON file or appsettings.json." };
-        Option<string> system = new("--system")
-        {
-            Description = "Name of the nodes' ActorSystem.",
-            DefaultValueFactory = _ => "raftactors",
-        };
+        Option<string?> config = OptionRules.TlsConfig();
+        Option<string> system = OptionRules.SystemName();
         Option<double> timeout = OptionRules.Timeout("Seconds to wait for nodes that are silent or catching up.", 30);
         OptionRules.MustBeAddresses(node);
         Command command = new("finalize", "Finalize the deployed build on the whole cluster. After that, it cannot be rolled back.")

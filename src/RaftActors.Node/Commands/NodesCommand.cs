@@ -29,14 +29,10 @@ internal sealed class NodesCommand(RaftAdmin admin, string node, string system, 
         return node;
     }
 
-    private static Option<string?> ConfigOption() => new("--config") { Description = "Take TLS from this HOCON file or appsettings.json." };
-
-    private static Option<string> SystemOption() =>
-        new("--system") { Description = "Name of the nodes' ActorSystem.", DefaultValueFactory = _ => "raftactors" };
-
     private static Command CreateRecover()
     {
-        (Option<string> node, Option<string?> config, Option<string> system) = (NodeOption(), ConfigOption(), SystemOption());
+        (Option<string> node, Option<string?> config, Option<string> system) =
+            (NodeOption(), OptionRules.TlsConfig(), OptionRules.SystemName());
         Option<uint[]> ids = new("--id") { Description = "The id of a node that is gone for good; once for each.", Required = true };
         Option<string?> confirm = new("--confirm") { Description = "The words that it asks for. Without them it only lists the streams." };
         Option<double> timeout = OptionRules.Timeout("Seconds to wait for each answer.", 30);
@@ -64,7 +60,8 @@ internal sealed class NodesCommand(RaftAdmin admin, string node, string system, 
 
     private static Command Create(string name, string description, bool replaces)
     {
-        (Option<string> node, Option<string?> config, Option<string> system) = (NodeOption(), ConfigOption(), SystemOption());
+        (Option<string> node, Option<string?> config, Option<string> system) =
+            (NodeOption(), OptionRules.TlsConfig(), OptionRules.SystemName());
         Option<uint> id = new("--id") { Description = "The id of the node that leaves.", Required = true };
         Option<uint> with = new("--with") { Description = "The new node's id.", Required = true };
         Option<string> address = new("--address") { Description = "Where the new node listens, host:port.", Required = true };

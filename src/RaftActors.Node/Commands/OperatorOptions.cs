@@ -8,8 +8,8 @@ internal sealed class OperatorOptions
 {
     private readonly Option<string> _node;
     private readonly Option<string> _stream = StreamOption.Create();
-    private readonly Option<string?> _config = new("--config") { Description = "Take TLS from this HOCON file or appsettings.json." };
-    private readonly Option<string> _system = new("--system") { Description = "Name of the nodes' ActorSystem.", DefaultValueFactory = _ => "raftactors" };
+    private readonly Option<string?> _config = OptionRules.TlsConfig();
+    private readonly Option<string> _system = OptionRules.SystemName();
     private readonly Option<double> _timeout;
     private Option<bool>? _all;
 

@@ -44,4 +44,9 @@ internal static class OptionRules
 
     /// <summary><c>--timeout</c>.</summary>
     public static Option<double> Timeout(string description, double byDefault) => Seconds("--timeout", description, byDefault);
+
+    public static Option<string?> TlsConfig() => new("--config") { Description = "Take TLS from this HOCON file or appsettings.json." };
+
+    public static Option<string> SystemName() =>
+        new("--system") { Description = "Name of the nodes' ActorSystem.", DefaultValueFactory = _ => "raftactors" };
 }

@@ -19,8 +19,8 @@ internal static class RecoverCommand
         Option<uint?> on = new("--on") { Description = "The survivor to force it on; by default the most up-to-date one." };
         Option<bool> shorter = new("--take-shorter-log") { Description = "Continue although another survivor has a longer log. Its extra entries are lost." };
         Option<string?> confirm = new("--confirm") { Description = "The words that the command asks for. Without them it only shows what it would do." };
-        Option<string?> config = new("--config") { Description = "Take TLS from this HOCON file or appsettings.json." };
-        Option<string> system = new("--system") { Description = "Name of the nodes' ActorSystem.", DefaultValueFactory = _ => "raftactors" };
+        Option<string?> config = OptionRules.TlsConfig();
+        Option<string> system = OptionRules.SystemName();
         Option<double> timeout = OptionRules.Timeout("Seconds to wait for each answer.", 10);
         Command command = new("recover", "Force a recovery after a majority is permanently lost. This may lose acknowledged writes.")
         {

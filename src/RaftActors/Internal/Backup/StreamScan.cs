@@ -11,7 +11,6 @@ namespace RaftActors.Internal.Backup;
 /// </summary>
 internal sealed class StreamScan(StreamBackup backup)
 {
-    private const int PrefixHeadSize = 8;
     private const int StateStartSize = 64;
 
     /// <summary>A catalog has no timers, idempotency keys or readers.</summary>
@@ -87,12 +86,12 @@ internal sealed class StreamScan(StreamBackup backup)
     private bool MayBeCatalog(ICatalogFormat format, ReadOnlySpan<byte> soFar)
     {
         bool isWhole = soFar.Length == backup.SnapshotBytes;
-        if (soFar.Length < PrefixHeadSize)
+        if (soFar.Length < SnapshotContent.HeadSize)
         {
             return !isWhole;
         }
 
-        long state = PrefixHeadSize + (long)BinaryPrimitives.ReadUInt32LittleEndian(soFar[4..]);
+        long state = SnapshotContent.HeadSize + (long)BinaryPrimitives.ReadUInt32LittleEndian(soFar[4..]);
         return state <= Math.Min(MaxPrefixBytes, backup.SnapshotBytes)
             && ((!isWhole && soFar.Length < state + StateStartSize) || format.IsState(soFar[(int)state..]));
     }
