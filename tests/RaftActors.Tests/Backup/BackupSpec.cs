@@ -41,7 +41,7 @@ public sealed class BackupSpec
             }
         });
         await Poll.UntilAsync(() => acknowledged.Count >= 20);
-        string[] before = ["first@3", "once@3", .. acknowledged];
+        string[] before = ["first@3", "once@3", .. acknowledged.ToArray()];
         StreamBackup backup = Assert.Single(await RaftBackup.WriteAsync(follower, site.File));
         await stop.CancelAsync();
         await load;
