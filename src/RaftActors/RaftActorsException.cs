@@ -2,18 +2,6 @@ using System.ComponentModel;
 
 namespace RaftActors;
 
-/// <summary>The base of this library's exceptions.</summary>
-public class RaftActorsException : Exception
-{
-    /// <summary>Makes an exception.</summary>
-    /// <param name="message">What happened.</param>
-    /// <param name="innerException">What caused it.</param>
-    public RaftActorsException(string message, Exception? innerException = null)
-        : base(message, innerException)
-    {
-    }
-}
-
 /// <summary>A setting is unknown, impossible or contradicts another.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RaftConfigurationException : RaftActorsException

@@ -10,16 +10,21 @@ namespace RaftActors.Storage;
 /// <remarks>The file is part of every assembly that needs it.</remarks>
 internal static class Dependencies
 {
-    /// <summary>Loads the assemblies that this one references.</summary>
-    public static void Preload()
+    /// <summary>Loads the assemblies that this one references, and those that our other assemblies among them reference.</summary>
+    public static void Preload() => Preload(typeof(Dependencies).Assembly);
+
+    private static void Preload(Assembly own)
     {
-        Assembly own = typeof(Dependencies).Assembly;
         AssemblyLoadContext context = AssemblyLoadContext.GetLoadContext(own) ?? AssemblyLoadContext.Default;
         foreach (AssemblyName name in own.GetReferencedAssemblies())
         {
             try
             {
-                context.LoadFromAssemblyName(name);
+                Assembly loaded = context.LoadFromAssemblyName(name);
+                if (name.Name!.StartsWith("RaftActors.", StringComparison.Ordinal))
+                {
+                    Preload(loaded);
+                }
             }
             catch (IOException)
             {

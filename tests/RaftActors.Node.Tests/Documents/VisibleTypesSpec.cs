@@ -17,7 +17,7 @@ public sealed class VisibleTypesSpec
     private static readonly Type[] OneOfEachPackage =
     [
         typeof(RaftStream), typeof(RaftCore), typeof(RaftNodeOptions), typeof(RaftJournal), typeof(RaftTransport), typeof(LocalCluster),
-        typeof(Dcf.Dcf), typeof(Coordination.RaftLocks),
+        typeof(Dcf.Dcf), typeof(Coordination.RaftLocks), typeof(FormerNameAttribute),
     ];
 
     [Fact]

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using RaftActors.Internal.Values;
+using RaftActors.Internal.Values.Shapes;
 
 namespace RaftActors.Tests.Values;
 

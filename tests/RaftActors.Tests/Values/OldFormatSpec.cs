@@ -1,5 +1,6 @@
 using Akka.Actor;
 using RaftActors.Internal.Typed;
+using RaftActors.Internal.Values;
 
 namespace RaftActors.Tests.Values;
 

@@ -22,7 +22,7 @@ public sealed class RefusedValuesSpec(Codecs codecs) : IClassFixture<Codecs>
     [InlineData(typeof(IJob), "Run.Work")]
     [InlineData(typeof(CachedHash), "_hashCode")]
     public void Type_must_be_refused_with_the_member_and_the_way_out(Type type, string expected) =>
-        Assert.Contains("[NonSerialized]", Refused(() => DeclarationCheck.Run(codecs.Objects, [type], mayBeOld: false), expected).Message);
+        Assert.Contains("[NonSerialized]", Refused(() => codecs.Objects.Values.Check([type], mayBeOld: false), expected).Message);
 
     [Fact]
     public void Value_must_be_refused_where_its_type_shows_nothing()

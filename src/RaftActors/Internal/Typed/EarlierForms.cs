@@ -77,7 +77,7 @@ internal sealed class EarlierForms
     }
 
     private byte[] Normalize(ReadOnlyMemory<byte> command) =>
-        ValueFormat.Write(_codec.DecodeCommand(command), _codec.Command, ValueUse.Request, _codec.System, out _);
+        ValueFormat.Write(_codec.DecodeCommand(command), _codec.Command, ValueUse.Request, _codec.System);
 
     /// <summary>Whether the command is read as the same without this member.</summary>
     private bool IsRedundant(FormWriter.Choice member)

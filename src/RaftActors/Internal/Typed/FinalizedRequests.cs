@@ -56,7 +56,7 @@ internal static class FinalizedRequests
             return null;
         }
 
-        byte[] own = ValueFormat.Write(value, declared, ValueUse.Request, system, out _);
+        byte[] own = ValueFormat.Write(value, declared, ValueUse.Request, system);
         if (isExact && translation.Loss(translated, own, declared, system) is { } loss)
         {
             return form.IsRecorded ? throw NotFinalizedException.OfCommand(loss) : null;

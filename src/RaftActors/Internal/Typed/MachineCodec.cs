@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Text;
 using Akka.Actor;
 using RaftActors.Internal.Values;
 using RaftActors.Internal.Versions;
@@ -27,14 +26,14 @@ internal sealed class MachineCodec
         Type state = (isStreamed ? null : saved) ?? typeof(object);
         ApplicationTypes.AddRoot(machine);
         bool mayBeOld = ShapeAnalysis.ArgumentOf(machine, typeof(IStateMachine<>)) is null && !Handlers.IsTimed(machine);
-        DeclarationCheck.Run(codec, [command, result, state, .. Handlers.ContractsOf(machine)], mayBeOld);
+        codec.Values.Check([command, result, state, .. Handlers.ContractsOf(machine)], mayBeOld);
         Handlers.CheckComplete(machine);
         _withUnlistedCommands = Handlers.HasUnlistedCommands(machine) ? machine : null;
         _codec = codec;
         Command = Shape.Of(command);
         _result = Shape.Of(result);
         _state = Shape.Of(state);
-        _areResultsPlain = PlainData.ByProperties.CoversAll(result);
+        _areResultsPlain = ValueCodec.IsAlwaysPlain(result);
         _schema = Schemas.GetOrAdd(
             (machine, command, result),
             new Lazy<BuildSchema>(() => new(machine, [command, result, .. Handlers.ContractsOf(machine)], saved)));
@@ -50,10 +49,10 @@ internal sealed class MachineCodec
     public FinalizedForm? Form { get; set; }
 
     /// <summary>Changes when a type or member of the commands or the state is added, removed or renamed, but not when it moves.</summary>
-    public ulong Contracts => Fingerprint(Command.Type) + Fingerprint(_state.Type);
+    public ulong Contracts => ValueCodec.Fingerprint(Command.Type) + ValueCodec.Fingerprint(_state.Type);
 
     /// <summary>False if one of Akka's serializers decides what belongs to the state.</summary>
-    public bool CanDigest => !_codec.IsBound(_state.Type) && !LegacyFallback.Carries(_state.Type);
+    public bool CanDigest => _codec.Values.CanDigest(_state.Type);
 
     /// <inheritdoc cref="ITypedMachine.WhyUnhandled"/>
     public string? WhyUnhandled(ReadOnlyMemory<byte> command)
@@ -90,7 +89,7 @@ internal sealed class MachineCodec
     /// state. So a result that nobody wants is left out only if it is plain data, and is otherwise encoded as on every other member.
     /// </summary>
     public byte[] Complete<TResult>(TResult result, ReadOnlySpan<byte> command, bool isWanted) =>
-        !isWanted && (_areResultsPlain || _codec.IsPlainReply(result, command)) ? [] : EncodeResult(result, command);
+        !isWanted && (_areResultsPlain || _codec.Values.IsPlainReply(result, command)) ? [] : EncodeResult(result, command);
 
     public byte[] EncodeAnswer(object? answer, ReadOnlySpan<byte> query) =>
         _codec.EncodeReply(answer, Shape.Any, query, "The answer to the query cannot be returned.", Form);
@@ -103,12 +102,12 @@ internal sealed class MachineCodec
         return bytes;
     }
 
-    /// <inheritdoc cref="ObjectCodec.EncodeState"/>
+    /// <inheritdoc cref="ValueCodec.EncodeState"/>
     /// <exception cref="NotFinalizedException">The finalized build, or this one, could not load it without loss.</exception>
     public byte[] EncodeState(object state, bool exact, out Action? readBack)
     {
         _ = state ?? throw new RaftSerializationException("Save() returned null.");
-        byte[] own = _codec.EncodeState(state, _state, exact, out readBack);
+        byte[] own = _codec.Values.EncodeState(state, _state, exact, out readBack);
         if (Form is null || own is not [ValueFormat.Kind, ..])
         {
             return own;
@@ -143,44 +142,8 @@ internal sealed class MachineCodec
     /// <inheritdoc cref="ObjectCodec.ToLegacy"/>
     public byte[]? ToLegacy(ReadOnlyMemory<byte> command) => _codec.ToLegacy(command, Command);
 
-    /// <summary>A digest of the state; null if it cannot be encoded, or if a bound serializer decides what belongs to it.</summary>
-    /// <param name="save">Called at least twice, to tell what the state keeps from what each call makes.</param>
-    public ulong? Digest(Func<object> save)
-    {
-        if (save() is not { } state || _codec.IsBound(state.GetType()))
-        {
-            return null;
-        }
-
-        try
-        {
-            using ValueWriter first = ValueWriter.Rent(_codec.System, ValueUse.Comparison);
-            first.WriteRoot(state, _state);
-            ulong digest = Digest(save(), first.Seen);
-
-            // A callback that reads a clock would give every member another digest.
-            return first.Traits.HasFlag(ValueTraits.IsPacked) && digest != Digest(save(), first.Seen) ? null : digest;
-        }
-        catch (RaftSerializationException)
-        {
-            return null;
-        }
-    }
-
-    private static ulong Fingerprint(Type root)
-    {
-        IEnumerable<string> declarations = ShapeAnalysis.Reachable(root, withSubtypes: true).SelectMany(
-            r => r.Shape.Parts.Select(p => $"{p.Name}:{TypeNames.Display(p.Type)}").Append(string.Empty),
-            (r, part) => $"{TypeNames.Display(r.Shape.Type)}.{part}");
-        return ValueDigest.OfBytes(Encoding.UTF8.GetBytes(string.Join('\n', declarations.Order(StringComparer.Ordinal))));
-    }
-
-    private ulong Digest(object state, IReadOnlySet<object> kept)
-    {
-        using ValueWriter writer = ValueWriter.Rent(_codec.System, ValueUse.Comparison);
-        writer.Order = new SequenceOrder(kept);
-        return ValueDigest.Of(writer.WriteRoot(state, _state), Likeness.Content);
-    }
+    /// <inheritdoc cref="ValueCodec.Digest(Func{object}, Shape)"/>
+    public ulong? Digest(Func<object> save) => _codec.Values.Digest(save, _state);
 
     private object Decode(ReadOnlyMemory<byte> bytes, Shape declared, ValueUse use)
     {

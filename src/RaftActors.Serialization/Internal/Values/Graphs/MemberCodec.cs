@@ -1,0 +1,88 @@
+using System.Reflection;
+using System.Reflection.Emit;
+using System.Runtime.CompilerServices;
+using System.Text;
+using System.Text.Json;
+
+namespace RaftActors.Internal.Values.Graphs;
+
+/// <summary>Moves one field between an object and JSON.</summary>
+internal class MemberCodec(StoredMember member)
+{
+    public JsonEncodedText EncodedName { get; } = JsonEncodedText.Encode(member.Name, ValueWriter.Encoder);
+
+    public byte[] Utf8Name { get; } = Encoding.UTF8.GetBytes(member.Name);
+
+    protected StoredMember Member { get; } = member;
+
+    public static MemberCodec For(StoredMember member)
+    {
+        Type type = member.Field.FieldType;
+        bool isScalar = RuntimeFeature.IsDynamicCodeCompiled && (type.IsValueType || type == typeof(string))
+            && member.Shape == Scalars.Find(type) && member.Shape.Type == type;
+        return isScalar ? (MemberCodec)Activator.CreateInstance(typeof(OfScalar<>).MakeGenericType(type), member)! : new(member);
+    }
+
+    public virtual void Write(ValueWriter writer, object owner) => writer.Write(Member.Field.GetValue(owner), Member.Shape, Member.Name);
+
+    public virtual void Read(ref Utf8JsonReader json, ValueReader reader, object owner)
+    {
+        FieldInfo field = Member.Field;
+        object? value = reader.Read(ref json, Member.Shape, Member.Name);
+        if (value is null && field.FieldType.IsValueType && Nullable.GetUnderlyingType(field.FieldType) is null)
+        {
+            throw new JsonException($"{Member.Name} cannot be null.");
+        }
+
+        field.SetValue(owner, value);
+    }
+
+    /// <summary>Most fields are numbers and strings. These have neither subtypes nor identity, and need no boxing or reflection.</summary>
+    private sealed class OfScalar<T>(StoredMember member) : MemberCodec(member)
+        where T : notnull
+    {
+        private readonly ScalarShape<T> _shape = (ScalarShape<T>)member.Shape;
+        private readonly FieldOf _field = Compile(member.Field);
+
+        private delegate ref T FieldOf(object owner);
+
+        public override void Write(ValueWriter writer, object owner)
+        {
+            if (_field(owner) is { } value)
+            {
+                _shape.WriteValue(writer, value);
+            }
+            else
+            {
+                writer.Json.WriteNullValue();
+            }
+        }
+
+        public override void Read(ref Utf8JsonReader json, ValueReader reader, object owner)
+        {
+            if (json.TokenType == JsonTokenType.Null)
+            {
+                base.Read(ref json, reader, owner);
+                return;
+            }
+
+            string? outer = reader.Member;
+            reader.Member = Member.Name;
+            _field(owner) = _shape.ReadValue(ref json);
+            reader.Member = outer;
+        }
+
+        // Expression trees cannot assign a read-only field. The unused first parameter makes the delegate a closed one, which is faster.
+        private static FieldOf Compile(FieldInfo field)
+        {
+            Type owner = field.DeclaringType!;
+            DynamicMethod method = new(field.Name, typeof(T).MakeByRefType(), [typeof(object), typeof(object)], owner.Module, true);
+            ILGenerator code = method.GetILGenerator();
+            code.Emit(OpCodes.Ldarg_1);
+            code.Emit(owner.IsValueType ? OpCodes.Unbox : OpCodes.Castclass, owner);
+            code.Emit(OpCodes.Ldflda, field);
+            code.Emit(OpCodes.Ret);
+            return method.CreateDelegate<FieldOf>(field);
+        }
+    }
+}

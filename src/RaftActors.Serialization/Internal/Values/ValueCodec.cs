@@ -1,0 +1,280 @@
+using System.Runtime.CompilerServices;
+using System.Text;
+using System.Text.Unicode;
+using Akka.Actor;
+
+namespace RaftActors.Internal.Values;
+
+/// <summary>
+/// The serializer's main entry point: checks declarations, and chooses a value's format. That is <see cref="ValueFormat"/>, or
+/// <see cref="AkkaFormat"/> for a type that has a serializer of its own and for readers of release 0.2.0. Thread-safe.
+/// </summary>
+internal sealed class ValueCodec
+{
+    public const byte Null = 0;
+    public const string NotTyped = "These bytes were not written by a typed stream: all clients of the stream must use the typed API.";
+
+    private const int MaxDescribedBytes = 4096;
+
+    private static readonly ConditionalWeakTable<ExtendedActorSystem, ValueCodec> Codecs = [];
+
+    private readonly ExtendedActorSystem _system;
+    private readonly IValueRules _rules;
+    private readonly AkkaFormat _akka;
+    private readonly LegacyFallback _fallback;
+
+    private ValueCodec(ExtendedActorSystem system, IValueRules rules) =>
+        (_system, _rules, _akka, _fallback) = (system, rules, new(system), new(rules));
+
+    /// <summary>An actor system has one codec, so that its serializer bindings are looked up only once.</summary>
+    public static ValueCodec Of(ExtendedActorSystem system, Func<ExtendedActorSystem, IValueRules> rules) =>
+        Codecs.GetOrAdd(system, static (system, rules) => new ValueCodec(system, rules(system)), rules);
+
+    /// <summary>For findings that turn up while a value is written.</summary>
+    public static void Warn(ExtendedActorSystem system, IEnumerable<string> findings)
+    {
+        if (Codecs.TryGetValue(system, out ValueCodec? codec))
+        {
+            codec._rules.Warn(findings);
+        }
+    }
+
+    /// <summary>An encoded value as one line for people. It needs none of the application's types and never throws.</summary>
+    public static string Describe(ReadOnlySpan<byte> bytes) => bytes switch
+    {
+        [Null] => "null",
+        [ValueFormat.Kind, ..] => Printable(bytes[1..]),
+        [AkkaFormat.LegacyKind or AkkaFormat.BoundKind, ..]
+            when AkkaFormat.TrySplit(bytes, out int serializer, out string manifest, out ReadOnlySpan<byte> payload) =>
+            $"{Printable(payload)} (Akka serializer {serializer}, manifest '{Printable(Encoding.UTF8.GetBytes(manifest))}')",
+        _ => Printable(bytes),
+    };
+
+    public static string Printable(ReadOnlySpan<byte> bytes) =>
+        Utf8.IsValid(bytes) && ValueFormat.Excerpt(bytes, MaxDescribedBytes) is var text && !text.Any(char.IsControl)
+            ? text
+            : $"{bytes.Length} bytes: {Convert.ToHexString(bytes[..Math.Min(bytes.Length, MaxDescribedBytes / 2)])}";
+
+    /// <summary>Changes when a type or member below the root is added, removed or renamed, but not when it moves.</summary>
+    public static ulong Fingerprint(Type root)
+    {
+        IEnumerable<string> declarations = ShapeAnalysis.Reachable(root, withSubtypes: true).SelectMany(
+            r => r.Shape.Parts.Select(p => $"{p.Name}:{TypeNames.Display(p.Type)}").Append(string.Empty),
+            (r, part) => $"{TypeNames.Display(r.Shape.Type)}.{part}");
+        return ValueDigest.OfBytes(Encoding.UTF8.GetBytes(string.Join('\n', declarations.Order(StringComparer.Ordinal))));
+    }
+
+    /// <summary>True if <see cref="IsPlainReply"/> holds for every value that can be declared with this type.</summary>
+    public static bool IsAlwaysPlain(Type declared) => PlainData.ByProperties.CoversAll(declared);
+
+    /// <inheritdoc cref="DeclarationCheck.Run"/>
+    public void Check(IEnumerable<Type> contracts, bool mayBeOld) =>
+        new DeclarationCheck(_akka, _fallback, _rules).Run(contracts, mayBeOld);
+
+    /// <exception cref="RaftSerializationException">The value would not arrive unchanged.</exception>
+    public byte[] Encode(object? value, Shape declared, ValueUse use, FinalizedForm? form = null) => value switch
+    {
+        null => [Null],
+        _ when _akka.IsBound(value.GetType()) => _akka.Encode(value, AkkaFormat.BoundKind),
+        _ => EncodeExactOrOld(value, declared, use, form),
+    };
+
+    /// <summary>A result or answer, in a format that the sender of the request reads.</summary>
+    public byte[] EncodeReply(object? reply, Shape declared, ReadOnlySpan<byte> request, FinalizedForm? form) =>
+        reply is not null && IsLegacy(request) ? EncodeLegacyReply(reply, declared) : Encode(reply, declared, ValueUse.Reply, form);
+
+    /// <summary>True if <see cref="EncodeReply"/> would certainly run none of the application's code.</summary>
+    public bool IsPlainReply(object? reply, ReadOnlySpan<byte> request) => reply is null
+        || (IsLegacy(request) || _akka.IsBound(reply.GetType()) ? PlainData.ByProperties : PlainData.ByFields).Covers(reply);
+
+    /// <summary>A snapshot. It counts only when <paramref name="readBack"/>, if there is one, has not thrown.</summary>
+    /// <exception cref="RaftSerializationException">It cannot be encoded, or does not read back equal.</exception>
+    public byte[] EncodeState(object state, Shape declared, bool exact, out Action? readBack)
+    {
+        readBack = null;
+        if (_akka.IsBound(state.GetType()))
+        {
+            return EncodeBoundState(state, declared);
+        }
+
+        if (_fallback.Carries(state.GetType()) && (exact || Comparable(state) is null))
+        {
+            return EncodeExactOrOld(state, declared, ValueUse.State);
+        }
+
+        if (exact)
+        {
+            return ValueFormat.Encode(state, declared, ValueUse.State, _system, out readBack);
+        }
+
+        return WhatLegacyChanges(state, Likeness.Exact, out byte[]? legacy) is null
+            ? legacy!
+            : _akka.Attach(EncodeLegacy(state, Likeness.ExceptOrdinalOrder), ValueFormat.Encode(state, declared, ValueUse.State, _system));
+    }
+
+    /// <summary>A command or query in the format of release 0.2.0; null if it is in that format already.</summary>
+    /// <exception cref="RaftSerializationException">That format would change it.</exception>
+    public byte[]? ToLegacy(ReadOnlyMemory<byte> request, Shape declared) => request.Span switch
+    {
+        [ValueFormat.Kind, ..] => EncodeLegacy(Decode(request, declared, ValueUse.Request)!, Likeness.Exact),
+        [AkkaFormat.BoundKind, .. var rest] => [AkkaFormat.LegacyKind, .. rest],
+        _ => null,
+    };
+
+    /// <exception cref="NewerVersionNeededException">The bytes name something that the application does not have.</exception>
+    /// <exception cref="InvalidDataException">The bytes are not of this format.</exception>
+    public object? Decode(ReadOnlyMemory<byte> bytes, Shape declared, ValueUse use) => bytes.Span switch
+    {
+        [ValueFormat.Kind, ..] => ValueFormat.Decode(bytes, declared, use, _system),
+        [AkkaFormat.LegacyKind or AkkaFormat.BoundKind, ..] => _akka.Decode(bytes.Span, declared, use),
+        [Null] => null,
+        _ => throw new InvalidDataException(NotTyped),
+    };
+
+    /// <summary>False if one of Akka's serializers decides what belongs to a state of this type.</summary>
+    public bool CanDigest(Type state) => !_akka.IsBound(state) && !_fallback.Carries(state);
+
+    /// <summary>A digest of the state; null if it cannot be encoded, or if a bound serializer decides what belongs to it.</summary>
+    /// <param name="save">Called at least twice, to tell what the state keeps from what each call makes.</param>
+    /// <param name="declared">The type of the state.</param>
+    public ulong? Digest(Func<object> save, Shape declared)
+    {
+        if (save() is not { } state || _akka.IsBound(state.GetType()))
+        {
+            return null;
+        }
+
+        try
+        {
+            using ValueWriter first = ValueWriter.Rent(_system, ValueUse.Comparison);
+            first.WriteRoot(state, declared);
+            ulong digest = Digest(save(), declared, first.Seen);
+
+            // A callback that reads a clock would give every member another digest.
+            return first.Traits.HasFlag(ValueTraits.IsPacked) && digest != Digest(save(), declared, first.Seen) ? null : digest;
+        }
+        catch (RaftSerializationException)
+        {
+            return null;
+        }
+    }
+
+    private static bool IsLegacy(ReadOnlySpan<byte> request) => request is [AkkaFormat.LegacyKind or Null, ..];
+
+    private ulong Digest(object state, Shape declared, IReadOnlySet<object> kept)
+    {
+        using ValueWriter writer = ValueWriter.Rent(_system, ValueUse.Comparison);
+        writer.Order = new SequenceOrder(kept);
+        return ValueDigest.Of(writer.WriteRoot(state, declared), Likeness.Content);
+    }
+
+    /// <summary>A value in <see cref="ValueFormat"/>, unless it needs the <see cref="LegacyFallback"/>.</summary>
+    private byte[] EncodeExactOrOld(object value, Shape declared, ValueUse use, FinalizedForm? form = null)
+    {
+        try
+        {
+            return form is null
+                ? ValueFormat.Encode(value, declared, use, _system)
+                : new Translation(form, use).Write(value, declared, _system);
+        }
+        catch (RaftSerializationException refusal) when (_fallback.Carries(value.GetType()))
+        {
+            return _fallback.Encode(value, refusal, _akka, _system);
+        }
+    }
+
+    private byte[] EncodeLegacy(object value, Likeness by) => WhatLegacyChanges(value, by, out byte[]? legacy) is { } change
+        ? throw new RaftSerializationException(
+            $"Until all members are upgraded, the old format is used, "
+            + $"and it would change this {TypeNames.Display(value.GetType())}: {change}")
+        : legacy!;
+
+    // The request may be from an old client, or from a new one during an upgrade.
+    private byte[] EncodeLegacyReply(object reply, Shape declared)
+    {
+        if (reply is int or long or bool || _akka.IsBound(reply.GetType()))
+        {
+            return _akka.Encode(reply, AkkaFormat.LegacyKind);
+        }
+
+        // What follows encodes the reply several times, and a lazy sequence must run once.
+        reply = PlainData.ByFields.Covers(reply) ? reply : Evaluated(reply, declared);
+        if (Comparable(reply) is null)
+        {
+            return _akka.Encode(reply, AkkaFormat.LegacyKind);
+        }
+
+        if (WhatLegacyChanges(reply, Likeness.Exact, out byte[]? legacy) is null)
+        {
+            return legacy!;
+        }
+
+        byte[] exact = Encode(reply, declared, ValueUse.Reply);
+        return legacy is null ? exact : _akka.Attach(legacy, exact);
+    }
+
+    /// <summary>A copy whose lazy sequences are lists, or the reply itself if only the old format can carry it.</summary>
+    private object Evaluated(object reply, Shape declared)
+    {
+        try
+        {
+            return Decode(Encode(reply, declared, ValueUse.Reply), declared, ValueUse.Reply)!;
+        }
+        catch (Exception e) when (e is RaftSerializationException or InvalidDataException or NewerVersionNeededException
+            && !_rules.IsRejection(e))
+        {
+            return reply;
+        }
+    }
+
+    private string? WhatLegacyChanges(object value, Likeness by, out byte[]? legacy)
+    {
+        legacy = null;
+        byte[] expected = ValueFormat.Write(value, Shape.Any, ValueUse.Comparison, _system, out ValueTraits traits);
+        try
+        {
+            legacy = _akka.Encode(value, AkkaFormat.LegacyKind);
+            return traits.HasFlag(ValueTraits.HasLocalTime)
+                ? "a local DateTime depends on the reader's time zone. Use UTC."
+                : ValueFormat.Difference(expected, _akka.DecodeAsReleased(legacy), Shape.Any, by, _system);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return $"it cannot be read back: {e.Message}";
+        }
+    }
+
+    private byte[] EncodeBoundState(object state, Shape declared)
+    {
+        byte[] bytes = _akka.Encode(state, AkkaFormat.LegacyKind);
+        string? difference;
+        try
+        {
+            // A state whose fields are not plain data can only be checked for being readable.
+            object? copy = Decode(bytes, declared, ValueUse.State);
+            difference = state.Equals(copy) || Comparable(state) is not { } expected
+                ? null
+                : ValueFormat.Difference(expected, copy, Shape.Any, Likeness.Content, _system);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            difference = e.Message;
+        }
+
+        return difference is null ? bytes : throw new RaftSerializationException(
+            $"{TypeNames.Display(state.GetType())} does not read back as its Akka serializer wrote it: {difference}. "
+            + "Fix the serializer, or mark a field that it omits on purpose with [NonSerialized].");
+    }
+
+    private byte[]? Comparable(object value)
+    {
+        try
+        {
+            return ValueFormat.Write(value, Shape.Any, ValueUse.Comparison, _system, out _);
+        }
+        catch (RaftSerializationException)
+        {
+            return null;
+        }
+    }
+}
