@@ -37,6 +37,9 @@ public sealed partial class RaftStream : IStreamOperator
 
     internal StreamLink Link => _link;
 
+    /// <summary>The term in which this member leads with an up-to-date state; zero while it does not.</summary>
+    internal Term LeadingTerm => _link.Status.Leading.Current;
+
     internal RaftClock Clock => _clock;
 
     /// <summary>

@@ -1,17 +1,25 @@
 using System.Collections.Immutable;
-using RaftActors.Internal.Common;
+using RaftActors.Administration;
+using RaftActors.Internal.Backup;
 
 namespace RaftActors;
 
-// The ranges of stream ids that belong to the catalogs of RaftActors.Hosting.
+// What the catalogs of RaftActors.Hosting add to a node: ranges of stream ids, and operator requests.
 public sealed partial class RaftStreams
 {
-    private ImmutableArray<CatalogRange> _catalogs = [];
+    private ImmutableArray<CatalogKey> _catalogs = [];
+    private ImmutableArray<Func<string[], Task<AdminReply?>>> _addedRequests = [];
 
-    internal ImmutableArray<CatalogRange> Catalogs => _catalogs;
+    internal ImmutableArray<CatalogKey> Catalogs => _catalogs;
+
+    internal ImmutableArray<Func<string[], Task<AdminReply?>>> AddedRequests => _addedRequests;
+
+    /// <param name="answer">Gets the words of a request, and returns null if it does not know it.</param>
+    internal void AddOperatorRequests(Func<string[], Task<AdminReply?>> answer) =>
+        ImmutableInterlocked.Update(ref _addedRequests, others => others.Add(answer));
 
     /// <exception cref="RaftConfigurationException">A stream or another catalog has an id in the range.</exception>
-    internal void Reserve(CatalogRange range)
+    internal void Reserve(CatalogKey range)
     {
         ImmutableInterlocked.Update(ref _catalogs, others =>
             others.FirstOrDefault(other => other.First <= range.Last && range.First <= other.Last) is { } overlapping

@@ -59,8 +59,14 @@ public sealed record StreamDefinition
     /// </summary>
     internal LogIndex CatalogIndex { get; init; }
 
-    /// <summary>The stream is a catalog. Its commands delete and move streams, so remote clients must not send any.</summary>
+    /// <summary>The stream is a catalog. In a deployment, it stands for the streams that it places.</summary>
     internal bool IsCatalog { get; init; }
+
+    /// <summary>The application starts and stops this replica itself, and chooses its name and members.</summary>
+    internal bool IsDeclared => Catalog is null;
+
+    /// <summary>Why proposals that arrive as messages, as those of remote clients do, are refused; null if they are accepted.</summary>
+    internal string? WhyClosedToClients { get; init; }
 
     /// <summary>Overrides of <c>raft-actors.stream-defaults</c> for this stream; null for none.</summary>
     public Config? Settings { get; init; }

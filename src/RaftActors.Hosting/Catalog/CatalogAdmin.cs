@@ -6,7 +6,7 @@ namespace RaftActors.Hosting.Catalog;
 /// <summary>The <c>raftactors</c> tool's side of <see cref="CatalogRequests"/>.</summary>
 internal sealed class CatalogAdmin(RaftAdmin admin, string node, string system, TimeSpan timeout)
 {
-    /// <summary>Empty for a node of a release without catalogs.</summary>
+    /// <summary>Empty for a node without catalogs.</summary>
     public async Task<(uint First, uint Last, string Name)[]> ListAsync(CancellationToken cancellationToken)
     {
         AdminReply reply = await admin.SendAsync(node, system, CatalogRequests.List, timeout, cancellationToken).ConfigureAwait(false);
@@ -16,7 +16,7 @@ internal sealed class CatalogAdmin(RaftAdmin admin, string node, string system, 
     /// <summary>Where the nodes listen. Empty for a node of release 0.3.0 or earlier.</summary>
     public async Task<Dictionary<uint, string>> AddressesAsync(CancellationToken cancellationToken)
     {
-        AdminReply reply = await admin.SendAsync(node, system, CatalogRequests.Addresses, timeout, cancellationToken).ConfigureAwait(false);
+        AdminReply reply = await admin.SendAsync(node, system, AdminCommands.Addresses, timeout, cancellationToken).ConfigureAwait(false);
         return reply.Accepted ? reply.Lines.Select(l => l.Split(' ', 2)).ToDictionary(w => Number(w[0]), w => w[1]) : [];
     }
 

@@ -9,6 +9,8 @@ internal sealed class CatalogBackups : ICatalogFormat
 {
     private static readonly RaftCatalogOptions Defaults = new();
 
+    public static CatalogKey KeyOf(string name, uint first) => new(name, first, first + (CatalogState.IdCount - 1));
+
     public StreamId StreamOf(string catalog) => RaftStreamOptions.IdOf(catalog);
 
     public CatalogKey? GuessCatalog(StreamId id, string name) => Enumerable.Range(0, name.Length)
@@ -82,6 +84,4 @@ internal sealed class CatalogBackups : ICatalogFormat
 
         return (CatalogStateMachine.Encode(state), members);
     }
-
-    private static CatalogKey KeyOf(string name, uint first) => new(name, first, first + (CatalogState.IdCount - 1));
 }

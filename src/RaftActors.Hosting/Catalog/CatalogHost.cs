@@ -3,9 +3,6 @@ using Akka.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
-using RaftActors.Hosting.Leaders;
-using RaftActors.Internal.Clients;
-using RaftActors.Internal.Common;
 
 namespace RaftActors.Hosting.Catalog;
 
@@ -59,21 +56,15 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
         // A mistake should stop the deployment, not the first tenant.
         Link.Streams.Settings.ForStream(_settings, $"catalog {Link.Name}.settings");
         TenantBuild.Register(Link, _stateMachine(), () => WhyNotReady);
-        Link.Streams.Reserve(new CatalogRange(Link.Name, Link.FirstId, Link.FirstId + (CatalogState.IdCount - 1), BeginDrainAsync));
+        Link.ReserveIds();
+        CatalogRequests.Register(this);
         return Task.CompletedTask;
     }
 
     public async Task StartAsync(CancellationToken cancellationToken)
     {
-        RaftStreamOptions options = new() { Join = Link.Options.Join };
-        RaftStream stream = await _host.Start.StartAsync(streams =>
-            options.Define(Link.Name, streams.Settings, () => new CatalogStateMachine(Link.View.Publish)) with { IsCatalog = true })
-            .ConfigureAwait(false);
-        Link.OnStarted(stream);
-        IActorRef listener = LeaderListener.Subscribe(Link.System, _ => Link.View.Pulse());
-        _stopping.Token.Register(() => listener.Tell(PoisonPill.Instance));
-        RequestGate gate = stream.Link.Gate;
-        gate.Finished.Register(() => End($"its stream {gate.WhyFinished}"));
+        RaftStream stream = await _host.Start.StartAsync(streams => Link.DefineOwnStream(streams.Settings)).ConfigureAwait(false);
+        Link.OnStarted(stream, why => End($"its stream {why}"), _stopping.Token);
         Task loops = Task.WhenAll(
             RunAsync(() => _reconciler.RunAsync(stream, _stopping.Token)),
             RunAsync(() => CatalogLeader.RunAsync(Link, stream, _stopping.Token)));

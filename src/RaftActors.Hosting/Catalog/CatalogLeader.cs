@@ -24,10 +24,10 @@ internal sealed class CatalogLeader(CatalogLink catalog, RaftStream stream, Term
     {
         while (true)
         {
-            await catalog.View.UntilAsync(_ => stream.Link.Status.Leading.Current != Term.Zero, stopping).ConfigureAwait(false);
-            Term term = stream.Link.Status.Leading.Current;
+            await catalog.View.UntilAsync(_ => stream.LeadingTerm != Term.Zero, stopping).ConfigureAwait(false);
+            Term term = stream.LeadingTerm;
             CatalogLeader leader = new(catalog, stream, term);
-            while (term != Term.Zero && stream.Link.Status.Leading.Current == term)
+            while (term != Term.Zero && stream.LeadingTerm == term)
             {
                 Task changed = catalog.View.Changed;
                 await leader.StepAsync(stopping).ConfigureAwait(false);
@@ -79,7 +79,7 @@ internal sealed class CatalogLeader(CatalogLink catalog, RaftStream stream, Term
     private SurveyedNode[] Survey(CatalogState state, StreamStatus status)
     {
         (LogIndex older, LogIndex recent, TimeSpan at) = _commits ??= (LogIndex.Zero, status.CommitIndex, catalog.Now);
-        if (catalog.Now - at > stream.Link.Settings.ElectionTimeoutMax)
+        if (catalog.Now - at > CatalogLink.ElectionTimeoutOf(stream))
         {
             _commits = (recent, status.CommitIndex, catalog.Now);
         }

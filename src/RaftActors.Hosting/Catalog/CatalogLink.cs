@@ -2,6 +2,9 @@ using System.Collections.Concurrent;
 using System.Text;
 using Akka.Actor;
 using Akka.Event;
+using RaftActors.Configuration;
+using RaftActors.Hosting.Leaders;
+using RaftActors.Internal.Clients;
 using RaftActors.Internal.Common;
 using RaftActors.Internal.Retries;
 using RaftActors.Internal.Sessions;
@@ -9,6 +12,7 @@ using RaftActors.Internal.Sessions;
 namespace RaftActors.Hosting.Catalog;
 
 /// <summary>This node's member of a catalog's stream, for the parts that read and write it. Thread-safe.</summary>
+/// <remarks>It hides the runtime's internals from those parts. <c>CatalogBoundarySpec</c> lists what they still use themselves.</remarks>
 internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOptions options)
 {
     private readonly TaskCompletionSource<RaftStream> _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -40,10 +44,34 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
 
     public Task<RaftStream> Started => _started.Task;
 
-    public void OnStarted(RaftStream stream)
+    public static TimeSpan ElectionTimeoutOf(RaftStream stream) => stream.Link.Settings.ElectionTimeoutMax;
+
+    /// <exception cref="RaftConfigurationException">A stream or another catalog has one of this catalog's ids.</exception>
+    public void ReserveIds() => Streams.Reserve(CatalogBackups.KeyOf(name, FirstId));
+
+    /// <summary>Its commands delete and move streams, so remote clients must not send any.</summary>
+    public StreamDefinition DefineOwnStream(RaftSettings settings) =>
+        new RaftStreamOptions { Join = options.Join }.Define(name, settings, () => new CatalogStateMachine(View.Publish)) with
+        {
+            IsCatalog = true,
+            WhyClosedToClients = $"{name} is a catalog: clients cannot change it",
+        };
+
+    /// <summary>Marks a replica as one that this catalog has placed, in the given state.</summary>
+    public StreamDefinition AsPlaced(StreamDefinition replica, CatalogState state) =>
+        replica with { Catalog = name, CatalogIndex = new LogIndex(state.Index) };
+
+    /// <param name="stream">The catalog's own stream.</param>
+    /// <param name="onFinished">Gets the reason when the stream has stopped or failed for good.</param>
+    /// <param name="stopping">Until then, each change of leadership on this node wakes those who wait for the <see cref="View"/>.</param>
+    public void OnStarted(RaftStream stream, Action<string?> onFinished, CancellationToken stopping)
     {
         _client = RetryActor.StartPinned(system, stream);
         _started.SetResult(stream);
+        IActorRef listener = LeaderListener.Subscribe(system, _ => View.Pulse());
+        stopping.Register(() => listener.Tell(PoisonPill.Instance));
+        RequestGate gate = stream.Link.Gate;
+        gate.Finished.Register(() => onFinished(gate.WhyFinished));
     }
 
     /// <summary>The configured address comes first, unless the membership has changed it since this node started.</summary>

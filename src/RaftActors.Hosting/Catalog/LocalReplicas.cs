@@ -29,9 +29,9 @@ internal sealed class LocalReplicas(CatalogLink catalog, Func<IStateMachine> sta
     /// <summary>Null if the replica needs nothing now.</summary>
     public Func<Placement, CancellationToken, Task>? NextStep(Placement placement) =>
         !catalog.Streams.TryGetStream(new StreamId(placement.Id), out RaftStream? stream) ? StartAsync
-        : !placement.IsSettled && stream.Link.Status.Leading.Current != Term.Zero ? SettleAsync
+        : !placement.IsSettled && stream.LeadingTerm != Term.Zero ? SettleAsync
         : _unconfirmed.TryGetValue(placement.Id, out var check) && check.Due <= catalog.Now ? ConfirmAsync
-        : stream.Link.Status.Leading.Current != Term.Zero && HasNewAddresses(placement) ? ReaddressAsync
+        : stream.LeadingTerm != Term.Zero && HasNewAddresses(placement) ? ReaddressAsync
         : null;
 
     public async Task StartAsync(Placement placement, CancellationToken stopping)
@@ -44,8 +44,6 @@ internal sealed class LocalReplicas(CatalogLink catalog, Func<IStateMachine> sta
         {
             Id = new StreamId(placement.Id),
             Name = $"{catalog.Name}/{placement.Name}",
-            Catalog = catalog.Name,
-            CatalogIndex = new LogIndex(state.Index),
             NodeId = new NodeId(catalog.Self),
             Members = [.. placement.Holders.Order().Select(id => catalog.MemberOf(state.Nodes[id]))],
             Join = !mayFound,
@@ -55,7 +53,7 @@ internal sealed class LocalReplicas(CatalogLink catalog, Func<IStateMachine> sta
         RaftStream? stream = null;
         try
         {
-            stream = await catalog.Streams.StartStreamAsync(definition, stopping).ConfigureAwait(false);
+            stream = await catalog.Streams.StartStreamAsync(catalog.AsPlaced(definition, state), stopping).ConfigureAwait(false);
         }
         finally
         {
@@ -112,9 +110,9 @@ internal sealed class LocalReplicas(CatalogLink catalog, Func<IStateMachine> sta
         // Adding a member that a move has removed meanwhile would undo that move.
         async Task<MembershipAnswer?> UnlessMovedAsync(MembershipChange change)
         {
-            Term term = stream.Link.Status.Leading.Current;
+            Term term = stream.LeadingTerm;
             CatalogState state = await catalog.ReadAsync(stopping).ConfigureAwait(false);
-            return state.Find(placement.Id)?.Version == placement.Version && stream.Link.Status.Leading.Current == term
+            return state.Find(placement.Id)?.Version == placement.Version && stream.LeadingTerm == term
                 ? await stream.ChangeMembershipAsync(change, cancellationToken: stopping).ConfigureAwait(false)
                 : null;
         }
@@ -162,10 +160,10 @@ internal sealed class LocalReplicas(CatalogLink catalog, Func<IStateMachine> sta
     {
         // This node's view may be older than that of the previous leader, whose change it must not undo.
         RaftStream stream = catalog.Streams.GetStream(new StreamId(seen.Id));
-        Term term = stream.Link.Status.Leading.Current;
+        Term term = stream.LeadingTerm;
         CatalogState state = await catalog.ReadAsync(stopping).ConfigureAwait(false);
         StreamMembership current = (await stream.ProbeAsync(stopping).ConfigureAwait(false)).Membership;
-        if (state.Find(seen.Id) is not { IsSettled: false } placement || stream.Link.Status.Leading.Current != term)
+        if (state.Find(seen.Id) is not { IsSettled: false } placement || stream.LeadingTerm != term)
         {
             return;
         }

@@ -80,7 +80,7 @@ internal sealed class LeaderServiceHost(
     {
         lock (_gate)
         {
-            Term term = streams.TryGetStream(id, out RaftStream? stream) && !_isStopped ? stream.Link.Status.Leading.Current : Term.Zero;
+            Term term = streams.TryGetStream(id, out RaftStream? stream) && !_isStopped ? stream.LeadingTerm : Term.Zero;
             Run? previous = _runs.GetValueOrDefault(id);
             if (previous is { Lost.IsCancellationRequested: false } && previous.Leader.Term == term)
             {
@@ -149,7 +149,7 @@ internal sealed class LeaderServiceHost(
 
     // A stream that is stopping refuses requests while it still leads, until it has transferred leadership.
     private static bool IsOver(LeaderContext leader, CancellationToken lost) =>
-        lost.IsCancellationRequested || leader.Stream.Link.Gate.IsStopping || leader.Stream.Link.Status.Leading.Current != leader.Term;
+        lost.IsCancellationRequested || leader.Stream.Link.Gate.IsStopping || leader.Stream.LeadingTerm != leader.Term;
 
     private async Task RunOnceAsync(LeaderContext leader, CancellationToken lost)
     {

@@ -26,6 +26,9 @@ internal static class AdminCommands
     /// <summary>Followed by <c>within MS</c>. Older nodes would take a number in second place for a stream.</summary>
     public const string FinalizeDeployment = "finalize";
 
+    /// <summary>Answered with a line <c>NODE ADDRESS</c> for each member of a declared stream.</summary>
+    public const string Addresses = "addresses";
+
     /// <summary>Has to stand at the end of a request for a recovery.</summary>
     public const string LossAccepted = "LOSS-ACCEPTED";
 
@@ -49,9 +52,17 @@ internal static class AdminCommands
             return await streams.Backups.RunAsync(words).ConfigureAwait(false);
         }
 
-        if (await CatalogRequests.TryRunAsync(streams, words).ConfigureAwait(false) is { } ofCatalog)
+        foreach (Func<string[], Task<AdminReply?>> added in streams.AddedRequests)
         {
-            return ofCatalog;
+            if (await added(words).ConfigureAwait(false) is { } reply)
+            {
+                return reply;
+            }
+        }
+
+        if (words is [Addresses])
+        {
+            return new AdminReply(true, [.. await AddressesAsync(streams).ConfigureAwait(false)]);
         }
 
         if (words is [FinalizeDeployment, "within", var wait] && TryDuration(wait, out TimeSpan timeout) && timeout > TimeSpan.Zero)
@@ -118,6 +129,14 @@ internal static class AdminCommands
             ? Say(stream.RecoverAsync(survivors, known, words[2] == "shorter", places), OperatorAnswerJson.Write)
             : null;
         return answer is not null;
+    }
+
+    private static async Task<IEnumerable<string>> AddressesAsync(RaftStreams streams)
+    {
+        StreamStatus[] all =
+            await Task.WhenAll(streams.All.Where(s => s.Definition.IsDeclared).Select(s => s.ProbeAsync())).ConfigureAwait(false);
+        return all.SelectMany(s => s.Membership.Members.Concat(s.Membership.Outgoing).Concat(s.Membership.Recovery?.Excluded ?? []))
+            .DistinctBy(m => m.Id).Select(m => $"{m.Id} {m.Address}");
     }
 
     private static async Task<string> Say<T>(Task<T> answer, Func<T, string> write) => write(await answer.ConfigureAwait(false));

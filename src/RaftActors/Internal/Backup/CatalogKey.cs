@@ -3,6 +3,9 @@ namespace RaftActors.Internal.Backup;
 /// <summary>A catalog, with the range of ids that it assigns.</summary>
 internal sealed record CatalogKey(string Name, uint First, uint Last)
 {
-    public bool Owns(StreamId id, string? name) =>
-        id.Value >= First && id.Value <= Last && name?.StartsWith($"{Name}/", StringComparison.Ordinal) == true;
+    public bool Contains(StreamId id) => id.Value >= First && id.Value <= Last;
+
+    public bool Owns(StreamId id, string? name) => Contains(id) && name?.StartsWith($"{Name}/", StringComparison.Ordinal) == true;
+
+    public override string ToString() => $"catalog {Name} assigns the ids {First} to {Last}";
 }

@@ -34,7 +34,7 @@ internal sealed class ClusterBackup
         _survey = new(system, streams, ((ExtendedActorSystem)system).Provider.DefaultAddress, NodeTimeout);
         _clock = streams.Environment.Clock;
         _patience = 2 * streams.Settings.StreamDefaults.ClientTimeout;
-        _localCatalogs = streams.Backups.Catalogs;
+        _localCatalogs = streams.Catalogs;
     }
 
     /// <summary>In a tool, in place of a node of release 0.3.0.</summary>

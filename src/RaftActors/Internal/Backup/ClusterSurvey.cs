@@ -85,7 +85,7 @@ internal sealed class ClusterSurvey(ActorSystem system, RaftStreams? local, Addr
 
         // As for a stream's own peers, the configured address comes before the one in the log.
         Learn(streams.Settings.Nodes.Select(n => new Member(n.Key, MemberKind.Voter, n.Value)));
-        Learn(streams.All.Where(s => s.Definition.Catalog is null).SelectMany(s => s.Definition.Members));
+        Learn(streams.All.Where(s => s.Definition.IsDeclared).SelectMany(s => s.Definition.Members));
         Learn(all.SelectMany(s => s.Membership.Members).Distinct());
         return [.. all.Select(s => SurveyedReplica.Read(StreamStatusJson.Write(s), null))];
     }

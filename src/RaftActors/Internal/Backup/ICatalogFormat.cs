@@ -5,7 +5,11 @@ namespace RaftActors.Internal.Backup;
 /// <summary>All that backups need from the catalogs of RaftActors.Hosting, which alone can read and write their state.</summary>
 internal interface ICatalogFormat
 {
-    /// <summary>Null in a program without RaftActors.Hosting. Found by name, because a file is verified without an actor system.</summary>
+    /// <summary>Null in a program without RaftActors.Hosting.</summary>
+    /// <remarks>
+    /// Found by name, because <see cref="RaftBackup.VerifyAsync"/> has no actor system and may run before any code of that assembly.
+    /// With a registration, whether it notices a missing stream would depend on what the program has called earlier.
+    /// </remarks>
     static ICatalogFormat? Installed { get; } = Type.GetType("RaftActors.Hosting.Catalog.CatalogBackups, RaftActors.Hosting") is { } type
         ? (ICatalogFormat?)Activator.CreateInstance(type)
         : null;

@@ -56,7 +56,7 @@ internal sealed class StoredDataCheck(ActorSystem system, RaftSettings settings)
             }
 
             _nodes.Add(node);
-            NoteStart(stream, _stored, mayBeRenamed: definition.Catalog is null);
+            NoteStart(stream, _stored, mayBeRenamed: definition.IsDeclared);
         }
         finally
         {

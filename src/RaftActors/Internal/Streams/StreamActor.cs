@@ -76,8 +76,8 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
     {
         switch (message)
         {
-            case Propose when _link.Definition.IsCatalog:
-                Sender.Tell(new ProposalRefused(RefusalCode.Invalid, $"{_link.Definition.Label} is a catalog: clients cannot change it"));
+            case Propose when _link.Definition.WhyClosedToClients is { } reason:
+                Sender.Tell(new ProposalRefused(RefusalCode.Invalid, reason));
                 break;
             case Propose propose:
                 Take(propose);
