@@ -89,7 +89,7 @@ internal sealed class BackupSource(
         await log.CopyAsync(writer, cancellation).ConfigureAwait(false);
         if (snapshot is not null)
         {
-            await CopyAsync(storage.Value, snapshot, writer, cancellation).ConfigureAwait(false);
+            await new SnapshotSource(storage.Value, snapshot).CopyAsync(writer.WriteSnapshotAsync, cancellation).ConfigureAwait(false);
         }
 
         return backup;
@@ -157,24 +157,6 @@ internal sealed class BackupSource(
             status,
             snapshot == LogIndex.Zero ? null : await storage.Value.LoadHeaderAsync(snapshot).WaitAsync(cancellation).ConfigureAwait(false),
             new CommittedLog(system, environment.JournalPlugin, PersistenceIds.Of(stream.Id, stream.NodeId), snapshot.Next, last));
-    }
-
-    private static async Task CopyAsync(
-        SnapshotStorage storage, StoredSnapshotHeader snapshot, BackupWriter writer, CancellationToken cancellation)
-    {
-        uint checksum = 0;
-        SnapshotBlocks blocks = new(storage, snapshot);
-        while (blocks.TryNext(out Task<StoredSnapshotBlock>? next))
-        {
-            StoredSnapshotBlock block = await next.WaitAsync(cancellation).ConfigureAwait(false);
-            checksum = Crc32C.Compute(block.Data.Span, checksum);
-            await writer.WriteSnapshotAsync(block.Data).ConfigureAwait(false);
-        }
-
-        if (checksum != snapshot.Checksum)
-        {
-            throw new SnapshotUnusableException($"snapshot {snapshot.Info.Last.Index} has a wrong checksum");
-        }
     }
 
     /// <summary>An index that covers every acknowledged write, confirmed by a quorum. Waits for an election that is under way.</summary>

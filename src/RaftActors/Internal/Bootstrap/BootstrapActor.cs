@@ -134,7 +134,7 @@ internal sealed class BootstrapActor : UntypedActor
         catch (Exception)
         {
             // Without its journal it would only be in the way of the next attempt.
-            await storage.DeleteAsync(_options.LastLogIndex, content.Blocks).ConfigureAwait(false);
+            await content.Sink.DiscardAsync().ConfigureAwait(false);
             throw;
         }
         finally

@@ -6,6 +6,7 @@ using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Log;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.StateMachine;
+using RaftActors.Internal.Wire;
 
 namespace RaftActors.Internal.NodeParts;
 
@@ -182,6 +183,14 @@ internal sealed class SnapshotSchedule(
             case SnapshotRetry:
                 _notBefore = TimeSpan.Zero;
                 TakeWhenDue();
+                break;
+            case BlockMessageReceived received when node.Core.Membership.Find(received.From) is not null || received.Message is StateBlock:
+                // Only members may read the state. A block is taken only from the one that was asked.
+                snapshots.Tell(received);
+                break;
+            case SendBlockMessage send:
+                node.Link.Gate.Channels?.GetValueOrDefault(send.To)?.Tell(
+                    new ReplicaEnvelope(node.Link.Self, node.Core.Term, send.Message));
                 break;
             case SnapshotsRestarted:
                 ExtendTransfers();

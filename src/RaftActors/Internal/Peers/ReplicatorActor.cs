@@ -6,6 +6,7 @@ using RaftActors.Internal.Common;
 using RaftActors.Internal.Compression;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
+using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.StateMachine;
 using RaftActors.Internal.Wire;
 using RaftActors.Remoting;
@@ -283,7 +284,9 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
 
                 break;
             case PeerFrameType.Replica when ReplicaBody.TryDecode(body, out ReplicaMessage? said):
-                Context.Parent.Tell(new ReplicaEnvelope(_peer, header.Term, said));
+                Context.Parent.Tell(said is StateBlockWanted or StateBlock
+                    ? new BlockMessageReceived(_peer, said)
+                    : new ReplicaEnvelope(_peer, header.Term, said));
                 break;
             case PeerFrameType.UserMessage:
                 TakeUserMessage(body);

@@ -6,11 +6,13 @@ namespace RaftActors.Internal.Snapshots;
 internal sealed class OutgoingSnapshot(SnapshotInfo snapshot) : IDisposable
 {
     private readonly CancellationTokenSource _ended = new();
-    private (int Number, Task<StoredSnapshotBlock> Block)? _ahead;
 
     public SnapshotInfo Snapshot { get; } = snapshot;
 
-    public StoredSnapshotHeader? Header { get; set; }
+    /// <summary>Null until the header is loaded.</summary>
+    public SnapshotSource? Source { get; set; }
+
+    public StoredSnapshotHeader? Header => Source?.Header;
 
     /// <summary>How much the peer has.</summary>
     public long Offset { get; set; }
@@ -24,22 +26,6 @@ internal sealed class OutgoingSnapshot(SnapshotInfo snapshot) : IDisposable
 
     /// <summary>Ends the reads. The source has no timer, and its token may still be asked for.</summary>
     public void Dispose() => _ended.Cancel();
-
-    /// <summary>Begins to read a block while the peer stores the one before.</summary>
-    public void ReadAhead(SnapshotStorage storage, int number)
-    {
-        if (number < Header!.Blocks.Count)
-        {
-            _ahead = (number, SnapshotBlocks.Begin(storage, Header, number));
-        }
-    }
-
-    public Task<StoredSnapshotBlock> ReadAsync(SnapshotStorage storage, int number)
-    {
-        (int Number, Task<StoredSnapshotBlock> Block)? ahead = _ahead;
-        _ahead = null;
-        return ahead?.Number == number ? ahead.Value.Block : storage.LoadBlockAsync(Header!, number);
-    }
 
     /// <summary>The block that holds the offset; the last one when the peer has everything but has not said that it is installed.</summary>
     public int BlockAtOffset()

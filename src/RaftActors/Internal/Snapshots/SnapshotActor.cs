@@ -5,12 +5,13 @@ using RaftActors.Internal.Common;
 using RaftActors.Internal.Databases;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
+using RaftActors.Internal.Wire;
 using RaftActors.Persistence;
 
 namespace RaftActors.Internal.Snapshots;
 
 /// <summary>
-/// Everything about snapshots that takes time: completes those of this member, finds the one to start from, reads blocks for peers that lag behind, stores blocks that the leader sends.
+/// Everything about snapshots that takes time: completes those of this member, finds the one to start from, and sends and receives blocks.
 /// The core decides what counts; nothing here does. Never blocks: each access to the store is a task whose outcome comes back as a message.
 /// </summary>
 internal sealed class SnapshotActor : UntypedActor, IWithTimers
@@ -32,6 +33,7 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
     private readonly Dictionary<NodeId, (TimeSpan First, TimeSpan Last)> _heldLogFailures = [];
     private ExtendSnapshots? _extension;
     private IncomingSnapshot? _incoming;
+    private SnapshotFetch? _fetch;
     private bool _deleting;
 
     public SnapshotActor(StreamContext member, RaftClock clock, Lazy<SnapshotStorage> storage)
@@ -48,6 +50,8 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
 
     private TimeSpan Now => _clock.Now;
 
+    private bool IsStoreBusy => _incoming is { Busy: true } || _deleting;
+
     public static Props Props(StreamContext member, RaftClock clock, Lazy<SnapshotStorage> storage) =>
         ActorProps.Of(() => new SnapshotActor(member, clock, storage)).WithDispatcher(NodeEnvironment.Consensus);
 
@@ -60,6 +64,7 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
     protected override void PostStop()
     {
         _outgoing.Clear();
+        _fetch?.Dispose();
         base.PostStop();
     }
 
@@ -120,6 +125,24 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
             case BlockStored stored:
                 OnStored(stored);
                 break;
+            case FetchSnapshot request:
+                _fetch?.Dispose();
+                _fetch = new SnapshotFetch(request, _member, _clock, _log, Self);
+                _ = _fetch.RunAsync(_storage).PipeTo(Context.Parent, Self);
+                break;
+            case SendBlockMessage request:
+                Context.Parent.Tell(request);
+                Timers.StartSingleTimer(nameof(RepeatRequest), new RepeatRequest(), _settings.SnapshotRetryInterval);
+                break;
+            case RepeatRequest:
+                _fetch?.Repeat();
+                break;
+            case CancelFetch:
+                _fetch?.Dispose();
+                break;
+            case BlockMessageReceived received:
+                OnBlockMessage(received.From, received.Message);
+                break;
             default:
                 Unhandled(message);
                 break;
@@ -139,7 +162,7 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
             catch (Exception e)
             {
                 // User code and plugins throw what they like; whatever it is, there is no snapshot, and its blocks may be what fills the disk.
-                await DeleteBlocksAsync(finish.Info.Last.Index, finish.Content.Blocks).ConfigureAwait(false);
+                await DiscardAsync(finish.Content.Sink).ConfigureAwait(false);
                 return new SnapshotNotTaken(StorageTrouble.Say(e), e, Never: false);
             }
         }
@@ -168,11 +191,11 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
         _ = DeleteAsync().PipeTo(Self);
     }
 
-    private async Task DeleteBlocksAsync(LogIndex snapshot, int blocks)
+    private async Task DiscardAsync(SnapshotSink? sink)
     {
         try
         {
-            await _storage.Value.DeleteAsync(snapshot, blocks).ConfigureAwait(false);
+            await (sink?.DiscardAsync() ?? Task.CompletedTask).ConfigureAwait(false);
         }
         catch (Exception e)
         {
@@ -253,7 +276,8 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
             return;
         }
 
-        read.Transfer.Header = header;
+        // The next block is read while the peer stores one.
+        read.Transfer.Source = new SnapshotSource(_storage.Value, header, window: 2);
         SendNext(read.Peer, read.Transfer);
     }
 
@@ -298,7 +322,7 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
 
     private void ReadBlock(NodeId peer)
     {
-        if (_outgoing.Find(peer) is not { } transfer || transfer.Header is not { } header)
+        if (_outgoing.Find(peer) is not { } transfer || transfer.Source is not { } source)
         {
             return;
         }
@@ -308,7 +332,7 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
         {
             try
             {
-                return new BlockRead(peer, transfer, number, await transfer.ReadAsync(_storage.Value, number).ConfigureAwait(false), null);
+                return new BlockRead(peer, transfer, number, await source.ReadAsync(number).ConfigureAwait(false), null);
             }
             catch (Exception e)
             {
@@ -341,7 +365,6 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
         read.Transfer.Reading = false;
         Context.Parent.Tell(new RaftInput.SnapshotBlockRead(read.Peer, header.Info, header.Id, begins + skip, header.TotalSize, data, checksum));
         Timers.StartSingleTimer((read.Peer, "answer"), new BlockUnanswered(read.Peer), _settings.SnapshotRetryInterval);
-        read.Transfer.ReadAhead(_storage.Value, read.Number + 1);
         if (read.Number == header.Blocks.Count - 1)
         {
             _heldLogFailures.Remove(read.Peer);
@@ -406,7 +429,7 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
         InstallSnapshot block = store.Block;
         if (_incoming is not { } incoming || incoming.Last != block.Snapshot.Last || incoming.Id != block.Id)
         {
-            if (_incoming is { Busy: true } || _deleting)
+            if (IsStoreBusy)
             {
                 // The store is still busy with another snapshot; the leader sends again.
                 return;
@@ -438,31 +461,24 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
         {
             try
             {
-                LogIndex index = block.Snapshot.Last.Index;
-                if (incoming.Blocks.Count == 0)
-                {
-                    await _storage.Value.BeginAsync(index).ConfigureAwait(false);
-                }
-
-                await _storage.Value.SaveBlockAsync(index, incoming.Blocks.Count, new StoredSnapshotBlock(block.Data, block.Checksum)).ConfigureAwait(false);
-                StoredSnapshotHeader? header = null;
+                SnapshotSink sink = incoming.Sink ??= new SnapshotSink(_storage.Value, block.Snapshot.Last.Index);
+                await sink.AppendAsync(block.Data).ConfigureAwait(false);
                 if (block.IsLast)
                 {
-                    header = new StoredSnapshotHeader(block.Snapshot, Crc32C.Compute(block.Data.Span, incoming.Checksum), [.. incoming.Blocks, block.Data.Length]);
-                    if (header.Id != block.Id)
+                    if (sink.HeaderFor(block.Snapshot).Id != block.Id)
                     {
-                        return new BlockStored(store, incoming, false, "the complete snapshot has a wrong checksum");
+                        return new BlockStored(store, incoming, "the complete snapshot has a wrong checksum");
                     }
 
-                    await _storage.Value.SaveHeaderAsync(header).ConfigureAwait(false);
+                    await sink.CompleteAsync(block.Snapshot).ConfigureAwait(false);
                 }
 
-                return new BlockStored(store, incoming, true, null);
+                return new BlockStored(store, incoming, null);
             }
             catch (Exception e)
             {
-                await DeleteBlocksAsync(block.Snapshot.Last.Index, incoming.Blocks.Count + 1).ConfigureAwait(false);
-                return new BlockStored(store, incoming, false, StorageTrouble.Say(e));
+                await DiscardAsync(incoming.Sink).ConfigureAwait(false);
+                return new BlockStored(store, incoming, StorageTrouble.Say(e));
             }
         }
 
@@ -479,16 +495,16 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
         IncomingSnapshot incoming = stored.Into;
         InstallSnapshot block = stored.Store.Block;
         incoming.Busy = false;
-        if (!stored.Ok)
+        if (stored.Error is { } error)
         {
             // From the beginning: what is on disk is not known.
-            LogLines.SnapshotNotReceived(_log, _member.Id, _member.Self, stored.Store.From, stored.Error!);
+            LogLines.SnapshotNotReceived(_log, _member.Id, _member.Self, stored.Store.From, error);
             _incoming = null;
             Context.Parent.Tell(new RaftInput.SnapshotBlockStored(stored.Store.From, block, Accepted: false, 0));
             return;
         }
 
-        incoming.Add(block);
+        incoming.Received += block.Data.Length;
         if (block.IsLast)
         {
             incoming.Complete = true;
@@ -500,6 +516,19 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
         }
     }
 
+    private void OnBlockMessage(NodeId from, ReplicaMessage message)
+    {
+        if (message is StateBlockWanted wanted)
+        {
+            _ = SnapshotFetch.ServeAsync(_storage, wanted).PipeTo(Context.Parent, Self, answer => new SendBlockMessage(from, answer));
+        }
+        else if (message is StateBlock block && !IsStoreBusy)
+        {
+            // A block that is dropped is asked for again.
+            _fetch?.OnBlock(from, block);
+        }
+    }
+
     private sealed record HeaderRead(NodeId Peer, OutgoingSnapshot Transfer, StoredSnapshotHeader? Header, Exception? Error);
 
     private sealed record SendNow(NodeId Peer);
@@ -508,5 +537,7 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
 
     private sealed record BlockUnanswered(NodeId Peer);
 
-    private sealed record BlockStored(Effect.StoreSnapshotBlock Store, IncomingSnapshot Into, bool Ok, string? Error);
+    private sealed record RepeatRequest;
+
+    private sealed record BlockStored(Effect.StoreSnapshotBlock Store, IncomingSnapshot Into, string? Error);
 }

@@ -1,4 +1,5 @@
 using RaftActors.Internal.Common;
+using RaftActors.Internal.Wire;
 using RaftActors.Persistence;
 
 namespace RaftActors.Internal.Snapshots;
@@ -50,6 +51,24 @@ internal sealed record UnfinishedSnapshotsDeleted : ISnapshotReport
 {
     public static UnfinishedSnapshotsDeleted Instance { get; } = new();
 }
+
+/// <summary>
+/// To the snapshot actor: copy this snapshot from another member. Answered by exactly one <see cref="SnapshotFetched"/>, also after
+/// <see cref="CancelFetch"/> or a restart of the actor. The next one has to wait for that.
+/// </summary>
+internal sealed record FetchSnapshot(NodeId Source, SnapshotInfo Snapshot);
+
+/// <summary>To the snapshot actor: end the copy, if one is under way.</summary>
+internal sealed record CancelFetch;
+
+/// <summary>From the snapshot actor: the copy has ended, and nothing is being written. A failure is worded for the operator.</summary>
+internal sealed record SnapshotFetched(LogIndex Index, long Bytes, string? Failure);
+
+/// <summary>From a replicator, through the node to the snapshot actor: a request for a block, or a block that was asked for.</summary>
+internal sealed record BlockMessageReceived(NodeId From, ReplicaMessage Message) : ISnapshotReport;
+
+/// <summary>From the snapshot actor: send this, which belongs to a <see cref="SnapshotFetch"/>.</summary>
+internal sealed record SendBlockMessage(NodeId To, ReplicaMessage Message) : ISnapshotReport;
 
 /// <summary>To the snapshot actor: this member does not lead, nobody gets a snapshot from it.</summary>
 internal sealed record StopTransfers

@@ -5,8 +5,9 @@ namespace RaftActors.Internal.Snapshots;
 /// <summary>What a state machine reads its snapshot from: block by block, each checked as it comes.</summary>
 internal sealed class SnapshotReadStream(SnapshotStorage storage, StoredSnapshotHeader header) : Stream
 {
-    private readonly SnapshotBlocks _blocks = new(storage, header);
+    private readonly SnapshotSource _source = new(storage, header);
     private ReadOnlyMemory<byte> _block;
+    private int _next;
     private long _position;
 
     public override bool CanRead => true;
@@ -32,12 +33,12 @@ internal sealed class SnapshotReadStream(SnapshotStorage storage, StoredSnapshot
 
         if (_block.IsEmpty)
         {
-            if (!_blocks.TryNext(out Task<StoredSnapshotBlock>? next))
+            if (_next == header.Blocks.Count)
             {
                 return 0;
             }
 
-            _block = (await next.ConfigureAwait(false)).Data;
+            _block = (await _source.ReadAsync(_next++).ConfigureAwait(false)).Data;
         }
 
         int taken = Math.Min(buffer.Length, _block.Length);

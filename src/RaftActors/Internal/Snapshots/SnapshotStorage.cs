@@ -121,14 +121,8 @@ internal sealed class SnapshotStorage(
     public async Task<StoredSnapshotHeader> VerifyAsync(LogIndex snapshot)
     {
         StoredSnapshotHeader header = await LoadHeaderAsync(snapshot).ConfigureAwait(false);
-        uint checksum = 0;
-        SnapshotBlocks blocks = new(this, header);
-        while (blocks.TryNext(out Task<StoredSnapshotBlock>? block))
-        {
-            checksum = Crc32C.Compute((await block.ConfigureAwait(false)).Data.Span, checksum);
-        }
-
-        return checksum == header.Checksum ? header : throw new SnapshotUnusableException($"snapshot {snapshot} has a wrong checksum");
+        await new SnapshotSource(this, header).CopyAsync(static _ => Task.CompletedTask, CancellationToken.None).ConfigureAwait(false);
+        return header;
     }
 
     /// <summary>The newest snapshot below <paramref name="index"/>, whole or not; zero when there is none.</summary>

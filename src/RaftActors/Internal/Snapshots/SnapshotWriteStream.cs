@@ -9,12 +9,12 @@ namespace RaftActors.Internal.Snapshots;
 internal sealed class SnapshotWriteStream(SnapshotStorage storage, LogIndex snapshot, int blockBytes) : Stream
 {
     private readonly Queue<byte[]> _full = new();
-    private readonly List<int> _blocks = [];
     private byte[] _block = new byte[blockBytes];
     private int _used;
-    private uint _checksum;
     private long _length;
     private Exception? _failure;
+
+    public SnapshotSink Sink { get; } = new(storage, snapshot);
 
     public override bool CanRead => false;
 
@@ -72,9 +72,6 @@ internal sealed class SnapshotWriteStream(SnapshotStorage storage, LogIndex snap
 
     public override void SetLength(long value) => throw new NotSupportedException();
 
-    /// <summary>How many blocks were given to the store, the last of them perhaps in vain.</summary>
-    public int Blocks => _blocks.Count;
-
     /// <summary>Stores the rest, and then the header: from here on the snapshot exists.</summary>
     public async Task<StoredSnapshotHeader> CompleteAsync(SnapshotInfo info)
     {
@@ -85,9 +82,7 @@ internal sealed class SnapshotWriteStream(SnapshotStorage storage, LogIndex snap
         }
 
         await StoreFullAsync().ConfigureAwait(false);
-        StoredSnapshotHeader header = new(info, _checksum, _blocks);
-        await storage.SaveHeaderAsync(header).ConfigureAwait(false);
-        return header;
+        return await Sink.CompleteAsync(info).ConfigureAwait(false);
     }
 
     private async Task StoreFullAsync()
@@ -102,7 +97,7 @@ internal sealed class SnapshotWriteStream(SnapshotStorage storage, LogIndex snap
         {
             while (_full.TryDequeue(out byte[]? block))
             {
-                await StoreAsync(block).ConfigureAwait(false);
+                await Sink.AppendAsync(block).ConfigureAwait(false);
             }
         }
         catch (Exception e)
@@ -110,21 +105,5 @@ internal sealed class SnapshotWriteStream(SnapshotStorage storage, LogIndex snap
             _failure = e;
             throw;
         }
-    }
-
-    private async Task StoreAsync(byte[] block)
-    {
-        if (_blocks.Count == 0)
-        {
-            await storage.BeginAsync(snapshot).ConfigureAwait(false);
-        }
-        else if (_blocks.Count == SnapshotStorage.MaxBlocks)
-        {
-            throw new SnapshotUnusableException($"the snapshot has more than {SnapshotStorage.MaxBlocks} blocks; raise snapshot-block-bytes");
-        }
-
-        _checksum = Crc32C.Compute(block, _checksum);
-        _blocks.Add(block.Length);
-        await storage.SaveBlockAsync(snapshot, _blocks.Count - 1, new StoredSnapshotBlock(block, Crc32C.Compute(block))).ConfigureAwait(false);
     }
 }

@@ -1,0 +1,117 @@
+using Akka.Actor;
+using Akka.Event;
+using RaftActors.Configuration;
+using RaftActors.Internal.Common;
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Wire;
+
+namespace RaftActors.Internal.Snapshots;
+
+/// <summary>
+/// Copies a snapshot that this member has asked for, one block after the other. Raft's own transfer cannot do that: a member declines a
+/// snapshot whose entries it has, and release 0.3.0 neither offers nor takes such a copy in any other way.
+/// </summary>
+/// <remarks>It hands each request to its actor, which sends it and calls <see cref="Repeat"/> after the retry interval.</remarks>
+internal sealed class SnapshotFetch(FetchSnapshot request, StreamContext member, RaftClock clock, ILoggingAdapter log, IActorRef actor)
+    : IDisposable
+{
+    private readonly CancellationTokenSource _cancelled = new();
+    private readonly RateLimitedLog _progress = new(TimeSpan.FromSeconds(5));
+    private volatile Wanted? _wanted;
+
+    private LogIndex Index => request.Snapshot.Last.Index;
+
+    /// <summary>The other end. It keeps nothing between two requests.</summary>
+    public static async Task<ReplicaMessage> ServeAsync(Lazy<SnapshotStorage> storage, StateBlockWanted wanted)
+    {
+        try
+        {
+            SnapshotSource source = new(storage.Value, await storage.Value.LoadHeaderAsync(wanted.Snapshot).ConfigureAwait(false), 1);
+            ReadOnlyMemory<byte> data = (await source.ReadAsync(wanted.Block).ConfigureAwait(false)).Data;
+            return new StateBlock(wanted.Snapshot, wanted.Block, source.Header.Blocks.Count, source.Header.Checksum, data);
+        }
+        catch (Exception e)
+        {
+            // Snapshot store plugins may throw anything.
+            return new StateRefused(e.Message);
+        }
+    }
+
+    /// <summary>Cancels the copy. A write that is under way is still awaited, so the token must stay usable.</summary>
+    public void Dispose() => _cancelled.Cancel();
+
+    /// <summary>Ends, never with an exception, when nothing is being written any more.</summary>
+    public async Task<SnapshotFetched> RunAsync(Lazy<SnapshotStorage> storage)
+    {
+        try
+        {
+            SnapshotSink sink = new(storage.Value, Index);
+            StateBlock? block;
+            do
+            {
+                if ((block = await AskAsync(sink.Blocks).ConfigureAwait(false)) is null)
+                {
+                    return Failed($"the copy from member {request.Source} makes no progress; repeat the request");
+                }
+
+                if (_progress.MayWrite(clock.Now, out _))
+                {
+                    ReplicaLogLines.Rebuilding(log, member.Id, member.Self, request.Source, block.Block + 1, block.Blocks);
+                }
+
+                await sink.AppendAsync(block.Data).ConfigureAwait(false);
+                _cancelled.Token.ThrowIfCancellationRequested();
+            }
+            while (sink.Blocks < block.Blocks);
+
+            return sink.Checksum == block.Checksum
+                ? new SnapshotFetched(Index, (await sink.CompleteAsync(request.Snapshot).ConfigureAwait(false)).TotalSize, null)
+                : Failed($"the snapshot of member {request.Source} has a wrong checksum");
+        }
+        catch (Exception e)
+        {
+            return Failed(_cancelled.IsCancellationRequested
+                ? $"the copy from member {request.Source} was interrupted; repeat the request"
+                : $"the snapshot could not be stored: {e.GetBaseException().Message}");
+        }
+    }
+
+    /// <summary>Blocks may be repeated or late.</summary>
+    public void OnBlock(NodeId from, StateBlock block)
+    {
+        if (_wanted is { } wanted && (from, block.Snapshot, block.Block) == (request.Source, Index, wanted.Block) && !block.Data.IsEmpty)
+        {
+            wanted.Answer.TrySetResult(block);
+        }
+    }
+
+    /// <summary>Asks again for a block that has not arrived, until <c>snapshot-timeout</c>.</summary>
+    public void Repeat()
+    {
+        if (_wanted is not { Answer.Task.IsCompleted: false } wanted || _cancelled.IsCancellationRequested)
+        {
+            return;
+        }
+
+        if (clock.Now - wanted.Since > member.Settings.SnapshotTimeout)
+        {
+            wanted.Answer.TrySetResult(null);
+        }
+        else
+        {
+            actor.Tell(new SendBlockMessage(request.Source, new StateBlockWanted(Index, wanted.Block)));
+        }
+    }
+
+    private Task<StateBlock?> AskAsync(int block)
+    {
+        TaskCompletionSource<StateBlock?> answer = new();
+        _wanted = new Wanted(block, clock.Now, answer);
+        Repeat();
+        return answer.Task.WaitAsync(_cancelled.Token);
+    }
+
+    private SnapshotFetched Failed(string reason) => new(Index, 0, reason);
+
+    private sealed record Wanted(int Block, TimeSpan Since, TaskCompletionSource<StateBlock?> Answer);
+}
