@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using RaftActors.Internal.Subscriptions;
 using RaftActors.Internal.Typed;
 using RaftActors.Internal.Versions;
 

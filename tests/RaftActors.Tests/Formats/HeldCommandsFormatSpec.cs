@@ -1,4 +1,5 @@
 using RaftActors.Internal.Snapshots;
+using RaftActors.Internal.Subscriptions;
 
 namespace RaftActors.Tests.Formats;
 
@@ -21,10 +22,10 @@ public sealed class HeldCommandsFormatSpec
         HeldCommands.WriteCommand(to, new LogIndex(20), new LogIndex(320), [1, 2, 3, 4, 5]);
         byte[] table = HeldCommands.EncodeTable([(new LogIndex(10), new LogIndex(20), 7), (new LogIndex(20), new LogIndex(400), 8)]);
 
-        byte[] written = [.. SnapshotContent.HeadWithHeld(0, table.Length + chunks.Length), .. table, .. chunks.ToArray()];
+        byte[] written = [.. SnapshotContent.HeadWithExtension(0, table.Length + chunks.Length), .. table, .. chunks.ToArray()];
 
         Assert.Equal(Sample, Convert.ToHexString(written));
-        Assert.Equal("0101000009000000" + "0701000001000000", Convert.ToHexString(SnapshotContent.HeadWithHeld(0, (1L << 32) + 1)));
+        Assert.Equal("0101000009000000" + "0701000001000000", Convert.ToHexString(SnapshotContent.HeadWithExtension(0, (1L << 32) + 1)));
     }
 
     [Fact]

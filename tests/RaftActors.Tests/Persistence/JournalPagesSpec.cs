@@ -1,5 +1,3 @@
-using Akka.Actor;
-using Akka.Persistence;
 using RaftActors.Internal.Log;
 
 namespace RaftActors.Tests.Persistence;
@@ -21,10 +19,10 @@ public sealed class JournalPagesSpec
         List<long> pageBytes = [];
         while (!pages.IsDone)
         {
-            ReplayMessages page = pages.Next("id", ActorRefs.Nobody);
+            ReadPage page = pages.Next();
             long bytes = 0;
             long taken = 0;
-            for (long number = Math.Max(page.FromSequenceNr, firstLeft); number <= page.ToSequenceNr && taken < page.Max; number++, taken++)
+            for (long number = Math.Max(page.From, firstLeft); number <= page.To && taken < page.Max; number++, taken++)
             {
                 bytes += SizeOf(number);
                 pages.Took(number, "writer", SizeOf(number));
@@ -48,12 +46,12 @@ public sealed class JournalPagesSpec
         JournalPages pages = new(4, checkWriters: true);
         foreach ((long number, string writer) in new[] { (1L, "a"), (2L, "b"), (3L, "c") })
         {
-            pages.Next("id", ActorRefs.Nobody);
+            pages.Next();
             pages.Took(number, writer, 10);
             pages.End();
         }
 
-        pages.Next("id", ActorRefs.Nobody);
+        pages.Next();
         InvalidOperationException mixed = Assert.Throws<InvalidOperationException>(() => pages.Took(4, "b", 10));
         Assert.Contains("two processes", mixed.Message, StringComparison.Ordinal);
     }

@@ -99,7 +99,7 @@ public sealed class SnapshotStorageSpec
         SnapshotUnusableException failed = await Assert.ThrowsAsync<SnapshotUnusableException>(() => content.CompleteAsync(Info(Newer)));
 
         Assert.Contains("no room", failed.Message, StringComparison.Ordinal);
-        Assert.Equal(1, content.Blocks);
+        Assert.Equal(1, content.Sink.Blocks);
         await Assert.ThrowsAsync<SnapshotUnusableException>(() => Storage.LoadHeaderAsync(Newer));
     }
 

@@ -1,9 +1,9 @@
 using System.IO.Pipelines;
 using Akka.Actor;
-using RaftActors.Internal.Clients;
 using RaftActors.Internal.Common;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Snapshots;
+using RaftActors.Internal.Subscriptions;
 using RaftActors.Persistence;
 
 namespace RaftActors.Internal.Backup;

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Runtime.ExceptionServices;
 using Akka.Actor;
 using Akka.Persistence;
 using RaftActors.Internal.Log;
@@ -32,8 +33,9 @@ internal sealed class CommittedLog(ActorSystem system, string plugin, string per
             return;
         }
 
-        _reader = system.ActorOf(JournalPageReader.Props(Akka.Persistence.Persistence.Instance.Apply(system).JournalFor(plugin)));
-        _highest = (await AskAsync(new ReplayMessages(1, 0, 0, persistenceId, _reader), cancellation).ConfigureAwait(false)).Highest;
+        IActorRef journal = Akka.Persistence.Persistence.Instance.Apply(system).JournalFor(plugin);
+        _reader = system.ActorOf(JournalReader.Props(journal, persistenceId, JournalPages.TimeoutOf(system.Settings.Config, plugin)));
+        _highest = (await AskAsync(new ReadPage(1, 0, 0), cancellation).ConfigureAwait(false)).Highest;
         LogIndex end = LogIndex.Zero;
         long bytes = 0;
         await foreach ((long sequenceNr, EntryBatch batch) in BatchesAsync(cancellation).ConfigureAwait(false))
@@ -133,7 +135,7 @@ internal sealed class CommittedLog(ActorSystem system, string plugin, string per
         JournalPages pages = new(_highest, checkWriters: false);
         while (!pages.IsDone)
         {
-            JournalPageReader.Page page = await AskAsync(pages.Next(persistenceId, _reader!), cancellation).ConfigureAwait(false);
+            JournalPage page = await AskAsync(pages.Next(), cancellation).ConfigureAwait(false);
             foreach (IPersistentRepresentation stored in page.Events)
             {
                 EntryBatch? batch = stored.Payload is UnreadableEvent unreadable
@@ -150,6 +152,15 @@ internal sealed class CommittedLog(ActorSystem system, string plugin, string per
         }
     }
 
-    private Task<JournalPageReader.Page> AskAsync(ReplayMessages request, CancellationToken cancellation) =>
-        _reader.Ask<JournalPageReader.Page>(request, JournalPages.PatienceWith(system.Settings.Config, plugin), cancellation);
+    private async Task<JournalPage> AskAsync(ReadPage request, CancellationToken cancellation)
+    {
+        // The reader has its own timeout.
+        JournalPage page = await _reader.Ask<JournalPage>(request, Timeout.InfiniteTimeSpan, cancellation).ConfigureAwait(false);
+        if (page.Failure is { } failure)
+        {
+            ExceptionDispatchInfo.Throw(failure);
+        }
+
+        return page;
+    }
 }

@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.Versions;
@@ -91,7 +90,7 @@ internal sealed class StreamScan(StreamBackup backup)
             return !isWhole;
         }
 
-        long state = SnapshotContent.HeadSize + (long)BinaryPrimitives.ReadUInt32LittleEndian(soFar[4..]);
+        long state = SnapshotContent.StateOffset(soFar);
         return state <= Math.Min(MaxPrefixBytes, backup.SnapshotBytes)
             && ((!isWhole && soFar.Length < state + StateStartSize) || format.IsState(soFar[(int)state..]));
     }

@@ -27,15 +27,6 @@ internal sealed class ReplayTurns(int most = 4)
         }
     }
 
-    /// <summary>Whether this one waits for its turn.</summary>
-    public bool IsWaiting(IActorRef reader)
-    {
-        lock (_gate)
-        {
-            return _waiting.Contains(reader);
-        }
-    }
-
     /// <summary>It has read its page, or has ended.</summary>
     public void Leave(IActorRef reader)
     {

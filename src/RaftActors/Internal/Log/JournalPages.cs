@@ -1,6 +1,4 @@
-using Akka.Actor;
 using Akka.Configuration;
-using Akka.Persistence;
 
 namespace RaftActors.Internal.Log;
 
@@ -13,7 +11,7 @@ namespace RaftActors.Internal.Log;
 internal sealed class JournalPages(long highest, bool checkWriters)
 {
     private const int PageBytes = 4 << 20;
-    private const int MostEvents = 64;
+    private const int MaxEvents = 64;
 
     private readonly HashSet<string> _olderWriters = [];
     private string? _writer;
@@ -27,7 +25,7 @@ internal sealed class JournalPages(long highest, bool checkWriters)
     public bool IsDone => _next > highest;
 
     /// <summary>How long a journal may take for a page: what its section says about the time for one event.</summary>
-    public static TimeSpan PatienceWith(Config config, string plugin)
+    public static TimeSpan TimeoutOf(Config config, string plugin)
     {
         string name = plugin.Length > 0 ? plugin : config.GetString("akka.persistence.journal.plugin") ?? string.Empty;
         TimeSpan fallback = config.GetTimeSpan("akka.persistence.journal-plugin-fallback.recovery-event-timeout", TimeSpan.FromSeconds(30));
@@ -37,12 +35,12 @@ internal sealed class JournalPages(long highest, bool checkWriters)
     /// <summary>
     /// The request for the next page. The first one looks for the first event that is left: what was in front of it is deleted.
     /// </summary>
-    public ReplayMessages Next(string persistenceId, IActorRef receiver)
+    public ReadPage Next()
     {
         _taken = 0;
         _largest = 0;
         _end = _events == 1 && _next == 1 ? highest : Math.Min(highest, _next + _events - 1);
-        return new ReplayMessages(_next, _end, _events, persistenceId, receiver);
+        return new ReadPage(_next, _end, _events);
     }
 
     /// <summary>An event of the page is there.</summary>
@@ -78,6 +76,6 @@ internal sealed class JournalPages(long highest, bool checkWriters)
     {
         // Where nothing is left the numbers go on: an event behind a gap has to be found, and refused.
         _next = _taken == 0 ? _end + 1 : _next;
-        _events = (int)Math.Clamp(PageBytes / Math.Max(1, _largest), 1, Math.Min(MostEvents, _events * 2));
+        _events = (int)Math.Clamp(PageBytes / Math.Max(1, _largest), 1, Math.Min(MaxEvents, _events * 2));
     }
 }

@@ -12,6 +12,7 @@ namespace RaftActors.Internal.Log;
 internal sealed partial class LogActor
 {
     private readonly ReplayTurns _turns;
+    private IActorRef _reader = ActorRefs.Nobody;
     private JournalPages? _pages;
     private List<RaftEvent> _recovered = [];
     private long _lastRecovered;
@@ -30,8 +31,8 @@ internal sealed partial class LogActor
             Config config = Context.System.Settings.Config;
             bool mayMix = config.GetBoolean("raft-actors.journal.allow-repairing-replay-filter");
             _pages = new JournalPages(LastSequenceNr, checkWriters: !mayMix);
-            Context.SetReceiveTimeout(JournalPages.PatienceWith(config, JournalPluginId));
-            ReadPage();
+            _reader = _pages.IsDone ? _reader : StartReader(JournalPages.TimeoutOf(config, JournalPluginId));
+            ReadNextPage();
         }
     }
 
@@ -42,42 +43,27 @@ internal sealed partial class LogActor
                 : $"the journal of '{PersistenceId}' could not be read after sequence number {_lastRecovered}: {StorageTrouble.Say(reason)}",
             reason);
 
-    private void OnReplay(object message)
+    private void OnPage(JournalPage page)
     {
-        if (_pages is null || _failed)
+        _turns.Leave(Self);
+        if ((Take(page.Events) ?? page.Failure) is { } cause)
         {
+            OnRecoveryFailure(cause);
+            Context.Stop(Self);
             return;
         }
 
-        switch (message)
-        {
-            case ReplayTurn:
-                AskForPage();
-                break;
-            case ReplayedMessage replayed:
-                Take(replayed.Persistent);
-                break;
-            case RecoverySuccess:
-                _turns.Leave(Self);
-                HandOver();
-                _pages.End();
-                ReadPage();
-                break;
-            case ReplayMessagesFailure failure:
-                GiveUp(failure.Cause);
-                break;
-            case ReceiveTimeout when !_turns.IsWaiting(Self):
-                GiveUp(new TimeoutException("it has not answered in time (recovery-event-timeout)"));
-                break;
-        }
+        HandOver();
+        _pages!.End();
+        ReadNextPage();
     }
 
-    private void ReadPage()
+    private void ReadNextPage()
     {
         if (_pages!.IsDone)
         {
             _pages = null;
-            Context.SetReceiveTimeout(null);
+            _reader.Tell(PoisonPill.Instance);
             TakeJoined();
             HandOver();
             DeletePrefix();
@@ -85,25 +71,29 @@ internal sealed partial class LogActor
         }
         else if (_turns.TryEnter(Self))
         {
-            AskForPage();
+            _reader.Tell(_pages.Next(), Self);
         }
     }
 
-    private void AskForPage() => Extension.JournalFor(JournalPluginId).Tell(_pages!.Next(PersistenceId, Self));
-
-    private void Take(IPersistentRepresentation stored)
+    /// <returns>Why one of the events is unusable; null if none is.</returns>
+    private Exception? Take(IReadOnlyList<IPersistentRepresentation> events)
     {
         try
         {
-            CheckThatNothingIsMissing(stored.SequenceNr);
-            RaftEvent fact = EventOf(stored);
-            int bytes = (stored.Payload as JournaledEvent)?.Batch?.Encoded.Length ?? 0;
-            _pages!.Took(stored.SequenceNr, stored.WriterGuid ?? string.Empty, bytes);
-            Recovered(fact, stored.SequenceNr);
+            foreach (IPersistentRepresentation stored in events)
+            {
+                CheckThatNothingIsMissing(stored.SequenceNr);
+                RaftEvent fact = EventOf(stored);
+                int bytes = (stored.Payload as JournaledEvent)?.Batch?.Encoded.Length ?? 0;
+                _pages!.Took(stored.SequenceNr, stored.WriterGuid ?? string.Empty, bytes);
+                Recovered(fact, stored.SequenceNr);
+            }
+
+            return null;
         }
         catch (Exception e) when (e is JournalCorruptException or InvalidOperationException)
         {
-            GiveUp(e);
+            return e;
         }
     }
 
@@ -164,12 +154,5 @@ internal sealed partial class LogActor
             Context.Parent.Tell(new RecoveredEvents(_recovered));
             _recovered = [];
         }
-    }
-
-    private void GiveUp(Exception cause)
-    {
-        OnRecoveryFailure(cause);
-        _pages = null;
-        Context.Stop(Self);
     }
 }

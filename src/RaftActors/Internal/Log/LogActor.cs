@@ -75,8 +75,11 @@ internal sealed partial class LogActor : UntypedPersistentActor
             case ReadJournal read:
                 Read(read);
                 break;
-            case ReplayedMessage or RecoverySuccess or ReplayMessagesFailure or ReplayTurn or ReceiveTimeout:
-                OnReplay(message);
+            case ReplayTurn:
+                _reader.Tell(_pages!.Next(), Self);
+                break;
+            case JournalPage page:
+                OnPage(page);
                 break;
             case DeleteMessagesSuccess:
                 break;
@@ -159,8 +162,18 @@ internal sealed partial class LogActor : UntypedPersistentActor
     private void Read(ReadJournal read)
     {
         IReadOnlyList<JournalPlace> places = _index.Find(read.First, read.Last, read.MaxBytes);
-        Context.ActorOf(JournalReader.Props(Extension.JournalFor(JournalPluginId), PersistenceId, read, places, Context.Parent, BatchJoiner.For(_settings), _lastRecovered));
+        if (places.Count == 0)
+        {
+            Context.Parent.Tell(read.Failed($"entry {read.First} is no longer in the journal"));
+            return;
+        }
+
+        EntryRange range = new(PersistenceId, read, places, BatchJoiner.For(_settings), _lastRecovered);
+        StartReader(EntryRange.Timeout).Tell(range.Request, Context.Parent);
     }
+
+    private IActorRef StartReader(TimeSpan timeout) =>
+        Context.ActorOf(JournalReader.Props(Extension.JournalFor(JournalPluginId), PersistenceId, timeout));
 
     private void Follow(JournaledEvent written)
     {

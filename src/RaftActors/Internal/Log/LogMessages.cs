@@ -1,15 +1,42 @@
+using Akka.Actor;
+using Akka.Persistence;
 using RaftActors.Internal.Common;
 
 namespace RaftActors.Internal.Log;
 
 /// <summary>To the journal's actor: read entries back. Answered by <see cref="JournalRead"/> or <see cref="JournalReadFailed"/>.</summary>
-internal sealed record ReadJournal(long Ticket, NodeId For, LogIndex First, LogIndex Last, long MaxBytes);
+internal sealed record ReadJournal(long Ticket, NodeId For, LogIndex First, LogIndex Last, long MaxBytes)
+{
+    public JournalReadFailed Failed(string reason, Exception? cause = null) => new(Ticket, For, First, reason, cause);
+}
 
 /// <summary>From a reader of the journal: batches as they were written, the first of them with the entry that was asked for.</summary>
 internal sealed record JournalRead(long Ticket, IReadOnlyList<EntryBatch> Batches);
 
 /// <summary>From a reader of the journal: it could not be read.</summary>
-internal sealed record JournalReadFailed(long Ticket, NodeId For, LogIndex First, string Reason, Exception? Cause);
+internal sealed record JournalReadFailed(long Ticket, NodeId For, LogIndex First, string Reason, Exception? Cause)
+{
+    /// <summary>The node has waited before it acts on this.</summary>
+    public bool IsDue { get; init; }
+}
+
+/// <summary>To a <see cref="JournalReader"/>: read at most so many of the events with these sequence numbers.</summary>
+internal sealed record ReadPage(long From, long To, long Max) : INoSerializationVerificationNeeded
+{
+    /// <summary>For a reader's last page: it answers with what this makes of the page, and stops.</summary>
+    public Func<JournalPage, object>? Finish { get; init; }
+}
+
+/// <summary>From a <see cref="JournalReader"/>: the events that were asked for, or those before a failure.</summary>
+internal sealed record JournalPage(IReadOnlyList<IPersistentRepresentation> Events) : INoSerializationVerificationNeeded
+{
+    /// <summary>The sequence number of the journal's last event.</summary>
+    public long Highest { get; init; }
+
+    public Exception? Failure { get; init; }
+
+    public bool IsTimedOut { get; init; }
+}
 
 /// <summary>From the journal's actor during recovery, in order.</summary>
 internal sealed record RecoveredEvents(IReadOnlyList<RaftEvent> Events);

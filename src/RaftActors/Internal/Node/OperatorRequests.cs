@@ -7,7 +7,7 @@ namespace RaftActors.Internal.Node;
 /// <summary>
 /// What operators ask of a member, and what they are answered: changes of the membership, other leaders, pauses, recovery, settings.
 /// </summary>
-internal sealed class OperatorRequests(INode node, MemberChannels channels, SnapshotSchedule snapshots)
+internal sealed class OperatorRequests(INode node, MemberChannels channels, SnapshotSchedule snapshots, ILogHolder holder)
 {
     // Those that the core has, by ticket.
     private readonly Dictionary<long, ClientRequest> _asked = [];
@@ -54,9 +54,6 @@ internal sealed class OperatorRequests(INode node, MemberChannels channels, Snap
                 node.Step(new RaftInput.Tune(node.Link.Status.Tuning));
                 LogLines.Tuned(node.Log, Id, Me, node.Link.Status.Tuning);
                 tuning.Done();
-                break;
-            case PendingReaders readers:
-                snapshots.Held.Take(readers);
                 break;
             case PendingTruncation truncation:
                 Truncate(truncation);
@@ -241,11 +238,9 @@ internal sealed class OperatorRequests(INode node, MemberChannels channels, Snap
             return;
         }
 
-        if (snapshots.Held.Readers is [var (reader, position), ..] && LogIndex.Max(position, core.LogBase.Index).Next is var held
-            && request.FirstKept > held)
+        if (holder.ObjectTo(request.FirstKept) is { } objection)
         {
-            string why = $"reader '{reader}' holds the log after index {position}. If it is gone for good, release it (ReleaseLogAsync)";
-            request.Answer(new LogNotTruncated(why, held));
+            request.Answer(objection);
             return;
         }
 

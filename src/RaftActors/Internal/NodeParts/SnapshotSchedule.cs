@@ -21,8 +21,7 @@ internal sealed class SnapshotSchedule(
     IActorRef snapshots,
     Lazy<SnapshotStorage> storage,
     RaftRandomness randomness,
-    RaftClock clock,
-    MachineTraits machine)
+    ILogHolder holder)
 {
     private static readonly object IntervalKey = new();
     private static readonly object RetryKey = new();
@@ -47,8 +46,6 @@ internal sealed class SnapshotSchedule(
 
     /// <summary>The newest snapshot is damaged: the log has to stay until there is another one.</summary>
     public bool IsNewestUnusable { get; private set; }
-
-    public HeldLog Held { get; } = new(node, machine, storage);
 
     private StreamSettings Settings => node.Link.Settings;
 
@@ -241,10 +238,9 @@ internal sealed class SnapshotSchedule(
 
     private void ExtendTransfers()
     {
-        if (machine.Tables is not null)
+        if (holder.Extension is { } extension)
         {
-            StreamLink link = node.Link;
-            snapshots.Tell(new ExtendSnapshots((header, end) => new HeldLogExport(link, clock, storage.Value, end).ExtendAsync(header)));
+            snapshots.Tell(extension);
         }
     }
 
@@ -269,7 +265,7 @@ internal sealed class SnapshotSchedule(
 
         _isTaking = true;
         _begunAt = node.Now;
-        Held.Prepare();
+        holder.Prepare();
         int blockBytes = Settings.SnapshotBlockBytes;
         _isRewriting = isRewriting;
         LogIndex covered = isRewriting ? Newest.Previous : Newest;
@@ -310,27 +306,10 @@ internal sealed class SnapshotSchedule(
         _previous = Newest;
         _underWay = onDisk.Info.Last.Index;
         _stateBytes = onDisk.Bytes;
-        Compact(onDisk);
+        holder.Compact(new RaftInput.SnapshotTaken(onDisk.Info) { Bytes = onDisk.Bytes });
         if (node.Core.Snapshot?.Last != onDisk.Info.Last)
         {
             End(new SnapshotFailed("the leader's snapshot came first"));
-        }
-    }
-
-    /// <summary>Lets the log drop what the snapshot covers and no named reader needs.</summary>
-    private void Compact(SnapshotOnDisk onDisk)
-    {
-        LogIndex before = node.Core.LogBase.Index;
-        (string Name, LogIndex Position)[] readers = Held.Readers;
-        node.Step(new RaftInput.SnapshotTaken(onDisk.Info)
-        {
-            Bytes = onDisk.Bytes,
-            Readers = readers.Length == 0 ? null : [.. readers.Select(r => LogIndex.Max(r.Position, before))],
-            MaxReaderLag = Settings.SnapshotReservedForReaders,
-        });
-        foreach ((string name, LogIndex position) in readers.Where(r => LogIndex.Max(r.Position, before) < node.Core.LogBase.Index))
-        {
-            TableLogLines.ReaderLeftBehind(node.Log, node.Link.Id, node.Link.Self, name, position.Value);
         }
     }
 
@@ -379,9 +358,7 @@ internal sealed class SnapshotSchedule(
             return;
         }
 
-        // What a reader needs before the log is kept too: a member that is rebuilt from this one may have that part as its log.
-        LogIndex logBase = compaction.Base.Index;
-        machine.Tables?.Ineffective.ForgetUpTo(Held.Readers is [var lowest, ..] ? LogIndex.Min(lowest.Position, logBase) : logBase);
+        holder.OnCompacted(compaction.Base.Index);
         long bytes = _stateBytes;
         LogLines.SnapshotTaken(node.Log, node.Link.Id, node.Link.Self, compaction, bytes);
         node.Publish(new StreamSnapshotTaken(node.Link.Id, node.Link.Self, index, bytes));
@@ -398,10 +375,7 @@ internal sealed class SnapshotSchedule(
     /// </summary>
     private void Prune()
     {
-        // A member that is being rebuilt may not know the readers.
-        LogIndex logBase = node.Core.LogBase.Index;
-        bool isHeld = machine.Tables is not null && (applying.HasStopped || Held.Readers.Any(r => r.Position < logBase));
         LogIndex below = _loading.TryPeek(out LogIndex loading) ? LogIndex.Min(loading, _keptFrom) : _keptFrom;
-        snapshots.Tell(new PruneSnapshots(below, isHeld ? logBase : null));
+        snapshots.Tell(new PruneSnapshots(below, holder.NeedsBaseSnapshot ? node.Core.LogBase.Index : null));
     }
 }

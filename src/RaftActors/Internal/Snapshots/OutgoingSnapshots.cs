@@ -14,7 +14,7 @@ internal sealed class OutgoingSnapshots(int most, long bytesPerSecond)
 
     public OutgoingSnapshot? Find(NodeId peer) => _underWay.GetValueOrDefault(peer);
 
-    /// <summary>Begins anew with a peer. Null when it has to wait until <see cref="Next"/> names it.</summary>
+    /// <summary>Starts or restarts the transfer to a peer. Null when it has to wait until <see cref="Next"/> names it.</summary>
     public OutgoingSnapshot? Begin(Effect.SendSnapshot send)
     {
         End(send.Peer);

@@ -19,10 +19,10 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
     private const int MaxTries = 5;
 
     /// <summary>
-    /// After failing for so many client timeouts, a peer gets the snapshot without the held commands: the quorum may need it. A leader
-    /// that is stopping or starting cannot read them either, but that ends sooner.
+    /// After failing for so many client timeouts, a peer gets the snapshot without its extension: the quorum may need it. A leader that is
+    /// stopping or starting cannot add that either, but that ends sooner.
     /// </summary>
-    private const int HeldLogTimeouts = 3;
+    private const int ExtensionTimeouts = 3;
 
     private readonly StreamContext _member;
     private readonly Lazy<SnapshotStorage> _storage;
@@ -30,8 +30,8 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
     private readonly StreamSettings _settings;
     private readonly ILoggingAdapter _log;
     private readonly OutgoingSnapshots _outgoing;
-    private readonly Dictionary<NodeId, (TimeSpan First, TimeSpan Last)> _heldLogFailures = [];
-    private ExtendSnapshots? _extension;
+    private readonly Dictionary<NodeId, (TimeSpan First, TimeSpan Last)> _extensionFailures = [];
+    private SnapshotExtension? _extension;
     private IncomingSnapshot? _incoming;
     private SnapshotFetch? _fetch;
     private bool _deleting;
@@ -88,7 +88,7 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
             case PruneSnapshots prune:
                 Prune(prune.Below, prune.Except);
                 break;
-            case ExtendSnapshots extension:
+            case SnapshotExtension extension:
                 _extension = extension;
                 break;
             case Effect.SendSnapshot send:
@@ -131,8 +131,8 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
                 _ = _fetch.RunAsync(_storage).PipeTo(Context.Parent, Self);
                 break;
             case SendBlockMessage request:
-                Context.Parent.Tell(request);
                 Timers.StartSingleTimer(nameof(RepeatRequest), new RepeatRequest(), _settings.SnapshotRetryInterval);
+                Context.Parent.Tell(request);
                 break;
             case RepeatRequest:
                 _fetch?.Repeat();
@@ -205,7 +205,7 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
 
     private void Prune(LogIndex below, LogIndex? except)
     {
-        // A peer may be in the middle of an older one; beginning anew with each snapshot, a slow peer would never end.
+        // A peer may be in the middle of an older one; if it restarted with each snapshot, a slow peer would never end.
         below = LogIndex.Min(below, _outgoing.Oldest ?? below);
 
         async Task DeleteAsync()
@@ -238,11 +238,11 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
         }
 
         LogLines.SendingSnapshot(_log, _member.Id, _member.Self, send.Peer, send.Snapshot);
-        ExtendSnapshots? extension = _extension;
-        if (_heldLogFailures.TryGetValue(send.Peer, out var failed)
-            && failed.Last - failed.First >= _settings.ClientTimeout * HeldLogTimeouts)
+        SnapshotExtension? extension = _extension;
+        if (_extensionFailures.TryGetValue(send.Peer, out var failed)
+            && failed.Last - failed.First >= _settings.ClientTimeout * ExtensionTimeouts)
         {
-            TableLogLines.SentWithoutHeldLog(_log, _member.Id, _member.Self, send.Peer);
+            extension?.LogOmission(_log, send.Peer);
             extension = null;
         }
 
@@ -367,7 +367,7 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
         Timers.StartSingleTimer((read.Peer, "answer"), new BlockUnanswered(read.Peer), _settings.SnapshotRetryInterval);
         if (read.Number == header.Blocks.Count - 1)
         {
-            _heldLogFailures.Remove(read.Peer);
+            _extensionFailures.Remove(read.Peer);
         }
     }
 
@@ -396,9 +396,9 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
 
     private void OnUnreadable(NodeId peer, OutgoingSnapshot transfer, Exception error)
     {
-        if (error is HeldLogException)
+        if (error is SnapshotExtensionException)
         {
-            _heldLogFailures[peer] = (_heldLogFailures.TryGetValue(peer, out var failed) ? failed.First : _clock.Now, _clock.Now);
+            _extensionFailures[peer] = (_extensionFailures.TryGetValue(peer, out var failed) ? failed.First : Now, Now);
             Fail(peer, error.Message);
             return;
         }

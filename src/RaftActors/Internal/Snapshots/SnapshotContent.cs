@@ -7,7 +7,8 @@ namespace RaftActors.Internal.Snapshots;
 /// What stands in front of the state machine's own bytes: version 1, reserved 3, length 4 of the runtime's own part, that part. The part is a row of sections, each of which is
 /// there only when it has something to say: kind 1, reserved 3, length 4, bytes. Kinds: 1 the client sessions (<see cref="SessionTable"/>). Little-endian, extend-only; a reader skips sections that it
 /// does not know. Kind 2 holds the <see cref="LogRules"/>, and kinds 3 to 6 the tables of a typed stream (<c>StreamTables</c>).
-/// Kind 7 holds the <see cref="HeldCommands"/>. The reserved bytes are bits 32 to 55 of the length, which only that section can need.
+/// Kind 7 is the <see cref="SnapshotExtension"/>: always the first, and skipped when the state is loaded. The reserved bytes are bits 32 to
+/// 55 of the length, which only that section can need.
 /// </summary>
 internal static class SnapshotContent
 {
@@ -17,7 +18,7 @@ internal static class SnapshotContent
     private const int SectionSize = HeadSize;
     private const byte Sessions = 1;
     private const byte Rules = 2;
-    private const byte Held = 7;
+    private const byte Extension = 7;
 
     /// <summary>Writes what comes before the state machine's bytes.</summary>
     public static void WritePrefix(Stream to, SessionTable sessions, LogRules? rules = null, List<SnapshotSection>? further = null)
@@ -34,16 +35,19 @@ internal static class SnapshotContent
         }
     }
 
-    /// <summary>The start of a content, up to the bytes of its <see cref="HeldCommands"/>.</summary>
-    public static byte[] HeadWithHeld(long otherSections, long held) =>
-        [.. Head(1, otherSections + HeadSize + held), .. Head(Held, held)];
+    /// <summary>The start of a content, up to the bytes of its extension.</summary>
+    public static byte[] HeadWithExtension(long otherSections, long extension) =>
+        [.. Head(1, otherSections + HeadSize + extension), .. Head(Extension, extension)];
 
-    /// <summary>The size of all sections, and of the one with the <see cref="HeldCommands"/>, which is 0 without it.</summary>
-    public static async Task<(long Sections, long Held)> MeasureAsync(PiecedBytes content)
+    /// <summary>The size of all sections, and of the extension among them, which is 0 without one.</summary>
+    public static async Task<(long Sections, long Extension)> MeasureAsync(PiecedBytes content)
     {
         long sections = LengthIn(await content.ReadAsync(0, HeadSize).ConfigureAwait(false));
-        return (sections, sections == 0 ? 0 : HeldSizeIn(await content.ReadAsync(HeadSize, HeadSize).ConfigureAwait(false)));
+        return (sections, sections == 0 ? 0 : ExtensionSizeIn(await content.ReadAsync(HeadSize, HeadSize).ConfigureAwait(false)));
     }
+
+    /// <summary>Where the state machine's bytes start, going by the first <see cref="HeadSize"/> bytes of a content.</summary>
+    public static long StateOffset(ReadOnlySpan<byte> head) => HeadSize + LengthIn(head);
 
     /// <summary>Reads what comes before the state machine's bytes.</summary>
     /// <exception cref="SnapshotUnusableException">It is of another version, or damaged.</exception>
@@ -59,22 +63,22 @@ internal static class SnapshotContent
 
         byte[] first = new byte[Math.Min(HeadSize, LengthIn(prefix))];
         await from.ReadExactlyAsync(first).ConfigureAwait(false);
-        long held = HeldSizeIn(first);
-        long length = LengthIn(prefix) - held;
+        long extension = ExtensionSizeIn(first);
+        long length = LengthIn(prefix) - extension;
         if (length is < 0 or > int.MaxValue)
         {
             throw new SnapshotUnusableException("the runtime's part of the snapshot is damaged");
         }
 
-        // The held commands may be far larger than the state.
-        byte[] skipped = new byte[Math.Min(held, 1 << 16)];
-        for (long left = held - HeadSize; left > 0; left -= skipped.Length)
+        // The extension may be far larger than the state.
+        byte[] skipped = new byte[Math.Min(extension, 1 << 16)];
+        for (long left = extension - HeadSize; left > 0; left -= skipped.Length)
         {
             await from.ReadExactlyAsync(skipped.AsMemory(0, (int)Math.Min(left, skipped.Length))).ConfigureAwait(false);
         }
 
         byte[] part = new byte[length];
-        int read = held == 0 ? first.Length : 0;
+        int read = extension == 0 ? first.Length : 0;
         first.AsSpan(0, read).CopyTo(part);
         await from.ReadExactlyAsync(part.AsMemory(read)).ConfigureAwait(false);
         return Read(part, onRules, further);
@@ -87,10 +91,10 @@ internal static class SnapshotContent
         return head;
     }
 
-    private static long LengthIn(byte[] head) =>
-        ((long)(BinaryPrimitives.ReadUInt32LittleEndian(head) >> 8) << 32) | BinaryPrimitives.ReadUInt32LittleEndian(head.AsSpan(4));
+    private static long LengthIn(ReadOnlySpan<byte> head) =>
+        ((long)(BinaryPrimitives.ReadUInt32LittleEndian(head) >> 8) << 32) | BinaryPrimitives.ReadUInt32LittleEndian(head[4..]);
 
-    private static long HeldSizeIn(byte[] head) => head is [Held, _, _, _, _, _, _, _] ? HeadSize + LengthIn(head) : 0;
+    private static long ExtensionSizeIn(byte[] head) => head is [Extension, _, _, _, _, _, _, _] ? HeadSize + LengthIn(head) : 0;
 
     private static SessionTable Read(ReadOnlyMemory<byte> all, Action<LogRules>? onRules, List<SnapshotSection>? further)
     {

@@ -1,6 +1,5 @@
 using RaftActors.Internal.Common;
 using RaftActors.Internal.Wire;
-using RaftActors.Persistence;
 
 namespace RaftActors.Internal.Snapshots;
 
@@ -37,11 +36,8 @@ internal sealed record RestoreSnapshot(SnapshotStorage Storage, LogIndex Index);
 /// <summary>From the state machine's actor: the state is that of the snapshot.</summary>
 internal sealed record StateRestored(LogIndex Index) : ISnapshotReport;
 
-/// <summary>To the snapshot actor: no snapshot below this index is needed any more, except for the one with the held commands.</summary>
+/// <summary>To the snapshot actor: no snapshot below this index is needed any more, with at most one exception.</summary>
 internal sealed record PruneSnapshots(LogIndex Below, LogIndex? Except);
-
-/// <summary>To the snapshot actor: this adds the <see cref="HeldCommands"/> to a snapshot for a peer.</summary>
-internal sealed record ExtendSnapshots(Func<StoredSnapshotHeader, CancellationToken, Task<StoredSnapshotHeader>> Extend);
 
 /// <summary>To the snapshot actor: delete what snapshots above this index have left that were never finished.</summary>
 internal sealed record DeleteUnfinishedSnapshots(LogIndex Newest);

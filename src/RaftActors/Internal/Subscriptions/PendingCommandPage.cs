@@ -1,4 +1,6 @@
-namespace RaftActors.Internal.Clients;
+using RaftActors.Internal.Clients;
+
+namespace RaftActors.Internal.Subscriptions;
 
 /// <summary>A subscription asks for the applied entries after an index. It has no deadline, and is no open request.</summary>
 internal sealed class PendingCommandPage(LogIndex after, bool waits) : PendingRequest<PendingCommandPage.Outcome>

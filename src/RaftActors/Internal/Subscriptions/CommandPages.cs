@@ -1,35 +1,42 @@
 using RaftActors.Internal.Clients;
+using RaftActors.Internal.Log;
 using RaftActors.Internal.NodeParts;
 using RaftActors.Internal.StateMachine;
 
-namespace RaftActors.Internal.Node;
+namespace RaftActors.Internal.Subscriptions;
 
-/// <summary>Serves subscriptions with applied entries, from memory or the journal. It keeps only their waiting requests.</summary>
+/// <summary>Serves subscriptions with applied entries, from memory or the journal. It keeps only their open requests.</summary>
 internal sealed class CommandPages(INode node, Applying applying, MachineTraits machine, JournalReads journal, HeldLog held)
 {
     private const int PageBytes = 256 * 1024;
     private const int MaxBatchesFromMemory = 256;
 
+    // The journal also serves the writes.
+    private const int MaxJournalReads = 4;
+
     private readonly List<PendingCommandPage> _waiting = [];
+    private readonly List<PendingCommandPage> _reading = [];
     private int _pruneAt;
 
     // A catalog stops such a replica by itself, which ends its subscriptions normally.
     private string? WhyNoMoreEntries => node.Link.Definition.Catalog is null ? MemberHealth.WhyItTakesNoPart(node.Core) : null;
 
-    public void Take(PendingCommandPage request)
+    /// <summary>
+    /// False for a request that does not belong to this folder. Those that do are no open requests: a subscription may wait for days, and
+    /// must neither keep the node's sweep running nor delay a stop.
+    /// </summary>
+    public bool TryTake(ClientRequest request)
     {
-        if (machine.Typed is null || node.Core.Membership.Find(node.Link.Self) is { Kind: MemberKind.LogOnly })
+        switch (request)
         {
-            string why = machine.Typed is null ? "its state machine takes bytes, not typed commands" : "a log-only member applies nothing";
-            request.Answer(new PendingCommandPage.Failed(why, MayPass: false));
-        }
-        else if (!request.Waits && request.After > node.Core.AppliedIndex && WhyNoMoreEntries is null)
-        {
-            request.Answer(new PendingCommandPage.NotReached());
-        }
-        else if (!TryServe(request))
-        {
-            Wait(request);
+            case PendingCommandPage page:
+                Take(page);
+                return true;
+            case PendingReaders readers:
+                held.Take(readers);
+                return true;
+            default:
+                return false;
         }
     }
 
@@ -53,7 +60,25 @@ internal sealed class CommandPages(INode node, Applying applying, MachineTraits 
     public void Abandon()
     {
         EndWaits();
-        journal.AbandonPages();
+        _reading.ForEach(static request => request.TimeOut());
+        _reading.Clear();
+    }
+
+    private void Take(PendingCommandPage request)
+    {
+        if (machine.Typed is null || node.Core.Membership.Find(node.Link.Self) is { Kind: MemberKind.LogOnly })
+        {
+            string why = machine.Typed is null ? "its state machine takes bytes, not typed commands" : "a log-only member applies nothing";
+            request.Answer(new PendingCommandPage.Failed(why, MayPass: false));
+        }
+        else if (!request.Waits && request.After > node.Core.AppliedIndex && WhyNoMoreEntries is null)
+        {
+            request.Answer(new PendingCommandPage.NotReached());
+        }
+        else if (!TryServe(request))
+        {
+            Wait(request);
+        }
     }
 
     // An idle stream never serves cancelled requests. They are pruned whenever the list has doubled, which takes constant time on average.
@@ -114,11 +139,35 @@ internal sealed class CommandPages(INode node, Applying applying, MachineTraits 
         }
         else
         {
-            LogIndex last = LogIndex.Min(core.AppliedIndex, core.DurableIndex);
-            journal.ReadPage(request, last, PageBytes, read => Answer(request, read, last));
+            ReadJournal(request, LogIndex.Min(core.AppliedIndex, core.DurableIndex));
         }
 
         return true;
+    }
+
+    private void ReadJournal(PendingCommandPage request, LogIndex last)
+    {
+        if (_reading.Count >= MaxJournalReads || last <= request.After)
+        {
+            request.Answer(new PendingCommandPage.TryAgain());
+            return;
+        }
+
+        _reading.Add(request);
+        journal.Read(request.After.Next, last, PageBytes, OnRead, OnFailed);
+
+        void OnRead(IReadOnlyList<EntryBatch> batches)
+        {
+            _reading.Remove(request);
+            Answer(request, batches, last);
+        }
+
+        // A compaction may have overtaken the read; the next attempt tells.
+        void OnFailed(JournalReadFailed failed)
+        {
+            _reading.Remove(request);
+            request.Answer(new PendingCommandPage.Failed(failed.Reason, MayPass: true));
+        }
     }
 
     private void Answer(PendingCommandPage request, IReadOnlyList<EntryBatch> batches, LogIndex upTo)

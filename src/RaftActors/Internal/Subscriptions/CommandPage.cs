@@ -1,6 +1,6 @@
 using RaftActors.Internal.Versions;
 
-namespace RaftActors.Internal.Clients;
+namespace RaftActors.Internal.Subscriptions;
 
 /// <summary>Consecutive applied entries of a typed stream. The subscriber's thread picks out the commands.</summary>
 /// <param name="Batches">They hold the entries, and perhaps more at both ends.</param>

@@ -1,8 +1,9 @@
 using RaftActors.Internal.Clients;
+using RaftActors.Internal.Typed;
 using RaftActors.Internal.Values;
 using RaftActors.Internal.Versions;
 
-namespace RaftActors.Internal.Typed;
+namespace RaftActors.Internal.Subscriptions;
 
 /// <summary>A reader's position in the local member's log. It asks for one page at a time, and outlives restarts of the node.</summary>
 internal sealed class Subscription(RaftStream stream, LogIndex after)

@@ -1,7 +1,8 @@
 using System.Buffers.Binary;
+using RaftActors.Internal.Snapshots;
 using RaftActors.Persistence;
 
-namespace RaftActors.Internal.Snapshots;
+namespace RaftActors.Internal.Subscriptions;
 
 /// <summary>
 /// The commands that a snapshot covers and a named reader still needs. A snapshot gets this section only on its way to another member or
@@ -83,7 +84,7 @@ internal sealed class HeldCommands
     /// <inheritdoc cref="LoadAsync(SnapshotStorage, LogIndex)"/>
     public static async Task<HeldCommands?> LoadAsync(PiecedBytes content)
     {
-        if ((await SnapshotContent.MeasureAsync(content).ConfigureAwait(false)).Held == 0)
+        if ((await SnapshotContent.MeasureAsync(content).ConfigureAwait(false)).Extension == 0)
         {
             return null;
         }

@@ -1,22 +1,32 @@
-using RaftActors.Internal.Clients;
+using RaftActors.Configuration;
 using RaftActors.Internal.Databases;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
+using RaftActors.Internal.NodeParts;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.StateMachine;
 
-namespace RaftActors.Internal.NodeParts;
+namespace RaftActors.Internal.Subscriptions;
 
 /// <summary>
 /// What this member has for named readers: its log, and before that the <see cref="HeldCommands"/> of the snapshot that it received.
 /// That snapshot is the one at the log's base, and the base stays there while a reader needs it.
 /// </summary>
-internal sealed class HeldLog(INode node, MachineTraits machine, Lazy<SnapshotStorage> storage)
+internal sealed class HeldLog(INode node, Applying applying, MachineTraits machine, Lazy<SnapshotStorage> storage, RaftClock clock)
+    : ILogHolder
 {
     private Task<HeldCommands?> _received = Task.FromResult<HeldCommands?>(null);
     private LogIndex _receivedAt;
 
+    public SnapshotExtension? Extension => machine.Tables is null ? null : new(
+        (header, end) => new HeldLogExport(node.Link, clock, storage.Value, end).ExtendAsync(header),
+        (log, peer) => TableLogLines.SentWithoutHeldLog(log, node.Link.Id, node.Link.Self, peer));
+
+    // A member that is being rebuilt may not know the readers.
+    public bool NeedsBaseSnapshot => machine.Tables is not null && (applying.HasStopped || Readers.Any(r => r.Position < Base));
+
     /// <summary>The readers whose commands this member has, or may have, lowest first.</summary>
-    public (string Name, LogIndex Position)[] Readers => [.. All.Where(r => r.Position >= Base || MayHaveReceived(r.Position))];
+    private (string Name, LogIndex Position)[] Readers => [.. All.Where(r => r.Position >= Base || MayHaveReceived(r.Position))];
 
     private IEnumerable<(string Name, LogIndex Position)> All =>
         machine.Tables?.Readers.OrderBy(r => r.Value).Select(r => (r.Key, new LogIndex(r.Value))) ?? [];
@@ -40,6 +50,30 @@ internal sealed class HeldLog(INode node, MachineTraits machine, Lazy<SnapshotSt
 
     /// <summary>Starts to find out what <see cref="Readers"/> would otherwise have to assume.</summary>
     public void Prepare() => _ = Readers;
+
+    public void Compact(RaftInput.SnapshotTaken taken)
+    {
+        LogIndex before = Base;
+        (string Name, LogIndex Position)[] readers = Readers;
+        node.Step(taken with
+        {
+            Readers = readers.Length == 0 ? null : [.. readers.Select(r => LogIndex.Max(r.Position, before))],
+            MaxReaderLag = node.Link.Settings.SnapshotReservedForReaders,
+        });
+        foreach ((string name, LogIndex position) in readers.Where(r => LogIndex.Max(r.Position, before) < Base))
+        {
+            TableLogLines.ReaderLeftBehind(node.Log, node.Link.Id, node.Link.Self, name, position.Value);
+        }
+    }
+
+    // What a reader needs before the log is kept too: a member that is rebuilt from this one may have that part as its log.
+    public void OnCompacted(LogIndex logBase) =>
+        machine.Tables?.Ineffective.ForgetUpTo(Readers is [var lowest, ..] ? LogIndex.Min(lowest.Position, logBase) : logBase);
+
+    public LogNotTruncated? ObjectTo(LogIndex firstKept) =>
+        Readers is [var (reader, position), ..] && LogIndex.Max(position, Base).Next is var held && firstKept > held
+            ? new($"reader '{reader}' holds the log after index {position}. If it is gone for good, release it (ReleaseLogAsync)", held)
+            : null;
 
     /// <summary>The lowest index after which this member can deliver every command.</summary>
     public Task<LogIndex> EarliestAsync() => EarliestAsync(Received, Base, KnownAfter);

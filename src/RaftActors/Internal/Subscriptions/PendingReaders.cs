@@ -1,4 +1,6 @@
-namespace RaftActors.Internal.Clients;
+using RaftActors.Internal.Clients;
+
+namespace RaftActors.Internal.Subscriptions;
 
 /// <summary>Asks for the positions of the named readers that this member serves, ascending. Null if it cannot say now.</summary>
 internal sealed class PendingReaders : PendingRequest<LogIndex[]?>

@@ -1,9 +1,10 @@
 using RaftActors.Configuration;
+using RaftActors.Internal.Clients;
 using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Persistence;
 
-namespace RaftActors.Internal.Clients;
+namespace RaftActors.Internal.Subscriptions;
 
 /// <summary>
 /// Adds the <see cref="HeldCommands"/> to a snapshot that leaves this member. It reads them as a subscription does, and stores nothing:
@@ -73,7 +74,7 @@ internal sealed class HeldLogExport(StreamLink link, RaftClock clock, SnapshotSt
     {
         (long prefix, long held) = await SnapshotContent.MeasureAsync(PiecedBytes.Of(storage, snapshot)).ConfigureAwait(false);
         byte[] table = HeldCommands.EncodeTable([.. chunks.Select(c => (c.After, c.Last, c.Size))]);
-        byte[] head = [.. SnapshotContent.HeadWithHeld(prefix - held, table.Length + chunks.Sum(c => (long)c.Size)), .. table];
+        byte[] head = [.. SnapshotContent.HeadWithExtension(prefix - held, table.Length + chunks.Sum(c => (long)c.Size)), .. table];
         PiecedBytes content = new();
         content.Add(head.Length, () => Task.FromResult<ReadOnlyMemory<byte>>(head));
         foreach (Chunk chunk in chunks)
