@@ -1,5 +1,5 @@
 using RaftActors.Internal.Common;
-using RaftActors.Persistence;
+using RaftActors.Internal.Wire;
 
 namespace RaftActors.Internal.Snapshots;
 
@@ -36,11 +36,8 @@ internal sealed record RestoreSnapshot(SnapshotStorage Storage, LogIndex Index);
 /// <summary>From the state machine's actor: the state is that of the snapshot.</summary>
 internal sealed record StateRestored(LogIndex Index) : ISnapshotReport;
 
-/// <summary>To the snapshot actor: no snapshot below this index is needed any more, except for the one with the held commands.</summary>
+/// <summary>To the snapshot actor: no snapshot below this index is needed any more, with at most one exception.</summary>
 internal sealed record PruneSnapshots(LogIndex Below, LogIndex? Except);
-
-/// <summary>To the snapshot actor: this adds the <see cref="HeldCommands"/> to a snapshot for a peer.</summary>
-internal sealed record ExtendSnapshots(Func<StoredSnapshotHeader, CancellationToken, Task<StoredSnapshotHeader>> Extend);
 
 /// <summary>To the snapshot actor: delete what snapshots above this index have left that were never finished.</summary>
 internal sealed record DeleteUnfinishedSnapshots(LogIndex Newest);
@@ -50,6 +47,24 @@ internal sealed record UnfinishedSnapshotsDeleted : ISnapshotReport
 {
     public static UnfinishedSnapshotsDeleted Instance { get; } = new();
 }
+
+/// <summary>
+/// To the snapshot actor: copy this snapshot from another member. Answered by exactly one <see cref="SnapshotFetched"/>, also after
+/// <see cref="CancelFetch"/> or a restart of the actor. The next one has to wait for that.
+/// </summary>
+internal sealed record FetchSnapshot(NodeId Source, SnapshotInfo Snapshot);
+
+/// <summary>To the snapshot actor: end the copy, if one is under way.</summary>
+internal sealed record CancelFetch;
+
+/// <summary>From the snapshot actor: the copy has ended, and nothing is being written. A failure is worded for the operator.</summary>
+internal sealed record SnapshotFetched(LogIndex Index, long Bytes, string? Failure);
+
+/// <summary>From a replicator, through the node to the snapshot actor: a request for a block, or a block that was asked for.</summary>
+internal sealed record BlockMessageReceived(NodeId From, ReplicaMessage Message) : ISnapshotReport;
+
+/// <summary>From the snapshot actor: send this, which belongs to a <see cref="SnapshotFetch"/>.</summary>
+internal sealed record SendBlockMessage(NodeId To, ReplicaMessage Message) : ISnapshotReport;
 
 /// <summary>To the snapshot actor: this member does not lead, nobody gets a snapshot from it.</summary>
 internal sealed record StopTransfers
