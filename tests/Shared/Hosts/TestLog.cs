@@ -1,0 +1,55 @@
+using System.Collections.Concurrent;
+using Akka.Actor;
+using Akka.Event;
+
+namespace RaftActors.Tests.Shared;
+
+/// <summary>The last lines that the nodes of the running test have logged. <see cref="TestLogFramework"/> shows them if it fails.</summary>
+internal sealed class TestLog
+{
+    private const int MaxLines = 400;
+
+    private static readonly AsyncLocal<TestLog> OfCollection = new();
+
+    private readonly ConcurrentQueue<(string Node, object Line)> _lines = new();
+
+    /// <summary>Read it in the test's own flow: the threads of actors do not inherit it.</summary>
+    public static TestLog Current => OfCollection.Value ?? new TestLog();
+
+    public static TestLog Begin() => OfCollection.Value = new TestLog();
+
+    public void Add(string node, object line)
+    {
+        _lines.Enqueue((node, line));
+        if (_lines.Count > MaxLines)
+        {
+            _lines.TryDequeue(out _);
+        }
+    }
+
+    /// <summary>Records what an actor system logs from now on.</summary>
+    public void Watch(string node, ActorSystem system, Action<LogEvent>? also = null)
+    {
+        Action<LogEvent> record = line =>
+        {
+            Add(node, line);
+            also?.Invoke(line);
+        };
+        system.EventStream.Subscribe(system.ActorOf(Props.Create(() => new Recorder(record))), typeof(LogEvent));
+    }
+
+    public void Clear() => _lines.Clear();
+
+    public override string ToString() => string.Concat(_lines.Select(entry => $"{entry.Node}: {entry.Line}\n"));
+
+    private sealed class Recorder : ReceiveActor
+    {
+        public Recorder(Action<LogEvent> record) => Receive<LogEvent>(line =>
+        {
+            if (Context.System.Settings.LogFilter.ShouldTryKeepMessage(line, out _))
+            {
+                record(line);
+            }
+        });
+    }
+}

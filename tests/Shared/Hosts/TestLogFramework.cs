@@ -1,0 +1,56 @@
+using System.Reflection;
+using Xunit.Abstractions;
+using Xunit.Sdk;
+
+namespace RaftActors.Tests.Shared;
+
+/// <summary>xUnit, with the <see cref="TestLog"/> added to the output of a failed test. A test cannot see its own outcome.</summary>
+internal sealed class TestLogFramework(IMessageSink diagnostics) : XunitTestFramework(diagnostics)
+{
+    protected override ITestFrameworkExecutor CreateExecutor(AssemblyName assemblyName) =>
+        new Executor(assemblyName, SourceInformationProvider, DiagnosticMessageSink);
+
+    private sealed class Executor(AssemblyName assembly, ISourceInformationProvider sources, IMessageSink diagnostics)
+        : XunitTestFrameworkExecutor(assembly, sources, diagnostics)
+    {
+        protected override async void RunTestCases(
+            IEnumerable<IXunitTestCase> testCases, IMessageSink executionMessageSink, ITestFrameworkExecutionOptions executionOptions)
+        {
+            using Runner runner = new(TestAssembly, testCases, DiagnosticMessageSink, executionMessageSink, executionOptions);
+            await runner.RunAsync();
+        }
+    }
+
+    private sealed class Runner(
+        ITestAssembly assembly, IEnumerable<IXunitTestCase> all, IMessageSink diagnostics, IMessageSink results,
+        ITestFrameworkExecutionOptions options) : XunitTestAssemblyRunner(assembly, all, diagnostics, results, options)
+    {
+        // The tests of a collection run one after another, so they can share a log, and their fixtures write to it too.
+        protected override async Task<RunSummary> RunTestCollectionAsync(
+            IMessageBus messageBus, ITestCollection testCollection, IEnumerable<IXunitTestCase> testCases, CancellationTokenSource stop)
+        {
+            using Bus bus = new(messageBus, TestLog.Begin());
+            return await base.RunTestCollectionAsync(bus, testCollection, testCases, stop);
+        }
+    }
+
+    private sealed class Bus(IMessageBus inner, TestLog log) : IMessageBus
+    {
+        public bool QueueMessage(IMessageSinkMessage message)
+        {
+            if (message is ITestFailed f)
+            {
+                message = new TestFailed(
+                    f.Test, f.ExecutionTime, f.Output + log, f.ExceptionTypes, f.Messages, f.StackTraces, f.ExceptionParentIndices);
+            }
+            else if (message is ITestFinished)
+            {
+                log.Clear();
+            }
+
+            return inner.QueueMessage(message);
+        }
+
+        public void Dispose() => log.Clear();
+    }
+}
