@@ -7,22 +7,22 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Coordination.Tests;
 
 /// <summary>Leases and locks as an application configures and calls them, over sockets and on disk.</summary>
-public sealed class HostedLeaseSpec : IDisposable
+public sealed class HostedLeaseSpec : IAsyncLifetime
 {
     private const string LongOperations = "Lease:OperationTimeout=00:01:00";
 
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(40);
+    // The lease of a shard is recognized by its name, which starts with that of the actor system.
+    private readonly HostCluster _cluster = new(1) { Name = "shop" };
 
-    private readonly TemporaryFolder _folder = new();
-    private readonly int[] _ports = [FreePort.Next()];
+    public Task InitializeAsync() => Task.CompletedTask;
 
-    public void Dispose() => _folder.Dispose();
+    public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
     [Fact]
     public async Task Leases_and_locks_must_exclude_other_nodes_until_they_are_released()
     {
-        await using HostedNode voter = await HostedNode.StartVoterAsync(_folder, 1, _ports);
-        await using HostedNode client = await HostedNode.StartClientAsync(_ports);
+        HostedNode voter = await HostedNode.StartVoterAsync(_cluster);
+        HostedNode client = await HostedNode.StartClientAsync(_cluster);
 
         // Akka's contract, with the same owner name on both nodes.
         (RaftLease here, RaftLease there) = (voter.Lease("lease"), client.Lease("lease"));
@@ -61,7 +61,7 @@ public sealed class HostedLeaseSpec : IDisposable
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => abandoned);
         await ledger.WriteAsync(held.FencingToken, held.Lost);
         await held.DisposeAsync();
-        await billed.WaitAsync(Limit);
+        await billed.WaitAsync(Poll.Limit);
         Assert.False(held.IsHeld);
         Assert.False(held.Lost.IsCancellationRequested);
         await Assert.ThrowsAsync<InvalidOperationException>(() => ledger.WriteAsync(held.FencingToken, held.Lost));
@@ -79,21 +79,21 @@ public sealed class HostedLeaseSpec : IDisposable
     [Trait("Tier", "Full")]
     public async Task Ten_thousand_leases_must_outlive_a_restart_of_the_voter_and_be_released_at_shutdown()
     {
-        await using HostedNode voter = await HostedNode.StartVoterAsync(_folder, 1, _ports);
-        await using HostedNode client = await HostedNode.StartClientAsync(_ports, "Lease:Timeout=00:10:00", LongOperations);
+        HostedNode voter = await HostedNode.StartVoterAsync(_cluster);
+        HostedNode client = await HostedNode.StartClientAsync(_cluster, "Lease:Timeout=00:10:00", LongOperations);
         RaftLease[] leases = [.. Enumerable.Range(0, 10_000).Select(i => client.Lease($"shop-shard-orders-{i}"))];
         Assert.All(await Task.WhenAll(leases.Select(lease => lease.Acquire(_ => lease.Release()))), Assert.True);
         long token = leases[^1].FencingToken!.Value;
         Assert.InRange(token, 1, 1000);
 
         await voter.System.GetRaftStream("raft-locks").TakeSnapshotAsync();
-        await voter.DisposeAsync();
-        await using HostedNode restarted = await HostedNode.StartVoterAsync(_folder, 1, _ports);
+        await voter.StopAsync();
+        HostedNode restarted = await HostedNode.StartVoterAsync(_cluster);
         Assert.False(await restarted.Lease("shop-shard-orders-9999").Acquire());
         Assert.All(leases, lease => Assert.True(lease.CheckLease()));
 
-        await using RaftLock reconnected = await client.Locks.AcquireAsync("reconnected").WaitAsync(Limit);
-        await client.DisposeAsync();
+        await using RaftLock reconnected = await client.Locks.AcquireAsync("reconnected").WaitAsync(Poll.Limit);
+        await client.StopAsync();
         Assert.True(reconnected.Lost.IsCancellationRequested);
         Assert.True(await restarted.Lease("shop-shard-orders-0").Acquire());
         Assert.True(restarted.Lease("shop-shard-orders-0").FencingToken > token);
@@ -104,23 +104,23 @@ public sealed class HostedLeaseSpec : IDisposable
     [Trait("Tier", "Full")]
     public async Task Acquire_must_wait_for_voters_that_start_later_and_the_loss_must_be_reported_when_they_are_gone()
     {
-        await using HostedNode client = await HostedNode.StartClientAsync(_ports, "Lease:Timeout=00:00:05", LongOperations);
+        HostedNode client = await HostedNode.StartClientAsync(_cluster, "Lease:Timeout=00:00:05", LongOperations);
         RaftLease lease = client.Lease("lease");
         TaskCompletionSource<(bool IsHeld, bool NeedsPool)> lost = new(TaskCreationOptions.RunContinuationsAsynchronously);
         Task<bool> acquired = lease.Acquire(_ => lost.SetResult((lease.CheckLease(), Thread.CurrentThread.IsThreadPoolThread)));
-        await using HostedNode voter = await HostedNode.StartVoterAsync(_folder, 1, _ports);
+        HostedNode voter = await HostedNode.StartVoterAsync(_cluster);
         Assert.True(await acquired);
         Assert.True(await client.Lease("throws").Acquire(_ => throw new InvalidOperationException()));
-        RaftLock held = await client.Locks.AcquireAsync("lock").WaitAsync(Limit);
+        RaftLock held = await client.Locks.AcquireAsync("lock").WaitAsync(Poll.Limit);
 
-        await voter.DisposeAsync();
+        await voter.StopAsync();
 
-        Assert.Equal((false, false), await lost.Task.WaitAsync(Limit));
+        Assert.Equal((false, false), await lost.Task.WaitAsync(Poll.Limit));
         await Poll.UntilAsync(() => held.Lost.IsCancellationRequested);
         Assert.False(held.IsHeld);
         Assert.True(lease.Release().IsCompletedSuccessfully);
         Task<bool> interrupted = lease.Acquire();
-        await client.DisposeAsync();
+        await client.StopAsync();
         Assert.Contains("shutting down", (await Assert.ThrowsAsync<LeaseException>(() => interrupted)).Message);
     }
 
@@ -128,7 +128,7 @@ public sealed class HostedLeaseSpec : IDisposable
     [Trait("Tier", "Full")]
     public async Task Acquire_must_fail_and_not_be_cancelled_when_no_voter_answers()
     {
-        await using HostedNode client = await HostedNode.StartClientAsync(_ports, "Lease:OperationTimeout=00:00:01");
+        HostedNode client = await HostedNode.StartClientAsync(_cluster, "Lease:OperationTimeout=00:00:01");
         Task<bool> acquired = client.Lease("lease").Acquire();
 
         await Assert.ThrowsAsync<LeaseTimeoutException>(() => acquired);
@@ -145,15 +145,16 @@ public sealed class HostedLeaseSpec : IDisposable
     [InlineData("Lease:Timeout=00:00:20", "either WithRaft")]
     public async Task A_wrong_setting_must_stop_the_start(string setting, string expected)
     {
-        Exception error = await Assert.ThrowsAnyAsync<Exception>(() => HostedNode.StartClientAsync([], setting));
+        await using HostCluster noVoters = new(0);
+        Exception error = await Assert.ThrowsAnyAsync<Exception>(() => HostedNode.StartClientAsync(noVoters, setting));
         Assert.Contains(expected, error.Message);
     }
 
     [Fact]
     public async Task Wait_for_a_lock_must_not_hold_up_a_stopping_host()
     {
-        await using HostedNode node = await HostedNode.StartVoterAsync(
-            _folder, 1, _ports, "Lease:OperationTimeout=00:00:01", "shutdownTimeoutSeconds=600");
+        HostedNode node = await HostedNode.StartVoterAsync(
+            _cluster, "Lease:OperationTimeout=00:00:01", "shutdownTimeoutSeconds=600");
         await using RaftLock held = await node.Locks.AcquireAsync("invoices");
         Task before = node.Locks.AcquireAsync("invoices");
 
@@ -161,7 +162,7 @@ public sealed class HostedLeaseSpec : IDisposable
 
         foreach (Task waiting in (Task[])[before, node.Locks.AcquireAsync("invoices")])
         {
-            LeaseException e = await Assert.ThrowsAsync<LeaseException>(() => waiting.WaitAsync(Limit));
+            LeaseException e = await Assert.ThrowsAsync<LeaseException>(() => waiting.WaitAsync(Poll.Limit));
             Assert.Contains("host is stopping", e.Message, StringComparison.Ordinal);
         }
 
@@ -171,10 +172,10 @@ public sealed class HostedLeaseSpec : IDisposable
     [Fact]
     public async Task Singletons_and_shards_must_be_left_alone_on_request()
     {
-        await using HostedNode node = await HostedNode.StartAsync((akka, _) => akka
+        HostedNode node = await HostedNode.StartAsync(_cluster, _cluster.NewOutsider(), (akka, _) => akka
             .WithRemoting("127.0.0.1", FreePort.Next())
             .AddHocon("other { lease-class = \"RaftActors.Coordination.RaftLease, RaftActors.Coordination\" }", HoconAddMode.Append)
-            .WithRaftLease(lease => (lease.Voters, lease.GuardSingletonsAndShards) = ([$"127.0.0.1:{_ports[0]}"], false)));
+            .WithRaftLease(lease => (lease.Voters, lease.GuardSingletonsAndShards) = ([_cluster.Address(1)], false)));
 
         Assert.False(node.System.Settings.Config.HasPath("akka.cluster.singleton.use-lease"));
         Assert.False(node.System.Settings.Config.HasPath("akka.cluster.sharding.use-lease"));

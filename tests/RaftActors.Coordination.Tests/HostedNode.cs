@@ -10,60 +10,46 @@ using RaftActors.Tests.Shared;
 
 namespace RaftActors.Coordination.Tests;
 
-/// <summary>An application in the test's process.</summary>
-internal sealed class HostedNode(IHost host) : IAsyncDisposable
+/// <summary>An application with leases and locks. Node 1 of its cluster is the only voter. Settings have the form key=value.</summary>
+internal sealed class HostedNode(HostCluster cluster, int node)
 {
-    private bool _isStopped;
+    public ActorSystem System { get; } = cluster.System(node);
 
-    public ActorSystem System => host.Services.GetRequiredService<ActorSystem>();
+    public RaftLocks Locks => cluster[node].GetRequiredService<RaftLocks>();
 
-    public RaftLocks Locks => host.Services.GetRequiredService<RaftLocks>();
+    public IHostApplicationLifetime Lifetime => cluster[node].GetRequiredService<IHostApplicationLifetime>();
 
-    public IHostApplicationLifetime Lifetime => host.Services.GetRequiredService<IHostApplicationLifetime>();
-
-    public static async Task<HostedNode> StartAsync(Action<AkkaConfigurationBuilder, IConfiguration> configure, params string[] settings)
+    public static async Task<HostedNode> StartAsync(
+        HostCluster cluster, int node, Action<AkkaConfigurationBuilder, IConfiguration> configure, params string[] settings)
     {
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new HostApplicationBuilderSettings { Args = settings });
-        builder.Services.AddAkka("shop", akka => configure(
-            akka.AddHocon("akka { loglevel = OFF, stdout-loglevel = OFF }", HoconAddMode.Prepend), builder.Configuration));
-        builder.Services.AddRaftLocks();
-        IHost host = builder.Build();
-        try
-        {
-            await host.StartAsync();
-            return new HostedNode(host);
-        }
-        catch
-        {
-            host.Dispose();
-            throw;
-        }
+        await cluster.StartHostAsync(
+            node,
+            host =>
+            {
+                host.Configuration.AddCommandLine(settings);
+                host.Services.AddRaftLocks();
+            },
+            configure);
+        return new HostedNode(cluster, node);
     }
 
-    public static Task<HostedNode> StartVoterAsync(TemporaryFolder folder, int id, int[] ports, params string[] settings) => StartAsync(
+    public static Task<HostedNode> StartVoterAsync(HostCluster cluster, params string[] settings) => StartAsync(
+        cluster,
+        1,
         (akka, configuration) => akka.WithRaft(configuration.GetSection("Raft")).WithRaftLease(configuration.GetSection("Lease")),
-        [
-            $"Raft:NodeId={id}", $"Raft:DataPath={folder.File($"{id}")}",
-            .. ports.Select((port, i) => $"Raft:Nodes:{i + 1}=127.0.0.1:{port}"), .. settings,
-        ]);
+        ["Raft:NodeId=1", $"Raft:DataPath={cluster.DataOf(1)}", $"Raft:Nodes:1={cluster.Address(1)}", .. settings]);
 
-    public static Task<HostedNode> StartClientAsync(int[] voters, params string[] settings) => StartAsync(
+    public static Task<HostedNode> StartClientAsync(HostCluster cluster, params string[] settings) => StartAsync(
+        cluster,
+        cluster.NewOutsider(),
         (akka, configuration) => akka
             .AddHocon("akka.remote.retry-gate-closed-for = 200ms", HoconAddMode.Prepend)
             .WithRemoting("127.0.0.1", FreePort.Next())
             .WithRaftLease(configuration.GetSection("Lease")),
-        [.. voters.Select((port, i) => $"Lease:Voters:{i}=127.0.0.1:{port}"), .. settings]);
+        [.. cluster.Founders.Select(voter => $"Lease:Voters:{voter - 1}={cluster.Address(voter)}"), .. settings]);
 
     /// <summary>Every node gives the same owner name, as a restarted node does.</summary>
     public RaftLease Lease(string name) => (RaftLease)LeaseProvider.Get(System).GetLease(name, RaftLease.Option.ConfigPath, "shop@host:1");
 
-    public async ValueTask DisposeAsync()
-    {
-        if (!_isStopped)
-        {
-            _isStopped = true;
-            await host.StopAsync();
-            host.Dispose();
-        }
-    }
+    public Task StopAsync() => cluster.StopAsync(node);
 }

@@ -9,15 +9,15 @@ public sealed class TlsSpec
     [Fact]
     public async Task The_role_client_must_be_enough_to_hold_a_lock()
     {
-        using TemporaryFolder folder = new();
+        await using HostCluster cluster = new(1);
+        TemporaryFolder folder = cluster.Folder;
         using TestAuthority authority = new("locks");
         await File.WriteAllTextAsync(folder.File("authority.pem"), authority.Pem);
-        int[] ports = [FreePort.Next()];
-        await using HostedNode voter = await HostedNode.StartVoterAsync(
-            folder, 1, ports, [.. Tls("Raft", "node1"), "Raft:Tls:Members:1=node1", "Raft:Tls:Clients:0=web"]);
-        await using HostedNode client = await HostedNode.StartClientAsync(ports, Tls("Lease", "web"));
+        HostedNode voter = await HostedNode.StartVoterAsync(
+            cluster, [.. Tls("Raft", "node1"), "Raft:Tls:Members:1=node1", "Raft:Tls:Clients:0=web"]);
+        HostedNode client = await HostedNode.StartClientAsync(cluster, Tls("Lease", "web"));
 
-        await using RaftLock held = await client.Locks.AcquireAsync("invoices").WaitAsync(TimeSpan.FromSeconds(40));
+        await using RaftLock held = await client.Locks.AcquireAsync("invoices").WaitAsync(Poll.Limit);
 
         Assert.StartsWith("akka.ssl.tcp", ((Akka.Actor.ExtendedActorSystem)client.System).Provider.DefaultAddress.ToString());
         Assert.Null(await voter.Locks.TryAcquireAsync("invoices"));

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Text.RegularExpressions;
 using Akka.Actor;
-using Microsoft.Extensions.DependencyInjection;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests;
@@ -15,11 +14,10 @@ public sealed partial class ClusterTelemetrySpec(ClusterTelemetrySpec.Cluster cl
     {
         ConcurrentQueue<Activity> ended = new();
         using ActivityListener listener = Spans.Listen(ended);
-        uint leader = (await cluster.Nodes[0].Stream.GetStatusAsync()).Leader.Value;
-        CounterApp client = cluster.Nodes[leader == 1 ? 1 : 0];
+        uint leader = (await cluster.Hosts.Stream(1).GetStatusAsync()).Leader.Value;
 
         using Activity request = new Activity("request").SetIdFormat(ActivityIdFormat.W3C).Start();
-        await client.Counter.ProposeAsync(new Add(1));
+        await cluster.Hosts.Counter(leader == 1 ? 2 : 1).ProposeAsync(new Add(1));
         Assert.Same(request, Activity.Current);
 
         Activity[] spans = await UntilAsync(ended, 4, a => a.TraceId == request.TraceId);
@@ -33,8 +31,8 @@ public sealed partial class ClusterTelemetrySpec(ClusterTelemetrySpec.Cluster cl
     [Fact]
     public async Task Trace_of_a_command_by_way_of_an_actor_must_begin_at_the_actor()
     {
-        ActorSystem node = cluster.Nodes[0].Services.GetRequiredService<ActorSystem>();
-        StreamStatus status = await cluster.Nodes[0].Stream.GetStatusAsync();
+        ActorSystem node = cluster.Hosts.System(1);
+        StreamStatus status = await cluster.Hosts.Stream(1).GetStatusAsync();
         IActorRef client = node.ActorOf(StreamClient.Props<Add>(node, new StreamClientOptions
         {
             Stream = status.Stream,
@@ -65,10 +63,10 @@ public sealed partial class ClusterTelemetrySpec(ClusterTelemetrySpec.Cluster cl
         Assert.Contains("raftactors_peer_lag", used);
 
         // What has never happened has no line.
-        await cluster.Nodes[0].Counter.ProposeAsync(new Add(1));
-        await cluster.Nodes[0].Stream.ProposeAsync(new byte[1], new ProposeOptions { Timeout = TimeSpan.Zero });
+        await cluster.Hosts.Counter(1).ProposeAsync(new Add(1));
+        await cluster.Hosts.Stream(1).ProposeAsync(new byte[1], new ProposeOptions { Timeout = TimeSpan.Zero });
         await Poll.UntilAsync(
-            async () => used.Except(Names().Matches(await cluster.Nodes[0].Client.GetStringAsync("/metrics")).Select(m => m.Value)),
+            async () => used.Except(Names().Matches(await cluster.Hosts.Http(1).GetStringAsync("/metrics")).Select(m => m.Value)),
             missing => !missing.Any());
     }
 
@@ -83,23 +81,14 @@ public sealed partial class ClusterTelemetrySpec(ClusterTelemetrySpec.Cluster cl
     /// <summary>Three nodes in this process, so that one collector hears them all.</summary>
     public sealed class Cluster : IAsyncLifetime
     {
-        private readonly TemporaryFolder _data = new();
-
-        internal CounterApp[] Nodes { get; private set; } = [];
+        internal HostCluster Hosts { get; } = CounterApp.Cluster();
 
         public async Task InitializeAsync()
         {
-            int[] ports = [FreePort.Next(), FreePort.Next(), FreePort.Next()];
-            Nodes = await Task.WhenAll(
-                Enumerable.Range(1, 3).Select(id => CounterApp.StartAsync(id, ports, _data.Path, CounterApp.Steady)));
-            await Nodes[0].ElectAsync();
-            await Task.WhenAll(Nodes.Select(n => n.ReadyAsync()));
+            await Hosts.StartAllAsync();
+            await Hosts.ElectAsync();
         }
 
-        public async Task DisposeAsync()
-        {
-            await Task.WhenAll(Nodes.Select(n => n.DisposeAsync().AsTask()));
-            _data.Dispose();
-        }
+        public async Task DisposeAsync() => await Hosts.DisposeAsync();
     }
 }

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.ServerSentEvents;
 using System.Text.Json;
 using Microsoft.AspNetCore.Builder;
+using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests;
 
@@ -13,8 +14,8 @@ public sealed class DashboardSpec
     [Fact]
     public async Task Page_must_need_nothing_from_elsewhere_and_run_no_script_but_its_own()
     {
-        await using LoneNode node = await LoneNode.StartAsync("paged", app => app.MapRaftDashboard("/ops/raft"));
-        HttpResponseMessage answer = await node.Client.GetAsync("/ops/raft");
+        await using HostCluster node = await CounterApp.StartAloneAsync("paged", app => app.MapRaftDashboard("/ops/raft"));
+        HttpResponseMessage answer = await node.Http(1).GetAsync("/ops/raft");
         string page = await answer.Content.ReadAsStringAsync();
 
         Assert.Equal("text/html", answer.Content.Headers.ContentType?.MediaType);
@@ -23,19 +24,19 @@ public sealed class DashboardSpec
         string policy = Assert.Single(answer.Headers.GetValues("Content-Security-Policy"));
         string nonce = page.Split("<script nonce=\"")[1].Split('"')[0];
         Assert.Contains($"default-src 'none'; connect-src 'self'; script-src 'nonce-{nonce}'", policy, StringComparison.Ordinal);
-        Assert.DoesNotContain(nonce, await node.Client.GetStringAsync("/ops/raft"), StringComparison.Ordinal);
+        Assert.DoesNotContain(nonce, await node.Http(1).GetStringAsync("/ops/raft"), StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task Events_must_carry_the_status_of_a_running_stream_and_its_changes_and_names_as_text()
     {
-        await using LoneNode node = await LoneNode.StartAsync(Hostile, app => app.MapRaftDashboard());
-        await node.Counter(Hostile).ProposeAsync(new Add(1));
-        StreamStatus status = await node.Stream(Hostile).GetStatusAsync();
-        Assert.IsType<MembershipCommitted>(await node.Stream(Hostile).ChangeMemberAsync(status.Node, MemberKind.Voter, priority: 5));
+        await using HostCluster node = await CounterApp.StartAloneAsync(Hostile, app => app.MapRaftDashboard());
+        await node.Counter(1, Hostile).ProposeAsync(new Add(1));
+        StreamStatus status = await node.Stream(1, Hostile).GetStatusAsync();
+        Assert.IsType<MembershipCommitted>(await node.Stream(1, Hostile).ChangeMemberAsync(status.Node, MemberKind.Voter, priority: 5));
 
-        using CancellationTokenSource late = new(TimeSpan.FromSeconds(60));
-        await using Stream events = await node.Client.GetStreamAsync("/raft/events", late.Token);
+        using CancellationTokenSource late = new(Poll.Limit);
+        await using Stream events = await node.Http(1).GetStreamAsync("/raft/events", late.Token);
         await foreach (SseItem<string> item in SseParser.Create(events).EnumerateAsync(late.Token))
         {
             Assert.Equal("status", item.EventType);
@@ -61,7 +62,7 @@ public sealed class DashboardSpec
     [Fact]
     public async Task Page_must_answer_to_this_machine_only_unless_it_is_allowed_more()
     {
-        await using LoneNode node = await LoneNode.StartAsync("guarded", app =>
+        await using HostCluster node = await CounterApp.StartAloneAsync("guarded", app =>
         {
             app.MapRaftDashboard();
             app.MapRaftDashboard("/open", allowRemote: true);
@@ -85,7 +86,7 @@ public sealed class DashboardSpec
         {
             using HttpRequestMessage request = new(HttpMethod.Get, path);
             change?.Invoke(request);
-            using HttpResponseMessage answer = await node.Client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
+            using HttpResponseMessage answer = await node.Http(1).SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
             return answer.StatusCode;
         }
     }

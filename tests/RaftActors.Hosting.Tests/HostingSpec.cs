@@ -1,67 +1,77 @@
 using System.Net;
 using System.Net.Http.Json;
-using Akka.Actor;
 using Akka.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests;
 
 /// <summary>An ASP.NET Core application with a replicated counter, on three nodes and over a restart.</summary>
-public sealed class HostingSpec : IDisposable
+public sealed class HostingSpec
 {
-    private readonly TemporaryFolder _data = new();
-    private readonly int[] _ports = [FreePort.Next(), FreePort.Next(), FreePort.Next()];
-
-    public void Dispose() => _data.Dispose();
-
     [Fact]
     public async Task Three_web_servers_must_share_a_counter_and_keep_it_when_they_are_stopped_and_started()
     {
-        await using (CounterApp one = await StartAsync(1, CounterApp.Steady))
-        await using (CounterApp two = await StartAsync(2, CounterApp.Steady))
-        await using (CounterApp three = await StartAsync(3, CounterApp.Steady))
-        {
-            await one.ElectAsync();
-            await Task.WhenAll(one.ReadyAsync(), two.ReadyAsync(), three.ReadyAsync());
-            Assert.Equal(2, await AddAsync(one, 2));
-            Assert.Equal(5, await AddAsync(two, 3));
-            Assert.Equal(new Total(5), await three.Client.GetFromJsonAsync<Total>("/total"));
-            Assert.Equal(HttpStatusCode.OK, (await one.Client.GetAsync("/live")).StatusCode);
-        }
+        await using HostCluster cluster = CounterApp.Cluster();
+        await cluster.StartAllAsync();
+        await ReadyAsync(cluster);
+        Assert.Equal(2, await AddAsync(cluster.Http(1), 2));
+        Assert.Equal(5, await AddAsync(cluster.Http(2), 3));
+        Assert.Equal(new Total(5), await cluster.Http(3).GetFromJsonAsync<Total>("/total"));
+        Assert.Equal(HttpStatusCode.OK, (await cluster.Http(1).GetAsync("/live")).StatusCode);
+        await cluster.StopAllAsync();
 
         // What was acknowledged is on the disks of two of the three, anyone who comes back.
-        await using CounterApp again = await StartAsync(1, CounterApp.Steady);
-        await using CounterApp other = await StartAsync(3, CounterApp.Steady);
-        await again.ElectAsync();
-        await again.ReadyAsync();
-        Assert.Equal(6, await AddAsync(again, 1));
+        await Task.WhenAll(cluster.StartAsync(1), cluster.StartAsync(3));
+        await ReadyAsync(cluster);
+        Assert.Equal(6, await AddAsync(cluster.Http(1), 1));
+    }
+
+    [Fact]
+    public async Task Program_of_the_manual_must_start_a_stream_and_inject_it()
+    {
+        await using InProcessCluster node = new(1);
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new()
+        {
+            Args = ["Raft:NodeId=1", $"Raft:Nodes:1={node.Address(1)}", $"Raft:DataPath={node.DataOf(1)}", $"Raft:Hocon={node.Timeouts}"],
+        });
+
+        builder.Services.AddAkka("counters", akka => akka
+            .WithRaft(builder.Configuration.GetSection("Raft"))
+            .WithRaftStream<Counter>("counter"));
+        builder.Services.AddRaftStream<Add, long>("counter");
+
+        using IHost host = builder.Build();
+        await host.StartAsync();
+        Assert.Equal(2, await host.Services.GetRequiredService<RaftStream<Add, long>>().ProposeAsync(new Add(2)));
+        await host.StopAsync();
     }
 
     [Fact]
     public async Task Node_without_a_majority_must_be_alive_and_not_ready()
     {
-        await using CounterApp alone = await StartAsync(1);
-        Assert.Equal(HttpStatusCode.OK, (await alone.Client.GetAsync("/live")).StatusCode);
-        Assert.Equal(HttpStatusCode.ServiceUnavailable, (await alone.Client.GetAsync("/ready")).StatusCode);
+        await using HostCluster cluster = CounterApp.Cluster();
+        await cluster.StartAsync(1);
+        Assert.Equal(HttpStatusCode.OK, (await cluster.Http(1).GetAsync("/live")).StatusCode);
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, (await cluster.Http(1).GetAsync("/ready")).StatusCode);
     }
 
     [Fact]
     public async Task Host_that_stops_must_hand_its_leadership_over()
     {
         // Nobody would be elected within the time that a client waits, unless the leader asks somebody.
-        const string Patient = "raft-actors.stream-defaults { election-timeout-min = 15s, election-timeout-max = 30s }";
-        const string Hasty = "\nraft-actors.stream-defaults.stop-timeout = 200ms";
-        await using CounterApp one = await StartAsync(1, Patient + Hasty);
-        await using CounterApp two = await StartAsync(2, Patient + Hasty);
-        CounterApp three = await StartAsync(3, Patient);
-        await three.ElectAsync();
-        Assert.Equal(Role.Leader, (await three.Stream.GetStatusAsync()).Role);
-        await Task.WhenAll(one.ReadyAsync(), two.ReadyAsync(), three.ReadyAsync());
-        await three.DisposeAsync();
+        await using HostCluster cluster = CounterApp.Cluster("""
+            raft-actors.stream-defaults { election-timeout-min = 25s, election-timeout-max = 30s, client-timeout = 10s, stop-timeout = 3s }
+            """);
+        await cluster.StartAllAsync();
+        await cluster.Stream(3).CampaignAsync();
+        Assert.Equal(Role.Leader, (await cluster.Stream(3).GetStatusAsync()).Role);
+        await ReadyAsync(cluster);
+        await cluster.StopAsync(3);
 
-        Assert.Equal(1, await AddAsync(one, 1));
+        Assert.Equal(1, await AddAsync(cluster.Http(1), 1));
     }
 
     [Fact]
@@ -95,12 +105,17 @@ public sealed class HostingSpec : IDisposable
         return Assert.Throws<RaftConfigurationException>(() => new AkkaConfigurationBuilder(new ServiceCollection(), "test").WithRaft(section)).Message;
     }
 
-    private static async Task<long> AddAsync(CounterApp app, long amount)
+    private static async Task<long> AddAsync(HttpClient node, long amount)
     {
-        HttpResponseMessage answer = await app.Client.PostAsync($"/add/{amount}", null);
+        HttpResponseMessage answer = await node.PostAsync($"/add/{amount}", null);
         Assert.Equal(HttpStatusCode.OK, answer.StatusCode);
         return await answer.Content.ReadFromJsonAsync<long>();
     }
 
-    private Task<CounterApp> StartAsync(int node, string more = "") => CounterApp.StartAsync(node, _ports, _data.Path, more);
+    private static async Task ReadyAsync(HostCluster cluster)
+    {
+        await cluster.ElectAsync();
+        await Task.WhenAll(cluster.Running.Select(node =>
+            Poll.UntilAsync(async () => (await cluster.Http(node).GetAsync("/ready")).IsSuccessStatusCode)));
+    }
 }

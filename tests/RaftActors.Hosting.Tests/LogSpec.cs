@@ -1,8 +1,5 @@
 using System.Collections.Concurrent;
-using Akka.Actor;
 using Akka.Hosting;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using RaftActors.Tests.Shared;
 
@@ -15,19 +12,14 @@ public sealed class LogSpec : IDisposable
     private const string ObserverFailed = "11";
     private const string JournalOpened = "101";
 
-    private readonly TemporaryFolder _data = new();
     private readonly Lines _lines = new();
 
-    public void Dispose()
-    {
-        _lines.Dispose();
-        _data.Dispose();
-    }
+    public void Dispose() => _lines.Dispose();
 
     [Fact]
     public async Task Lines_must_have_fields_and_numbers_and_a_journal_in_memory_be_told_once()
     {
-        using IHost host = await StartAsync(
+        await using HostCluster host = await StartAsync(
             akka => akka.WithRaftStream<Counter>("first").WithRaftStream<Counter>("second"),
             "raft-actors.journal.plugin = akka.persistence.journal.inmem");
 
@@ -37,7 +29,7 @@ public sealed class LogSpec : IDisposable
         Assert.Contains($"Stream {role["StreamName"]} node 1: Leader", role.Text, StringComparison.Ordinal);
         Line memory = await _lines.FirstAsync(l => l["EventId"] == JournalInMemory);
         Assert.Contains(memory["Stream"], new[] { "first", "second" }.Select(name => RaftStreamOptions.IdOf(name).ToString()));
-        await host.StopAsync();
+        await host.StopAsync(1);
         Assert.Single(_lines.OfRaftActors, l => l["EventId"] == JournalInMemory);
         Assert.All(_lines.OfRaftActors, MustHaveNumberAndNames);
     }
@@ -45,35 +37,33 @@ public sealed class LogSpec : IDisposable
     [Fact]
     public async Task What_happens_at_every_entry_must_be_told_once()
     {
-        using IHost host = await StartWatchedAsync();
-        RaftStream<Add, long> counter = host.Services.GetRequiredService<ActorSystem>().GetRaftStream<Add, long>("watched");
+        await using HostCluster host = await StartAsync(akka => akka.WithRaftStream<Counter>("watched", s => s.Observer = new Clumsy()));
+        RaftStream<Add, long> counter = host.Counter(1, "watched");
         for (int i = 1; i <= 50; i++)
         {
             Assert.Equal(i, await counter.ProposeAsync(new Add(1)));
         }
 
         await _lines.FirstAsync(l => l["EventId"] == ObserverFailed);
-        await host.StopAsync();
+        await host.StopAsync(1);
         Assert.Single(_lines.OfRaftActors, l => l["EventId"] == ObserverFailed);
 
         // The journal tells what it has found, so it must have something.
-        using IHost again = await StartWatchedAsync();
+        await host.StartAsync(1);
         await _lines.FirstAsync(l => l["EventId"] == JournalOpened);
-        await again.StopAsync();
+        await host.StopAsync(1);
         Assert.Single(_lines.OfRaftActors, l => l["EventId"] == JournalOpened);
         Assert.All(_lines.OfRaftActors, MustHaveNumberAndNames);
-
-        Task<IHost> StartWatchedAsync() => StartAsync(akka => akka.WithRaftStream<Counter>("watched", s => s.Observer = new Clumsy()));
     }
 
     [Fact]
     public async Task Member_that_is_down_must_be_told_once_and_not_at_each_attempt()
     {
-        using IHost host = await StartAsync(
+        await using HostCluster host = await StartAsync(
             akka => akka.WithRaftStream<Counter>("first"), $"raft-actors.nodes.2 = \"127.0.0.1:{FreePort.Next()}\"");
 
         await _lines.FirstAsync(l => l.Text.Contains("cannot be reached", StringComparison.Ordinal));
-        await host.StopAsync();
+        await host.StopAsync(1);
 
         Assert.Single(_lines.All, l => l.Text.Contains("Connection refused", StringComparison.Ordinal));
     }
@@ -83,24 +73,16 @@ public sealed class LogSpec : IDisposable
         int.TryParse(line["EventId"], out _) && !line.Fields.Keys.Any(name => char.IsAsciiDigit(name[0])),
         line.Text);
 
-    private async Task<IHost> StartAsync(Action<AkkaConfigurationBuilder> streams, string hocon = "")
+    private async Task<HostCluster> StartAsync(Action<AkkaConfigurationBuilder> streams, string hocon = "")
     {
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Services.AddLogging(log => log.AddProvider(_lines));
-        builder.Services.AddAkka("logged", akka => streams(akka
-            .ConfigureLoggers(loggers => loggers.AddLoggerFactory())
-            .WithRaft(node =>
-            {
-                node.NodeId = 1;
-                node.Nodes["1"] = $"127.0.0.1:{FreePort.Next()}";
-                node.DataPath = _data.Path;
-
-                // What is still on its way at the end is Akka's to tell.
-                node.Hocon = hocon + "\nakka.log-dead-letters = off";
-            })));
-        IHost host = builder.Build();
-        await host.StartAsync();
-        return host;
+        HostCluster cluster = new(
+            1, host => host.Logging.AddProvider(_lines), akka => streams(akka.ConfigureLoggers(loggers => loggers.AddLoggerFactory())))
+        {
+            // What is still on its way at the end is Akka's to tell.
+            Settings = hocon + "\nakka.log-dead-letters = off",
+        };
+        await cluster.StartAsync(1);
+        return cluster;
     }
 
     private sealed class Clumsy : IStreamObserver
@@ -124,7 +106,7 @@ public sealed class LogSpec : IDisposable
             _all.Where(l => l["LogSource"]?.Contains("raft", StringComparison.OrdinalIgnoreCase) == true);
 
         public async Task<Line> FirstAsync(Func<Line, bool> isIt) =>
-            (await Poll.UntilAsync(() => Task.FromResult(All), all => all.Any(isIt), TimeSpan.FromSeconds(60))).First(isIt);
+            (await Poll.UntilAsync(() => Task.FromResult(All), all => all.Any(isIt))).First(isIt);
 
         public ILogger CreateLogger(string categoryName) => new Logger(_all);
 

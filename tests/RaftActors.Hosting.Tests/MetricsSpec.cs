@@ -30,19 +30,19 @@ public sealed class MetricsSpec
         listener.SetMeasurementEventCallback<double>((instrument, value, tags, _) => Note(instrument, value, tags));
         listener.Start();
 
-        await using LoneNode node = await LoneNode.StartAsync(StreamName);
-        Assert.Equal(3, await node.Counter(StreamName).ProposeAsync(new Add(3)));
-        Assert.IsType<ProposalRefused>(await node.Stream(StreamName).ProposeAsync(new byte[1], new ProposeOptions { Timeout = TimeSpan.Zero }));
-        Assert.IsType<SnapshotCompleted>(await node.Stream(StreamName).TakeSnapshotAsync());
-        StreamStatus status = await node.Stream(StreamName).GetStatusAsync();
+        await using HostCluster node = await CounterApp.StartAloneAsync(StreamName);
+        Assert.Equal(3, await node.Counter(1, StreamName).ProposeAsync(new Add(3)));
+        Assert.IsType<ProposalRefused>(
+            await node.Stream(1, StreamName).ProposeAsync(new byte[1], new ProposeOptions { Timeout = TimeSpan.Zero }));
+        Assert.IsType<SnapshotCompleted>(await node.Stream(1, StreamName).TakeSnapshotAsync());
+        StreamStatus status = await node.Stream(1, StreamName).GetStatusAsync();
 
         // The status is read in the background, so it can arrive between two instruments of one collection, or show a write in progress.
-        using CancellationTokenSource late = new(TimeSpan.FromSeconds(60));
-        while (_seen.GetValueOrDefault("raftactors.commit.index") < status.CommitIndex.Value || !IsIdle())
+        await Poll.UntilAsync(() =>
         {
-            await Task.Delay(50, late.Token);
             listener.RecordObservableInstruments();
-        }
+            return _seen.GetValueOrDefault("raftactors.commit.index") >= status.CommitIndex.Value && IsIdle();
+        });
 
         Assert.Equal(1, _seen["raftactors.role leader"]);
         Assert.Equal(0, _seen["raftactors.role follower"]);
@@ -67,9 +67,9 @@ public sealed class MetricsSpec
     {
         ConcurrentQueue<Activity> ended = new();
         using ActivityListener listener = Spans.Listen(ended);
-        await using LoneNode node = await LoneNode.StartAsync("traced");
+        await using HostCluster node = await CounterApp.StartAloneAsync("traced");
         using Activity request = new Activity("request").SetIdFormat(ActivityIdFormat.W3C).Start();
-        await node.Counter("traced").ProposeAsync(new Add(1));
+        await node.Counter(1, "traced").ProposeAsync(new Add(1));
 
         Predicate<Activity> isProposal = a => a.TraceId == request.TraceId && a.OperationName == "raftactors.propose";
         await Poll.UntilAsync(() => ended.Any(isProposal.Invoke));

@@ -1,11 +1,10 @@
-using Xunit;
+using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests;
 
 /// <summary>A typed snapshot is read back and compared while the state machine goes on applying commands.</summary>
 public sealed class SnapshotReadBackSpec
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
     private static readonly Key Original = new();
     private static readonly TaskCompletionSource ReadingBack = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private static readonly ManualResetEventSlim MayFinish = new();
@@ -13,12 +12,12 @@ public sealed class SnapshotReadBackSpec
     [Fact]
     public async Task Commands_must_be_applied_while_a_snapshot_is_read_back()
     {
-        await using LoneNode node = await LoneNode.StartAsync<KeyedCounter>("keyed");
-        Assert.Equal(3, await node.Counter("keyed").ProposeAsync(new Add(3)));
+        await using HostCluster node = await CounterApp.StartAloneAsync<KeyedCounter>("keyed");
+        Assert.Equal(3, await node.Counter(1, "keyed").ProposeAsync(new Add(3)));
 
-        Task<SnapshotAnswer> snapshot = node.Stream("keyed").TakeSnapshotAsync();
-        await ReadingBack.Task.WaitAsync(Patience);
-        Assert.Equal(7, await node.Counter("keyed").ProposeAsync(new Add(4)));
+        Task<SnapshotAnswer> snapshot = node.Stream(1, "keyed").TakeSnapshotAsync();
+        await ReadingBack.Task.WaitAsync(Poll.Limit);
+        Assert.Equal(7, await node.Counter(1, "keyed").ProposeAsync(new Add(4)));
         Assert.False(snapshot.IsCompleted);
 
         MayFinish.Set();
@@ -35,7 +34,7 @@ public sealed class SnapshotReadBackSpec
             if (!ReferenceEquals(this, Original))
             {
                 ReadingBack.TrySetResult();
-                MayFinish.Wait(Patience);
+                MayFinish.Wait(Poll.Limit);
             }
 
             return 0;

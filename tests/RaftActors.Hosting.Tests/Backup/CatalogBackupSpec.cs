@@ -3,7 +3,6 @@ using System.Net.Sockets;
 using System.Text.Json;
 using Akka.Actor;
 using Akka.Configuration;
-using Akka.Hosting;
 using RaftActors.Hosting.Tests.Catalog;
 using RaftActors.Hosting.Tests.Membership;
 using RaftActors.Tests.Shared;
@@ -33,7 +32,7 @@ public sealed class CatalogBackupSpec : IDisposable
         oldNode.Start();
 
         // Node 5 is forgotten, and gets its replicas from the others.
-        await using HostCluster fresh = Cluster(5);
+        await using HostCluster fresh = Accounts.Cluster(5);
         var written = await Task.WhenAll(Enumerable.Range(1, 4).Select(node => RestoreAsync(fresh, node, 5, [File])));
         await fresh.StartAllAsync();
         await fresh.SettledAsync();
@@ -52,7 +51,7 @@ public sealed class CatalogBackupSpec : IDisposable
     [Fact]
     public async Task Streams_that_are_deleted_or_created_during_a_backup_must_be_in_neither_its_catalog_nor_its_file()
     {
-        await using HostCluster old = Cluster(1);
+        await using HostCluster old = Accounts.Cluster(1);
         await old.StartAllAsync();
 
         // Its 6 MB fill the buffers, so the backup stays within this stream while the catalog changes.
@@ -76,7 +75,7 @@ public sealed class CatalogBackupSpec : IDisposable
 
         Assert.Equal(["accounts", "accounts/a1", "accounts/a3", "after/the/catalog"], streams.Select(s => s.Name!).Order().ToArray());
         Assert.Equal(streams, await RaftBackup.VerifyAsync(File));
-        await using HostCluster fresh = Cluster(1);
+        await using HostCluster fresh = Accounts.Cluster(1);
         await RestoreAsync(fresh, 1, 1, [File]);
         await fresh.StartAllAsync();
         Assert.Equal(["a1", "a3"], (await fresh.Catalog(1).ListAsync()).Select(s => s.Name));
@@ -85,10 +84,7 @@ public sealed class CatalogBackupSpec : IDisposable
     [Fact]
     public async Task A_stream_without_a_quorum_must_be_named_and_its_loss_be_confirmed()
     {
-        await using HostCluster old = new(
-            3,
-            builder => builder.Services.AddRaftCatalog<Account, Deposit>("accounts", options => options.Replicas = 2),
-            akka => akka.AddHocon("raft-actors.stream-defaults.client-timeout = 1s", HoconAddMode.Prepend));
+        await using HostCluster old = Accounts.Cluster(3, o => o.Replicas = 2, "raft-actors.stream-defaults.client-timeout = 3s");
         await old.StartAllAsync();
         await old.ReadyAsync();
         foreach ((string name, uint other) in new[] { ("kept", 2u), ("lost", 3u) })
@@ -108,7 +104,7 @@ public sealed class CatalogBackupSpec : IDisposable
         Expect(1, Lost, await CounterProcesses.ToolAsync($"backup --verify {incomplete}"));
         Assert.Equal(3, (await RaftBackup.VerifyAllAsync([earlier, incomplete])).Count);
 
-        await using HostCluster fresh = Cluster(1);
+        await using HostCluster fresh = Accounts.Cluster(1);
         string settings = _folder.File("appsettings.json");
         var raft = new { NodeId = 1, OptionsOf(fresh, 1, 1).Nodes };
         await System.IO.File.WriteAllTextAsync(settings, JsonSerializer.Serialize(new { Raft = raft }));
@@ -120,7 +116,7 @@ public sealed class CatalogBackupSpec : IDisposable
         Assert.Equal(6, await Assert.Single(await fresh.Catalog(1).ListAsync()).ProposeAsync(new Deposit(1)));
 
         // A stream without its catalog gets a new one.
-        await using HostCluster alone = Cluster(1);
+        await using HostCluster alone = Accounts.Cluster(1);
         BackupException noCatalog = await Assert.ThrowsAsync<BackupException>(() => RaftBackup.VerifyAsync(earlier));
         Assert.Equal("accounts", Assert.Single(noCatalog.Missing).Name);
         await RestoreAsync(alone, 1, 1, [earlier], new RestoreOptions { AllowIncomplete = true });
@@ -144,8 +140,6 @@ public sealed class CatalogBackupSpec : IDisposable
             await system.Terminate();
         }
     }
-
-    private static HostCluster Cluster(int nodes) => new(nodes, builder => builder.Services.AddRaftCatalog<Account, Deposit>("accounts"));
 
     private static RaftNodeOptions OptionsOf(HostCluster cluster, int node, int nodes) => new()
     {

@@ -8,11 +8,17 @@ namespace RaftActors.Hosting.Tests.Catalog;
 /// <summary>A cluster with the catalog <c>accounts</c>.</summary>
 internal static class Accounts
 {
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    /// <summary>Not started. Calls through a catalog are retried and applied once, so they do not mind an election.</summary>
+    public static HostCluster Cluster(int nodes, Action<RaftCatalogOptions>? configure = null, string settings = "") =>
+        new(nodes, builder => builder.Services.AddRaftCatalog<Account, Deposit>("accounts", configure))
+        {
+            Timeouts = nodes == 1 ? HostCluster.Steady : HostCluster.QuickElections,
+            Settings = settings,
+        };
 
     public static async Task<HostCluster> StartAsync(int nodes, Action<RaftCatalogOptions>? configure = null)
     {
-        HostCluster cluster = new(nodes, builder => builder.Services.AddRaftCatalog<Account, Deposit>("accounts", configure));
+        HostCluster cluster = Cluster(nodes, configure);
         await cluster.StartAllAsync();
         return cluster;
     }
@@ -38,7 +44,7 @@ internal static class Accounts
         cluster[node].GetRequiredService<HealthCheckService>().CheckHealthAsync(check => check.Tags.Contains("ready"));
 
     public static Task ReadyAsync(this HostCluster cluster) => Task.WhenAll(cluster.Running.Select(node =>
-        Poll.UntilAsync(async () => (await cluster.ReadinessAsync(node)).Status == HealthStatus.Healthy, Patience)));
+        Poll.UntilAsync(async () => (await cluster.ReadinessAsync(node)).Status == HealthStatus.Healthy)));
 
     /// <summary>Waits until each stream has three ready voters on running nodes, and each node runs exactly what is placed on it.</summary>
     public static Task SettledAsync(this HostCluster cluster) => Poll.UntilAsync(
@@ -63,8 +69,7 @@ internal static class Accounts
 
             return wrong;
         },
-        wrong => wrong.Count == 0,
-        Patience);
+        wrong => wrong.Count == 0);
 
     public static Task<(int Code, string Output)> ToolAsync(this HostCluster cluster, string arguments) =>
         CounterProcesses.ToolAsync($"{arguments} --node {cluster.Address(1)} --system {HostCluster.SystemName}");

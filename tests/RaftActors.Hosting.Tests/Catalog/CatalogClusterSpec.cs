@@ -54,12 +54,15 @@ public sealed class CatalogClusterSpec
     {
         RecordedService.Runs runs = new();
         await using HostCluster cluster = new(5, builder => builder.Services
-            .AddRaftCatalog<Account, Deposit>("accounts").AddRaftLeaderService<RecordedService>("accounts").AddSingleton(runs));
+            .AddRaftCatalog<Account, Deposit>("accounts").AddRaftLeaderService<RecordedService>("accounts").AddSingleton(runs))
+        {
+            Timeouts = HostCluster.QuickElections,
+        };
         await cluster.StartAllAsync();
         await cluster.ReadyAsync();
         await cluster.FillAsync(10);
         string[] names = [.. Enumerable.Range(1, 10).Select(n => $"a{n}").Order(StringComparer.Ordinal)];
-        await Poll.UntilAsync(() => cluster.Running.All(node => cluster.Replicas(node).Length == 6), Accounts.Patience);
+        await Poll.UntilAsync(() => cluster.Running.All(node => cluster.Replicas(node).Length == 6));
         await ServicesRunForAsync(names);
         CatalogStream<Deposit>[] handles = await Task.WhenAll(cluster.Running.Select(node => cluster.OpenAsync(node, "a7")));
         Assert.Equal(2, handles.Count(handle => handle.Local is null));
@@ -75,7 +78,7 @@ public sealed class CatalogClusterSpec
         await cluster.SettledAsync();
 
         // A node that seemed away during the drain has got too few replicas, and later moves even that out.
-        await Poll.UntilAsync(() => cluster.Running.All(node => cluster.Replicas(node).Length is 7 or 8), Accounts.Patience);
+        await Poll.UntilAsync(() => cluster.Running.All(node => cluster.Replicas(node).Length is 7 or 8));
         Assert.Equal(20, await handles[0].ProposeOnceAsync("key", new Deposit(8)));
         Assert.Equal(20, await handles[0].QueryAsync(new Balance()));
         Assert.Equal(4, (await cluster.System(1).GetRaftStream("accounts").GetStatusAsync()).Membership.Members.Length);
@@ -90,7 +93,7 @@ public sealed class CatalogClusterSpec
     [Fact]
     public async Task Node_that_lost_its_disk_must_get_its_replicas_back()
     {
-        await using HostCluster cluster = await Accounts.StartAsync(3, options => options.Timeout = Accounts.Patience);
+        await using HostCluster cluster = await Accounts.StartAsync(3, options => options.Timeout = Poll.Limit);
         await cluster.ReadyAsync();
         await cluster.FillAsync(3);
         await cluster.SettledAsync();
@@ -100,7 +103,7 @@ public sealed class CatalogClusterSpec
         await cluster.SettledAsync();
         await cluster.StopAsync(1);
         Assert.Equal(new long[] { 1, 2, 3 }, await Task.WhenAll(Enumerable.Range(1, 3).Select(n => cluster.BalanceAsync(3, $"a{n}"))));
-        Assert.DoesNotContain(cluster.Warnings, line => line.Contains("separately founded", StringComparison.Ordinal));
+        Assert.False(cluster.HasLogged("separately founded"));
     }
 
     [Fact]
@@ -132,7 +135,7 @@ public sealed class CatalogClusterSpec
 
         Assert.True(code == 0, output);
         Assert.Single(output.Split('\n', StringSplitOptions.RemoveEmptyEntries));
-        await Poll.UntilAsync(() => cluster.Running.All(node => cluster.Replicas(node).Length == 6), Accounts.Patience);
+        await Poll.UntilAsync(() => cluster.Running.All(node => cluster.Replicas(node).Length == 6));
         await cluster.SettledAsync();
 
         // Replicas that have moved are found again after a restart of everything.
@@ -147,20 +150,20 @@ public sealed class CatalogClusterSpec
     public async Task Drain_must_wait_for_a_new_node_that_has_not_registered_yet()
     {
         await using HostCluster cluster =
-            await Accounts.StartAsync(2, options => (options.Replicas, options.Timeout) = (1, Accounts.Patience));
+            await Accounts.StartAsync(2, options => (options.Replicas, options.Timeout) = (1, Poll.Limit));
         await cluster.ReadyAsync();
         await cluster.Catalog(1).CreateAsync("stays", [new NodeId(1)]);
         CatalogStream<Deposit> moves = await cluster.Catalog(1).CreateAsync("moves", [new NodeId(2)]);
         IStreamOperator catalog = new RaftAdmin(cluster.System(1)).OperatorOf(cluster.System(1).GetRaftStream("accounts"));
         MembershipChange add = new MembershipChange.Add(new Member(new NodeId(3), MemberKind.Learner, cluster.Address(3)));
-        await Poll.UntilAsync(() => catalog.ChangeMembershipAsync(add), answer => answer is MembershipCommitted, Accounts.Patience);
+        await Poll.UntilAsync(() => catalog.ChangeMembershipAsync(add), answer => answer is MembershipCommitted);
 
         Task drain = cluster.Catalog(1).DrainAsync(new NodeId(2));
-        Task<NodeId> firstTarget = Poll.UntilAsync(() => Task.FromResult(moves.Nodes[0]), node => node.Value != 2, Accounts.Patience);
+        Task<NodeId> firstTarget = Poll.UntilAsync(() => Task.FromResult(moves.Nodes[0]), node => node.Value != 2);
         await cluster.StartAsync(3);
 
         Assert.Equal(new NodeId(3), await firstTarget);
-        await drain.WaitAsync(Accounts.Patience);
+        await drain.WaitAsync(Poll.Limit);
     }
 
     private static async Task ReplaceDiskOfNode3Async(HostCluster cluster)
@@ -175,7 +178,7 @@ public sealed class CatalogClusterSpec
         MembershipChange[] changes = [new MembershipChange.Remove(third.Id), new MembershipChange.Add(third)];
         foreach (MembershipChange change in changes)
         {
-            await Poll.UntilAsync(() => catalog.ChangeMembershipAsync(change), answer => answer is MembershipCommitted, Accounts.Patience);
+            await Poll.UntilAsync(() => catalog.ChangeMembershipAsync(change), answer => answer is MembershipCommitted);
         }
     }
 }

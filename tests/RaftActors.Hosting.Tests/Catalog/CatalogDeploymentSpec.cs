@@ -21,7 +21,10 @@ public sealed class CatalogDeploymentSpec
             int node = int.Parse(builder.Configuration["Raft:NodeId"]!, CultureInfo.InvariantCulture);
             builder.Configuration["Raft:Finalize"] = node == 4 ? "Manual" : "Automatic";
             builder.Services.AddSingleton(new Deployed(_versions[node])).AddRaftCatalog<VersionedAccount, Deposit>("accounts");
-        });
+        })
+        {
+            Timeouts = HostCluster.QuickElections,
+        };
         await cluster.StartAllAsync();
         await cluster.ReadyAsync();
         Assert.Equal(1, await CreateAsync("first"));
@@ -35,8 +38,7 @@ public sealed class CatalogDeploymentSpec
         await DeployAsync(2, 4);
         await Poll.UntilAsync(
             () => RaftStreams.Get(cluster.System(1)).GetStatusAsync(),
-            all => all.All(status => status is { IsRollbackPossible: true, FinalizationWaitsFor: Held }),
-            Accounts.Patience);
+            all => all.All(status => status is { IsRollbackPossible: true, FinalizationWaitsFor: Held }));
         Assert.Equal(1, await CreateAsync("third"));
         (code, output) = await cluster.ToolAsync("finalize");
         Assert.True(code == 0, output);
@@ -49,8 +51,7 @@ public sealed class CatalogDeploymentSpec
         await cluster.StartAsync(3);
         await Poll.UntilAsync(
             async () => (await cluster.ReadinessAsync(3)).Entries["raft-ready"],
-            check => check.Status == HealthStatus.Unhealthy && check.Description!.Contains("has finalized", StringComparison.Ordinal),
-            Accounts.Patience);
+            check => check.Status == HealthStatus.Unhealthy && check.Description!.Contains("has finalized", StringComparison.Ordinal));
 
         async Task<long> CreateAsync(string name) =>
             await (await cluster.Catalog(1).CreateAsync(name, [new(1), new(2), new(3)])).ProposeAsync(new Deposit(1));

@@ -17,12 +17,13 @@ public sealed class CatalogSpec
     [Fact]
     public async Task Program_of_the_manual_must_create_use_list_and_delete_streams()
     {
-        using TemporaryFolder data = new();
+        await using InProcessCluster node = new(1);
         WebApplicationBuilder builder = WebApplication.CreateBuilder(new WebApplicationOptions
         {
-            ContentRootPath = data.Path,
-            Args = ["--Raft:NodeId=1", $"--Raft:Nodes:1=127.0.0.1:{FreePort.Next()}", $"--Raft:DataPath={data.Path}"],
+            ContentRootPath = node.Folder.Path,
+            Args = ["--Raft:NodeId=1", $"--Raft:Nodes:1={node.Address(1)}", $"--Raft:DataPath={node.DataOf(1)}"],
         });
+        builder.Configuration["Raft:Hocon"] = node.Timeouts;
         builder.WebHost.UseUrls("http://127.0.0.1:0");
         builder.Logging.ClearProviders();
 
@@ -106,7 +107,7 @@ public sealed class CatalogSpec
 
         // Neither a remote client nor a confused application can write to the catalog's own stream.
         RaftStream own = cluster.System(1).GetRaftStream("accounts");
-        object answer = await own.Ref.Ask<object>(new Propose("""{"do":"drain","node":1}"""u8.ToArray()), Accounts.Patience);
+        object answer = await own.Ref.Ask<object>(new Propose("""{"do":"drain","node":1}"""u8.ToArray()), Poll.Limit);
         Assert.Contains("is a catalog", Assert.IsType<ProposalRefused>(answer).Reason, StringComparison.Ordinal);
         await Assert.ThrowsAnyAsync<RaftActorsException>(() => own.Typed<Deposit>(cluster.System(1)).ProposeAsync(new Deposit(1)));
 
@@ -135,8 +136,7 @@ public sealed class CatalogSpec
     [Fact]
     public async Task Call_without_a_quorum_must_time_out_and_say_why()
     {
-        await using HostCluster cluster = new(
-            3, builder => builder.Services.AddRaftCatalog<Account, Deposit>("accounts", o => o.Timeout = TimeSpan.FromMilliseconds(100)));
+        await using HostCluster cluster = Accounts.Cluster(3, options => options.Timeout = TimeSpan.FromMilliseconds(100));
         await cluster.StartAsync(1);
 
         TimeoutException late = await Assert.ThrowsAsync<TimeoutException>(() => cluster.Catalog(1).CreateAsync("ann"));
@@ -178,7 +178,7 @@ public sealed class CatalogSpec
 
         firstId = 1000;
         await cluster.StartAsync(1);
-        await cluster.LoggedAsync("FirstId cannot be changed");
+        await cluster.WarnedAsync("FirstId cannot be changed");
         Assert.Empty(cluster.Replicas(1));
         await cluster.StopAsync(1);
 

@@ -14,7 +14,7 @@ public sealed class OutageSpec
             await Accounts.StartAsync(5, options => options.Settings = "snapshot-reserved-entries = 0, snapshot-reserved-bytes = 0");
         await cluster.ReadyAsync();
         await cluster.FillAsync(5);
-        await Poll.UntilAsync(() => cluster.Running.All(node => cluster.Replicas(node).Length == 3), Accounts.Patience);
+        await Poll.UntilAsync(() => cluster.Running.All(node => cluster.Replicas(node).Length == 3));
         await cluster.SettledAsync();
         IReadOnlyList<CatalogStream<Deposit>> all = await cluster.Catalog(1).ListAsync();
         CatalogStream<Deposit> held = all.First(account => account.Local is not null);
@@ -39,7 +39,7 @@ public sealed class OutageSpec
         Assert.True(code == 0, output);
 
         Assert.Equal(cluster.Running, held.Nodes.Select(node => (int)node.Value));
-        await cluster.Catalog(1).DrainAsync(dead[1]).WaitAsync(Accounts.Patience);
+        await cluster.Catalog(1).DrainAsync(dead[1]).WaitAsync(Poll.Limit);
         await cluster.SettledAsync();
         long[] balances = await Task.WhenAll(Enumerable.Range(1, 5).Select(n => cluster.BalanceAsync(1, $"a{n}")));
         Assert.Equal([1L, 2, 3, 4, 5], balances);

@@ -1,7 +1,7 @@
 using Akka.Actor;
-using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using RaftActors.Hosting.Tests.Catalog;
+using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests.Contract;
 
@@ -10,27 +10,20 @@ public sealed class ContractCluster : IAsyncLifetime
 {
     public const string Declared = "journal";
 
-    // No test here is about elections, so a pause of the process must not start one.
-    private const string Settings = """
-        raft-actors.stream-defaults {
-          election-timeout-min = 4s, election-timeout-max = 6s, client-timeout = 30s, stop-timeout = 500ms, state-check-interval = 1s
-        }
-        """;
-
     internal HostCluster Hosts { get; } = new(
         4,
-        builder =>
-        {
-            builder.Configuration.AddInMemoryCollection([new("Raft:Hocon", Settings)]);
-            builder.Services.AddSingleton<Skew>().AddRaftStream<Write>(Declared).AddRaftCatalog<Logbook, Write>("journals");
-        },
-        akka => akka.WithRaftStream<Logbook>(Declared).WithRaftClient<Write>(Declared));
+        builder => builder.Services.AddSingleton<Skew>().AddRaftStream<Write>(Declared).AddRaftCatalog<Logbook, Write>("journals"),
+        akka => akka.WithRaftStream<Logbook>(Declared).WithRaftClient<Write>(Declared))
+    {
+        Settings = "raft-actors.stream-defaults { stop-timeout = 500ms, state-check-interval = 1s }",
+    };
 
     internal Dictionary<string, Caller> Callers { get; } = [];
 
     public async Task InitializeAsync()
     {
         await Hosts.StartAllAsync();
+        await Hosts.ElectAsync();
         await Hosts.ReadyAsync();
         RaftStream<Write> stream = Hosts[1].GetRequiredService<RaftStream<Write>>();
         RaftSession<Write, object?> session = await stream.OpenSessionAsync();

@@ -73,8 +73,7 @@ public sealed class FaultContractSpec : IAsyncLifetime
         {
             if (await _cluster.ReplicaAsync(node, stream) is { } replica)
             {
-                await Poll.UntilAsync(
-                    () => replica.Stream.GetStatusAsync(), s => s.Health == StreamHealth.Diverged, TimeSpan.FromMinutes(1));
+                await replica.Stream.UntilAsync(s => s.Health == StreamHealth.Diverged);
             }
         }
 

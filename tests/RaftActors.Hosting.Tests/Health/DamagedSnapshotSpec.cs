@@ -1,5 +1,5 @@
 using System.Globalization;
-using RaftActors.Hosting.Tests.Operations;
+using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests.Health;
 
@@ -12,20 +12,20 @@ public sealed class DamagedSnapshotSpec
     [Fact]
     public async Task Member_whose_log_is_complete_must_replay_it()
     {
-        await using SupervisedCluster cluster = new(1);
-        await (await cluster.StartAsync(1)).AddAsync(100);
-        Assert.IsType<SnapshotCompleted>(await cluster[1].Stream.TakeSnapshotAsync());
-        await cluster[1].DisposeAsync();
+        await using HostCluster cluster = SupervisedNode.Cluster(1);
+        await (await SupervisedNode.StartAsync(cluster, 1)).AddAsync(100);
+        Assert.IsType<SnapshotCompleted>(await cluster.Stream(1).TakeSnapshotAsync());
+        await cluster.StopAsync(1);
 
         DamageNewest(cluster.DataOf(1));
-        Assert.Equal(101, await (await cluster.StartAsync(1)).AddAsync(1));
+        Assert.Equal(101, await (await SupervisedNode.StartAsync(cluster, 1)).AddAsync(1));
     }
 
     [Fact]
     public async Task Only_voter_must_fall_back_to_the_previous_snapshot()
     {
-        await using SupervisedCluster cluster = new(1);
-        SupervisedNode node = await cluster.StartAsync(1);
+        await using HostCluster cluster = SupervisedNode.Cluster(1);
+        SupervisedNode node = await SupervisedNode.StartAsync(cluster, 1);
         long total = 0;
         for (int snapshots = 0; snapshots < 3; snapshots++)
         {
@@ -34,52 +34,54 @@ public sealed class DamagedSnapshotSpec
         }
 
         Assert.IsType<CommittedEntryUnavailable>(await node.Stream.ReadCommittedAsync(new LogIndex(Many)));
-        await node.DisposeAsync();
+        await cluster.StopAsync(1);
         DamageNewest(cluster.DataOf(1));
-        Assert.Equal(total + 1, await (await cluster.StartAsync(1)).AddAsync(1));
+        Assert.Equal(total + 1, await (await SupervisedNode.StartAsync(cluster, 1)).AddAsync(1));
     }
 
     [Fact]
     [Trait("Tier", "Full")]
     public async Task Member_whose_log_is_compacted_must_vote_and_fetch_the_state_from_the_leader()
     {
-        await using SupervisedCluster cluster = new(3);
+        await using HostCluster cluster = SupervisedNode.Cluster(3);
         await cluster.StartAllAsync();
-        long total = await AddManyAsync(cluster[1]);
-        Assert.Equal(total + 1, await cluster[3].AddAsync(1));
-        Assert.IsType<SnapshotCompleted>(await cluster[3].Stream.TakeSnapshotAsync());
-        await cluster[2].DisposeAsync();
-        Assert.Equal(total + 1, await cluster[3].AddAsync(0));
-        await Task.WhenAll(cluster[1].DisposeAsync().AsTask(), cluster[3].DisposeAsync().AsTask());
+        await cluster.ElectAsync();
+        long total = await AddManyAsync(new SupervisedNode(cluster, 1));
+        Assert.Equal(total + 1, await new SupervisedNode(cluster, 3).AddAsync(1));
+        Assert.IsType<SnapshotCompleted>(await cluster.Stream(3).TakeSnapshotAsync());
+        await cluster.StopAsync(2);
+        Assert.Equal(total + 1, await new SupervisedNode(cluster, 3).AddAsync(0));
+        await cluster.StopAsync(1, 3);
 
         DamageNewest(cluster.DataOf(3));
-        SupervisedNode damaged = await cluster.StartAsync(3);
+        SupervisedNode damaged = await SupervisedNode.StartAsync(cluster, 3);
         Assert.Equal("live 200 Healthy, ready 503 Unhealthy", await damaged.ProbesAtAsync(StreamHealth.CatchingUp, "is damaged"));
 
         // Node 1 stays down, and node 3 has the longer log: it must lead until node 2 has caught up.
         await cluster.StartAsync(2);
         Assert.Equal(total + 2, await damaged.AddAsync(1));
 
-        await damaged.DisposeAsync();
-        Assert.Equal(total + 3, await (await cluster.StartAsync(3)).AddAsync(1));
+        await cluster.StopAsync(3);
+        Assert.Equal(total + 3, await (await SupervisedNode.StartAsync(cluster, 3)).AddAsync(1));
     }
 
     [Fact]
     [Trait("Tier", "Full")]
     public async Task Leader_must_replace_the_damaged_snapshot_that_a_returning_follower_needs()
     {
-        await using SupervisedCluster cluster = new(3);
+        await using HostCluster cluster = SupervisedNode.Cluster(3);
         await cluster.StartAllAsync();
-        await cluster[3].DisposeAsync();
-        long total = await AddManyAsync(cluster[1]);
+        await cluster.ElectAsync();
+        await cluster.StopAsync(3);
+        long total = await AddManyAsync(new SupervisedNode(cluster, 1));
 
         // With the other follower stopped, nothing more is committed until node 3 has the snapshot.
-        int leader = (int)(await cluster[1].Stream.GetStatusAsync()).Leader.Value;
-        await cluster[3 - leader].DisposeAsync();
-        Assert.IsType<SnapshotCompleted>(await cluster[leader].Stream.TakeSnapshotAsync());
+        int leader = (int)(await Elections.LeaderAsync([cluster.Stream(1), cluster.Stream(2)])).NodeId.Value;
+        await cluster.StopAsync(3 - leader);
+        Assert.IsType<SnapshotCompleted>(await cluster.Stream(leader).TakeSnapshotAsync());
         DamageNewest(cluster.DataOf(leader));
 
-        Assert.Equal(total + 1, await (await cluster.StartAsync(3)).AddAsync(1));
+        Assert.Equal(total + 1, await (await SupervisedNode.StartAsync(cluster, 3)).AddAsync(1));
     }
 
     private static async Task<long> AddManyAsync(SupervisedNode node)
@@ -87,7 +89,7 @@ public sealed class DamagedSnapshotSpec
         await node.ReadyAsync();
         LogIndex goal = (await node.Stream.GetStatusAsync()).AppliedIndex + Many;
         RaftStream<Add, long> counter = node.System.GetRaftStream<Add, long>("counter");
-        await Wait.UntilAsync(async () =>
+        await Poll.UntilAsync(async () =>
         {
             // An election may interrupt some of them; the total is read afterwards.
             await Task.WhenAny(Task.WhenAll(Enumerable.Range(0, 1000).Select(async _ => await counter.ProposeAsync(new Add(1)))));

@@ -1,6 +1,6 @@
 using System.Data.Common;
 using Akka.Actor;
-using RaftActors.Hosting.Tests.Operations;
+using Microsoft.Extensions.DependencyInjection;
 using RaftActors.Journal;
 using RaftActors.Tests.Shared;
 
@@ -45,8 +45,8 @@ public sealed class HealthTableSpec
     [InlineData("too_many_connections")]
     public async Task Shortage_must_leave_the_node_live_and_heal_by_itself(string error)
     {
-        await using SupervisedCluster cluster = new(1, FaultyJournal.Hocon);
-        SupervisedNode node = await cluster.StartAsync(1);
+        await using HostCluster cluster = SupervisedNode.Cluster(1, FaultyJournal.Hocon);
+        SupervisedNode node = await SupervisedNode.StartAsync(cluster, 1);
         Assert.Equal(100, await node.AddAsync(100));
         Assert.Equal(Serves, await node.ProbesAtAsync(StreamHealth.Healthy));
 
@@ -68,8 +68,8 @@ public sealed class HealthTableSpec
     [InlineData("SQLITE_CORRUPT", DoesNotServe)]
     public async Task Failed_journal_must_fail_liveness_unless_it_is_damaged(string error, string expected)
     {
-        await using SupervisedCluster cluster = new(1, FaultyJournal.Hocon);
-        SupervisedNode node = await cluster.StartAsync(1);
+        await using HostCluster cluster = SupervisedNode.Cluster(1, FaultyJournal.Hocon);
+        SupervisedNode node = await SupervisedNode.StartAsync(cluster, 1);
         await node.AddAsync(100);
         node.Faults.JournalWrite = Errors[error];
         await node.FailToAddAsync();
@@ -85,8 +85,8 @@ public sealed class HealthTableSpec
     [Fact]
     public async Task Entry_that_stops_the_state_machine_must_leave_the_node_live()
     {
-        await using SupervisedCluster cluster = new(1);
-        SupervisedNode node = await cluster.StartAsync(1);
+        await using HostCluster cluster = SupervisedNode.Cluster(1);
+        SupervisedNode node = await SupervisedNode.StartAsync(cluster, 1);
         await node.AddAsync(100);
         node.Faults.Apply = new DivideByZeroException();
         await node.FailToAddAsync();
@@ -96,8 +96,8 @@ public sealed class HealthTableSpec
     [Fact]
     public async Task Shortage_in_the_state_machine_must_heal_by_itself()
     {
-        await using SupervisedCluster cluster = new(1);
-        SupervisedNode node = await cluster.StartAsync(1);
+        await using HostCluster cluster = SupervisedNode.Cluster(1);
+        SupervisedNode node = await SupervisedNode.StartAsync(cluster, 1);
         await node.AddAsync(100);
         node.Faults.Apply = new IOException("Too many open files", 24);
         await node.FailToAddAsync();
@@ -109,8 +109,8 @@ public sealed class HealthTableSpec
     [Fact]
     public async Task Stream_that_cannot_start_or_is_stopped_must_leave_the_node_live()
     {
-        await using SupervisedCluster cluster = new(1);
-        SupervisedNode node = await cluster.StartAsync(1);
+        await using HostCluster cluster = SupervisedNode.Cluster(1);
+        SupervisedNode node = await SupervisedNode.StartAsync(cluster, 1);
         RaftStreams streams = RaftStreams.Get(node.System);
         StreamDefinition broken = node.Stream.Definition with { StateMachine = () => throw new InvalidOperationException("no licence") };
         await streams.StopStreamAsync(broken.Id);
@@ -124,18 +124,18 @@ public sealed class HealthTableSpec
     [InlineData(false)]
     public async Task Actors_that_are_gone_must_fail_liveness(bool ofAllStreams)
     {
-        await using SupervisedCluster cluster = new(1);
-        SupervisedNode node = await cluster.StartAsync(1);
+        await using HostCluster cluster = SupervisedNode.Cluster(1);
+        SupervisedNode node = await SupervisedNode.StartAsync(cluster, 1);
         node.System.Stop(ofAllStreams ? RaftStreams.Get(node.System).Supervisor : node.Stream.Ref);
-        await Wait.UntilAsync(async () => await node.ProbeAsync("live") == "503 Unhealthy");
+        await Poll.UntilAsync(async () => await node.ProbeAsync("live") == "503 Unhealthy");
         Assert.Equal("503 Unhealthy", await node.ProbeAsync("ready"));
     }
 
     [Fact]
     public async Task State_that_cannot_be_saved_must_degrade_readiness()
     {
-        await using SupervisedCluster cluster = new(1);
-        SupervisedNode node = await cluster.StartAsync(1);
+        await using HostCluster cluster = SupervisedNode.Cluster(1);
+        SupervisedNode node = await SupervisedNode.StartAsync(cluster, 1);
         await node.AddAsync(100);
         node.Faults.SavesNull = true;
         Assert.IsType<SnapshotFailed>(await node.Stream.TakeSnapshotAsync());
@@ -146,13 +146,13 @@ public sealed class HealthTableSpec
     public async Task Disk_that_does_not_answer_must_leave_the_node_live()
     {
         const string Timeouts = "raft-actors.stream-defaults { election-timeout-min = 300ms, election-timeout-max = 400ms }";
-        await using SupervisedCluster cluster = new(1, FaultyJournal.Hocon + Timeouts);
-        SupervisedNode node = await cluster.StartAsync(1);
+        await using HostCluster cluster = SupervisedNode.Cluster(1, FaultyJournal.Hocon + Timeouts);
+        SupervisedNode node = await SupervisedNode.StartAsync(cluster, 1);
         await node.AddAsync(100);
         TaskCompletionSource disk = new();
         node.Faults.Disk = disk.Task;
         Task<long> write = node.AddAsync(1);
-        await Wait.UntilAsync(async () => await node.ProbeAsync("ready") == "503 Unhealthy");
+        await Poll.UntilAsync(async () => await node.ProbeAsync("ready") == "503 Unhealthy");
         Assert.Equal("200 Healthy", await node.ProbeAsync("live"));
         disk.SetResult();
         await node.ReadyAsync();
@@ -163,24 +163,25 @@ public sealed class HealthTableSpec
     [Trait("Tier", "Full")]
     public async Task Member_without_a_leader_its_journal_or_the_right_state_must_stay_live()
     {
-        await using SupervisedCluster cluster = new(3, "raft-actors.stream-defaults.state-check-interval = 200ms");
-        Assert.Equal(DoesNotServe, await (await cluster.StartAsync(1)).ProbesAtAsync(StreamHealth.NoLeader));
+        await using HostCluster cluster = SupervisedNode.Cluster(3, "raft-actors.stream-defaults.state-check-interval = 200ms");
+        Assert.Equal(DoesNotServe, await (await SupervisedNode.StartAsync(cluster, 1)).ProbesAtAsync(StreamHealth.NoLeader));
         await Task.WhenAll(cluster.StartAsync(2), cluster.StartAsync(3));
-        await cluster[1].AddAsync(100);
-        int id = await cluster.FollowerAsync();
-        SupervisedNode other = cluster[(id % 3) + 1];
+        await new SupervisedNode(cluster, 1).AddAsync(100);
+        int id = ((int)(await cluster.Stream(1).UntilAsync(s => !s.Leader.IsNone)).Leader.Value % 3) + 1;
+        SupervisedNode other = new(cluster, (id % 3) + 1);
 
-        cluster[id].Faults.Drift = 1;
+        cluster[id].GetRequiredService<Faults>().Drift = 1;
         await other.AddAsync(1);
-        Assert.Equal(DoesNotServe, await cluster[id].ProbesAtAsync(StreamHealth.Diverged));
+        Assert.Equal(DoesNotServe, await new SupervisedNode(cluster, id).ProbesAtAsync(StreamHealth.Diverged));
 
-        await cluster[id].DisposeAsync();
+        await cluster.StopAsync(id);
         Directory.Delete(cluster.DataOf(id), recursive: true);
-        Assert.Equal(DoesNotServe, await (await cluster.StartAsync(id)).ProbesAtAsync(StreamHealth.Failed, "lost its journal"));
+        SupervisedNode empty = await SupervisedNode.StartAsync(cluster, id);
+        Assert.Equal(DoesNotServe, await empty.ProbesAtAsync(StreamHealth.Failed, "lost its journal"));
 
         id = (id % 3) + 1;
-        SupervisedNode stays = cluster[(id % 3) + 1];
-        cluster[id].Faults.Drift = 1;
+        SupervisedNode stays = new(cluster, (id % 3) + 1);
+        cluster[id].GetRequiredService<Faults>().Drift = 1;
         await stays.AddAsync(1);
         Assert.Equal(NeedsOperator, await stays.ProbesAtAsync(StreamHealth.Disputed));
     }

@@ -1,5 +1,4 @@
 using System.Diagnostics.Metrics;
-using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using RaftActors.Hosting.Dashboard;
 using RaftActors.Hosting.Tests.Catalog;
@@ -18,12 +17,11 @@ public sealed class ProbeCostSpec
         Calls calls = new();
         await using HostCluster cluster = new(
             1,
-            builder =>
-            {
-                builder.Configuration.AddInMemoryCollection([new("Raft:Hocon", "raft-actors.stream-defaults.state-check-interval = 0s")]);
-                builder.Services.AddSingleton(calls).AddRaftStream<Deposit>(Name).AddRaftCatalog<Unhashable, Deposit>("catalog");
-            },
-            akka => akka.WithRaftStream<Unhashable>(Name));
+            builder => builder.Services.AddSingleton(calls).AddRaftStream<Deposit>(Name).AddRaftCatalog<Unhashable, Deposit>("catalog"),
+            akka => akka.WithRaftStream<Unhashable>(Name))
+        {
+            Settings = "raft-actors.stream-defaults.state-check-interval = 0s",
+        };
         await cluster.StartAllAsync();
         await cluster.Catalog(1).CreateAsync("tenant");
         RaftStream<Deposit> stream = cluster[1].GetRequiredService<RaftStream<Deposit>>();
@@ -31,7 +29,7 @@ public sealed class ProbeCostSpec
         await cluster.ReadyAsync();
         await ScrapeAsync();
         IReadOnlyList<string> lines = await MemberReport.FetchAsync(
-            new RaftAdmin(cluster.System(1)), cluster.Address(1), HostCluster.SystemName, Accounts.Patience, default);
+            new RaftAdmin(cluster.System(1)), cluster.Address(1), HostCluster.SystemName, Poll.Limit, default);
 
         Assert.Equal((3, 0), (lines.Count, calls.Hashes));
         await Poll.UntilAsync(() => stream.Stream.GetStatusAsync(), _ => calls.Hashes > 0);

@@ -1,7 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
-using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using RaftActors.Hosting.Tests.Backup;
@@ -11,26 +10,29 @@ namespace RaftActors.Hosting.Tests.Jobs;
 
 /// <summary>A catalog with timers and idempotency keys that release 0.3.0 has written.</summary>
 [Trait("Tier", "Full")]
-public sealed class ReleasedJobsSpec : IAsyncLifetime
+public sealed class ReleasedJobsSpec : IDisposable
 {
     private static readonly JsonSerializerOptions Web = new(JsonSerializerDefaults.Web) { Converters = { new JsonStringEnumConverter() } };
 
     private readonly ReleasedFolders _released = new("bfc5b92-jobs.tar.gz");
-    private readonly List<IHost> _hosts = [];
 
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    public async Task DisposeAsync()
-    {
-        await Task.WhenAll(_hosts.Select(host => host.StopAsync()));
-        _hosts.ForEach(host => host.Dispose());
-        _released.Dispose();
-    }
+    public void Dispose() => _released.Dispose();
 
     [Fact]
     public async Task Data_must_open_whole_and_its_keys_be_answered_after_the_commands_have_changed()
     {
-        RaftCatalog<IQueueCommand> queues = await StartAsync();
+        await using HostCluster cluster = new(3, AddQueues)
+        {
+            Name = "jobs",
+            Data = Path.Combine(_released.Path, "data"),
+            Timeouts = HostCluster.ProductDefaults,
+            Settings = $$"""
+                akka.scheduler.implementation = "{{typeof(NextDayScheduler).AssemblyQualifiedName}}"
+                raft-actors.stream-defaults { idempotency-key-retention = 23d, stop-timeout = 200ms }
+                """,
+        };
+        await cluster.StartAllAsync();
+        RaftCatalog<IQueueCommand> queues = cluster[1].GetRequiredService<RaftCatalog<IQueueCommand>>();
         JsonNode expected = JsonNode.Parse(await File.ReadAllTextAsync(Path.Combine(_released.Path, "expected.json")))!;
 
         // The timer of job 4 is overdue.
@@ -58,7 +60,7 @@ public sealed class ReleasedJobsSpec : IAsyncLifetime
     [Fact]
     public async Task Backup_must_restore_to_four_nodes_with_three_replicas_of_each_queue()
     {
-        await using HostCluster cluster = new(4, builder => builder.Services.AddRaftCatalog<JobQueue, IQueueCommand>("queues"));
+        await using HostCluster cluster = new(4, AddQueues) { Timeouts = HostCluster.QuickElections };
         string[] file = [Path.Combine(_released.Path, "jobs.backup")];
 
         var written = await Task.WhenAll(Enumerable.Range(1, 4).Select(node => CatalogBackupSpec.RestoreAsync(cluster, node, 4, file)));
@@ -71,24 +73,5 @@ public sealed class ReleasedJobsSpec : IAsyncLifetime
         Assert.Equal(6, stats[0].Enqueued);
     }
 
-    private async Task<RaftCatalog<IQueueCommand>> StartAsync()
-    {
-        Dictionary<string, string> nodes = Enumerable.Range(1, 3).ToDictionary(i => $"{i}", _ => $"127.0.0.1:{FreePort.Next()}");
-        string hocon = $$"""
-            akka.scheduler.implementation = "{{typeof(NextDayScheduler).AssemblyQualifiedName}}"
-            raft-actors.stream-defaults { idempotency-key-retention = 23d, stop-timeout = 200ms }
-            """;
-        foreach (string id in nodes.Keys)
-        {
-            string data = Path.Combine(_released.Path, "data", id);
-            HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-            builder.Services.AddAkka("jobs", akka => akka.WithRaft(node =>
-                (node.NodeId, node.Nodes, node.DataPath, node.Hocon) = (uint.Parse(id), nodes, data, hocon)));
-            builder.Services.AddRaftCatalog<JobQueue, IQueueCommand>("queues");
-            _hosts.Add(builder.Build());
-        }
-
-        await Task.WhenAll(_hosts.Select(host => host.StartAsync()));
-        return _hosts[0].Services.GetRequiredService<RaftCatalog<IQueueCommand>>();
-    }
+    private static void AddQueues(IHostApplicationBuilder host) => host.Services.AddRaftCatalog<JobQueue, IQueueCommand>("queues");
 }

@@ -19,15 +19,14 @@ public sealed class LeaderServiceSpec
                 builder.Services.AddRaftLeaderService<Exporter>("counter");
                 builder.Services.AddRaftLeaderService<RecordedService>("counter").AddSingleton(runs).AddSingleton(warehouse);
             },
-            akka => akka.WithRaftStream<Counter>("counter"));
+            akka => akka.WithRaftStream<Counter>("counter"))
+        {
+            Timeouts = HostCluster.QuickElections,
+        };
         await cluster.StartAllAsync();
 
         RecordedService first = await runs.OnlyAsync();
-        await using (RaftSession<Add, object?> session = await first.Leader.Typed<Add>().OpenSessionAsync(Sessions.Patient))
-        {
-            await session.ProposeAsync(new Add(7), TimeSpan.FromSeconds(30));
-        }
-
+        await first.Leader.Typed<Add>().WriteAsync(new Add(7));
         await Poll.UntilAsync(() => warehouse.Stored.Total == 7);
         await first.Leader.Stream.StepDownAsync();
         RecordedService second = await runs.OnlyAsync(after: first.Leader.Term);
@@ -73,7 +72,7 @@ public sealed class LeaderServiceSpec
         await cluster.StartAllAsync();
 
         await Poll.UntilAsync(() => runs.All.Count(run => run.IsDisposed) == 2);
-        await cluster.LoggedAsync("the export failed");
+        await cluster.WarnedAsync("the export failed");
         await cluster.StopAsync(1);
         Assert.Equal(2, runs.All.Distinct().Count());
         Assert.Single(runs.All.DistinctBy(run => run.Leader.Term));
@@ -119,7 +118,7 @@ public sealed class LeaderServiceSpec
             1, builder => builder.Services.AddRaftLeaderService<Exporter>("countr"), akka => akka.WithRaftStream<Counter>("counter"));
         await cluster.StartAllAsync();
 
-        await cluster.LoggedAsync("named 'countr', which this node does not run");
+        await cluster.WarnedAsync("named 'countr', which this node does not run");
     }
 
     // Registered twice, which must not run it twice.
@@ -128,7 +127,10 @@ public sealed class LeaderServiceSpec
             nodes,
             builder => builder.Services.AddSingleton(runs)
                 .AddRaftLeaderService<RecordedService>("counter").AddRaftLeaderService<RecordedService>("counter"),
-            akka => akka.WithRaftStream<TMachine>("counter"));
+            akka => akka.WithRaftStream<TMachine>("counter"))
+        {
+            Timeouts = nodes == 1 ? HostCluster.Steady : HostCluster.QuickElections,
+        };
 
     private sealed class Failing : IStateMachine<Add, long>
     {

@@ -19,9 +19,9 @@ public sealed class ClusterHeartbeatSpec
         IServiceProvider[] hosts = await Task.WhenAll(Enumerable.Range(1, 3).Select(id => site.StartAsync(
             akka => site.WithRaft(akka, id).WithRaftStream<Sink>(Site.Stream).WithClustering(options))));
         ActorSystem[] nodes = [.. hosts.Select(host => host.GetRequiredService<ActorSystem>())];
-        await Poll.UntilAsync(() => nodes.All(n => Cluster.Get(n).State.Members.Count(m => m.Status == MemberStatus.Up) == 3), Site.Long);
+        await Poll.UntilAsync(() => nodes.All(n => Cluster.Get(n).State.Members.Count(m => m.Status == MemberStatus.Up) == 3));
         RaftStream<byte[], int> stream = nodes[await Site.LeaderAsync(nodes)].GetRaftStream<byte[], int>(Site.Stream);
-        RaftSession<byte[], int> session = await stream.OpenSessionAsync(Sessions.Patient);
+        RaftSession<byte[], int> session = await stream.OpenSessionAsync();
 
         // Akka.Cluster's failure detector needs less than 5 s without a heartbeat.
         Stopwatch load = Stopwatch.StartNew();

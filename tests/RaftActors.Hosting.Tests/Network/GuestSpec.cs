@@ -23,7 +23,7 @@ public sealed class GuestSpec
         ActorSystem[] nodes = await site.NodesAsync(
             more: a => a.WithCustomSerializer("slow", [typeof(Slow)], s => new SlowSerializer(s, Block)));
         ActorSystem leader = nodes[await Site.LeaderAsync(nodes)];
-        RaftSession<Add, long> session = await leader.GetRaftStream<Add, long>(Site.Stream).OpenSessionAsync(Sessions.Patient);
+        RaftSession<Add, long> session = await leader.GetRaftStream<Add, long>(Site.Stream).OpenSessionAsync();
         ActorSelection[] links = [.. nodes.SelectMany(from => nodes.Where(to => to != from).Select(to => Site.EchoOf(from, to)))];
         await Task.WhenAll(links.Select(ConnectAsync));
         try
@@ -86,6 +86,7 @@ public sealed class GuestSpec
     {
         await using Site site = new(3);
         ActorSystem[] nodes = await site.NodesAsync();
+        await site.ElectAsync();
         ActorSystem client = await site.ClientAsync(site.AddressOf(1));
         Assert.Equal(1, await Site.AddAsync(client, 1));
 

@@ -1,47 +1,41 @@
-using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
-using Akka.Event;
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests.Network;
 
-/// <summary>Hosted applications on the loopback interface, with a certificate authority and one log for all of them.</summary>
-internal sealed class Site(int nodes = 1) : IAsyncDisposable
+/// <summary>Hosts that a test configures in code, with a certificate authority and an actor that echoes.</summary>
+internal sealed class Site : HostCluster
 {
-    public const string SystemName = "shop";
+    public new const string SystemName = "shop";
     public const string Stream = "stock";
 
-    public static readonly TimeSpan Long = TimeSpan.FromSeconds(60);
+    public static readonly TimeSpan Long = Poll.Limit;
 
-    private readonly ConcurrentBag<IHost> _hosts = [];
     private readonly X509Certificate2 _authority = CreateAuthority();
 
-    public TemporaryFolder Folder { get; } = new();
+    public Site(int nodes = 1)
+        : base(nodes) => (Name, HostName) = (SystemName, "localhost");
 
-    public int[] Ports { get; } = [.. Enumerable.Range(0, nodes).Select(_ => FreePort.Next())];
-
-    public ConcurrentQueue<LogEvent> Log { get; } = new();
+    public int[] Ports => [.. Founders.Select(Port)];
 
     /// <summary>For a system that announces a port where nothing listens, and cannot connect to the nodes' own addresses.</summary>
     public static string BehindNat() =>
         $"akka.remote.dot-netty.tcp {{ public-port = {FreePort.Next()}, dns-use-ipv6 = on, enforce-ip-family = on }}\n";
 
     public static Task UntilAsync(Func<Task<bool>> condition, [CallerArgumentExpression(nameof(condition))] string what = "") =>
-        Poll.UntilAsync(condition, Long, what);
+        Poll.UntilAsync(condition, what: what);
 
-    /// <summary>The index of the leader, once all nodes agree on it.</summary>
+    /// <summary>Elects a leader for every stream, and returns the index of the one of <see cref="Stream"/>.</summary>
     public static async Task<int> LeaderAsync(params ActorSystem[] systems)
     {
-        StreamStatus[] all = [];
-        await UntilAsync(async () => (all = await Task.WhenAll(systems.Select(s => s.GetRaftStream(Stream).GetStatusAsync())))
-            .All(s => s.IsReady && s.Term == all[0].Term) && all.Any(s => s.Role == Role.Leader));
-        return Array.FindIndex(all, s => s.Role == Role.Leader);
+        await ElectAsync(systems);
+        RaftStream[] members = [.. systems.Select(system => system.GetRaftStream(Stream))];
+        return Array.IndexOf(members, await Elections.LeaderAsync(members));
     }
 
     public static Task<long> AddAsync(ActorSystem client, long amount) =>
@@ -50,11 +44,7 @@ internal sealed class Site(int nodes = 1) : IAsyncDisposable
     public static ActorSelection EchoOf(ActorSystem from, ActorSystem of) =>
         from.ActorSelection($"{((ExtendedActorSystem)of).Provider.DefaultAddress}/user/echo");
 
-    public string AddressOf(int node) => $"localhost:{Ports[node - 1]}";
-
-    public Task LoggedAsync(string text) => UntilAsync(() => Task.FromResult(HasLogged(text)), text);
-
-    public bool HasLogged(string text) => Log.Any(e => $"{e.Message}".Contains(text, StringComparison.Ordinal));
+    public string AddressOf(int node) => Address(node);
 
     /// <summary>Issues a certificate, and returns options without rights.</summary>
     public RaftTlsOptions Tls(string name)
@@ -72,14 +62,14 @@ internal sealed class Site(int nodes = 1) : IAsyncDisposable
     }
 
     public Task<ActorSystem[]> NodesAsync(Action<RaftNodeOptions>? configure = null, Action<AkkaConfigurationBuilder>? more = null) =>
-        Task.WhenAll(Enumerable.Range(1, nodes).Select(n => NodeAsync(n, configure, more)));
+        Task.WhenAll(Founders.Select(n => NodeAsync(n, configure, more)));
 
     public async Task<ActorSystem> NodeAsync(
         int id, Action<RaftNodeOptions>? configure = null, Action<AkkaConfigurationBuilder>? more = null)
     {
-        IServiceProvider services = await StartAsync(akka =>
+        IServiceProvider services = await StartHostAsync(id, null, (akka, _) =>
         {
-            WithRaft(akka, id, configure).WithRaftStream<Counter>(Stream);
+            WithRaft(WithEcho(akka), id, configure).WithRaftStream<Counter>(Stream);
             more?.Invoke(akka);
         });
         return services.GetRequiredService<ActorSystem>();
@@ -89,8 +79,8 @@ internal sealed class Site(int nodes = 1) : IAsyncDisposable
         akka.WithRaft(node =>
         {
             node.NodeId = (uint)id;
-            node.Nodes = Enumerable.Range(1, nodes).ToDictionary(n => $"{n}", AddressOf);
-            node.DataPath = Folder.File($"{id}");
+            node.Nodes = Founders.ToDictionary(n => $"{n}", AddressOf);
+            node.DataPath = DataOf(id);
             configure?.Invoke(node);
         });
 
@@ -111,42 +101,17 @@ internal sealed class Site(int nodes = 1) : IAsyncDisposable
     public Task<ActorSystem> ClientAsync(string member, RaftTlsOptions? tls = null, string hocon = "") =>
         OutsiderAsync(hocon, akka => akka.WithRaftClient<Add>(Stream, c => (c.Members, c.Tls, c.Timeout) = ([member], tls, Long)));
 
-    public async Task<IServiceProvider> StartAsync(Action<AkkaConfigurationBuilder> configure, Action<IServiceCollection>? services = null)
-    {
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        services?.Invoke(builder.Services);
-        builder.Services.AddAkka(SystemName, akka => configure(akka
-            .AddHocon("akka { loggers = [], stdout-loglevel = OFF }", HoconAddMode.Prepend)
-            .WithActors((system, _) =>
-            {
-                system.EventStream.Subscribe(system.ActorOf(Props.Create(() => new Recorder(Log))), typeof(LogEvent));
-                system.ActorOf(Props.Create<Echo>(), "echo");
-            })));
-        IHost host = builder.Build();
-        try
-        {
-            await host.StartAsync();
-        }
-        catch
-        {
-            host.Dispose();
-            throw;
-        }
+    public Task<IServiceProvider> StartAsync(Action<AkkaConfigurationBuilder> configure, Action<IServiceCollection>? services = null) =>
+        StartHostAsync(NewOutsider(), host => services?.Invoke(host.Services), (akka, _) => configure(WithEcho(akka)));
 
-        _hosts.Add(host);
-        return host.Services;
-    }
-
-    public async ValueTask DisposeAsync()
+    public override async ValueTask DisposeAsync()
     {
-        await Task.WhenAll(_hosts.Select(async host =>
-        {
-            await host.StopAsync();
-            host.Dispose();
-        }));
+        await base.DisposeAsync();
         _authority.Dispose();
-        Folder.Dispose();
     }
+
+    private static AkkaConfigurationBuilder WithEcho(AkkaConfigurationBuilder akka) =>
+        akka.WithActors((system, _) => system.ActorOf(Props.Create<Echo>(), "echo"));
 
     private static X509Certificate2 CreateAuthority()
     {
@@ -159,11 +124,5 @@ internal sealed class Site(int nodes = 1) : IAsyncDisposable
     public sealed class Echo : ReceiveActor
     {
         public Echo() => Receive<string>(message => Sender.Tell(message));
-    }
-
-    private sealed class Recorder : ReceiveActor
-    {
-        public Recorder(ConcurrentQueue<LogEvent> log) =>
-            Receive<LogEvent>(e => Context.System.Settings.LogFilter.ShouldTryKeepMessage(e, out _), log.Enqueue);
     }
 }

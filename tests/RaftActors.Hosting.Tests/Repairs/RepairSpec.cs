@@ -4,13 +4,7 @@ using System.Net;
 using System.Net.ServerSentEvents;
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using Akka.Actor.Dsl;
-using Akka.Event;
-using Akka.Hosting;
-using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
 using RaftActors.Hosting.Tests.Operations;
 using RaftActors.Tests.Shared;
 
@@ -22,49 +16,45 @@ public sealed class RepairSpec : IAsyncLifetime
 {
     private const string Name = "repaired";
 
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
-
-    private readonly TemporaryFolder _folder = new();
-    private readonly int[] _ports = [FreePort.Next(), FreePort.Next(), FreePort.Next()];
-    private readonly ConcurrentQueue<string> _errors = new();
-    private readonly HttpClient _http = new();
-    private WebApplication[] _apps = [];
-
-    public async Task InitializeAsync() => _apps = await Task.WhenAll(Enumerable.Range(1, 3).Select(StartAsync));
-
-    public async Task DisposeAsync()
+    private readonly HostCluster _cluster = new(
+        3, host => host.Services.AddSingleton<Rates>().AddRaftStream<Pay>(Name).AddHealthChecks(), akka => akka.WithRaftStream<Till>(Name))
     {
-        await Task.WhenAll(_apps.Select(async app =>
+        Name = "shop",
+        Timeouts = HostCluster.ProductDefaults,
+        Settings = "raft-actors.stream-defaults { state-check-interval = 1s, stop-timeout = 200ms }",
+        Endpoints = app =>
         {
-            await app.StopAsync();
-            await app.DisposeAsync();
-        }));
-        _http.Dispose();
-        _folder.Dispose();
-    }
+            app.MapRaftHealthChecks();
+            app.MapRaftDashboard();
+        },
+    };
+
+    public Task InitializeAsync() => _cluster.StartAllAsync();
+
+    public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
     [Fact]
     public async Task Diverged_member_must_show_everywhere_until_the_tool_rebuilds_it()
     {
         using MeterListener metrics = new();
         ConcurrentDictionary<long, long> diverged = ListenToDivergence(metrics);
-        _apps[2].Services.GetRequiredService<Rates>().Fee = 1;
+        _cluster[3].GetRequiredService<Rates>().Fee = 1;
         await SendAsync(new Pay(100, 1));
 
-        await Wait.UntilAsync(async () => (await StatusAsync(3)).Health == StreamHealth.Diverged);
+        await Poll.UntilAsync(async () => (await StatusAsync(3)).Health == StreamHealth.Diverged);
         Assert.Equal([HttpStatusCode.OK, HttpStatusCode.ServiceUnavailable], [await HealthAsync(3, "live"), await HealthAsync(3, "ready")]);
-        await Wait.UntilAsync(() => Task.FromResult(_errors.Any(line => line.Contains("node 3 has diverged", StringComparison.Ordinal))));
-        await Wait.UntilAsync(() =>
+        await Poll.UntilAsync(() => _cluster.HasLogged("node 3 has diverged", Akka.Event.LogLevel.ErrorLevel));
+        await Poll.UntilAsync(() =>
         {
             metrics.RecordObservableInstruments();
-            return Task.FromResult(diverged.OrderBy(m => m.Key).Select(m => m.Value).SequenceEqual([0, 0, 1]));
+            return diverged.OrderBy(m => m.Key).Select(m => m.Value).SequenceEqual([0, 0, 1]);
         });
-        Assert.Contains("raftactors rebuild", await DashboardReasonAsync(3, "Diverged").WaitAsync(Limit), StringComparison.Ordinal);
+        Assert.Contains("raftactors rebuild", await DashboardReasonAsync(3, "Diverged").WaitAsync(Poll.Limit), StringComparison.Ordinal);
         Assert.Contains("diverged: this member's state differs", await StatusTableAsync(), StringComparison.Ordinal);
         await Assert.ThrowsAsync<QueryFailedException>(() => StreamOf(3).QueryAsync(new Balance()));
 
-        _apps[2].Services.GetRequiredService<Rates>().Fee = 0;
-        await Wait.UntilAsync(async () => (await StatusAsync(3)).Leader.Value is 1 or 2);
+        _cluster[3].GetRequiredService<Rates>().Fee = 0;
+        await Poll.UntilAsync(async () => (await StatusAsync(3)).Leader.Value is 1 or 2);
         (await ToolAsync("rebuild", 3)).MustBe(0, "done");
         await AllHaveAsync(100);
         Assert.Equal(HttpStatusCode.OK, await HealthAsync(3, "ready"));
@@ -74,8 +64,8 @@ public sealed class RepairSpec : IAsyncLifetime
     public async Task Entry_that_stops_every_member_must_be_shown_and_skipped_with_the_tool()
     {
         await SendAsync(new Pay(100, 1));
-        await Assert.ThrowsAsync<ProposalFailedException>(() => StreamOf(1).ProposeAsync(new Pay(7, 0), Limit));
-        await Wait.UntilAsync(async () => (await Task.WhenAll(StatusAsync(1), StatusAsync(2), StatusAsync(3)))
+        await Assert.ThrowsAsync<ProposalFailedException>(() => StreamOf(1).ProposeAsync(new Pay(7, 0), Poll.Limit));
+        await Poll.UntilAsync(async () => (await Task.WhenAll(StatusAsync(1), StatusAsync(2), StatusAsync(3)))
             .All(s => s.Health == StreamHealth.Failed && !s.Leader.IsNone));
         StreamStatus status = await StatusAsync(1);
         string index = Regex.Match(status.HealthReason!, @"entries (\d+) to \1 failed").Groups[1].Value;
@@ -112,45 +102,23 @@ public sealed class RepairSpec : IAsyncLifetime
         return byNode;
     }
 
-    private async Task<WebApplication> StartAsync(int node)
-    {
-        string settings = HostedNode.Configure(
-            _folder.Path, node, _ports, "raft-actors.stream-defaults { state-check-interval = 1s, stop-timeout = 200ms }");
-        WebApplicationBuilder builder = WebApplication.CreateBuilder(
-            new WebApplicationOptions { ContentRootPath = Path.GetDirectoryName(settings) });
-        builder.WebHost.UseUrls("http://127.0.0.1:0");
-        builder.Logging.ClearProviders();
-        builder.Services.AddAkka("shop", akka => akka
-            .AddHocon("akka { loggers = [], stdout-loglevel = OFF }", HoconAddMode.Prepend)
-            .WithRaft(builder.Configuration.GetSection("Raft"))
-            .WithActors((system, _) => system.EventStream.Subscribe(
-                system.ActorOf(actor => actor.Receive<Error>((error, _) => _errors.Enqueue($"{error.Message}"))), typeof(Error)))
-            .WithRaftStream<Till>(Name));
-        builder.Services.AddSingleton<Rates>().AddRaftStream<Pay>(Name).AddHealthChecks();
-        WebApplication app = builder.Build();
-        app.MapRaftHealthChecks();
-        app.MapRaftDashboard();
-        await app.StartAsync();
-        return app;
-    }
+    private string AddressOf(int node) => _cluster.Address(node);
 
-    private string AddressOf(int node) => $"127.0.0.1:{_ports[node - 1]}";
-
-    private RaftStream<Pay> StreamOf(int node) => _apps[node - 1].Services.GetRequiredService<RaftStream<Pay>>();
+    private RaftStream<Pay> StreamOf(int node) => _cluster[node].GetRequiredService<RaftStream<Pay>>();
 
     private Task<StreamStatus> StatusAsync(int node) => StreamOf(node).Stream.GetStatusAsync();
 
     private async Task<long> SendAsync(Pay command)
     {
-        await using RaftSession<Pay, object?> session = await StreamOf(1).OpenSessionAsync(new SessionOptions { OpenTimeout = Limit });
-        return await session.ProposeAsync(command, Limit);
+        await using RaftSession<Pay, object?> session = await Elections.RetryAsync(() => StreamOf(1).OpenSessionAsync());
+        return await session.ProposeAsync(command, Poll.Limit);
     }
 
     private async Task AllHaveAsync(long balance)
     {
         for (int node = 1; node <= 3; node++)
         {
-            await Wait.UntilAsync(async () => await StatusAsync(node) is { IsReady: true, Health: StreamHealth.Healthy } status
+            await Poll.UntilAsync(async () => await StatusAsync(node) is { IsReady: true, Health: StreamHealth.Healthy } status
                 && status.VerifiedIndex == status.LastEntry.Index);
             Assert.Equal(balance, await StreamOf(node).QueryAsync(new Balance(), ReadConsistency.Stale));
         }
@@ -158,13 +126,13 @@ public sealed class RepairSpec : IAsyncLifetime
 
     private async Task<HttpStatusCode> HealthAsync(int node, string check)
     {
-        using HttpResponseMessage answer = await _http.GetAsync($"{_apps[node - 1].Urls.First()}/health/{check}");
+        using HttpResponseMessage answer = await _cluster.Http(node).GetAsync($"/health/{check}");
         return answer.StatusCode;
     }
 
     private async Task<string?> DashboardReasonAsync(int node, string health)
     {
-        await using Stream events = await _http.GetStreamAsync($"{_apps[node - 1].Urls.First()}/raft/events");
+        await using Stream events = await _cluster.Http(node).GetStreamAsync("/raft/events");
         await foreach (SseItem<string> item in SseParser.Create(events).EnumerateAsync())
         {
             foreach (JsonElement stream in JsonElement.Parse(item.Data).GetProperty("streams").EnumerateArray())
@@ -183,12 +151,16 @@ public sealed class RepairSpec : IAsyncLifetime
     private async Task<string> StatusTableAsync()
     {
         string status = $"dotnet '{Child.Tool[1]}' status --system shop --timeout 60 --nodes {AddressOf(3)}";
-        return (await Child.RunAsync(_folder.Path, "script", "-qc", $"stty cols 400 rows 40; TERM=dumb {status}", "/dev/null")).Output;
+        string script = $"stty cols 400 rows 40; TERM=dumb {status}";
+        return (await Child.RunAsync(_cluster.Folder.Path, "script", "-qc", script, "/dev/null")).Output;
     }
 
-    private Task<Outcome> ToolAsync(string command, int node, params string[] more) => Child.RunAsync(
-        _folder.Path,
-        [.. Child.Tool, .. $"{command} --node {AddressOf(node)} --system shop --stream {Name} --timeout 60".Split(' '), .. more]);
+    // As an operator does during an election, it tries again.
+    private Task<Outcome> ToolAsync(string command, int node, params string[] more) => Poll.UntilAsync(
+        () => Child.RunAsync(
+            _cluster.Folder.Path,
+            [.. Child.Tool, .. $"{command} --node {AddressOf(node)} --system shop --stream {Name} --timeout 60".Split(' '), .. more]),
+        result => !result.Output.Contains("no leader is known", StringComparison.Ordinal));
 
     private sealed record Pay(long Amount, int Parts) : ICommand<long>;
 

@@ -1,15 +1,12 @@
 using System.Collections.Immutable;
 using System.Net;
 using Akka.Actor;
-using Akka.Hosting;
 using Akka.Streams;
 using Akka.Streams.Dsl;
 using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Mvc;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests.Seating;
@@ -18,62 +15,53 @@ namespace RaftActors.Hosting.Tests.Seating;
 [Trait("Tier", "Full")]
 public sealed class SeatingSpec : IAsyncLifetime
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
-
-    private readonly TemporaryFolder _data = new();
-    private readonly Dictionary<string, string> _nodes =
-        Enumerable.Range(1, 3).ToDictionary(i => $"{i}", _ => $"127.0.0.1:{FreePort.Next()}");
-    private readonly List<WebApplication> _apps = [];
-    private readonly HttpClient _http = new();
+    private readonly HostCluster _cluster = new(
+        3,
+        host => host.Services.AddRaftStream<ISeatCommand>("seats"),
+        akka => akka.WithRaftStream<Seats>("seats", stream => stream.Settings = "snapshot-reserved-entries = 0"))
+    {
+        Endpoints = Map,
+    };
 
     public Task InitializeAsync() => StartAsync();
 
-    public async Task DisposeAsync()
-    {
-        await StopAsync();
-        _http.Dispose();
-        _data.Dispose();
-    }
+    public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
     [Fact]
     public async Task Keys_timers_and_a_projection_must_survive_compaction_and_a_restart_of_all_nodes()
     {
-        using CancellationTokenSource limit = new(Limit);
-        (HttpStatusCode Status, string Body) first = await PostAsync(0, "A1", "order-1");
+        using CancellationTokenSource limit = new(Poll.Limit);
+        (HttpStatusCode Status, string Body) first = await PostAsync(1, "A1", "order-1");
         Assert.Equal(HttpStatusCode.OK, first.Status);
-        Assert.Equal(first, await PostAsync(1, "A1", "order-1"));
-        Assert.Equal(HttpStatusCode.Conflict, (await PostAsync(2, "A1", "order-2")).Status);
-        Assert.Equal(HttpStatusCode.UnprocessableEntity, (await PostAsync(2, "A2", "order-1")).Status);
-        Assert.Equal(HttpStatusCode.BadRequest, (await PostAsync(2, "A2", new string('k', 300))).Status);
-        DateTimeOffset due = await RetryAsync(() => Seats(1).ProposeOnceAsync("order-3", new Hold("B1", TimeSpan.FromSeconds(3))));
-        for (int node = 0; node < 3; node++)
+        Assert.Equal(first, await PostAsync(2, "A1", "order-1"));
+        Assert.Equal(HttpStatusCode.Conflict, (await PostAsync(3, "A1", "order-2")).Status);
+        Assert.Equal(HttpStatusCode.UnprocessableEntity, (await PostAsync(3, "A2", "order-1")).Status);
+        Assert.Equal(HttpStatusCode.BadRequest, (await PostAsync(3, "A2", new string('k', 300))).Status);
+        DateTimeOffset due = await Seats(2).ProposeOnceAsync("order-3", new Hold("B1", TimeSpan.FromSeconds(3)));
+        foreach (int node in _cluster.Running)
         {
-            await RetryAsync(() => Seats(node).QueryAsync(new HeldSeats()));
+            await Seats(node).QueryAsync(new HeldSeats());
             Assert.IsType<SnapshotCompleted>(await Seats(node).Stream.TakeSnapshotAsync());
         }
 
-        await StopAsync();
+        await _cluster.StopAllAsync();
         await StartAsync();
-        Assert.Equal(first, await PostAsync(2, "A1", "order-1"));
+        Assert.Equal(first, await PostAsync(3, "A1", "order-1"));
 
         // It starts at zero, which is compacted.
         Projection projection = new();
-        Task projecting = ProjectAsync(Seats(1), projection, limit.Token);
+        Task projecting = ProjectAsync(Seats(2), projection, limit.Token);
         await Poll.UntilAsync(() => projection.Held.SetEquals(["A1"]));
         Assert.True(DateTimeOffset.UtcNow >= due);
-        Assert.Equal(HttpStatusCode.OK, (await PostAsync(0, "C1", "order-4")).Status);
+        Assert.Equal(HttpStatusCode.OK, (await PostAsync(1, "C1", "order-4")).Status);
         await Poll.UntilAsync(() => projection.Held.SetEquals(["A1", "C1"]));
 
-        (RaftStream<ISeatCommand> seats, LogIndex saved) = (Seats(1), projection.Position);
-        await RetryAsync(async () =>
-        {
-            await seats.HoldLogAsync("projection", saved);
-            return true;
-        });
-        await RetryAsync(() => Seats(0).ProposeOnceAsync("order-5", new Hold("D1", TimeSpan.Zero)));
-        Assert.Equal([new Hold("D1", TimeSpan.Zero), new Release("D1")], await ReadWithAkkaStreamsAsync(2, saved).WaitAsync(limit.Token));
+        (RaftStream<ISeatCommand> seats, LogIndex saved) = (Seats(2), projection.Position);
+        await seats.HoldLogAsync("projection", saved);
+        await Seats(1).ProposeOnceAsync("order-5", new Hold("D1", TimeSpan.Zero));
+        Assert.Equal([new Hold("D1", TimeSpan.Zero), new Release("D1")], await ReadWithAkkaStreamsAsync(3, saved).WaitAsync(limit.Token));
 
-        await StopAsync();
+        await _cluster.StopAllAsync();
         await projecting.WaitAsync(limit.Token);
     }
 
@@ -119,63 +107,29 @@ public sealed class SeatingSpec : IAsyncLifetime
         });
     }
 
-    private static async Task<T> RetryAsync<T>(Func<Task<T>> call)
-    {
-        using CancellationTokenSource limit = new(Limit);
-        while (true)
-        {
-            try
-            {
-                return await call();
-            }
-            catch (Exception e) when (e is ProposalFailedException or QueryFailedException or HttpRequestException)
-            {
-                await Task.Delay(50, limit.Token);
-            }
-        }
-    }
-
     private async Task<IEnumerable<ISeatCommand>> ReadWithAkkaStreamsAsync(int node, LogIndex saved)
     {
-        (RaftStream<ISeatCommand> seats, ActorSystem system) = (Seats(node), _apps[node].Services.GetRequiredService<ActorSystem>());
+        (RaftStream<ISeatCommand> seats, ActorSystem system) = (Seats(node), _cluster.System(node));
         Source<ISeatCommand, Akka.NotUsed> commands = Source.From(() => seats.SubscribeAsync(saved)).Select(applied => applied.Command);
         return await commands.Take(2).RunWith(Sink.Seq<ISeatCommand>(), system.Materializer());
     }
 
-    private RaftStream<ISeatCommand> Seats(int node) => _apps[node].Services.GetRequiredService<RaftStream<ISeatCommand>>();
+    private RaftStream<ISeatCommand> Seats(int node) => _cluster[node].GetRequiredService<RaftStream<ISeatCommand>>();
 
-    private Task<(HttpStatusCode Status, string Body)> PostAsync(int node, string seat, string key) => RetryAsync(async () =>
-    {
-        using HttpRequestMessage request = new(HttpMethod.Post, $"{_apps[node].Urls.First()}/{seat}");
-        request.Headers.Add("Idempotency-Key", key);
-        using HttpResponseMessage response = await _http.SendAsync(request);
-        return response.StatusCode == HttpStatusCode.ServiceUnavailable
-            ? throw new HttpRequestException("no leader yet")
-            : (response.StatusCode, await response.Content.ReadAsStringAsync());
-    });
-
-    private Task StartAsync()
-    {
-        foreach (string id in _nodes.Keys)
+    private Task<(HttpStatusCode Status, string Body)> PostAsync(int node, string seat, string key) => Poll.UntilAsync(
+        async () =>
         {
-            WebApplicationBuilder builder = WebApplication.CreateBuilder();
-            builder.WebHost.UseUrls("http://127.0.0.1:0");
-            builder.Logging.ClearProviders();
-            builder.Services.AddRaftStream<ISeatCommand>("seats").AddAkka("seating", akka => akka
-                .WithRaft(node => (node.NodeId, node.Nodes, node.DataPath) = (uint.Parse(id), _nodes, Path.Combine(_data.Path, id)))
-                .WithRaftStream<Seats>("seats", stream => stream.Settings = "snapshot-reserved-entries = 0"));
-            _apps.Add(builder.Build());
-            Map(_apps[^1]);
-        }
+            using HttpRequestMessage request = new(HttpMethod.Post, $"/{seat}");
+            request.Headers.Add("Idempotency-Key", key);
+            using HttpResponseMessage response = await _cluster.Http(node).SendAsync(request);
+            return (Status: response.StatusCode, Body: await response.Content.ReadAsStringAsync());
+        },
+        answer => answer.Status != HttpStatusCode.ServiceUnavailable);
 
-        return Task.WhenAll(_apps.Select(app => app.StartAsync()));
-    }
-
-    private async Task StopAsync()
+    private async Task StartAsync()
     {
-        await Task.WhenAll(_apps.Select(app => app.StopAsync()));
-        await Task.WhenAll(_apps.Select(app => app.DisposeAsync().AsTask()));
-        _apps.Clear();
+        await _cluster.StartAllAsync();
+        await _cluster.ElectAsync();
     }
 
     private sealed class Projection

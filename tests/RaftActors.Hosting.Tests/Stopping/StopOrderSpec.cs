@@ -20,7 +20,10 @@ public sealed class StopOrderSpec
     [Fact]
     public async Task Stopping_node_must_be_unready_and_lead_nothing_while_it_still_serves()
     {
-        await using HostCluster cluster = new(3, AddCatalog, akka => akka.WithRaftStream<Counter>("counter"));
+        await using HostCluster cluster = new(3, AddCatalog, akka => akka.WithRaftStream<Counter>("counter"))
+        {
+            Timeouts = HostCluster.QuickElections,
+        };
         await cluster.StartAllAsync();
         CatalogStream<Deposit> account = await Accounts(cluster[1]).CreateAsync("ann");
         RaftStreams streams = RaftStreams.Get(cluster.System(1));
@@ -77,25 +80,25 @@ public sealed class StopOrderSpec
 
         await cluster.StartAllAsync();
 
-        await cluster.LoggedAsync($"{nameof(LastWords)} stop after the actor system");
+        await cluster.WarnedAsync($"{nameof(LastWords)} stop after the actor system");
     }
 
     [Fact]
     public async Task Process_with_only_a_client_must_stop_its_actor_system_last()
     {
-        await using HostCluster cluster = new(1, _ => { }, akka => akka.WithRaftStream<Counter>("counter"));
+        await using HostCluster cluster = new(1, streams: akka => akka.WithRaftStream<Counter>("counter"));
         await cluster.StartAllAsync();
         long total = 0;
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Services.AddHostedService(services => new LastWords(async () =>
-            total = await services.GetRequiredService<IRequiredActor<Add>>().ActorRef.Ask<long>(new Add(7), Soon)));
-        builder.Services.AddAkka(HostCluster.SystemName, akka => akka
-            .WithRemoting("127.0.0.1", FreePort.Next())
-            .WithRaftClient<Add>("counter", client => client.Members = [cluster.Address(1)]));
-        using IHost host = builder.Build();
-        await host.StartAsync();
+        int outsider = cluster.NewOutsider();
+        await cluster.StartHostAsync(
+            outsider,
+            host => host.Services.AddHostedService(services => new LastWords(async () =>
+                total = await services.GetRequiredService<IRequiredActor<Add>>().ActorRef.Ask<long>(new Add(7), Soon))),
+            (akka, _) => akka
+                .WithRemoting("127.0.0.1", cluster.Port(outsider))
+                .WithRaftClient<Add>("counter", client => client.Members = [cluster.Address(1)]));
 
-        await host.StopAsync();
+        await cluster.StopAsync(outsider);
 
         Assert.Equal(7, total);
     }
@@ -116,9 +119,9 @@ public sealed class StopOrderSpec
     public async Task Projections_must_see_the_commands_of_requests_that_finish_while_the_host_stops()
     {
         await using HostCluster cluster = new(
-            1, _ => { }, akka => akka.WithRaftStream<Counter>("counter", stream => stream.Settings = "stop-timeout = 1m"));
+            1, streams: akka => akka.WithRaftStream<Counter>("counter", stream => stream.Settings = "stop-timeout = 1m"));
         await cluster.StartAllAsync();
-        RaftStream<Add, long> counter = cluster.System(1).GetRaftStream<Add, long>("counter");
+        RaftStream<Add, long> counter = cluster.Counter(1);
         await counter.ProposeAsync(new Add(1));
         Task<long[]> begunBefore = ProjectAsync();
 
@@ -138,18 +141,18 @@ public sealed class StopOrderSpec
     [Fact]
     public async Task Streamed_subscription_and_open_dashboard_must_not_hold_up_the_stop()
     {
-        LoneNode node = await LoneNode.StartAsync("counter", app =>
+        await using HostCluster node = await CounterApp.StartAloneAsync("counter", app =>
         {
             app.MapRaftDashboard("/raft");
             app.MapGet("/adds", (ActorSystem system, CancellationToken aborted) =>
                 TypedResults.ServerSentEvents(system.GetRaftStream<Add, long>("counter").SubscribeAsync(default, aborted)));
         });
-        await node.Counter("counter").ProposeAsync(new Add(1));
-        using HttpClient browser = new() { BaseAddress = node.Client.BaseAddress };
+        await node.Counter(1).ProposeAsync(new Add(1));
+        using HttpClient browser = new() { BaseAddress = node.Http(1).BaseAddress };
         using StreamReader adds = new(await browser.GetStreamAsync("adds"));
         using StreamReader dashboard = new(await browser.GetStreamAsync("raft/events"));
 
-        await node.DisposeAsync().AsTask().WaitAsync(Soon);
+        await node.StopAsync(1).WaitAsync(Soon);
 
         // An aborted response would throw.
         Assert.Contains("\"amount\":1", await adds.ReadToEndAsync(), StringComparison.Ordinal);
@@ -202,7 +205,7 @@ public sealed class StopOrderSpec
     [Fact]
     public async Task Drain_must_not_hold_up_the_stop()
     {
-        await using HostCluster cluster = new(3, host => host.Services.AddRaftCatalog<Account, Deposit>("accounts", c => c.Replicas = 1));
+        await using HostCluster cluster = Catalog.Accounts.Cluster(3, options => options.Replicas = 1);
         await cluster.StartAllAsync();
         CatalogView view = cluster[1].GetRequiredKeyedService<CatalogHost>("accounts").Link.View;
         await Poll.UntilAsync(() => view.State.Nodes.Count == 3);
@@ -218,7 +221,7 @@ public sealed class StopOrderSpec
         Assert.Contains("host is stopping", e.Message, StringComparison.Ordinal);
     }
 
-    private static void AddCatalog(HostApplicationBuilder host) => host.Services.AddRaftCatalog<Account, Deposit>("accounts");
+    private static void AddCatalog(IHostApplicationBuilder host) => host.Services.AddRaftCatalog<Account, Deposit>("accounts");
 
     private static RaftCatalog<Deposit> Accounts(IServiceProvider services) => services.GetRequiredService<RaftCatalog<Deposit>>();
 
