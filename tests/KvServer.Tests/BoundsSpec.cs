@@ -1,6 +1,7 @@
 using System.Text;
 using KvServer.Client;
 using KvServer.Server;
+using RaftActors.Tests.Shared;
 
 namespace KvServer.Tests;
 
@@ -43,7 +44,7 @@ public sealed class BoundsSpec : RespServerFixture
         RespClient other = await ConnectAsync();
         string value = new('x', 900);
         Task<Outcome>[] first = [one.TryAsync("SET", "a", value), one.TryAsync("SET", "b", value), one.TryAsync("SET", "c", value)];
-        await UntilAsync(() => Server.Writes.QueuedBytes > 2700);
+        await Poll.UntilAsync(() => Server.Writes.QueuedBytes > 2700);
         Assert.Equal("OVERLOADED", (await other.TryAsync("SET", "d", value)).Code);
         Assert.Equal("PONG", (await other.SendAsync("PING")).Text);
         hold.SetResult();

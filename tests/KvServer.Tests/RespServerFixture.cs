@@ -5,6 +5,7 @@ using KvServer.Client;
 using KvServer.Resp;
 using KvServer.Server;
 using KvServer.State;
+using RaftActors.Tests.Shared;
 
 namespace KvServer.Tests;
 
@@ -63,16 +64,6 @@ public abstract class RespServerFixture : IAsyncLifetime
         return client;
     }
 
-    /// <summary>Waits for what the server does on its own threads.</summary>
-    internal static async Task UntilAsync(Func<bool> condition)
-    {
-        using CancellationTokenSource patience = new(TimeSpan.FromSeconds(20));
-        while (!condition())
-        {
-            await Task.Delay(2, patience.Token);
-        }
-    }
-
     /// <summary>Sends bytes as they are and returns all that comes back until the server closes.</summary>
     internal async Task<string> TalkAsync(byte[] bytes, bool closeAfter = true)
     {
@@ -86,9 +77,9 @@ public abstract class RespServerFixture : IAsyncLifetime
 
         StringBuilder answer = new();
         byte[] buffer = new byte[4096];
-        using CancellationTokenSource patience = new(TimeSpan.FromSeconds(20));
+        using CancellationTokenSource limit = new(Poll.Limit);
         int received;
-        while ((received = await socket.ReceiveAsync(buffer, SocketFlags.None, patience.Token)) > 0)
+        while ((received = await socket.ReceiveAsync(buffer, SocketFlags.None, limit.Token)) > 0)
         {
             answer.Append(Encoding.Latin1.GetString(buffer, 0, received));
         }

@@ -1,6 +1,7 @@
 using System.Text;
 using KvServer.Client;
 using KvServer.Server;
+using RaftActors.Tests.Shared;
 
 namespace KvServer.Tests;
 
@@ -39,7 +40,7 @@ public sealed class RespServerSpec : RespServerFixture
         TaskCompletionSource hold = new();
         Log.Hold = hold.Task;
         Task writes = Task.WhenAll(Enumerable.Range(0, 1000).Select(i => client.SendAsync("SET", $"k{i}", "v")));
-        await UntilAsync(() => Server.Statistics.Commands == 1000);
+        await Poll.UntilAsync(() => Server.Statistics.Commands == 1000);
         hold.SetResult();
         await writes;
         Assert.InRange(Log.Entries.Count, 1, 50);
@@ -47,7 +48,7 @@ public sealed class RespServerSpec : RespServerFixture
         TaskCompletionSource barrier = new();
         Log.HoldBarrier = barrier.Task;
         Task reads = Task.WhenAll(Enumerable.Range(0, 1000).Select(i => client.SendAsync("GET", $"k{i}")));
-        await UntilAsync(() => Server.Statistics.Commands == 2000);
+        await Poll.UntilAsync(() => Server.Statistics.Commands == 2000);
         barrier.SetResult();
         await reads;
         Assert.InRange(Log.Barriers - before, 1, 50);
@@ -62,7 +63,7 @@ public sealed class RespServerSpec : RespServerFixture
         Log.HoldBarrier = barrier.Task;
         Task<RespReply> read = client.SendAsync("GET", "a");
         Task<RespReply> write = client.SendAsync("SET", "a", "new");
-        await UntilAsync(() => Server.Statistics.Commands == 3);
+        await Poll.UntilAsync(() => Server.Statistics.Commands == 3);
 
         // A later write on another connection reaches the log while this one is still held back.
         await (await ConnectAsync()).SendAsync("SET", "b", "later");
@@ -110,9 +111,9 @@ public sealed class RespServerSpec : RespServerFixture
         Log.Hold = hold.Task;
         Log.OnPropose = number => number == 1 ? WriteOutcome.Not(WriteOutcomeKind.NoLeader, "election") : null;
         Task<Outcome> first = client.TryAsync("SET", "a", "1");
-        await UntilAsync(() => Log.Entries.Count == 1);
+        await Poll.UntilAsync(() => Log.Entries.Count == 1);
         Task<Outcome> second = client.TryAsync("SET", "a", "2");
-        await UntilAsync(() => Log.Entries.Count == 2);
+        await Poll.UntilAsync(() => Log.Entries.Count == 2);
         hold.SetResult();
         Assert.Equal("NOLEADER", (await first).Code);
         Assert.True((await second).IsAcknowledged);
@@ -183,7 +184,7 @@ public sealed class RespServerSpec : RespServerFixture
         Assert.Equal(22, Server.Statistics.ProtocolErrors);
         Assert.InRange(Warnings.Count(w => w.Contains("does not speak the protocol", StringComparison.Ordinal)), 1, 21);
         Assert.Equal("1", (await good.SendAsync("GET", "a")).Text);
-        await UntilAsync(() => Server.Statistics.Connections == 1);
+        await Poll.UntilAsync(() => Server.Statistics.Connections == 1);
     }
 
     [Fact]
@@ -206,10 +207,10 @@ public sealed class RespServerSpec : RespServerFixture
         TaskCompletionSource hold = new();
         Log.Hold = hold.Task;
         Task<Outcome> open = client.TryAsync("SET", "a", "1");
-        await UntilAsync(() => Log.Entries.Count == 1);
+        await Poll.UntilAsync(() => Log.Entries.Count == 1);
         Task stopping = Server.StopAsync("going down");
         Task<Outcome> late = client.TryAsync("SET", "b", "1");
-        await UntilAsync(() => Server.Statistics.Commands == 2);
+        await Poll.UntilAsync(() => Server.Statistics.Commands == 2);
         hold.SetResult();
         await stopping;
         Assert.True((await open).IsAcknowledged);
@@ -224,7 +225,7 @@ public sealed class RespServerSpec : RespServerFixture
         TaskCompletionSource hold = new();
         Log.Hold = hold.Task;
         Task<Outcome> open = client.TryAsync("SET", "a", "1");
-        await UntilAsync(() => Log.Entries.Count == 1);
+        await Poll.UntilAsync(() => Log.Entries.Count == 1);
         Server.Abort();
         hold.SetResult();
         Assert.Equal(OutcomeKind.Unknown, (await open).Kind);
@@ -243,7 +244,7 @@ public sealed class RespServerSpec : RespServerFixture
     {
         RespClient client = await ConnectAsync();
         Server.Abort();
-        await UntilAsync(() => client.IsBroken);
+        await Poll.UntilAsync(() => client.IsBroken);
         Outcome outcome = await client.TryAsync("PING");
         Assert.Equal("NOTSENT", outcome.Code);
         Assert.True(outcome.MayRetry);

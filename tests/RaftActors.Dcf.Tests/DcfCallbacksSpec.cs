@@ -25,9 +25,9 @@ public sealed class DcfCallbacksSpec : IDisposable
         await using Dcf node = new(new DcfOptions { DataPath = _folder.Path, Config = inMemory });
         node.RegisterLogOutput((level, _, message, _) => lines.Enqueue((level, message)));
         await node.StartAsync(1, $"1$1$127.0.0.1${FreePort.Next()}$LEADER");
-        await TestNode.UntilAsync(
-            () => Task.FromResult(lines.Any(l => l.Level == LogLevel.WarningLevel && l.Message.Contains("in memory", StringComparison.Ordinal))),
-            "the warning has come");
+        await Poll.UntilAsync(
+            () => lines.Any(l => l.Level == LogLevel.WarningLevel && l.Message.Contains("in memory", StringComparison.Ordinal)),
+            what: "the warning has come");
         await Poll.UntilAsync(
             () => lines.Any(l => l.Level == LogLevel.InfoLevel && l.Message.Contains("first start", StringComparison.Ordinal)));
     }
@@ -68,17 +68,17 @@ public sealed class DcfCallbacksSpec : IDisposable
         string cluster = string.Join(",", ports.Select((port, i) => $"1${i + 1}$127.0.0.1${port}${(i == 2 ? "LEADER" : "FOLLOWER")}"));
         TestNode[] nodes = [.. Enumerable.Range(1, 3).Select(id => new TestNode(_folder.Path, (uint)id, alone: false, inFiles: true))];
         await Task.WhenAll(nodes.Select(n => n.Dcf.StartAsync(n.Id, cluster)));
-        await TestNode.UntilAsync(() => Task.FromResult(nodes.All(n => n.Leaders.Any(l => !l.Leader.IsNone))), "everybody knows a leader");
+        await Poll.UntilAsync(() => nodes.All(n => n.Leaders.Any(l => !l.Leader.IsNone)), what: "everybody knows a leader");
         Assert.All(nodes, n => Assert.Equal((One, new NodeId(3)), n.Leaders.First(l => !l.Leader.IsNone)));
         DcfWriteResult written = await nodes[0].Dcf.UniversalWriteAsync(One, "x"u8.ToArray());
         Assert.True(written.IsCommitted, written.Reason);
-        await TestNode.UntilAsync(
-            async () => await nodes[0].Dcf.GetNodeLastDiskIndexAsync(One, 2) >= written.Index, "the write is on the disk of node 2");
+        await Poll.UntilAsync(
+            async () => await nodes[0].Dcf.GetNodeLastDiskIndexAsync(One, 2) >= written.Index, what: "the write is on the disk of node 2");
         Assert.Null(await nodes[0].Dcf.GetNodeLastDiskIndexAsync(One, 9));
 
         DcfAdminResult moved = await nodes[0].Dcf.PromoteLeaderAsync(One, 1, TimeSpan.FromSeconds(30));
         Assert.True(moved.Success, moved.Reason);
-        await TestNode.UntilAsync(() => Task.FromResult(!nodes[0].Roles.IsEmpty && nodes[2].Roles.Count == 2), "both are told");
+        await Poll.UntilAsync(() => !nodes[0].Roles.IsEmpty && nodes[2].Roles.Count == 2, what: "both are told");
         Assert.Equal([(One, Role.Leader)], nodes[0].Roles);
         Assert.Empty(nodes[1].Roles);
         Assert.Equal([(One, Role.Leader), (One, Role.Follower)], nodes[2].Roles);
@@ -98,16 +98,16 @@ public sealed class DcfCallbacksSpec : IDisposable
         // No disk writes within a microsecond, so the leader is busy for as long as somebody writes.
         await nodes[0].Dcf.SetParamAsync("FLOW_CONTROL_DISK_RAWAIT_THRESHOLD", "1");
         await Task.WhenAll(nodes.Select(n => n.Dcf.StartAsync(n.Id, cluster)));
-        await TestNode.UntilAsync(
+        await Poll.UntilAsync(
             async () => (await nodes[0].Dcf.UniversalWriteAsync(One, "x"u8.ToArray())).IsCommitted
                 && lines.Any(l => l.Contains("passive node 3 is paused", StringComparison.Ordinal)),
-            "the passive node is held back");
+            what: "the passive node is held back");
         DcfWriteResult held = await nodes[0].Dcf.UniversalWriteAsync(One, "held back"u8.ToArray());
-        await TestNode.UntilAsync(() => Task.FromResult(nodes[1].Committed.Any(c => c.Index == held.Index)), "the follower has the write");
+        await Poll.UntilAsync(() => nodes[1].Committed.Any(c => c.Index == held.Index), what: "the follower has the write");
         Assert.DoesNotContain(nodes[2].Committed, c => c.Index == held.Index);
 
         await nodes[0].Dcf.SetParamAsync("FLOW_CONTROL_DISK_RAWAIT_THRESHOLD", "0");
-        await TestNode.UntilAsync(() => Task.FromResult(nodes[2].Committed.Any(c => c.Index == held.Index)), "the passive node has it too");
+        await Poll.UntilAsync(() => nodes[2].Committed.Any(c => c.Index == held.Index), what: "the passive node has it too");
         await Task.WhenAll(nodes.Select(n => n.DisposeAsync().AsTask()));
     }
 
@@ -122,9 +122,9 @@ public sealed class DcfCallbacksSpec : IDisposable
         await leader.Dcf.SetParamAsync("FLOW_CONTROL_NET_QUEUE_MESSAGE_NUM_THRESHOLD", "1");
         await Task.WhenAll(leader.Dcf.StartAsync(1, cluster), passive.Dcf.StartAsync(2, cluster));
 
-        Task held = TestNode.UntilAsync(
-            () => Task.FromResult(lines.Any(l => l.Contains("passive node 2 is paused", StringComparison.Ordinal))),
-            "the passive node is held back");
+        Task held = Poll.UntilAsync(
+            () => lines.Any(l => l.Contains("passive node 2 is paused", StringComparison.Ordinal)),
+            what: "the passive node is held back");
 
         // Without a gap: the leader looks once a second, and could miss every burst.
         DcfWriteResult[] written = await Task.WhenAll(Enumerable.Range(0, 200).Select(async _ =>
@@ -140,7 +140,7 @@ public sealed class DcfCallbacksSpec : IDisposable
         await held;
         Assert.Contains(lines, l => l.Contains("writes are in flight", StringComparison.Ordinal));
         LogIndex last = written.Max(w => w.Index);
-        await TestNode.UntilAsync(() => Task.FromResult(passive.Committed.Any(c => c.Index == last)), "it gets the rest afterwards");
+        await Poll.UntilAsync(() => passive.Committed.Any(c => c.Index == last), what: "it gets the rest afterwards");
     }
 
     [Fact]
@@ -152,7 +152,7 @@ public sealed class DcfCallbacksSpec : IDisposable
             TestNode[] nodes = [.. Enumerable.Range(1, 2).Select(id => new TestNode(_folder.Path, (uint)id, alone: false, inFiles: true))];
             await Task.WhenAll(nodes.Select(n => n.Dcf.SetParamAsync("RUN_MODE", "1")));
             await Task.WhenAll(nodes.Select(n => n.Dcf.StartAsync(n.Id, cluster)));
-            await TestNode.UntilAsync(() => Task.FromResult(nodes[start].Roles.Contains((One, Role.Leader))), $"node {start + 1} leads");
+            await Poll.UntilAsync(() => nodes[start].Roles.Contains((One, Role.Leader)), what: $"node {start + 1} leads");
             if (start == 0)
             {
                 DcfAdminResult moved = await nodes[1].Dcf.PromoteLeaderAsync(One, 2, TimeSpan.FromSeconds(30));

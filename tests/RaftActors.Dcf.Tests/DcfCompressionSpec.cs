@@ -31,8 +31,8 @@ public sealed class DcfCompressionSpec : IDisposable
 
         foreach (TestNode node in nodes)
         {
-            await TestNode.UntilAsync(
-                () => Task.FromResult(node.Committed.Count + node.Written.Count == 3), $"node {node.Id} has everything");
+            await Poll.UntilAsync(
+                () => node.Committed.Count + node.Written.Count == 3, what: $"node {node.Id} has everything");
             IEnumerable<string> given = node.Committed.Select(c => c.Text).Concat(node.Written.Select(w => w.Text));
             Assert.Equal([$"1: {text}", $"2: {text}", $"3: {text}"], given.Order(StringComparer.Ordinal));
         }

@@ -32,7 +32,7 @@ public sealed class DcfFoundingSpec
         await second.Dcf.StartAsync(2, both);
         foreach (string text in (string[])["(stream 1: voters 1,2), but the first start stored (stream 1: voters 1)", "waits to be added"])
         {
-            await TestNode.UntilAsync(() => Task.FromResult(lines.Any(line => line.Contains(text, StringComparison.Ordinal))), text);
+            await Poll.UntilAsync(() => lines.Any(line => line.Contains(text, StringComparison.Ordinal)), what: text);
         }
 
         await WriteAsync(first);
@@ -40,5 +40,5 @@ public sealed class DcfFoundingSpec
     }
 
     private static Task WriteAsync(TestNode node) =>
-        TestNode.UntilAsync(async () => (await node.Dcf.UniversalWriteAsync(One, new byte[1])).IsCommitted, "a write is committed");
+        Poll.UntilAsync(async () => (await node.Dcf.UniversalWriteAsync(One, new byte[1])).IsCommitted, what: "a write is committed");
 }

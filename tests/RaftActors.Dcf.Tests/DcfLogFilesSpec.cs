@@ -77,7 +77,7 @@ public sealed class DcfLogFilesSpec : IDisposable
     }
 
     private static Task UntilItHasAsync(string file, string line) =>
-        TestNode.UntilAsync(() => Task.FromResult(Read(file).Contains(line, StringComparison.Ordinal)), $"{file} has \"{line}\"");
+        Poll.UntilAsync(() => Read(file).Contains(line, StringComparison.Ordinal), what: $"{file} has \"{line}\"");
 
     private static string Read(string file)
     {

@@ -19,17 +19,17 @@ public sealed class DcfMinoritySpec : IDisposable
     {
         (TestNode[] nodes, string json) = await StartAsync();
         TestNode survivor = nodes[0];
-        TestNode leader = await LeaderAsync(nodes);
+        TestNode leader = await TestNode.LeaderAsync(nodes, One);
         Assert.True((await leader.Dcf.WriteAsync(One, "kept"u8.ToArray())).IsCommitted);
         await Poll.UntilAsync(() => survivor.Committed.Count + survivor.Written.Count == 1);
-        await TestNode.UntilAsync(() => survivor.Dcf.CheckIfAllLogsAppliedAsync(One), "all have applied");
+        await Poll.UntilAsync(() => survivor.Dcf.CheckIfAllLogsAppliedAsync(One), what: "all have applied");
         DcfAdminResult early = await survivor.Dcf.SetWorkModeAsync(One, DcfWorkMode.Minority, 1);
         Assert.False(early.Success);
         Assert.Contains("nothing has to be forced", early.Reason, StringComparison.Ordinal);
 
         await nodes[1].DisposeAsync();
         await nodes[2].DisposeAsync();
-        await TestNode.UntilAsync(
+        await Poll.UntilAsync(
             async () =>
             {
                 // Whether it leads or follows by now, it need not wait for an election timeout to find that it is alone.
@@ -37,17 +37,22 @@ public sealed class DcfMinoritySpec : IDisposable
                 await survivor.Dcf.TimeoutNotifyAsync(One);
                 return (await survivor.Dcf.QueryLeaderInfoAsync(One)).Node.IsNone;
             },
-            "nobody leads");
+            what: "nobody leads");
         DcfAdminResult tooFew = await survivor.Dcf.SetWorkModeAsync(One, DcfWorkMode.Minority, 2);
         Assert.Contains("vote_num is 2", tooFew.Reason, StringComparison.Ordinal);
         DcfAdminResult forced = await survivor.Dcf.SetWorkModeAsync(One, DcfWorkMode.Minority, 1);
         Assert.True(forced.Success, forced.Reason);
-        await TestNode.UntilAsync(async () => (await survivor.Dcf.GetStream(One).GetStatusAsync()) is { Role: Role.Leader, IsReady: true }, "the survivor leads");
+        await Poll.UntilAsync(
+            async () => (await survivor.Dcf.GetStream(One).GetStatusAsync()) is { Role: Role.Leader, IsReady: true },
+            what: "the survivor leads");
         Assert.True((await survivor.Dcf.WriteAsync(One, "alone"u8.ToArray())).IsCommitted);
 
         await using TestNode back = new(_folder.Path, 2, alone: false);
         await back.Dcf.StartAsync(2, json);
-        await TestNode.UntilAsync(async () => (await back.Dcf.GetStream(One).GetStatusAsync()) is { Health: StreamHealth.Failed, FailureReason: { } why } && why.Contains("fenced", StringComparison.Ordinal), "node 2 is fenced");
+        await Poll.UntilAsync(
+            async () => (await back.Dcf.GetStream(One).GetStatusAsync()) is { Health: StreamHealth.Failed, FailureReason: { } why }
+                && why.Contains("fenced", StringComparison.Ordinal),
+            what: "node 2 is fenced");
         await survivor.DisposeAsync();
     }
 
@@ -55,9 +60,9 @@ public sealed class DcfMinoritySpec : IDisposable
     public async Task Groups_and_priorities_come_from_the_JSON_and_are_changed_by_JSON()
     {
         (TestNode[] nodes, _) = await StartAsync();
-        TestNode leader = await LeaderAsync(nodes);
+        TestNode leader = await TestNode.LeaderAsync(nodes, One);
         TestNode follower = nodes.First(n => n != leader);
-        await TestNode.UntilAsync(() => follower.Dcf.NodeIsHealthyAsync(One), "the follower is healthy");
+        await Poll.UntilAsync(() => follower.Dcf.NodeIsHealthyAsync(One), what: "the follower is healthy");
         StreamMembership membership = (await follower.Dcf.GetStream(One).GetStatusAsync()).Membership;
         Assert.Equal([1, 2, 2], membership.Members.Select(m => m.Group));
 
@@ -67,14 +72,19 @@ public sealed class DcfMinoritySpec : IDisposable
         Assert.Contains("7", impossible.Reason, StringComparison.Ordinal);
         DcfAdminResult changed = await follower.Dcf.ChangeMemberAsync("""[{"stream_id":1,"node_id":3,"group":4,"priority":0}]""", TimeSpan.FromSeconds(60));
         Assert.True(changed.Success, changed.Reason);
-        await TestNode.UntilAsync(async () => (await follower.Dcf.GetStream(One).GetStatusAsync()).Membership is var m && m.Find(new NodeId(3))!.Group == 4 && m.Quorum.RequiredGroups.SequenceEqual([1, 2]), "the change is here");
+        await Poll.UntilAsync(
+            async () => (await follower.Dcf.GetStream(One).GetStatusAsync()).Membership is var m && m.Find(new NodeId(3))!.Group == 4
+                && m.Quorum.RequiredGroups.SequenceEqual([1, 2]),
+            what: "the change is here");
         await Assert.ThrowsAsync<DcfConfigurationException>(() => follower.Dcf.ChangeMemberAsync("""{"stream_id":1,"node_id":3,"color":4}"""));
 
         DcfWriteResult write = await follower.Dcf.UniversalWriteAsync(One, "x"u8.ToArray());
         Assert.True(write.IsCommitted);
-        await TestNode.UntilAsync(async () => await follower.Dcf.GetDataCommitIndexAsync(One) >= write.Index, "the follower knows it too");
+        await Poll.UntilAsync(
+            async () => await follower.Dcf.GetDataCommitIndexAsync(One) >= write.Index,
+            what: "the follower knows it too");
         Assert.True(await follower.Dcf.GetConnStatusAsync(One, 1) && !await follower.Dcf.GetConnStatusAsync(One, 9));
-        await TestNode.UntilAsync(() => follower.Dcf.CheckIfAllLogsAppliedAsync(One), "all have applied");
+        await Poll.UntilAsync(() => follower.Dcf.CheckIfAllLogsAppliedAsync(One), what: "all have applied");
         LogIndex committed = await follower.Dcf.GetDataCommitIndexAsync(One);
         await Poll.UntilAsync(() => follower.Dcf.GetClusterMinAppliedIndexAsync(One), least => least >= committed);
         Assert.True((await follower.Dcf.GetLeaderLastIndexAsync(One))!.Value.Last >= (await follower.Dcf.GetLastIndexAsync(One)).OnDisk);
@@ -93,22 +103,5 @@ public sealed class DcfMinoritySpec : IDisposable
         await Task.WhenAll(nodes.Select(n => n.Dcf.StartAsync(n.Id, json)));
         await nodes[1].ElectAsync(One);
         return (nodes, json);
-    }
-
-    private static async Task<TestNode> LeaderAsync(TestNode[] nodes)
-    {
-        TestNode? leader = null;
-        await TestNode.UntilAsync(
-            async () =>
-            {
-                foreach (TestNode node in nodes)
-                {
-                    leader = (await node.Dcf.GetStream(One).GetStatusAsync()) is { Role: Role.Leader, IsReady: true } ? node : leader;
-                }
-
-                return leader is not null;
-            },
-            "somebody leads");
-        return leader!;
     }
 }

@@ -25,8 +25,9 @@ public sealed class DcfMissingLogSpec : IAsyncLifetime
         }
 
         await Task.WhenAll(_nodes.Select(n => n.Dcf.StartAsync(n.Id, _cluster)));
-        await TestNode.UntilAsync(
-            async () => (await _nodes[0].Dcf.GetStream(One).GetStatusAsync()) is { Role: Role.Leader, IsReady: true }, "node 1 leads");
+        await Poll.UntilAsync(
+            async () => (await _nodes[0].Dcf.GetStream(One).GetStatusAsync()) is { Role: Role.Leader, IsReady: true },
+            what: "node 1 leads");
     }
 
     public async Task DisposeAsync()
@@ -69,7 +70,7 @@ public sealed class DcfMissingLogSpec : IAsyncLifetime
         _nodes[2] = NewNode(3);
         _nodes[2].Dcf.SetAppliedIndex(One, had);
         await _nodes[2].Dcf.StartAsync(3, _cluster);
-        await TestNode.UntilAsync(() => Task.FromResult(!_nodes[2].Exceptions.IsEmpty), "node 3 is told that entries are missing");
+        await Poll.UntilAsync(() => !_nodes[2].Exceptions.IsEmpty, what: "node 3 is told that entries are missing");
         DcfMissingLogException missing = Assert.IsType<DcfMissingLogException>(_nodes[2].Exceptions.First());
         Assert.Equal((One, had.Next, last.Previous), (missing.Stream, missing.First, missing.Last));
         await WriteAsync("later", 1);
@@ -84,7 +85,7 @@ public sealed class DcfMissingLogSpec : IAsyncLifetime
         await _nodes[2].DisposeAsync();
         _nodes[2] = NewNode(3);
         await _nodes[2].Dcf.StartAsync(3, _cluster);
-        await TestNode.UntilAsync(() => Task.FromResult(!_nodes[2].Exceptions.IsEmpty), "node 3 is told again");
+        await Poll.UntilAsync(() => !_nodes[2].Exceptions.IsEmpty, what: "node 3 is told again");
         Assert.Equal(last.Previous, Assert.IsType<DcfMissingLogException>(_nodes[2].Exceptions.First()).Last);
 
         using MemoryStream state = new();
@@ -93,7 +94,7 @@ public sealed class DcfMissingLogSpec : IAsyncLifetime
         await Assert.ThrowsAsync<ArgumentOutOfRangeException>(() => _nodes[2].Dcf.ResumeAsync(One, had));
         await _nodes[2].Dcf.ResumeAsync(One, fetched);
         LogIndex next = await WriteAsync("with everybody again", 1);
-        await TestNode.UntilAsync(() => Task.FromResult(_nodes[2].Committed.Any(c => c.Index == next)), "node 3 goes on");
+        await Poll.UntilAsync(() => _nodes[2].Committed.Any(c => c.Index == next), what: "node 3 goes on");
         Assert.Equal([next], _nodes[2].Committed.Select(c => c.Index).Where(i => i > fetched));
         Assert.All(_nodes[2].Committed, c => Assert.True(c.Index > fetched));
     }
@@ -109,15 +110,16 @@ public sealed class DcfMissingLogSpec : IAsyncLifetime
         LogIndex applied = new(last.Value - 4);
         _nodes[0].Dcf.SetAppliedIndex(One, applied);
         await WriteAsync("more", 1);
-        await TestNode.UntilAsync(
+        await Poll.UntilAsync(
             async () =>
-                (await _nodes[0].Dcf.GetStream(One).GetStatusAsync()).SnapshotIndex == applied, "a snapshot stands for what is applied");
+                (await _nodes[0].Dcf.GetStream(One).GetStatusAsync()).SnapshotIndex == applied,
+            what: "a snapshot stands for what is applied");
         Assert.IsType<CommittedEntryFound>(await _nodes[0].Dcf.ReadAsync(One, applied.Next));
 
         await _nodes[0].DisposeAsync();
         _nodes[0] = NewNode(1);
         await _nodes[0].Dcf.StartAsync(1, _cluster);
-        await TestNode.UntilAsync(() => Task.FromResult(_nodes[0].Committed.Count >= 5), "node 1 gives the rest again");
+        await Poll.UntilAsync(() => _nodes[0].Committed.Count >= 5, what: "node 1 gives the rest again");
         Assert.Equal(applied.Next, _nodes[0].Committed.First().Index);
         Assert.Empty(_nodes[0].Exceptions);
     }
@@ -133,8 +135,8 @@ public sealed class DcfMissingLogSpec : IAsyncLifetime
     };
 
     private static Task GivenAsync(TestNode node, int entries) =>
-        TestNode.UntilAsync(
-            () => Task.FromResult(node.Committed.Count + node.Written.Count >= entries), $"node {node.Id} was given {entries} entries");
+        Poll.UntilAsync(
+            () => node.Committed.Count + node.Written.Count >= entries, what: $"node {node.Id} was given {entries} entries");
 
     private TestNode NewNode(uint id) => new(_folder.Path, id, alone: false, inFiles: true, more: OftenSnapshots);
 

@@ -22,7 +22,7 @@ public sealed class DcfMovedNodesSpec : IAsyncLifetime
     public async Task InitializeAsync()
     {
         await StartAsync(1, 2, 3);
-        await TestNode.UntilAsync(async () => (await WriteAsync(1, "before")).IsCommitted, "a write is committed");
+        await Poll.UntilAsync(async () => (await WriteAsync(1, "before")).IsCommitted, what: "a write is committed");
         RaftStream stream = _nodes[1].Dcf.GetStream(One);
         Assert.IsType<MembershipCommitted>(await stream.ChangeQuorumAsync(new QuorumRule { Commit = 3 }));
         Assert.IsType<MembershipCommitted>(await stream.ChangeQuorumAsync(QuorumRule.Majority));
@@ -55,11 +55,11 @@ public sealed class DcfMovedNodesSpec : IAsyncLifetime
         }
 
         DcfWriteResult written = default!;
-        await TestNode.UntilAsync(async () => (written = await WriteAsync(moved[0], "after")).IsCommitted, "a write is committed");
+        await Poll.UntilAsync(async () => (written = await WriteAsync(moved[0], "after")).IsCommitted, what: "a write is committed");
         foreach (TestNode node in _nodes.Values)
         {
-            await TestNode.UntilAsync(
-                async () => (await node.Dcf.GetStream(One).GetStatusAsync()).AppliedIndex >= written.Index, $"node {node.Id} has it");
+            await Poll.UntilAsync(
+                async () => (await node.Dcf.GetStream(One).GetStatusAsync()).AppliedIndex >= written.Index, what: $"node {node.Id} has it");
         }
     }
 

@@ -33,13 +33,13 @@ public sealed class DcfNodeSpec : IDisposable
         }
 
         (StreamId, LogIndex, string, ulong)[] expected = [.. indexes.Select((index, i) => (One, index, $"record {i + 1}", (ulong)i + 1))];
-        await TestNode.UntilAsync(() => Task.FromResult(leader.Written.Count >= 10), "the leader has called back");
+        await Poll.UntilAsync(() => leader.Written.Count >= 10, what: "the leader has called back");
         Assert.Equal(expected, leader.Written.Select(w => (w.Stream, w.Index, w.Text, w.Key)));
         Assert.All(leader.Written, w => Assert.Equal(0, w.Error));
         Assert.Empty(leader.Committed);
         foreach (TestNode follower in cluster.Nodes.Where(n => n != leader))
         {
-            await TestNode.UntilAsync(() => Task.FromResult(follower.Committed.Count >= 10), $"node {follower.Id} has called back");
+            await Poll.UntilAsync(() => follower.Committed.Count >= 10, what: $"node {follower.Id} has called back");
             Assert.Equal(expected, follower.Committed);
             Assert.Empty(follower.Written);
         }
@@ -57,12 +57,12 @@ public sealed class DcfNodeSpec : IDisposable
         DcfAdminResult paused = await others[0].Dcf.PauseRepAsync(One, others[1].Id, TimeSpan.FromMinutes(1));
         Assert.True(paused.Success, paused.Reason);
         Assert.True((await leader.Dcf.WriteAsync(One, "while paused"u8.ToArray())).IsCommitted);
-        await TestNode.UntilAsync(() => Task.FromResult(others[0].Committed.Count == 1), "the other node has it");
+        await Poll.UntilAsync(() => others[0].Committed.Count == 1, what: "the other node has it");
         Assert.Empty(others[1].Committed);
 
         DcfAdminResult resumed = await leader.Dcf.PauseRepAsync(One, others[1].Id, TimeSpan.Zero);
         Assert.True(resumed.Success, resumed.Reason);
-        await TestNode.UntilAsync(() => Task.FromResult(others[1].Committed.Count == 1), "the paused node has it");
+        await Poll.UntilAsync(() => others[1].Committed.Count == 1, what: "the paused node has it");
         Assert.False((await leader.Dcf.PauseRepAsync(One, 77, TimeSpan.FromSeconds(1))).Success);
     }
 
@@ -75,7 +75,7 @@ public sealed class DcfNodeSpec : IDisposable
         Assert.Equal(MessageResult.Queued, leader.Dcf.SendMsg(One, new NodeId(others[0].Id), "to one"u8.ToArray()));
         Assert.Equal([MessageResult.Queued, MessageResult.Queued], leader.Dcf.BroadcastMsg(One, "to all"u8.ToArray()).Values);
         NodeId source = new(leader.Id);
-        await TestNode.UntilAsync(() => Task.FromResult(others[0].Messages.Count == 2 && others[1].Messages.Count == 1), "messages have come");
+        await Poll.UntilAsync(() => others[0].Messages.Count == 2 && others[1].Messages.Count == 1, what: "messages have come");
         Assert.Equal([(One, source, "to one"), (One, source, "to all")], others[0].Messages);
         Assert.Equal([(One, source, "to all")], others[1].Messages);
         Assert.Empty(leader.Messages);
@@ -95,7 +95,9 @@ public sealed class DcfNodeSpec : IDisposable
         Assert.True(added.Success, added.Reason);
         DcfAdminResult promoted = await follower.Dcf.PromoteLeaderAsync(One, 4, TimeSpan.FromSeconds(30));
         Assert.True(promoted.Success, promoted.Reason);
-        await TestNode.UntilAsync(async () => (await fourth.Dcf.GetStream(One).GetStatusAsync()) is { Role: Role.Leader, IsReady: true }, "node 4 leads");
+        await Poll.UntilAsync(
+            async () => (await fourth.Dcf.GetStream(One).GetStatusAsync()) is { Role: Role.Leader, IsReady: true },
+            what: "node 4 leads");
         Assert.True((await fourth.Dcf.WriteAsync(One, "by the fourth"u8.ToArray())).IsCommitted);
 
         await fourth.Dcf.DemoteFollowerAsync(One);
@@ -122,7 +124,9 @@ public sealed class DcfNodeSpec : IDisposable
         Assert.Equal(DcfWriteStatus.NotLeader, refused.Status);
         Assert.Equal(new NodeId(leader.Id), refused.Leader);
         Assert.True(forwarded.IsCommitted, forwarded.Reason);
-        await TestNode.UntilAsync(() => Task.FromResult(follower.Committed.Any(c => c == (One, forwarded.Index, "y", 5UL))), "the follower has the forwarded write");
+        await Poll.UntilAsync(
+            () => follower.Committed.Any(c => c == (One, forwarded.Index, "y", 5UL)),
+            what: "the follower has the forwarded write");
     }
 
     [Fact]
@@ -278,20 +282,7 @@ public sealed class DcfNodeSpec : IDisposable
             return cluster;
         }
 
-        public async Task<TestNode> LeaderAsync(StreamId stream)
-        {
-            TestNode? leader = null;
-            await TestNode.UntilAsync(
-                async () =>
-                {
-                    StreamStatus[] statuses = await Task.WhenAll(Nodes.Select(n => n.Dcf.GetStream(stream).GetStatusAsync()));
-                    int at = Array.FindIndex(statuses, s => s.Role == Role.Leader && s.IsReady);
-                    leader = at < 0 || !Array.TrueForAll(statuses, s => s.Leader == statuses[at].Node) ? null : Nodes[at];
-                    return leader is not null;
-                },
-                $"stream {stream} has a leader");
-            return leader!;
-        }
+        public Task<TestNode> LeaderAsync(StreamId stream) => TestNode.LeaderAsync(Nodes, stream);
 
         public async ValueTask DisposeAsync() => await Task.WhenAll(Nodes.Select(n => n.DisposeAsync().AsTask()));
     }

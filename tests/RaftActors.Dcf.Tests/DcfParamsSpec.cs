@@ -131,7 +131,9 @@ public sealed class DcfParamsSpec : IDisposable
         await second.Dcf.StartAsync(1, json);
         await UntilLeaderAsync(second.Dcf);
         await WriteAsync(second.Dcf, 1);
-        await TestNode.UntilAsync(() => Task.FromResult(second.Written.Count + second.Committed.Count == 4), "what lay behind it and the new one are called back");
+        await Poll.UntilAsync(
+            () => second.Written.Count + second.Committed.Count == 4,
+            what: "what lay behind it and the new one are called back");
         Assert.Equal([.. Enumerable.Range(0, 3).Select(i => last.Value - 2 + i)], second.Committed.Select(c => c.Index.Value).Concat(second.Written.Select(w => w.Index.Value)).Where(i => i <= last.Value).Order());
 
         // On a node that runs it releases the log, as far as it was given to the application.
@@ -195,7 +197,9 @@ public sealed class DcfParamsSpec : IDisposable
     }
 
     private static Task UntilLeaderAsync(Dcf node) =>
-        TestNode.UntilAsync(async () => await node.GetStream(One).GetStatusAsync() is { Role: Role.Leader, IsReady: true }, "the node leads");
+        Poll.UntilAsync(
+            async () => await node.GetStream(One).GetStatusAsync() is { Role: Role.Leader, IsReady: true },
+            what: "the node leads");
 
     private Akka.Configuration.Config Settings(string journal, bool snapshots = false) => ConfigurationFactory.ParseString($$"""
         akka.loglevel = WARNING

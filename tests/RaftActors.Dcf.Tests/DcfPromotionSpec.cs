@@ -27,10 +27,10 @@ public sealed class DcfPromotionSpec : IDisposable
 
         await nodes[0].DisposeAsync();
         TestNode? primary = null;
-        await TestNode.UntilAsync(
-            () => Task.FromResult((primary = nodes[1..].FirstOrDefault(n => n.Roles.Contains((One, Role.Leader)))) is not null),
-            "another node is promoted");
-        await TestNode.UntilAsync(() => primary!.Dcf.CheckIfAllLogsAppliedAsync(One), "it has applied everything");
+        await Poll.UntilAsync(
+            () => (primary = nodes[1..].FirstOrDefault(n => n.Roles.Contains((One, Role.Leader)))) is not null,
+            what: "another node is promoted");
+        await Poll.UntilAsync(() => primary!.Dcf.CheckIfAllLogsAppliedAsync(One), what: "it has applied everything");
         Assert.Contains(primary!.Committed, c => c.Text == "kept");
 
         using JsonDocument info = JsonDocument.Parse(await primary.Dcf.QueryStreamInfoAsync(One));
@@ -62,7 +62,7 @@ public sealed class DcfPromotionSpec : IDisposable
         await second.Dcf.SetParamAsync("AUTO_ELC_PRIORITY_EN", "1");
         DcfAdminResult set = await second.Dcf.SetElectionPriorityAsync(One, 5);
         Assert.True(set.Success, set.Reason);
-        await TestNode.UntilAsync(() => Task.FromResult(second.Roles.Contains((One, Role.Leader))), "node 2 is promoted");
+        await Poll.UntilAsync(() => second.Roles.Contains((One, Role.Leader)), what: "node 2 is promoted");
         await Poll.UntilAsync(() => first.Roles.Contains((One, Role.Follower)));
     }
 
@@ -76,6 +76,6 @@ public sealed class DcfPromotionSpec : IDisposable
         Assert.Equal(NodeId.None, node.Dcf.GetStream(One).Definition.FirstLeader);
         Assert.True(node.Dcf.System.Settings.Config.GetBoolean("raft-actors.stream-defaults.manual-election"));
         await node.Dcf.TimeoutNotifyAsync(One);
-        await TestNode.UntilAsync(() => Task.FromResult(node.Roles.Contains((One, Role.Leader))), "node 1 leads once it is told");
+        await Poll.UntilAsync(() => node.Roles.Contains((One, Role.Leader)), what: "node 1 leads once it is told");
     }
 }

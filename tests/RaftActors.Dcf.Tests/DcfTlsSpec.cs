@@ -40,7 +40,7 @@ public sealed class DcfTlsSpec : IAsyncLifetime
 
         // Node 3 is refused, and a new stream would wait election timeouts for it.
         await _nodes[0].ElectAsync(One);
-        await TestNode.UntilAsync(async () => (await _nodes[1].Dcf.QueryLeaderInfoAsync(One)).Node == new NodeId(1), "node 1 leads");
+        await Poll.UntilAsync(async () => (await _nodes[1].Dcf.QueryLeaderInfoAsync(One)).Node == new NodeId(1), what: "node 1 leads");
         Assert.True((await _nodes[1].Dcf.UniversalWriteAsync(One, "secret"u8.ToArray())).IsCommitted);
         Assert.Equal("akka.ssl.tcp", ((Akka.Actor.ExtendedActorSystem)_nodes[0].Dcf.System).Provider.DefaultAddress.Protocol);
         Assert.True(await _nodes[0].Dcf.GetConnStatusAsync(One, 2));
@@ -53,7 +53,7 @@ public sealed class DcfTlsSpec : IAsyncLifetime
         Assert.False(await _nodes[0].Dcf.GetConnStatusAsync(One, 3));
         (await _certificates.WriteAsync(3)).Dispose();
         await StartAgainAsync(3);
-        await TestNode.UntilAsync(() => Task.FromResult(_nodes[2].Committed.Any(c => c.Text == "secret")), "node 3 has the write");
+        await Poll.UntilAsync(() => _nodes[2].Committed.Any(c => c.Text == "secret"), what: "node 3 has the write");
     }
 
     [Fact]

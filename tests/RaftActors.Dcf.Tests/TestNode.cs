@@ -9,6 +9,8 @@ namespace RaftActors.Dcf.Tests;
 /// <summary>A node with everything its callbacks reported.</summary>
 internal sealed class TestNode : IAsyncDisposable
 {
+    private const string Alone = "raft-actors.stream-defaults { election-timeout-min = 10 s, election-timeout-max = 20 s }";
+
     /// <param name="folder">Where its data is.</param>
     /// <param name="id">Its id.</param>
     /// <param name="join">It waits until it is added.</param>
@@ -28,16 +30,9 @@ internal sealed class TestNode : IAsyncDisposable
 
                 # The first segment is filled with zeroes and synced, which holds up the disk for all other nodes.
                 raft-actors.journal.wal.segment-size = 1m
-                raft-actors.stream-defaults {
-                  election-timeout-min = {{(alone ? "10 s" : "2 s")}}
-                  election-timeout-max = {{(alone ? "20 s" : "4 s")}}
-                  heartbeat-interval = 50 ms
-                  client-timeout = 30 s
-
-                  # A leader that stops together with its followers waits this long for a successor.
-                  stop-timeout = 200 ms
-                }
-                """)).WithFallback(inFiles ? Config.Empty : ConfigurationFactory.ParseString($$"""
+                raft-actors.stream-defaults.heartbeat-interval = 50 ms
+                {{(alone ? Alone : "")}}
+                """)).WithFallback(InProcessCluster.Steady).WithFallback(inFiles ? Config.Empty : ConfigurationFactory.ParseString($$"""
                 akka.persistence.journal.plugin = "akka.persistence.journal.sql"
                 akka.persistence.journal.sql {
                   class = "Akka.Persistence.Sql.Journal.SqlWriteJournal, Akka.Persistence.Sql"
@@ -49,6 +44,8 @@ internal sealed class TestNode : IAsyncDisposable
                 akka.persistence.snapshot-store.plugin = "akka.persistence.no-snapshot-store"
                 """)),
         });
+        TestLog log = TestLog.Current;
+        Dcf.RegisterLogOutput((level, source, message, cause) => log.Add($"node {id}", $"[{level}][{source}] {message} {cause}"));
         Dcf.RegisterAfterWriter((stream, index, buffer, key, error) => Written.Enqueue((stream, index, Text(buffer), key, error)));
         Dcf.RegisterConsensusNotify((stream, index, buffer, key) => Committed.Enqueue((stream, index, Text(buffer), key)));
         Dcf.RegisterStatusNotify((stream, role) => Roles.Enqueue((stream, role)));
@@ -74,21 +71,18 @@ internal sealed class TestNode : IAsyncDisposable
     public ConcurrentQueue<Exception> Exceptions { get; } = new();
 
     /// <summary>Makes it the leader of a stream that has none, as soon as it may stand for election.</summary>
-    public Task ElectAsync(StreamId stream) => UntilAsync(
-        async () =>
-        {
-            RaftStream here = Dcf.GetStream(stream);
-            await here.TriggerElectionAsync();
-            return !(await here.GetStatusAsync()).Leader.IsNone;
-        },
-        $"stream {stream} has a leader");
+    public Task ElectAsync(StreamId stream) => Dcf.GetStream(stream).CampaignAsync();
+
+    /// <summary>Waits until one of the nodes leads and all are ready.</summary>
+    public static async Task<TestNode> LeaderAsync(IReadOnlyList<TestNode> nodes, StreamId stream)
+    {
+        RaftStream[] members = [.. nodes.Select(node => node.Dcf.GetStream(stream))];
+        return nodes[Array.IndexOf(members, await Elections.ElectAsync(members))];
+    }
 
     /// <summary>A stream of three nodes on free ports; node 1 is to lead.</summary>
     public static string ThreeNodes() =>
         string.Join(",", Enumerable.Range(1, 3).Select(i => $"1${i}$127.0.0.1${FreePort.Next()}${(i == 1 ? "LEADER" : "FOLLOWER")}"));
-
-    /// <summary>Waits for something observable; real time, because real nodes talk here.</summary>
-    public static Task UntilAsync(Func<Task<bool>> condition, string what) => Poll.UntilAsync(condition, TimeSpan.FromSeconds(60), what);
 
     public ValueTask DisposeAsync() => Dcf.DisposeAsync();
 

@@ -1,8 +1,5 @@
-using System.Collections.Immutable;
-using System.Globalization;
 using System.Text;
 using Akka.Actor;
-using Akka.Configuration;
 using Akka.Persistence;
 using RaftActors.Journal.Wal;
 using RaftActors.Protocol;
@@ -104,49 +101,51 @@ public sealed class FullDiskSpec
     {
         using SmallDisk disk = new(3072);
         using TestFolder folder = new();
-        ImmutableArray<Member> members = [.. Enumerable.Range(1, 3).Select(i => new Member(new NodeId((uint)i), MemberKind.Voter, $"127.0.0.1:{FreePort.Next()}"))];
-        string[] folders = [disk.Path, Path.Combine(folder.Path, "2"), Path.Combine(folder.Path, "3")];
+        await using ThreeNodes nodes = new(node => Plugins.Config(node == 1 ? disk.Path : Path.Combine(folder.Path, $"{node}")))
+        {
+            Settings = "raft-actors { journal.wal.spare-segments = 0, stream-defaults.restart-backoff-max = 1s }",
+        };
+        SeenTexts[] machines = new SeenTexts[3];
         HashSet<string> acknowledged = [];
         int number = 0;
-        await using (Nodes nodes = await Nodes.StartAsync(members, folders))
-        {
-            RaftStream small = nodes.Streams[0];
-            RaftStream leader = await nodes.LeaderAsync();
-            await WriteAsync(leader, 20);
-            disk.Fill();
+        await WriteAsync(await StartAsync(), 20);
+        RaftStream small = nodes.Streams[0];
+        disk.Fill();
 
-            // Anyone who leads: what the full member must write down soon does not fit, and it says so.
-            await UntilAsync("the full disk is told", async () =>
+        // Anyone who leads: what the full member must write down soon does not fit, and it says so.
+        await Poll.UntilAsync(
+            async () =>
             {
-                await WriteAsync(await nodes.LeaderAsync(), 20);
-                ProposalAnswer answer = await small.ProposeAsync(Encoding.UTF8.GetBytes("too much"), new ProposeOptions { Forward = false });
-                return answer is ProposalRefused { Code: RefusalCode.StreamFailed } refused && refused.Reason.Contains("disk is full", StringComparison.Ordinal);
-            });
+                await WriteAsync(await LeaderAsync(), 20);
+                return await small.ProposeAsync(Encoding.UTF8.GetBytes("too much"), new ProposeOptions { Forward = false });
+            },
+            answer => answer is ProposalRefused { Code: RefusalCode.StreamFailed } refused
+                && refused.Reason.Contains("disk is full", StringComparison.Ordinal));
 
-            // The other two are a quorum: writes and reads go on.
-            leader = await nodes.LeaderAsync();
-            Assert.NotSame(small, leader);
-            await WriteAsync(leader, 20);
-            Assert.IsType<ReadCompleted>(await leader.ReadBarrierAsync());
+        // The other two are a quorum: writes and reads go on.
+        RaftStream leader = await LeaderAsync();
+        Assert.NotSame(small, leader);
+        await WriteAsync(leader, 20);
+        Assert.IsType<ReadCompleted>(await leader.ReadBarrierAsync());
 
-            disk.Free();
-            await UntilAsync("the member is back", async () =>
-                (await small.GetStatusAsync()) is { Health: StreamHealth.Healthy } status && status.AppliedIndex >= (await (await nodes.LeaderAsync()).GetStatusAsync()).CommitIndex);
-            await WriteAsync(await nodes.LeaderAsync(), 20);
-            Assert.IsType<ReadCompleted>(await small.ReadBarrierAsync());
+        disk.Free();
+        await Poll.UntilAsync(async () => await small.GetStatusAsync() is { Health: StreamHealth.Healthy } status
+            && status.AppliedIndex >= (await (await LeaderAsync()).GetStatusAsync()).CommitIndex);
+        await WriteAsync(await LeaderAsync(), 20);
+        Assert.IsType<ReadCompleted>(await small.ReadBarrierAsync());
+
+        await nodes.StopAllAsync();
+        await StartAsync();
+        foreach (RaftStream stream in nodes.Streams)
+        {
+            Assert.IsType<ReadCompleted>(await stream.ReadBarrierAsync());
         }
 
-        await using (Nodes nodes = await Nodes.StartAsync(members, folders))
-        {
-            RaftStream leader = await nodes.LeaderAsync();
-            Assert.IsType<ReadCompleted>(await leader.ReadBarrierAsync());
-            foreach (RaftStream stream in nodes.Streams)
-            {
-                Assert.IsType<ReadCompleted>(await stream.ReadBarrierAsync());
-            }
+        Assert.All(machines, machine => Assert.Subset(machine.Seen, acknowledged));
 
-            Assert.All(nodes.Machines, machine => Assert.Subset(machine.Seen, acknowledged));
-        }
+        Task<RaftStream> StartAsync() => nodes.StartAsync(node => machines[node - 1] = new SeenTexts());
+
+        Task<RaftStream> LeaderAsync() => Elections.LeaderAsync(nodes.Streams, status => status.Health == StreamHealth.Healthy);
 
         async Task WriteAsync(RaftStream stream, int count)
         {
@@ -155,8 +154,6 @@ public sealed class FullDiskSpec
             acknowledged.UnionWith(texts.Where((_, i) => answers[i] is ProposalCommitted));
         }
     }
-
-    private static Task UntilAsync(string what, Func<Task<bool>> holds) => Poll.UntilAsync(holds, TimeSpan.FromSeconds(60), what);
 
     private sealed class SeenTexts : IStateMachine
     {
@@ -170,72 +167,6 @@ public sealed class FullDiskSpec
                 {
                     Seen.Add(Encoding.UTF8.GetString(entry.Data.Span));
                 }
-            }
-        }
-    }
-
-    private sealed class Nodes(List<ActorSystem> systems, List<RaftStream> streams, SeenTexts[] machines) : IAsyncDisposable
-    {
-        public IReadOnlyList<RaftStream> Streams => streams;
-
-        public IReadOnlyList<SeenTexts> Machines => machines;
-
-        public static async Task<Nodes> StartAsync(ImmutableArray<Member> members, string[] folders)
-        {
-            List<ActorSystem> systems = [];
-            List<RaftStream> streams = [];
-            SeenTexts[] machines = new SeenTexts[members.Length];
-            for (int i = 0; i < members.Length; i++)
-            {
-                int at = i;
-                ActorSystem system = ActorSystem.Create("full", ConfigurationFactory.ParseString(string.Create(CultureInfo.InvariantCulture, $$"""
-                    akka.loglevel = OFF
-                    akka.stdout-loglevel = OFF
-                    akka.coordinated-shutdown.exit-clr = off
-                    akka.actor.provider = remote
-                    akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{members[i].Address.Split(':')[1]}} }
-                    akka.remote.retry-gate-closed-for = 200ms
-                    raft-actors.journal.wal.spare-segments = 0
-                    raft-actors.stream-defaults.stop-timeout = 200ms
-                    raft-actors.stream-defaults { restart-backoff-max = 1s, election-timeout-min = 2s, election-timeout-max = 3s, heartbeat-interval = 50ms }
-                    """)).WithFallback(Plugins.Config(folders[i])));
-                systems.Add(system);
-                streams.Add(await RaftStreams.Get(system).StartStreamAsync(new StreamDefinition
-                {
-                    Id = new StreamId(1),
-                    NodeId = members[i].Id,
-                    Members = members,
-                    StateMachine = () => machines[at] = new SeenTexts(),
-                }));
-            }
-
-            return new Nodes(systems, streams, machines);
-        }
-
-        public async Task<RaftStream> LeaderAsync()
-        {
-            RaftStream? leader = null;
-            await UntilAsync("a leader", async () =>
-            {
-                foreach (RaftStream stream in streams)
-                {
-                    if (await stream.GetStatusAsync() is { Role: Role.Leader, IsReady: true, Health: StreamHealth.Healthy })
-                    {
-                        leader = stream;
-                        return true;
-                    }
-                }
-
-                return false;
-            });
-            return leader!;
-        }
-
-        public async ValueTask DisposeAsync()
-        {
-            foreach (ActorSystem system in systems)
-            {
-                await system.Terminate();
             }
         }
     }

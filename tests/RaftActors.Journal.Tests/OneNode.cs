@@ -9,50 +9,34 @@ namespace RaftActors.Journal.Tests;
 /// <summary>One node with one stream and no peers, in an application that uses the library alone.</summary>
 internal sealed class OneNode : IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private readonly InProcessCluster _cluster = new(1) { Settings = "raft-actors.stream-defaults.restart-backoff-max = 500ms" };
 
-    private OneNode(ActorSystem system, RaftStream stream)
-    {
-        System = system;
-        Stream = stream;
-    }
+    public ActorSystem System => _cluster.System(1);
 
-    public ActorSystem System { get; }
-
-    public RaftStream Stream { get; }
+    public RaftStream Stream { get; private set; } = null!;
 
     public static async Task<OneNode> StartAsync(Config plugins, Func<IStateMachine>? machine = null)
     {
-        ActorSystem system = ActorSystem.Create("one", ConfigurationFactory.ParseString("""
-            akka.loglevel = OFF
-            akka.stdout-loglevel = OFF
-            akka.coordinated-shutdown.exit-clr = off
-            akka.actor.provider = remote
-            akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0 }
-            raft-actors.stream-defaults {
-              # The first is for quick starts; clients are patient with the disk by the second.
-              election-timeout-min = 100ms, election-timeout-max = 3s
-              heartbeat-interval = 20ms, vote-retry-interval = 50ms, restart-backoff-max = 500ms
-            }
-            """).WithFallback(plugins));
+        OneNode node = new();
         try
         {
             NodeId me = new(1);
-            RaftStream stream = await RaftStreams.Get(system).StartStreamAsync(new StreamDefinition
+            node.Stream = await RaftStreams.Get(node._cluster.StartSystem(1, plugins)).StartStreamAsync(new StreamDefinition
             {
                 Id = new StreamId(1),
                 NodeId = me,
+
+                // The same in every run on these files, whatever the port is.
                 Members = [new Member(me, MemberKind.Voter, "127.0.0.1:1")],
                 StateMachine = machine ?? (() => new ChainedHashStateMachine()),
                 FirstLeader = me,
             });
-            OneNode node = new(system, stream);
-            await node.UntilAsync("it leads", s => s is { Role: Role.Leader, IsReady: true });
+            await Elections.LeaderAsync([node.Stream]);
             return node;
         }
         catch
         {
-            await system.Terminate();
+            await node.DisposeAsync();
             throw;
         }
     }
@@ -71,11 +55,9 @@ internal sealed class OneNode : IAsyncDisposable
             while (answer is ProposalCommitted);
             return await Stream.GetStatusAsync();
         },
-        status => status.Health == StreamHealth.Failed,
-        Patience);
+        status => status.Health == StreamHealth.Failed);
 
-    public Task<StreamStatus> UntilAsync(string what, Func<StreamStatus, bool> holds) =>
-        Poll.UntilAsync(() => Stream.GetStatusAsync(), holds, Patience, what);
+    public Task<StreamStatus> UntilAsync(string what, Func<StreamStatus, bool> holds) => Stream.UntilAsync(holds, what);
 
-    public async ValueTask DisposeAsync() => await System.Terminate();
+    public ValueTask DisposeAsync() => _cluster.DisposeAsync();
 }

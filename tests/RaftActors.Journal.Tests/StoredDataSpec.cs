@@ -4,6 +4,7 @@ using Akka.Configuration;
 using Akka.Event;
 using RaftActors.Journal.Tests.Sqlite;
 using RaftActors.Protocol;
+using RaftActors.Tests.Shared;
 
 namespace RaftActors.Journal.Tests;
 
@@ -63,11 +64,7 @@ public sealed class StoredDataSpec : IDisposable
             Members = [new Member(new NodeId(node), MemberKind.Voter, "127.0.0.1:1")],
             StateMachine = () => new ChainedHashStateMachine(),
         });
-        using CancellationTokenSource late = new(TimeSpan.FromMinutes(1));
-        while (await started.ProposeAsync(new byte[1]) is not ProposalCommitted)
-        {
-            await Task.Delay(20, late.Token);
-        }
+        await started.WriteAsync(new byte[1], repeatable: true);
     }
 
     private Task MustWarnAsync(Config plugins, uint stream, string text) => RunAsync(plugins, async streams =>

@@ -10,20 +10,25 @@ namespace RaftActors.Node.Tests;
 
 /// <summary><c>raftactors members --all-streams</c>, on nodes that are configured by HOCON.</summary>
 [Trait("Tier", "Full")]
-public sealed class AllStreamsSpec
+public sealed class AllStreamsSpec : IAsyncLifetime
 {
     private const int Streams = 9;
-    private readonly int[] _ports = [FreePort.Next(), FreePort.Next()];
+
+    private readonly InProcessCluster _cluster = new(1) { Name = "raftactors" };
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
     [Fact]
     public async Task One_command_must_grow_or_shrink_every_stream()
     {
-        using ActorSystem first = Start(1);
-        using ActorSystem second = Start(2);
+        ActorSystem first = Start(1);
+        ActorSystem second = Start(2);
         await UntilAsync(first, s => s.IsReady);
         await UntilAsync(second, s => s.HealthReason?.Contains("waits to be added", StringComparison.Ordinal) == true);
 
-        await MembersAsync(1, $"add --all-streams --id 2 --address 127.0.0.1:{_ports[1]}", ExitCode.Ok, "voters 1,2");
+        await MembersAsync(1, $"add --all-streams --id 2 --address {_cluster.Address(2)}", ExitCode.Ok, "voters 1,2");
         await MembersAsync(2, "remove --all-streams --id 1", ExitCode.Ok, "voters 2");
         await UntilAsync(second, s => s is { Role: Role.Leader, IsReady: true, Membership.Members.Length: 1 });
         await MembersAsync(2, "remove --all-streams --id 1", ExitCode.Ok, "voters 2");
@@ -31,18 +36,12 @@ public sealed class AllStreamsSpec
         await MembersAsync(2, "remove --id 2", ExitCode.Usage, "either --stream or --all-streams");
     }
 
-    private static async Task UntilAsync(ActorSystem node, Func<StreamStatus, bool> holds)
-    {
-        using CancellationTokenSource late = new(TimeSpan.FromSeconds(90));
-        while ((await RaftStreams.Get(node).GetStatusAsync()).Count(holds) < Streams)
-        {
-            await Task.Delay(20, late.Token);
-        }
-    }
+    private static Task UntilAsync(ActorSystem node, Func<StreamStatus, bool> holds) =>
+        Poll.UntilAsync(() => RaftStreams.Get(node).GetStatusAsync(), all => all.Count(holds) >= Streams);
 
     private async Task MembersAsync(int node, string command, int code, string text)
     {
-        using Run run = Run.In(Repository.Root, ["members", .. command.Split(' '), "--node", $"127.0.0.1:{_ports[node - 1]}"]);
+        using Run run = Run.In(Repository.Root, ["members", .. command.Split(' '), "--node", _cluster.Address(node)]);
         Assert.True(await run.WaitAsync() == code, run.Output + run.Errors);
         Assert.Equal(code == ExitCode.Ok ? Streams : 1, (run.Output + run.Errors).Split(text).Length - 1);
     }
@@ -52,17 +51,14 @@ public sealed class AllStreamsSpec
         IEnumerable<string> streams = Enumerable.Range(1, Streams)
             .Select(id => $"{{ id = {id}, state-machine = \"RaftActors.ChainedHashStateMachine, RaftActors\" }}");
         Config config = ConfigurationFactory.ParseString($$"""
-            akka.loglevel = OFF
-            akka.actor.provider = remote
-            akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{_ports[node - 1]}} }
             akka.persistence.snapshot-store.plugin = akka.persistence.snapshot-store.inmem
             raft-actors {
               node-id = {{node}}
               join = {{(node == 1 ? "off" : "on")}}
-              nodes { {{node}} = "127.0.0.1:{{_ports[node - 1]}}" }
+              nodes { {{node}} = "{{_cluster.Address(node)}}" }
               streams = [ {{string.Join(", ", streams)}} ]
             }
             """);
-        return ActorSystem.Create("raftactors", MemberSystem.Setup(config.WithFallback(RaftTransport.Config)));
+        return _cluster.StartSystem(node, config.WithFallback(RaftTransport.Config), MemberSystem.Setup);
     }
 }

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using System.Text;
 using Akka.Actor;
 using Akka.Configuration;
@@ -11,21 +10,18 @@ using Xunit;
 namespace RaftActors.Node.Tests;
 
 /// <summary>Storage that is prepared before a stream runs for the first time, as an application does it: public calls, SQLite and the write-ahead log.</summary>
-public sealed class BootstrapSpec : IDisposable
+public sealed class BootstrapSpec : IAsyncLifetime
 {
     private static readonly StreamId Stream = new(7);
 
-    private readonly TemporaryFolder _folder = new();
-    private readonly ImmutableArray<Member> _members =
-        [.. Enumerable.Range(1, 3).Select(i => new Member(new NodeId((uint)i), MemberKind.Voter, string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{FreePort.Next()}")))];
+    private readonly InProcessCluster _cluster = new(3);
+    private readonly ImmutableArray<Member> _members;
 
-    private readonly Dictionary<uint, ActorSystem> _systems = [];
+    public BootstrapSpec() => _members = _cluster.Members;
 
-    public void Dispose()
-    {
-        Task.WhenAll(_systems.Values.Select(s => s.Terminate())).Wait(TimeSpan.FromSeconds(60));
-        _folder.Dispose();
-    }
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
     [Theory]
     [InlineData("sqlite")]
@@ -43,7 +39,7 @@ public sealed class BootstrapSpec : IDisposable
         Assert.True(committed.Index > new LogIndex(5));
         foreach (Node node in nodes)
         {
-            await Until(node, s => s.AppliedIndex >= committed.Index);
+            await node.Stream.UntilAsync(s => s.AppliedIndex >= committed.Index);
             Assert.Equal(["a", "b", "c", "d"], node.Machine.Items);
         }
 
@@ -55,7 +51,7 @@ public sealed class BootstrapSpec : IDisposable
         uint again = leader.Stream.NodeId.Value;
         await Stop(again);
         Node back = await Start(kind, again, _members);
-        await Until(back, s => s.AppliedIndex >= committed.Index);
+        await back.Stream.UntilAsync(s => s.AppliedIndex >= committed.Index);
         Assert.Equal(["a", "b", "c", "d"], back.Machine.Items);
     }
 
@@ -66,7 +62,7 @@ public sealed class BootstrapSpec : IDisposable
     {
         await Prepare(kind, 1, 1000, [_members[0]], [.. Enumerable.Range(0, 500).Select(i => $"item {i}")]);
         Node first = await Start(kind, 1, [], join: true);
-        await Until(first, s => s.IsReady && s.Role == Role.Leader);
+        await first.Stream.UntilAsync(s => s.IsReady && s.Role == Role.Leader);
         Node[] others = [await Start(kind, 2, [], join: true), await Start(kind, 3, [], join: true)];
 
         Assert.IsType<MembershipCommitted>(await first.Stream.AddMemberAsync(_members[1]));
@@ -75,7 +71,7 @@ public sealed class BootstrapSpec : IDisposable
         ProposalCommitted committed = Assert.IsType<ProposalCommitted>(await first.Stream.ProposeAsync("last"u8.ToArray()));
         foreach (Node node in others)
         {
-            await Until(node, s => s.AppliedIndex >= committed.Index);
+            await node.Stream.UntilAsync(s => s.AppliedIndex >= committed.Index);
             Assert.Equal(501, node.Machine.Items.Count);
         }
     }
@@ -110,9 +106,9 @@ public sealed class BootstrapSpec : IDisposable
         await Assert.ThrowsAsync<BootstrapException>(() => Prepare(kind, 1, 0, alone));
 
         Node node = await Start(kind, 1, alone);
-        await Until(node, s => s.IsReady);
+        await node.Stream.UntilAsync(s => s.IsReady);
         Assert.Equal(["a"], node.Machine.Items);
-        e = await Assert.ThrowsAsync<BootstrapException>(() => RaftBootstrap.RunAsync(_systems[1], Options(1, 0, alone, [])));
+        e = await Assert.ThrowsAsync<BootstrapException>(() => RaftBootstrap.RunAsync(_cluster.System(1), Options(1, 0, alone, [])));
         Assert.Contains("runs", e.Message, StringComparison.Ordinal);
     }
 
@@ -133,7 +129,7 @@ public sealed class BootstrapSpec : IDisposable
         await RaftBootstrap.RunAsync(system, Options(1, 3, alone, ["a"]));
         await Stop(1);
         Node node = await Start("wal", 1, alone);
-        await Until(node, s => s.IsReady);
+        await node.Stream.UntilAsync(s => s.IsReady);
         Assert.Equal(["a"], node.Machine.Items);
     }
 
@@ -148,25 +144,9 @@ public sealed class BootstrapSpec : IDisposable
 
     private static async Task<Node> Leader(Node[] nodes)
     {
-        DateTime end = DateTime.UtcNow + TimeSpan.FromSeconds(60);
-        while (true)
-        {
-            foreach (Node node in nodes)
-            {
-                if (await node.Stream.GetStatusAsync() is { Role: Role.Leader, IsReady: true })
-                {
-                    return node;
-                }
-            }
-
-            Assert.True(DateTime.UtcNow < end, "no leader in time");
-            await nodes[0].Stream.TriggerElectionAsync();
-            await Task.Delay(20);
-        }
+        RaftStream leader = await Elections.ElectAsync([.. nodes.Select(node => node.Stream)]);
+        return nodes.Single(node => node.Stream == leader);
     }
-
-    private static Task Until(Node node, Func<StreamStatus, bool> condition) =>
-        Poll.UntilAsync(() => node.Stream.GetStatusAsync(), condition, TimeSpan.FromSeconds(60));
 
     private Task Prepare(string kind, uint node, long last, params string[] items) => Prepare(kind, node, last, _members, items);
 
@@ -198,7 +178,7 @@ public sealed class BootstrapSpec : IDisposable
 
     private ActorSystem System(string kind, uint node)
     {
-        string folder = Path.Combine(_folder.Path, $"node-{node}");
+        string folder = _cluster.DataOf((int)node);
         Directory.CreateDirectory(folder);
         string sqlite = $"provider-name = \"SQLite.MS\", connection-string = \"Data Source={Path.Combine(folder, "data.db").Replace('\\', '/')}\", auto-initialize = true";
         Config storage = kind == "wal"
@@ -216,30 +196,10 @@ public sealed class BootstrapSpec : IDisposable
                 akka.persistence.snapshot-store.plugin = "akka.persistence.snapshot-store.sql"
                 akka.persistence.snapshot-store.sql { class = "Akka.Persistence.Sql.Snapshot.SqlSnapshotStore, Akka.Persistence.Sql", {{sqlite}} }
                 """);
-        Config config = ConfigurationFactory.ParseString(
-            $$"""
-            akka.loglevel = OFF
-            akka.coordinated-shutdown.exit-clr = off
-            akka.actor.provider = remote
-            akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{_members[(int)node - 1].Address.Split(':')[1]}} }
-            akka.remote.retry-gate-closed-for = 200ms
-
-            # The leader stays, however busy the machine is.
-            raft-actors.stream-defaults { election-timeout-min = 5s, election-timeout-max = 10s, client-timeout = 30s }
-
-            # All nodes stop together, so the leader would wait for a successor in vain.
-            raft-actors.stream-defaults.stop-timeout = 200ms
-            """).WithFallback(storage);
-        return _systems[node] = ActorSystem.Create("bootstrap", config);
+        return _cluster.StartSystem((int)node, storage);
     }
 
-    private async Task Stop(uint node)
-    {
-        if (_systems.Remove(node, out ActorSystem? system))
-        {
-            await system.Terminate();
-        }
-    }
+    private Task Stop(uint node) => _cluster.StopAsync((int)node);
 
     private sealed record Node(RaftStream Stream, ListMachine Machine);
 

@@ -12,10 +12,10 @@ internal sealed class BackupSite : IAsyncDisposable
 {
     public static readonly StreamId Stream = new(7);
 
-    private readonly List<ActorSystem> _systems = [];
+    private readonly InProcessCluster _hosts = new(0) { Name = "tests" };
     private readonly string _network = $"backup-{Guid.NewGuid():N}";
 
-    public TemporaryFolder Folder { get; } = new();
+    public TemporaryFolder Folder => _hosts.Folder;
 
     public InMemoryNetwork Network => InMemoryNetwork.Named(_network);
 
@@ -58,17 +58,14 @@ internal sealed class BackupSite : IAsyncDisposable
     {
         Config own = ConfigurationFactory.ParseString(
             $$"""
-            akka.loglevel = OFF
             akka.persistence.journal.plugin = akka.persistence.journal.inmem
             akka.persistence.snapshot-store.plugin = akka.persistence.snapshot-store.inmem
             raft-actors.node-id = {{id}}
             raft-actors.stream-defaults.stop-timeout = 100ms
             {{hocon}}
             """);
-        ActorSystem system =
-            ActorSystem.Create("tests", own.WithFallback(TestConfig.InMemoryNetwork(_network, $"n{id}:1")).WithFallback(TestConfig.Fast));
-        _systems.Add(system);
-        return system;
+        return _hosts.StartSystem(
+            _hosts.NewOutsider(), own.WithFallback(TestConfig.InMemoryNetwork(_network, $"n{id}:1")).WithFallback(TestConfig.Fast));
     }
 
     /// <summary>Starts a cluster, from <see cref="File"/> if there are options. Its first member leads.</summary>
@@ -91,11 +88,7 @@ internal sealed class BackupSite : IAsyncDisposable
         return [.. nodes];
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        await Task.WhenAll(_systems.Select(s => s.Terminate()));
-        Folder.Dispose();
-    }
+    public ValueTask DisposeAsync() => _hosts.DisposeAsync();
 
     /// <summary>Unlike <see cref="Progress{T}"/>, it runs inside the operation.</summary>
     public sealed class Inline(Action<BackupProgress> report) : IProgress<BackupProgress>

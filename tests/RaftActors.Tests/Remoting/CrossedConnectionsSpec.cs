@@ -44,11 +44,7 @@ public sealed class CrossedConnectionsSpec
             abandoned.Close();
         }
 
-        while (!(await Task.WhenAny(guardian.ResolveOne(TimeSpan.FromMilliseconds(300)))).IsCompletedSuccessfully)
-        {
-            await Task.Delay(20, late.Token);
-        }
-
+        await Poll.RetryAsync(() => guardian.ResolveOne(TimeSpan.FromMilliseconds(300)), e => e is ActorNotFoundException);
         await Task.WhenAll(node.Terminate(), peer.Terminate());
     }
 

@@ -1,8 +1,8 @@
 using Akka.Actor;
-using Akka.Configuration;
 using Akka.Remote;
 using Akka.TestKit;
 using RaftActors.Administration;
+using RaftActors.Tests.Support;
 
 namespace RaftActors.Tests.Runtime;
 
@@ -18,7 +18,7 @@ public sealed class AdminQuestionSpec : Akka.TestKit.Xunit2.TestKit
     private IActorRef _question = ActorRefs.Nobody;
 
     public AdminQuestionSpec()
-        : base(ConfigurationFactory.ParseString("akka.scheduler.implementation = \"Akka.TestKit.TestScheduler, Akka.TestKit\"\nakka.loglevel = OFF"))
+        : base(TestConfig.TimeStandsStill)
     {
     }
 

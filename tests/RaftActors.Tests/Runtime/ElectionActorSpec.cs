@@ -1,9 +1,9 @@
 using System.Collections.Frozen;
 using Akka.Actor;
-using Akka.Configuration;
 using Akka.TestKit;
 using RaftActors.Configuration;
 using RaftActors.Internal.Election;
+using RaftActors.Tests.Support;
 
 namespace RaftActors.Tests.Runtime;
 
@@ -19,7 +19,7 @@ public sealed class ElectionActorSpec : Akka.TestKit.Xunit2.TestKit
     private IActorRef _election;
 
     public ElectionActorSpec()
-        : base(ConfigurationFactory.ParseString("akka.scheduler.implementation = \"Akka.TestKit.TestScheduler, Akka.TestKit\"\nakka.loglevel = OFF").WithFallback(RaftSettings.Reference()))
+        : base(TestConfig.TimeStandsStill.WithFallback(RaftSettings.Reference()))
     {
         _two = CreateTestProbe();
         _three = CreateTestProbe();

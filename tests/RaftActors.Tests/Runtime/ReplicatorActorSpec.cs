@@ -8,6 +8,7 @@ using RaftActors.Internal.Compression;
 using RaftActors.Internal.Peers;
 using RaftActors.Internal.Wire;
 using RaftActors.Remoting;
+using RaftActors.Tests.Support;
 
 namespace RaftActors.Tests.Runtime;
 
@@ -20,16 +21,13 @@ public sealed class ReplicatorActorSpec : Akka.TestKit.Xunit2.TestKit
     private static readonly NodeId Peer = new(2);
 
     // In real time the pause after a lost connection, or the wait for acknowledged fragments, could end between two lines of a test.
-    private static readonly Config TimeStandsStill = ConfigurationFactory.ParseString(
-        "akka.scheduler.implementation = \"Akka.TestKit.TestScheduler, Akka.TestKit\"\nakka.loglevel = OFF");
-
     private readonly Wire _wire = new();
     private readonly PeerTraffic _traffic = new();
     private readonly StreamLink _link;
     private readonly IActorRef _replicator;
 
     public ReplicatorActorSpec()
-        : base(TimeStandsStill.WithFallback(RaftSettings.Reference()))
+        : base(TestConfig.TimeStandsStill.WithFallback(RaftSettings.Reference()))
     {
         RaftSettings settings = new(RaftSettings.Reference());
         Member peer = new(Peer, MemberKind.Voter, "peer:1");

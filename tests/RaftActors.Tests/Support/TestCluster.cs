@@ -1,117 +1,86 @@
 using System.Collections.Immutable;
+using Akka.Actor;
 using Akka.Configuration;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.Tests.Support;
 
 /// <summary>
-/// Three members on real threads, over loopback remoting or in memory. Use <see cref="VirtualCluster"/> unless sockets or threads
-/// matter. The leader is elected at once and stays on a busy machine, unless a test asks for short election timeouts.
+/// Three <see cref="TestNode"/>s on real threads, over loopback remoting or in memory. Use <see cref="VirtualCluster"/> unless sockets or
+/// threads matter. The leader is elected at once and stays on a busy machine, unless a test asks for short election timeouts.
 /// </summary>
 internal sealed class TestCluster : IAsyncDisposable
 {
-    // Longer than any pause of a machine that others use too.
-    private static readonly Config Steady = ConfigurationFactory.ParseString("election-timeout-min = 5s, election-timeout-max = 10s");
+    // Tests stop the leader and expect it to transfer its leadership.
+    private static readonly Config Handover = ConfigurationFactory.ParseString("raft-actors.stream-defaults.stop-timeout = 3s")
+        .WithFallback(InProcessCluster.Steady);
 
-    // Somebody waits for the next leader. Proposals wait for one for four seconds at the most.
+    // Somebody waits for the next leader.
     private static readonly Config Brief = ConfigurationFactory.ParseString("election-timeout-min = 1s, election-timeout-max = 2s");
 
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
-
-    private readonly Func<Member, Config> _config;
-    private readonly Config _settings;
+    private readonly InProcessCluster _hosts = new(3) { Name = "tests" };
     private readonly SortedDictionary<NodeId, TestNode> _nodes = [];
+    private readonly Config _extra;
+    private readonly Config _settings;
+    private readonly Func<NodeId, IStreamObserver>? _observers;
+    private readonly bool _isInMemory;
 
-    private TestCluster(StreamId stream, ImmutableArray<Member> members, Func<Member, Config> config, Config settings)
-    {
-        Stream = stream;
-        Members = members;
-        _config = config;
-        _settings = settings;
-    }
+    private TestCluster(Config? extra, Config? settings, Func<NodeId, IStreamObserver>? observers, bool isInMemory) =>
+        (_extra, _settings, _observers, _isInMemory) = (extra ?? Config.Empty, settings ?? Config.Empty, observers, isInMemory);
 
-    public StreamId Stream { get; }
+    public StreamId Stream { get; } = TestConfig.NewStream();
 
-    private Func<NodeId, IStreamObserver>? Observers { get; init; }
-
-    public ImmutableArray<Member> Members { get; }
+    public ImmutableArray<Member> Members => _hosts.Members;
 
     public IEnumerable<TestNode> Nodes => _nodes.Values;
-
-    public InMemoryNetwork Network => InMemoryNetwork.Named($"net-{Stream}");
 
     public TestNode this[NodeId id] => _nodes[id];
 
     /// <param name="extra">For the actor systems.</param>
     /// <param name="settings">For the stream.</param>
     /// <param name="observers">One for each member.</param>
-    /// <param name="brief">Election timeouts are short: the leader is taken away in this test, or it waits for something else that is measured in them.</param>
-    public static Task<TestCluster> StartRemotingAsync(Config? extra = null, Config? settings = null, Func<NodeId, IStreamObserver>? observers = null, bool brief = false)
-    {
-        ImmutableArray<Member> members = [.. Enumerable.Range(1, 3).Select(i => new Member(new NodeId((uint)i), MemberKind.Voter, $"127.0.0.1:{FreePort.Next()}"))];
-        return StartAsync(members, m => (extra ?? Config.Empty).WithFallback(TestConfig.Remoting(int.Parse(m.Address.Split(':')[1], System.Globalization.CultureInfo.InvariantCulture))), settings, brief, observers: observers);
-    }
+    /// <param name="brief">Election timeouts are short: the test waits for something that is measured in them.</param>
+    public static Task<TestCluster> StartRemotingAsync(
+        Config? extra = null, Config? settings = null, Func<NodeId, IStreamObserver>? observers = null, bool brief = false) =>
+        new TestCluster(extra, brief ? (settings ?? Config.Empty).WithFallback(Brief) : settings, observers, false).StartAllAsync();
 
-    /// <param name="extra">For the actor systems.</param>
-    /// <param name="settings">For the stream.</param>
-    /// <param name="observers">One for each member.</param>
-    /// <param name="brief">Election timeouts are short: the leader is taken away in this test, or it waits for something else that is measured in them.</param>
-    public static Task<TestCluster> StartInMemoryAsync(Config? extra = null, Config? settings = null, Func<NodeId, IStreamObserver>? observers = null, bool brief = false)
-    {
-        StreamId stream = TestConfig.NewStream();
-        ImmutableArray<Member> members = [.. Enumerable.Range(1, 3).Select(i => new Member(new NodeId((uint)i), MemberKind.Voter, $"n{i}:1"))];
-        return StartAsync(members, m => (extra ?? Config.Empty).WithFallback(TestConfig.InMemoryNetwork($"net-{stream}", m.Address)), settings, brief, stream, observers);
-    }
+    public static Task<TestCluster> StartInMemoryAsync(Config? settings = null, Func<NodeId, IStreamObserver>? observers = null) =>
+        new TestCluster(null, settings, observers, true).StartAllAsync();
 
-    public async Task<TestNode> Start(NodeId id, NodeId firstLeader = default)
-    {
-        Member member = Members.Single(m => m.Id == id);
-        TestNode node = await TestNode.StartAsync(
-            Stream, id, Members, _config(member), _settings, observer: Observers?.Invoke(id), firstLeader: firstLeader)
-            .ConfigureAwait(false);
-        _nodes[id] = node;
-        return node;
-    }
+    public async Task<TestNode> Start(NodeId id, NodeId firstLeader = default) => _nodes[id] = await TestNode.StartAsync(
+        StartSystem(id), Stream, id, Members, _settings, observer: _observers?.Invoke(id), firstLeader: firstLeader);
 
     /// <summary>Starts a node that knows nothing and waits to be added.</summary>
-    public async Task<Member> StartJoining(uint id)
+    public async Task<Member> StartJoining(int node)
     {
-        Member member = new(new NodeId(id), MemberKind.Voter, $"127.0.0.1:{FreePort.Next()}");
-        _nodes[member.Id] = await TestNode.StartAsync(Stream, member.Id, [], _config(member), _settings, join: true).ConfigureAwait(false);
+        Member member = _hosts.Voter(node);
+        _nodes[member.Id] = await TestNode.StartAsync(StartSystem(member.Id), Stream, member.Id, [], _settings, join: true);
         return member;
     }
 
-    public async Task Stop(NodeId id)
+    public Task Stop(NodeId id)
     {
-        if (_nodes.Remove(id, out TestNode? node))
-        {
-            await node.DisposeAsync().ConfigureAwait(false);
-        }
+        _nodes.Remove(id);
+        return _hosts.StopAsync((int)id.Value);
     }
 
     /// <summary>The leader, when it is ready to serve.</summary>
     /// <param name="other">Not this one: a member that is about to step down may not have done so yet.</param>
-    public async Task<TestNode> Leader(TestNode? other = null)
-    {
-        StreamStatus[] all = await Poll.UntilAsync(Statuses, statuses => statuses.Any(Leads), Limit).ConfigureAwait(false);
-        return _nodes[all.First(Leads).Node];
-
-        bool Leads(StreamStatus status) => status is { Role: Role.Leader, IsReady: true } && _nodes[status.Node] != other;
-    }
+    public async Task<TestNode> Leader(TestNode? other = null) =>
+        _nodes[(await Elections.LeaderAsync([.. Nodes.Where(node => node != other).Select(node => node.Stream)])).NodeId];
 
     public async Task<TestNode> Follower()
     {
-        TestNode leader = await Leader().ConfigureAwait(false);
+        TestNode leader = await Leader();
         TestNode follower = _nodes.Values.First(n => n != leader);
-        await follower.Until(s => s.Leader == leader.Stream.NodeId).ConfigureAwait(false);
+        await follower.Until(s => s.Leader == leader.Stream.NodeId);
         return follower;
     }
 
     /// <summary>Waits until every running member has applied the same and has the same state.</summary>
     public Task Converged() => Poll.UntilAsync(
         Statuses,
-        all => all.All(s => s.AppliedIndex == s.LastEntry.Index) && all.DistinctBy(s => (s.AppliedIndex, s.StateHash)).Count() == 1,
-        Limit);
+        all => all.All(s => s.AppliedIndex == s.LastEntry.Index) && all.DistinctBy(s => (s.AppliedIndex, s.StateHash)).Count() == 1);
 
     /// <summary>Starts another stream on all nodes. Its members stop together, so its leader waits only briefly for a successor.</summary>
     public Task<TestNode[]> AddStream()
@@ -128,26 +97,33 @@ internal sealed class TestCluster : IAsyncDisposable
         // A leader that stops together with its followers would spend the whole stop timeout trying to transfer leadership.
         Task steppedDown = Task.WhenAll(Nodes.Select(n => n.Stream.StepDownAsync()));
         await steppedDown.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await Task.WhenAll(Nodes.Select(n => n.DisposeAsync().AsTask())).ConfigureAwait(false);
-    }
-
-    private static async Task<TestCluster> StartAsync(ImmutableArray<Member> members, Func<Member, Config> config, Config? settings, bool brief, StreamId? stream = null, Func<NodeId, IStreamObserver>? observers = null)
-    {
-        TestCluster cluster = new(stream ?? TestConfig.NewStream(), members, config, (settings ?? Config.Empty).WithFallback(brief ? Brief : Steady)) { Observers = observers };
-
-        // The first leader starts last, so that its first vote requests find the others listening.
-        NodeId first = FirstLeaderOf(cluster.Stream);
-        foreach (Member member in members.OrderBy(m => m.Id == first))
-        {
-            await cluster.Start(member.Id, first).ConfigureAwait(false);
-        }
-
-        await Poll.UntilAsync(cluster.Statuses, all => all.All(s => s.IsReady), Limit).ConfigureAwait(false);
-        return cluster;
+        await _hosts.DisposeAsync();
     }
 
     // Naming one saves an election timeout. It varies, so that no test comes to depend on it.
     private static NodeId FirstLeaderOf(StreamId stream) => new((stream.Value % 3) + 1);
+
+    private async Task<TestCluster> StartAllAsync()
+    {
+        // The first leader starts last, so that its first vote requests find the others listening.
+        NodeId first = FirstLeaderOf(Stream);
+        foreach (Member member in Members.OrderBy(m => m.Id == first))
+        {
+            await Start(member.Id, first);
+        }
+
+        await Poll.UntilAsync(Statuses, all => all.All(s => s.IsReady));
+        return this;
+    }
+
+    private ActorSystem StartSystem(NodeId id)
+    {
+        int node = (int)id.Value;
+        Config network = _isInMemory
+            ? TestConfig.InMemoryNetwork($"net-{Stream}", _hosts.Address(node))
+            : TestConfig.Remoting(_hosts.Port(node));
+        return _hosts.StartSystem(node, _extra.WithFallback(Handover).WithFallback(network).WithFallback(TestConfig.Fast));
+    }
 
     private Task<StreamStatus[]> Statuses() => Task.WhenAll(Nodes.Select(n => n.Stream.GetStatusAsync()));
 }

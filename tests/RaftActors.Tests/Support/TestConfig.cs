@@ -14,6 +14,7 @@ internal static class TestConfig
         """
         akka.loglevel = WARNING
         akka.log-dead-letters = off
+        akka.test.single-expect-default = 30s
         akka.coordinated-shutdown.exit-clr = off
         akka.persistence.journal.plugin = akka.persistence.journal.shared
         akka.persistence.journal.shared {
@@ -33,8 +34,17 @@ internal static class TestConfig
         }
         """);
 
+    /// <summary>For tests of one actor: its timers wait for the test, and a probe outwaits a pause of the process.</summary>
+    public static Config TimeStandsStill { get; } = ConfigurationFactory.ParseString(
+        """
+        akka.scheduler.implementation = "Akka.TestKit.TestScheduler, Akka.TestKit"
+        akka.loglevel = OFF
+        akka.test.single-expect-default = 30s
+        """);
+
     public static Config InMemoryNetwork(string network, string address) => ConfigurationFactory.ParseString(
         $$"""
+        akka.actor.provider = local
         raft-actors.remoting.transport = "{{typeof(InMemoryTransport).AssemblyQualifiedName}}"
         tests { network = "{{network}}", address = "{{address}}" }
         """);
@@ -44,12 +54,6 @@ internal static class TestConfig
         akka.actor.provider = remote
         akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{port}} }
         akka.remote.retry-gate-closed-for = 200ms
-
-        # Real sockets on a busy machine: a hiccup must not look like a death.
-        raft-actors.stream-defaults {
-          election-timeout-min = 1s
-          election-timeout-max = 2s
-          heartbeat-interval = 100ms
-        }
+        raft-actors.stream-defaults.heartbeat-interval = 100ms
         """);
 }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
 using System.Text;
 using Akka.Actor;
 using Akka.Configuration;
@@ -37,6 +38,7 @@ internal sealed class TestNode : IAsyncDisposable
         NodeId firstLeader = default)
     {
         ActorSystem system = ActorSystem.Create("tests", config.WithFallback(TestConfig.Fast));
+        TestLog.Current.Watch($"node {self}", system);
         try
         {
             return await StartAsync(system, stream, self, members, settings, prepare, join, observer, firstLeader).ConfigureAwait(false);
@@ -82,12 +84,7 @@ internal sealed class TestNode : IAsyncDisposable
 
     public Task<ProposalAnswer> Propose(string text, ProposeOptions? options = null) => Stream.ProposeAsync(Encoding.UTF8.GetBytes(text), options);
 
-    public async Task<ProposalCommitted> Write(string text)
-    {
-        ProposalAnswer answer = await Propose(text).ConfigureAwait(false);
-        Assert.True(answer is ProposalCommitted, $"not committed: {answer}");
-        return (ProposalCommitted)answer;
-    }
+    public Task<ProposalCommitted> Write(string text) => Stream.WriteAsync(Encoding.UTF8.GetBytes(text));
 
     public async Task<string> Read(string query, ReadConsistency consistency = ReadConsistency.Linearizable)
     {
@@ -95,8 +92,8 @@ internal sealed class TestNode : IAsyncDisposable
         return Encoding.UTF8.GetString(answer.Result.Span);
     }
 
-    public Task<StreamStatus> Until(Func<StreamStatus, bool> condition, TimeSpan? within = null) =>
-        Poll.UntilAsync(() => Stream.GetStatusAsync(), condition, within);
+    public Task<StreamStatus> Until(Func<StreamStatus, bool> condition, [CallerArgumentExpression(nameof(condition))] string what = "") =>
+        Stream.UntilAsync(condition, what);
 
     public async ValueTask DisposeAsync() => await System.Terminate().ConfigureAwait(false);
 }

@@ -8,36 +8,23 @@ namespace RaftActors.Tests.Typed;
 public sealed class StreamClientSpec : IAsyncLifetime
 {
     private readonly StreamId _stream = TestConfig.NewStream();
-    private readonly Member[] _members =
-        [.. Enumerable.Range(1, 3).Select(i => new Member(new NodeId((uint)i), MemberKind.Voter, $"127.0.0.1:{FreePort.Next()}"))];
+    private readonly InProcessCluster _cluster = new(3);
+    private readonly ActorSystem _elsewhere;
 
-    private readonly Dictionary<NodeId, ActorSystem> _nodes = [];
-    private readonly ActorSystem _elsewhere = ActorSystem.Create("tests", TestConfig.Remoting(0).WithFallback(TestConfig.Fast));
+    public StreamClientSpec() => _elsewhere = _cluster.StartSystem(_cluster.NewOutsider());
 
     public async Task InitializeAsync()
     {
-        // The first leader starts last, so that its first vote requests find the others listening.
-        foreach (Member member in _members)
+        foreach (int node in _cluster.Founders)
         {
-            int port = int.Parse(member.Address.Split(':')[1], System.Globalization.CultureInfo.InvariantCulture);
-            ActorSystem node = _nodes[member.Id] = ActorSystem.Create("tests", TestConfig.Remoting(port).WithFallback(TestConfig.Fast));
-            await RaftStreams.Get(node).StartStreamAsync(new StreamDefinition
-            {
-                Id = _stream,
-                NodeId = member.Id,
-                Members = [.. _members],
-                FirstLeader = _members[^1].Id,
-                StateMachine = TypedStreams.StateMachineOf(node, () => new Accounts()),
-            });
+            ActorSystem system = _cluster.StartSystem(node);
+            await _cluster.StartStreamAsync(node, _stream, TypedStreams.StateMachineOf(system, () => new Accounts()));
         }
+
+        await _cluster.ElectAsync();
     }
 
-    public async Task DisposeAsync()
-    {
-        // A leader that stops together with its followers would wait for a successor.
-        await Task.WhenAll(_nodes.Values.Select(node => RaftStreams.Get(node).GetStream(_stream).StepDownAsync()));
-        await Task.WhenAll(_nodes.Values.Append(_elsewhere).Select(s => s.Terminate()));
-    }
+    public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
     [Fact]
     public async Task Sender_must_get_results_refusals_and_answers()
@@ -73,7 +60,7 @@ public sealed class StreamClientSpec : IAsyncLifetime
         await bank.Ask<long>(new Deposit("anna", 5));
 
         // A session is named by the entry that opened it, and there are few.
-        RaftStream stream = RaftStreams.Get(_nodes[_members[0].Id]).GetStream(_stream);
+        RaftStream stream = RaftStreams.Get(_cluster.System(1)).GetStream(_stream);
         ulong last = (ulong)Assert.IsType<ReadCompleted>(await stream.ReadBarrierAsync()).AppliedIndex.Value;
         for (ulong session = 1; session <= last; session++)
         {
@@ -92,10 +79,8 @@ public sealed class StreamClientSpec : IAsyncLifetime
         // More than a session remembers, so some wait here while there is no leader.
         Task<long>[] deposits = [.. Enumerable.Range(0, 2000).Select(_ => bank.Ask<long>(new Deposit("carl", 1)))];
         await Task.WhenAny(deposits);
-        RaftStream stream = RaftStreams.Get(_nodes[_members[0].Id]).GetStream(_stream);
-        NodeId leader = (await Poll.UntilAsync(() => stream.GetStatusAsync(), s => !s.Leader.IsNone)).Leader;
-        Assert.True(_nodes.Remove(leader, out ActorSystem? gone), $"leader {leader}");
-        await gone.Terminate();
+        RaftStream stream = RaftStreams.Get(_cluster.System(1)).GetStream(_stream);
+        await _cluster.StopAsync((int)(await stream.UntilAsync(s => !s.Leader.IsNone)).Leader.Value);
 
         Assert.Equal(Enumerable.Range(2, 2000).Select(i => (long)i), (await Task.WhenAll(deposits)).Order());
     }
@@ -132,16 +117,16 @@ public sealed class StreamClientSpec : IAsyncLifetime
     public async Task Result_larger_than_a_frame_must_be_reported_as_applied()
     {
         StreamId id = TestConfig.NewStream();
-        ActorSystem node = _nodes[_members[0].Id];
+        ActorSystem node = _cluster.System(1);
         await RaftStreams.Get(node).StartStreamAsync(new StreamDefinition
         {
             Id = id,
-            NodeId = _members[0].Id,
-            Members = [_members[0]],
+            NodeId = new NodeId(1),
+            Members = [_cluster.Voter(1)],
             StateMachine = TypedStreams.StateMachineOf(node, () => new Repeater()),
         });
         IActorRef client = _elsewhere.ActorOf(StreamClient.Props<int>(
-            _elsewhere, new() { Stream = id, Members = [_members[0].Address], Timeout = TimeSpan.FromSeconds(60) }));
+            _elsewhere, new() { Stream = id, Members = [_cluster.Address(1)], Timeout = Poll.Limit }));
 
         ProposalFailedException e = await Assert.ThrowsAsync<ProposalFailedException>(() => client.Ask<string>(200_000));
 
@@ -154,8 +139,8 @@ public sealed class StreamClientSpec : IAsyncLifetime
         StreamClientOptions options = new()
         {
             Stream = _stream,
-            Members = [.. _members.Select(m => m.Address)],
-            Timeout = TimeSpan.FromSeconds(60),
+            Members = [.. _cluster.Founders.Select(_cluster.Address)],
+            Timeout = Poll.Limit,
         };
         return _elsewhere.ActorOf(StreamClient.Props<IAccountCommand>(_elsewhere, change?.Invoke(options) ?? options));
     }

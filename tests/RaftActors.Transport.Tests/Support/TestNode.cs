@@ -3,13 +3,14 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
 using Akka.Remote;
+using RaftActors.Tests.Shared;
 
 namespace RaftActors.Transport.Tests.Support;
 
 /// <summary>An actor system with remoting on 127.0.0.1, an actor that sends back what it gets, and its log.</summary>
 internal sealed class TestNode : IAsyncDisposable
 {
-    public static readonly TimeSpan Long = TimeSpan.FromSeconds(60);
+    public static readonly TimeSpan Long = Poll.Limit;
 
     private readonly Channel<object> _events = Channel.CreateUnbounded<object>();
 
@@ -23,6 +24,7 @@ internal sealed class TestNode : IAsyncDisposable
             system.EventStream.Subscribe(listener, type);
         }
 
+        TestLog.Current.Watch($"port {Address.Port}", system);
         system.ActorOf(Props.Create<Echo>(), "echo");
     }
 
@@ -51,22 +53,9 @@ internal sealed class TestNode : IAsyncDisposable
 
     public ActorSelection EchoOf(TestNode other) => System.ActorSelection(new RootActorPath(other.Address) / "user" / "echo");
 
-    /// <summary>Sends a message there and back until an answer comes; connections are made anew after a while.</summary>
-    public async Task<T> AskAsync<T>(TestNode other, T message)
-    {
-        DateTime deadline = DateTime.UtcNow + Long;
-        while (true)
-        {
-            try
-            {
-                return await EchoOf(other).Ask<T>(message, TimeSpan.FromSeconds(2));
-            }
-            catch (AskTimeoutException) when (DateTime.UtcNow < deadline)
-            {
-                // Lost with the connection of before.
-            }
-        }
-    }
+    /// <summary>Sends a message there and back until an answer comes: it may be lost with an earlier connection.</summary>
+    public Task<T> AskAsync<T>(TestNode other, T message) =>
+        Poll.RetryAsync(() => EchoOf(other).Ask<T>(message, TimeSpan.FromSeconds(2)), e => e is AskTimeoutException);
 
     /// <summary>Waits until something is logged with this text, and answers the whole of it.</summary>
     public Task<string> LoggedAsync(string text) =>
