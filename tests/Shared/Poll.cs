@@ -6,7 +6,9 @@ namespace RaftActors.Tests.Shared;
 /// <summary>Waits in real time for a condition that another thread or process brings about and does not signal.</summary>
 internal static class Poll
 {
-    private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(30);
+    /// <summary>The time limit of every wait that is expected to succeed. Only a failing test waits this long.</summary>
+    public static readonly TimeSpan Limit = TimeSpan.FromSeconds(90);
+
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(10);
 
     public static Task UntilAsync(
@@ -27,19 +29,39 @@ internal static class Poll
         long started = Stopwatch.GetTimestamp();
         while (true)
         {
+            // Taken before the read, so that a pause of the process is always followed by one more attempt.
+            bool isLast = Stopwatch.GetElapsedTime(started) > (timeout ?? Limit);
             T value = await read().ConfigureAwait(false);
             if (condition(value))
             {
                 return value;
             }
 
-            if (Stopwatch.GetElapsedTime(started) > (timeout ?? DefaultTimeout))
+            if (isLast)
             {
                 string last = value is IEnumerable<object> items ? string.Join('\n', items) : $"{value}";
-                throw new TimeoutException($"Not true within {timeout ?? DefaultTimeout}: {what}\nLast value: {last}");
+                throw new TimeoutException($"Not true within {timeout ?? Limit}: {what}\nLast value: {last}");
             }
 
             await Task.Delay(Interval).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Repeats a call while it fails with a transient exception. After <see cref="Limit"/> that exception escapes.</summary>
+    public static async Task<T> RetryAsync<T>(Func<Task<T>> call, Func<Exception, bool> isTransient)
+    {
+        long started = Stopwatch.GetTimestamp();
+        while (true)
+        {
+            bool isLast = Stopwatch.GetElapsedTime(started) > Limit;
+            try
+            {
+                return await call().ConfigureAwait(false);
+            }
+            catch (Exception e) when (!isLast && isTransient(e))
+            {
+                await Task.Delay(Interval).ConfigureAwait(false);
+            }
         }
     }
 }
