@@ -1,7 +1,7 @@
-using System.Diagnostics;
-using System.Globalization;
 using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
 using Xunit;
+using Xunit.Abstractions;
 
 namespace RaftActors.Dcf.Tests;
 
@@ -11,12 +11,15 @@ namespace RaftActors.Dcf.Tests;
 [Trait("Tier", "Full")]
 public sealed class DcfProcessSpec : IAsyncLifetime
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly ProcessGroup _nodes;
     private readonly TestCertificates _certificates;
     private readonly string _cluster = TestNode.ThreeNodes();
-    private readonly Process?[] _nodes = new Process?[3];
 
-    public DcfProcessSpec() => _certificates = new TestCertificates(_folder);
+    public DcfProcessSpec(ITestOutputHelper output)
+    {
+        _nodes = new ProcessGroup(output);
+        _certificates = new TestCertificates(_nodes.Folder);
+    }
 
     public async Task InitializeAsync()
     {
@@ -28,68 +31,38 @@ public sealed class DcfProcessSpec : IAsyncLifetime
         await _certificates.RevokeAsync();
     }
 
-    public async Task DisposeAsync()
+    public Task DisposeAsync()
     {
-        for (int i = 0; i < _nodes.Length; i++)
-        {
-            await KillAsync(i);
-        }
-
         _certificates.Dispose();
-        _folder.Dispose();
+        _nodes.Dispose();
+        return Task.CompletedTask;
     }
 
     [Fact]
     public async Task What_was_acknowledged_survives_the_leaders_death_and_that_of_all_and_everybody_is_given_it()
     {
-        await Task.WhenAll(StartAsync(0), StartAsync(1), StartAsync(2));
-        Assert.Equal("committed", await AskAsync(1, "write a"));
-        await KillAsync(0);
-        await UntilAsync(1, "write b", "committed");
-        await StartAsync(0);
-        await UntilAsync(0, "given", "a,b");
+        await Task.WhenAll(StartAsync(1), StartAsync(2), StartAsync(3));
+        await UntilAsync(2, "write a", "committed");
+        await _nodes.KillAsync(1);
+        await UntilAsync(2, "write b", "committed");
+        await StartAsync(1);
+        await UntilAsync(1, "given", "a,b");
 
-        await Task.WhenAll(KillAsync(0), KillAsync(1), KillAsync(2));
-        await Task.WhenAll(StartAsync(0), StartAsync(1), StartAsync(2));
-        await UntilAsync(2, "write c", "committed");
-        for (int i = 0; i < 3; i++)
+        await _nodes.KillAsync(1, 2, 3);
+        await Task.WhenAll(StartAsync(1), StartAsync(2), StartAsync(3));
+        await UntilAsync(3, "write c", "committed");
+        for (int node = 1; node <= 3; node++)
         {
-            await UntilAsync(i, "given", "a,b,c");
+            await UntilAsync(node, "given", "a,b,c");
         }
     }
 
-    private async Task StartAsync(int at)
+    private async Task StartAsync(int node)
     {
-        ProcessStartInfo start = new("dotnet") { RedirectStandardInput = true, RedirectStandardOutput = true };
-        string id = (at + 1).ToString(CultureInfo.InvariantCulture);
-        foreach (string argument in new[] { "exec", typeof(ProcessNode).Assembly.Location, _folder.Path, id, _cluster })
-        {
-            start.ArgumentList.Add(argument);
-        }
-
-        Process node = Process.Start(start)!;
-        _nodes[at] = node;
-        Assert.Equal("started", await node.StandardOutput.ReadLineAsync().WaitAsync(TimeSpan.FromSeconds(60)));
+        TestProgram program = TestProgram.Dotnet(typeof(ProcessNode).Assembly.Location, _nodes.Folder.Path, $"{node}", _cluster);
+        Assert.Equal("started", await _nodes.Start(node, program).ReadLineAsync());
     }
 
-    private async Task KillAsync(int at)
-    {
-        if (_nodes[at] is { } node)
-        {
-            node.Kill();
-            await node.WaitForExitAsync();
-            node.Dispose();
-            _nodes[at] = null;
-        }
-    }
-
-    private async Task<string?> AskAsync(int at, string line)
-    {
-        await _nodes[at]!.StandardInput.WriteLineAsync(line);
-        await _nodes[at]!.StandardInput.FlushAsync();
-        return await _nodes[at]!.StandardOutput.ReadLineAsync().WaitAsync(TimeSpan.FromSeconds(60));
-    }
-
-    private Task UntilAsync(int at, string line, string answer) =>
-        Poll.UntilAsync(() => AskAsync(at, line), last => last == answer, TimeSpan.FromSeconds(60), $"node {at + 1}: {line} -> {answer}");
+    private Task UntilAsync(int node, string line, string answer) =>
+        Poll.UntilAsync(() => _nodes[node].AskAsync(line), last => last == answer, what: $"node {node}: {line} -> {answer}");
 }

@@ -1,6 +1,6 @@
-using System.Diagnostics;
 using System.Globalization;
 using RaftActors.Journal.Wal;
+using RaftActors.Tests.Shared.Processes;
 
 namespace RaftActors.Journal.Tests;
 
@@ -38,38 +38,16 @@ public sealed class KillSpec : IDisposable
 
     private async Task KillWhileWritingAsync(int lines, Dictionary<string, long> acknowledged)
     {
-        ProcessStartInfo info = new("dotnet") { RedirectStandardOutput = true, UseShellExecute = false };
-        info.ArgumentList.Add(typeof(ChildWriter).Assembly.Location);
-        info.ArgumentList.Add(_folder.Log);
-        using Process child = Process.Start(info)!;
-        try
+        using TestProcess child = TestProgram.Dotnet(typeof(ChildWriter).Assembly.Location, _folder.Log).Start();
+        for (int read = 0; read < lines; read++)
         {
-            int read = 0;
-            while (await child.StandardOutput.ReadLineAsync() is { } line)
-            {
-                // A line that the kill cut off says nothing.
-                string[] parts = line.Split(' ');
-                if (++read == lines)
-                {
-                    child.Kill();
-                }
-
-                if (parts.Length == 2 && read <= lines)
-                {
-                    acknowledged[parts[0]] = long.Parse(parts[1], CultureInfo.InvariantCulture);
-                }
-            }
-
-            Assert.True(read >= lines, $"the child ended after {read} lines");
+            await child.ReadLineAsync();
         }
-        finally
-        {
-            if (!child.HasExited)
-            {
-                child.Kill();
-            }
 
-            await child.WaitForExitAsync();
+        // What follows the last line break was cut off by the kill, and says nothing.
+        foreach (string[] parts in (await child.KillAsync()).Output.Split('\n')[..^1].Select(line => line.Split(' ')))
+        {
+            acknowledged[parts[0]] = long.Parse(parts[1], CultureInfo.InvariantCulture);
         }
     }
 }

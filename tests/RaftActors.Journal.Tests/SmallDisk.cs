@@ -1,4 +1,4 @@
-using System.Diagnostics;
+using RaftActors.Tests.Shared.Processes;
 
 namespace RaftActors.Journal.Tests;
 
@@ -81,10 +81,8 @@ internal sealed class SmallDisk : IDisposable
     {
         try
         {
-            using Process process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardError = true })!;
-            string error = process.StandardError.ReadToEnd();
-            process.WaitForExit();
-            return process.ExitCode == 0 ? null : error.Trim();
+            ProcessResult result = new TestProgram([program, .. arguments]).RunAsync().GetAwaiter().GetResult();
+            return result.Code == 0 ? null : result.Errors.Trim();
         }
         catch (System.ComponentModel.Win32Exception e)
         {

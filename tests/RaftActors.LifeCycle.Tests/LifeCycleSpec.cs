@@ -1,5 +1,5 @@
-using System.Diagnostics;
 using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
 
 namespace RaftActors.LifeCycle.Tests;
 
@@ -43,14 +43,9 @@ public sealed class LifeCycleSpec
     private static async Task RunAsync(params string[] arguments)
     {
         string traces = Path.Combine(Repository.Root, "artifacts", "simulation");
-        ProcessStartInfo start = new("dotnet", [typeof(Program).Assembly.Location, "--keep-going", "--out", traces, .. arguments])
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
-        using Process process = Process.Start(start)!;
-        string[] output = await Task.WhenAll(process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
-        await process.WaitForExitAsync();
-        Assert.True(process.ExitCode == 0, string.Concat(output));
+        TestProgram lives = TestProgram.Dotnet(typeof(Program).Assembly.Location, ["--keep-going", "--out", traces, .. arguments]);
+
+        // RAFT_SEEDS may ask for hours.
+        (await lives.LongRunning(Timeout.InfiniteTimeSpan).RunAsync()).MustBe(0);
     }
 }

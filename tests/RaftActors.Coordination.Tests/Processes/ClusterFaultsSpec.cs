@@ -17,7 +17,7 @@ public sealed class ClusterFaultsSpec(ITestOutputHelper output)
         await cluster.UntilServedByAsync(nodes);
 
         int leaving = cluster.SingletonNode;
-        await cluster.SignalAsync(leaving, "TERM");
+        cluster[leaving].Signal("TERM");
         nodes.Remove(leaving);
         await cluster.UntilServedByAsync(nodes);
 
@@ -53,22 +53,21 @@ public sealed class ClusterFaultsSpec(ITestOutputHelper output)
 
         // SIGSTOP until everything has moved. When the node continues, its actors stop and the resource refuses their writes.
         int paused = cluster.SingletonNode;
-        await cluster.SignalAsync(paused, "STOP");
+        cluster[paused].Signal("STOP");
         nodes.Remove(paused);
         await cluster.UntilServedByAsync(nodes);
         FencedResource.Hold[] frozen = [.. cluster.Resource.Holds.Where(hold => hold.Node == paused && !hold.HasStopped)];
-        await cluster.SignalAsync(paused, "CONT");
+        cluster[paused].Signal("CONT");
         await cluster.UntilAsync(() => cluster.Resource.Holds.All(hold => hold.Node != paused || hold.HasStopped));
         Assert.Contains(frozen, hold => hold.Name == "billing");
         Assert.All(frozen, hold => Assert.Contains(
             cluster.Resource.Holds, resumed => (resumed.Name, resumed.Token) == (hold.Name, hold.Token) && resumed.Refused > 0));
-        cluster.Kill(paused);
+        await cluster[paused].KillAsync();
         Assert.Equal(1, await cluster.ReleaseResolverLeaseAsync(nodes));
 
         // kill -9 of the next holder, and of a voter.
         int killed = cluster.SingletonNode;
-        cluster.Kill(killed);
-        cluster.KillVoter(1);
+        await Task.WhenAll(cluster[killed].KillAsync(), cluster.KillVoterAsync(1));
         nodes.Remove(killed);
         await cluster.UntilServedByAsync(nodes);
         Assert.Equal(1, await cluster.ReleaseResolverLeaseAsync(nodes));

@@ -1,8 +1,7 @@
-using System.ComponentModel;
-using System.Diagnostics;
 using System.Globalization;
 using Npgsql;
 using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
 
 namespace RaftActors.Journal.Tests.PostgreSql;
 
@@ -18,7 +17,7 @@ public sealed class PostgreSqlServer : IAsyncLifetime, IDisposable
 
     private readonly string _directory = Path.Combine(Path.GetTempPath(), "raft-postgresql-" + Guid.NewGuid().ToString("N")[..8]);
     private readonly int _port = FreePort.Next();
-    private Process? _server;
+    private TestProcess? _server;
 
     /// <summary>Why tests cannot have a server here; null when they can.</summary>
     public static string? Absence { get; } = Programs is null ? "PostgreSQL's programs are not installed here (Debian: apt-get install postgresql); its tests did not run." : null;
@@ -34,7 +33,7 @@ public sealed class PostgreSqlServer : IAsyncLifetime, IDisposable
         Directory.CreateDirectory(_directory);
         if (Environment.UserName == "root")
         {
-            await RunAsync(new ProcessStartInfo("chown", [PackagedUser, _directory]));
+            await RunAsync(new TestProgram("chown", PackagedUser, _directory));
         }
 
         await RunAsync(AsServer("initdb", "-D", Data, "-U", "raft", "-A", "trust", "-E", "UTF8", "--no-sync"));
@@ -47,45 +46,35 @@ public sealed class PostgreSqlServer : IAsyncLifetime, IDisposable
     {
         _server?.Dispose();
         string[] given = [.. settings.SelectMany(s => new[] { "-c", s })];
-        ProcessStartInfo start = Quiet(AsServer(
+        TestProgram program = AsServer(
             "postgres",
             [
-                "-D", Data, "-p", _port.ToString(CultureInfo.InvariantCulture), "-c", "listen_addresses=127.0.0.1", "-c", $"unix_socket_directories={_directory}", "-c", "logging_collector=on", .. given,
-            ]));
-        _server = Process.Start(start)!;
-        Stopwatch waited = Stopwatch.StartNew();
-        while (true)
+                "-D", Data, "-p", $"{_port}", "-c", "listen_addresses=127.0.0.1", "-c", $"unix_socket_directories={_directory}",
+                "-c", "logging_collector=on", .. given,
+            ]);
+        _server = program.Start();
+        await Poll.RetryAsync(ConnectAsync, e => e is NpgsqlException);
+
+        async Task<bool> ConnectAsync()
         {
-            try
+            if (_server.HasExited)
             {
-                await using NpgsqlConnection connection = new(Connection("postgres"));
-                await connection.OpenAsync();
-                return;
+                // A killed process that is still in a sync keeps the shared memory, and no server starts until it has ended.
+                Assert.Contains("shared memory block", (await _server.WaitAsync()).Errors, StringComparison.Ordinal);
+                _server.Dispose();
+                _server = program.Start();
             }
-            catch (NpgsqlException) when (waited.Elapsed < TimeSpan.FromSeconds(60))
-            {
-                await Task.Delay(50);
-                if (_server.HasExited)
-                {
-                    // A killed process that is still in a sync keeps the shared memory, and no server starts until it has ended.
-                    Assert.Contains("shared memory block", await _server.StandardError.ReadToEndAsync(), StringComparison.Ordinal);
-                    _server.Dispose();
-                    _server = Process.Start(start)!;
-                }
-            }
+
+            await using NpgsqlConnection connection = new(Connection("postgres"));
+            await connection.OpenAsync();
+            return true;
         }
     }
 
     /// <summary>Kills every process of the server at once, as a loss of power would.</summary>
-    public async Task KillAsync()
+    public void Kill()
     {
-        int postmaster = int.Parse((await File.ReadAllLinesAsync(Path.Combine(Data, "postmaster.pid")))[0], CultureInfo.InvariantCulture);
-        using (Process process = Process.GetProcessById(postmaster))
-        {
-            process.Kill(entireProcessTree: true);
-            await process.WaitForExitAsync().WaitAsync(TimeSpan.FromSeconds(30));
-        }
-
+        _server!.Dispose();
         File.Delete(Path.Combine(Data, "postmaster.pid"));
     }
 
@@ -101,7 +90,7 @@ public sealed class PostgreSqlServer : IAsyncLifetime, IDisposable
         {
             if (Environment.UserName == "root")
             {
-                await RunAsync(new ProcessStartInfo("chown", [PackagedUser, folder]));
+                await RunAsync(new TestProgram("chown", PackagedUser, folder));
             }
 
             await ExecuteAsync($"CREATE TABLESPACE {name} LOCATION '{folder}'");
@@ -118,14 +107,10 @@ public sealed class PostgreSqlServer : IAsyncLifetime, IDisposable
     }
 
     /// <inheritdoc/>
-    public async Task DisposeAsync()
+    public Task DisposeAsync()
     {
-        if (_server is { HasExited: false })
-        {
-            await KillAsync();
-        }
-
         Dispose();
+        return Task.CompletedTask;
     }
 
     /// <inheritdoc/>
@@ -139,27 +124,15 @@ public sealed class PostgreSqlServer : IAsyncLifetime, IDisposable
 
     private string Connection(string database) => $"Host=127.0.0.1;Port={_port};Username=raft;Database={database};Pooling=false";
 
-    private static ProcessStartInfo AsServer(string program, params string[] arguments)
+    private static TestProgram AsServer(string program, params string[] arguments)
     {
-        string path = Path.Combine(Programs!, program);
-        return Environment.UserName == "root" ? new("setpriv", ["--reuid", PackagedUser, "--regid", PackagedUser, "--clear-groups", "--", path, .. arguments]) : new(path, arguments);
+        string[] asUser = Environment.UserName == "root"
+            ? ["setpriv", "--reuid", PackagedUser, "--regid", PackagedUser, "--clear-groups", "--"]
+            : [];
+        return new TestProgram([.. asUser, Path.Combine(Programs!, program), .. arguments]);
     }
 
-    private static ProcessStartInfo Quiet(ProcessStartInfo start)
-    {
-        start.RedirectStandardError = true;
-        start.RedirectStandardOutput = true;
-        return start;
-    }
-
-    private static async Task RunAsync(ProcessStartInfo start)
-    {
-        using Process process = Process.Start(Quiet(start)) ?? throw new InvalidOperationException($"{start.FileName} did not start.");
-        Task<string> output = process.StandardOutput.ReadToEndAsync();
-        string errors = await process.StandardError.ReadToEndAsync();
-        await process.WaitForExitAsync();
-        Assert.True(process.ExitCode == 0, $"{start.FileName} {string.Join(' ', start.ArgumentList)}: {errors}{await output}");
-    }
+    private static async Task RunAsync(TestProgram program) => (await program.RunAsync()).MustBe(0);
 
     private static string? FindPrograms()
     {

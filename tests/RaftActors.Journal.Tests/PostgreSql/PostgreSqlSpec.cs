@@ -84,7 +84,7 @@ public sealed class PostgreSqlSpec(PostgreSqlServer server, ITestOutputHelper ou
             long before = acknowledged.Sum();
             await Poll.UntilAsync(() => acknowledged.Sum() >= before + 200, TimeSpan.FromSeconds(60));
 
-            await mortal.KillAsync();
+            mortal.Kill();
             await stop.CancelAsync();
             await Task.WhenAll(loads);
             await system.Terminate();
@@ -130,7 +130,7 @@ public sealed class PostgreSqlSpec(PostgreSqlServer server, ITestOutputHelper ou
         const int writes = 300;
         using PostgreSqlServer mortal = new();
         await mortal.InitializeAsync();
-        await mortal.KillAsync();
+        mortal.Kill();
         await mortal.StartAsync("synchronous_commit=off", "wal_writer_delay=10s");
         string connection = await mortal.NewDatabaseAsync();
         Assert.Equal("off", await ScalarAsync(connection, "SHOW synchronous_commit"));
@@ -143,7 +143,7 @@ public sealed class PostgreSqlSpec(PostgreSqlServer server, ITestOutputHelper ou
                 Assert.IsType<ProposalCommitted>(await node.WriteAsync());
             }
 
-            await mortal.KillAsync();
+            mortal.Kill();
         }
 
         await mortal.StartAsync();
@@ -176,7 +176,7 @@ public sealed class PostgreSqlSpec(PostgreSqlServer server, ITestOutputHelper ou
     {
         using PostgreSqlServer careless = new();
         await careless.InitializeAsync();
-        await careless.KillAsync();
+        careless.Kill();
         await careless.StartAsync("fsync=off");
         string connection = await careless.NewDatabaseAsync();
         StreamStartException refused = await Assert.ThrowsAsync<StreamStartException>(() => OneNode.StartAsync(PluginsOf(connection)));

@@ -1,4 +1,4 @@
-using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
 
 namespace RaftActors.Journal.Tests.PostgreSql;
 
@@ -11,7 +11,7 @@ public sealed class WalShippingSpec
     [PostgreSqlFact]
     public async Task No_row_that_a_client_was_told_is_committed_may_be_missing_from_a_copy_that_is_restored()
     {
-        string output = await ExampleProgram.RunAsync(Path.Combine(AppContext.BaseDirectory, "WalShipping.dll"));
+        string output = (await TestProgram.Dotnet("WalShipping.dll", "--seconds", "1").RunAsync()).MustBe(0).Output;
 
         Assert.Contains("another database is refused: its system identifier is ", output, StringComparison.Ordinal);
         Assert.Matches("promoted too early is refused: its timeline branches at .*, before acknowledged WAL", output);

@@ -1,10 +1,10 @@
-using System.Diagnostics;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence;
 using Akka.TestKit;
 using Microsoft.Data.Sqlite;
 using RaftActors.Protocol;
+using RaftActors.Tests.Shared.Processes;
 
 namespace RaftActors.Journal.Tests.Sqlite;
 
@@ -86,12 +86,13 @@ public sealed class SqliteSpec : IDisposable
             Assert.IsType<ProposalCommitted>(await first.WriteAsync());
         }
 
-        using Process other = await HoldAsync($"{File}.lock");
+        // A process of its own locks the file as a node does.
+        using TestProcess other = new TestProgram("flock", "--exclusive", "--no-fork", $"{File}.lock", "cat").Start();
+        Assert.Equal("held", await other.AskAsync("held"));
         StreamStartException refused = await Assert.ThrowsAsync<StreamStartException>(StartAsync);
         Assert.Contains($"The SQLite file {File} is in use by another process", refused.Message, StringComparison.Ordinal);
         Assert.DoesNotContain('\n', refused.Message);
-        other.Kill();
-        await other.WaitForExitAsync();
+        await other.KillAsync();
         await using OneNode again = await StartAsync();
         Assert.IsType<ProposalCommitted>(await again.WriteAsync());
     }
@@ -114,14 +115,6 @@ public sealed class SqliteSpec : IDisposable
         using SqliteCommand command = connection.CreateCommand();
         command.CommandText = question;
         return command.ExecuteScalar();
-    }
-
-    // A process of its own that locks the file as a node does.
-    private static async Task<Process> HoldAsync(string file)
-    {
-        Process holder = Process.Start(new ProcessStartInfo("flock", ["--exclusive", "--no-fork", file, "sh", "-c", "echo held; exec sleep 600"]) { RedirectStandardOutput = true })!;
-        Assert.Equal("held", await holder.StandardOutput.ReadLineAsync());
-        return holder;
     }
 
     private Task<OneNode> StartAsync() => OneNode.StartAsync(PluginsOf(File, Path.Combine(_folder.Path, "snapshots")));
