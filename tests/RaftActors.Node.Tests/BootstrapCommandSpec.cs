@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
 using Xunit;
 
 namespace RaftActors.Node.Tests;
@@ -20,38 +21,31 @@ public sealed class BootstrapCommandSpec : IDisposable
         int port = FreePort.Next();
         string config = Write(kind, port);
         string state = State(applied: 41, hash: 0x1234_5678_9abc_def0);
-        (int code, string output, string errors) = await Run.ToEndAsync("bootstrap", "--config", config, "--stream", "1", "--state", state, "--last-index", "100");
+        (int code, string output, string errors) =
+            await Tool.RunAsync("bootstrap", "--config", config, "--stream", "1", "--state", state, "--last-index", "100");
         Assert.True(code == ExitCode.Ok, output + errors);
         Assert.Contains("stream 1 is prepared on node 1: the log starts after entry 100", output, StringComparison.Ordinal);
 
-        (code, _, errors) = await Run.ToEndAsync("bootstrap", "--config", config, "--stream", "1", "--state", state, "--last-index", "100");
+        (code, _, errors) = await Tool.RunAsync("bootstrap", "--config", config, "--stream", "1", "--state", state, "--last-index", "100");
         Assert.Equal(ExitCode.Storage, code);
         Assert.Contains("its journal is not empty", errors, StringComparison.Ordinal);
         Assert.DoesNotContain("   at ", errors, StringComparison.Ordinal);
 
-        using Run node = new("node", "--config", config);
+        using TestProcess node = Tool.Start("node", "--config", config);
         JsonElement status = default;
-        for (DateTime end = DateTime.UtcNow + TimeSpan.FromSeconds(120); ;)
-        {
-            if (await Run.StatusAsync(port) is { } answer && answer.GetProperty("ready").GetBoolean())
-            {
-                status = answer;
-                break;
-            }
-
-            Assert.True(DateTime.UtcNow < end && !node.HasEnded, node.Output + node.Errors);
-        }
+        await node.UntilAsync(async () =>
+            await NodeStatus.AskAsync(port) is { } answer && (status = answer).GetProperty("ready").GetBoolean());
 
         Assert.True(status.GetProperty("commit").GetInt64() > 100);
         Assert.Equal("123456789abcdef0", status.GetProperty("state_hash").GetString());
-        node.Terminate();
-        Assert.Equal(ExitCode.Ok, await node.WaitAsync());
+        (await node.TerminateAsync()).MustBe(ExitCode.Ok);
     }
 
     [Fact]
     public async Task Without_a_state_the_membership_is_prepared()
     {
-        (int code, string output, string errors) = await Run.ToEndAsync("bootstrap", "--config", Write("sqlite", FreePort.Next()), "--stream", "1");
+        (int code, string output, string errors) =
+            await Tool.RunAsync("bootstrap", "--config", Write("sqlite", FreePort.Next()), "--stream", "1");
         Assert.True(code == ExitCode.Ok, output + errors);
         Assert.Contains("the log begins with its membership", output, StringComparison.Ordinal);
     }
@@ -78,11 +72,12 @@ public sealed class BootstrapCommandSpec : IDisposable
         }
 
         string config = Write("sqlite", FreePort.Next());
-        (int code, _, string errors) = await Run.ToEndAsync("bootstrap", "--config", config, "--stream", "1", "--state", file, "--last-index", "5");
+        (int code, _, string errors) =
+            await Tool.RunAsync("bootstrap", "--config", config, "--stream", "1", "--state", file, "--last-index", "5");
         Assert.True(code == ExitCode.Configuration, errors);
         Assert.Contains(message, errors, StringComparison.Ordinal);
         Assert.DoesNotContain("   at ", errors, StringComparison.Ordinal);
-        (code, string output, errors) = await Run.ToEndAsync("bootstrap", "--config", config, "--stream", "1");
+        (code, string output, errors) = await Tool.RunAsync("bootstrap", "--config", config, "--stream", "1");
         Assert.True(code == ExitCode.Ok, output + errors);
     }
 
@@ -94,7 +89,7 @@ public sealed class BootstrapCommandSpec : IDisposable
     [InlineData(ExitCode.Configuration, "raft-actors.nodes", "--stream", "1", "--node-id", "9")]
     public async Task What_cannot_be_meant_is_told(int expected, string message, params string[] arguments)
     {
-        (int code, _, string errors) = await Run.ToEndAsync(["bootstrap", "--config", Write("sqlite", FreePort.Next()), .. arguments]);
+        (int code, _, string errors) = await Tool.RunAsync(["bootstrap", "--config", Write("sqlite", FreePort.Next()), .. arguments]);
         Assert.True(code == expected, errors);
         Assert.Contains(message, errors, StringComparison.Ordinal);
         Assert.DoesNotContain("   at ", errors, StringComparison.Ordinal);
@@ -107,7 +102,8 @@ public sealed class BootstrapCommandSpec : IDisposable
     {
         // A file where the folder should be: refused for every user, root too.
         await File.WriteAllTextAsync(_folder.File("data"), "in the way");
-        (int code, _, string errors) = await Run.ToEndAsync("bootstrap", "--config", Write(kind, FreePort.Next()), "--stream", "1", "--state", State(1, 2), "--last-index", "5");
+        (int code, _, string errors) =
+            await Tool.RunAsync("bootstrap", "--config", Write(kind, FreePort.Next()), "--stream", "1", "--state", State(1, 2), "--last-index", "5");
         Assert.True(code == ExitCode.Storage, errors);
         Assert.Contains(_folder.File("data"), errors, StringComparison.Ordinal);
         Assert.DoesNotContain("   at ", errors, StringComparison.Ordinal);
@@ -118,7 +114,7 @@ public sealed class BootstrapCommandSpec : IDisposable
     {
         string config = _folder.File("memory.conf");
         await File.WriteAllTextAsync(config, $$"""include "{{Path.Combine(Repository.Root, "config", "in-memory.conf")}}" """);
-        (int code, _, string errors) = await Run.ToEndAsync("bootstrap", "--config", config, "--stream", "1");
+        (int code, _, string errors) = await Tool.RunAsync("bootstrap", "--config", config, "--stream", "1");
         Assert.Equal(ExitCode.Configuration, code);
         Assert.Contains("in memory", errors, StringComparison.Ordinal);
     }

@@ -4,6 +4,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using RaftActors.Dcf;
 using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
 using Xunit;
 
 namespace RaftActors.Node.Tests;
@@ -82,11 +83,10 @@ public sealed class ConfigFilesSpec
             akka.remote.dot-netty.tcp.port = {{port}}
             raft-actors.stream-defaults.snapshot-every-entries = 1
             """);
-        using Run node = Run.In(folder.Path, "node", "--config", config);
-        await node.UntilOutputAsync("is up");
+        using TestProcess node = Tool.Program("node", "--config", config).In(folder.Path).Start();
+        await node.PrintsAsync("is up");
 
-        node.Terminate();
-        Assert.True(await node.WaitAsync() == ExitCode.Ok, node.Output + node.Errors);
+        (await node.TerminateAsync()).MustBe(ExitCode.Ok);
         Assert.Equal(["data"], Directory.GetFileSystemEntries(folder.Path).Select(Path.GetFileName));
     }
 

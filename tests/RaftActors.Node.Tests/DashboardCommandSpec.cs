@@ -5,6 +5,7 @@ using System.Text.Json;
 using RaftActors.Hosting.Dashboard;
 using RaftActors.Node.Watching;
 using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
 using Xunit;
 
 namespace RaftActors.Node.Tests;
@@ -20,10 +21,11 @@ public sealed class DashboardCommandSpec : IDisposable
     public async Task Page_must_show_the_streams_of_a_node_and_who_is_silent_and_end_on_a_signal()
     {
         int port = FreePort.Next(), silent = FreePort.Next(), page = FreePort.Next();
-        using Run node = new("node", "--config", LoneNodeFile.Write(_folder, port));
-        using Run dashboard = new("dashboard", "--nodes", $"127.0.0.1:{port},127.0.0.1:{silent}", "--listen", $"localhost:{page}");
+        using TestProcess node = Tool.Start("node", "--config", LoneNodeFile.Write(_folder, port));
+        using TestProcess dashboard =
+            Tool.Start("dashboard", "--nodes", $"127.0.0.1:{port},127.0.0.1:{silent}", "--listen", $"localhost:{page}");
         using CancellationTokenSource late = new(TimeSpan.FromSeconds(120));
-        await dashboard.UntilOutputAsync($"http://127.0.0.1:{page}/");
+        await dashboard.PrintsAsync($"http://127.0.0.1:{page}/");
 
         using HttpClient client = new() { BaseAddress = new Uri($"http://127.0.0.1:{page}") };
         Assert.Contains("<title>Raft streams</title>", await client.GetStringAsync("/", late.Token), StringComparison.Ordinal);
@@ -45,8 +47,7 @@ public sealed class DashboardCommandSpec : IDisposable
             }
 
             // The open page must not hold it up.
-            dashboard.Terminate();
-            Assert.Equal(ExitCode.Ok, await dashboard.WaitAsync());
+            (await dashboard.TerminateAsync()).MustBe(ExitCode.Ok);
         }
     }
 
@@ -56,12 +57,13 @@ public sealed class DashboardCommandSpec : IDisposable
         using Socket taken = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         taken.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         taken.Listen();
-        (int code, _, string errors) = await Run.ToEndAsync("dashboard", "--nodes", $"127.0.0.1:{FreePort.Next()}", "--listen", $"{taken.LocalEndPoint}");
+        (int code, _, string errors) =
+            await Tool.RunAsync("dashboard", "--nodes", $"127.0.0.1:{FreePort.Next()}", "--listen", $"{taken.LocalEndPoint}");
 
         Assert.Equal(ExitCode.Address, code);
         Assert.Contains($"cannot be served at {taken.LocalEndPoint}", errors, StringComparison.Ordinal);
-        await Run.MustBeUsageErrorAsync("dashboard", "--listen", "127.0.0.1");
-        await Run.MustBeUsageErrorAsync("dashboard", "--listen", "somewhere:80");
+        await UsageError.MustNameAsync("dashboard", "--listen", "127.0.0.1");
+        await UsageError.MustNameAsync("dashboard", "--listen", "somewhere:80");
     }
 
     [Fact]

@@ -1,6 +1,7 @@
 using Akka.Configuration;
 using RaftActors.Configuration;
 using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
 using Xunit;
 
 namespace RaftActors.Node.Tests;
@@ -56,7 +57,7 @@ public sealed class FirstStartSpec : IDisposable
     public async Task A_file_without_the_section_is_refused_with_what_it_needs()
     {
         await LoadAsync("akka.actor.provider = remote");
-        (int code, string output, string errors) = await Run.ToEndAsync("node", "--config", _folder.File("node.conf"));
+        (int code, string output, string errors) = await Tool.RunAsync("node", "--config", _folder.File("node.conf"));
 
         Assert.Equal(ExitCode.Configuration, code);
         Assert.Contains("The file needs a section raft-actors {", errors, StringComparison.Ordinal);
@@ -70,7 +71,7 @@ public sealed class FirstStartSpec : IDisposable
     [InlineData("recover --stream 1 --survivor 1=here", "'1=here' is not ID=HOST:PORT")]
     public async Task An_address_that_is_none_is_a_usage_error(string command, string says)
     {
-        (int code, _, string errors) = await Run.ToEndAsync(command.Split(' '));
+        (int code, _, string errors) = await Tool.RunAsync(command.Split(' '));
 
         Assert.Equal(ExitCode.Usage, code);
         Assert.Contains(says, errors, StringComparison.Ordinal);
@@ -79,7 +80,7 @@ public sealed class FirstStartSpec : IDisposable
     [Fact]
     public async Task Usage_lines_have_the_name_of_the_program()
     {
-        (int code, string output, _) = await Run.ToEndAsync("journal", "verify", "--help");
+        (int code, string output, _) = await Tool.RunAsync("journal", "verify", "--help");
 
         Assert.Equal(ExitCode.Ok, code);
         Assert.Contains("raftactors journal verify <directory>", output, StringComparison.Ordinal);

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Text.Json;
 using Microsoft.Data.Sqlite;
 using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
 using Xunit;
 
 namespace RaftActors.Node.Tests;
@@ -28,18 +29,17 @@ public sealed class NodeCommandSpec : IDisposable
     {
         int port = FreePort.Next();
         string config = Write(port);
-        using Run node = new("node", "--config", config);
-        await UntilAsync(() => node.Output.Contains("is up", StringComparison.Ordinal), node);
+        using TestProcess node = Tool.Start("node", "--config", config);
+        await node.PrintsAsync("is up");
 
         JsonElement status = default;
-        await UntilAsync(async () =>
+        await node.UntilAsync(async () =>
         {
-            status = await Run.StatusAsync(port) ?? default;
+            status = await NodeStatus.AskAsync(port) ?? default;
             return status.ValueKind == JsonValueKind.Object && status.GetProperty("role").GetString() == "leader" && status.GetProperty("ready").GetBoolean();
-        }, node);
-        node.Terminate();
+        });
 
-        Assert.Equal(0, await node.WaitAsync());
+        (await node.TerminateAsync()).MustBe(ExitCode.Ok);
         Assert.Equal(1, status.GetProperty("node_id").GetInt32());
         Assert.Equal(1, status.GetProperty("stream_id").GetInt32());
         Assert.Equal(1, status.GetProperty("leader").GetInt32());
@@ -63,7 +63,7 @@ public sealed class NodeCommandSpec : IDisposable
             raft-actors.nodes.1 = "127.0.0.1:{{port}}"
             akka.persistence.journal.sql.connection-string = "Host=127.0.0.1;Port=1;Username=raft;Password=secret;Database=logs"
             """);
-        (int code, _, string errors) = await Run.ToEndAsync("node", "--config", config);
+        (int code, _, string errors) = await Tool.RunAsync("node", "--config", config);
         Assert.Equal(5, code);
         Assert.Contains("PostgreSQL server 127.0.0.1:1, database logs, user raft", errors, StringComparison.Ordinal);
         Assert.DoesNotContain("secret", errors, StringComparison.Ordinal);
@@ -75,7 +75,7 @@ public sealed class NodeCommandSpec : IDisposable
     {
         int port = FreePort.Next();
         int other = FreePort.Next();
-        using Run node = new("node", "--config", Write(port, "akka.persistence.snapshot-store.local.dir = \"FOLDER\""));
+        using TestProcess node = Tool.Start("node", "--config", Write(port, "akka.persistence.snapshot-store.local.dir = \"FOLDER\""));
         string second = _folder.File("second.conf");
         File.WriteAllText(second, File.ReadAllText(_folder.File("node.conf"))
             .Replace("node-id = 1", "node-id = 2", StringComparison.Ordinal)
@@ -83,52 +83,43 @@ public sealed class NodeCommandSpec : IDisposable
             .Replace($"nodes {{ 1 = \"127.0.0.1:{port}\" }}", $"nodes {{ 2 = \"127.0.0.1:{other}\" }}", StringComparison.Ordinal)
             .Replace("id = 1,", "id = 1, join = on,", StringComparison.Ordinal)
             .Replace("journal.db", "journal2.db", StringComparison.Ordinal));
-        using Run joining = new("node", "--config", second);
-        await UntilAsync(() => node.Output.Contains("is up", StringComparison.Ordinal), node);
-        await UntilAsync(() => joining.Output.Contains("is up", StringComparison.Ordinal), joining);
+        using TestProcess joining = Tool.Start("node", "--config", second);
+        await node.PrintsAsync("is up");
+        await joining.PrintsAsync("is up");
         string[] common = ["--node", $"127.0.0.1:{port}", "--stream", "1", "--timeout", "20"];
 
-        string output = string.Empty;
-        await UntilAsync(async () =>
-        {
-            (int code, output, _) = await Run.ToEndAsync(["members", "add", "--id", "2", "--address", $"127.0.0.1:{other}", .. common]);
-            return code == ExitCode.Ok;
-        }, node);
-        Assert.Contains("voters 1,2", output, StringComparison.Ordinal);
+        ProcessResult added = await Tool.RetryAsync(["members", "add", "--id", "2", "--address", $"127.0.0.1:{other}", .. common]);
+        Assert.Contains("voters 1,2", added.Output, StringComparison.Ordinal);
 
-        (int taken, output, string why) = await Run.ToEndAsync(["snapshot", .. common]);
+        (int taken, string output, string why) = await Tool.RunAsync(["snapshot", .. common]);
         Assert.True(taken == ExitCode.Ok, output + why);
         Assert.Equal("done", JsonDocument.Parse(output.Trim()).RootElement.GetProperty("outcome").GetString());
 
         // Not before node 2 has all of the log.
-        await UntilAsync(async () => (await Run.ToEndAsync(["transfer", "--to", "2", .. common])).Code == ExitCode.Ok, node);
+        await Tool.RetryAsync(["transfer", "--to", "2", .. common]);
 
         // Asked of node 1, which names the leader.
-        int removed = ExitCode.Failure;
-        await UntilAsync(async () =>
-        {
-            (removed, output, _) = await Run.ToEndAsync(["members", "remove", "--id", "1", .. common]);
-            return removed == ExitCode.Ok;
-        }, joining);
-        Assert.Contains("voters 2", output, StringComparison.Ordinal);
+        ProcessResult removed = await Tool.RetryAsync(["members", "remove", "--id", "1", .. common]);
+        Assert.Contains("voters 2", removed.Output, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task A_node_is_put_into_read_only_mode_and_out_of_it()
     {
         int port = FreePort.Next();
-        using Run node = new("node", "--config", Write(port));
-        await UntilAsync(async () => await Run.StatusAsync(port) is { } status && status.GetProperty("ready").GetBoolean(), node);
+        using TestProcess node = Tool.Start("node", "--config", Write(port));
+        await node.UntilAsync(async () => await NodeStatus.AskAsync(port) is { } status && status.GetProperty("ready").GetBoolean());
 
         foreach (string mode in (string[])["on", "off"])
         {
-            (int code, string output, string errors) = await Run.ToEndAsync("readonly", mode, "--node", $"127.0.0.1:{port}", "--stream", "1");
+            (int code, string output, string errors) =
+                await Tool.RunAsync("readonly", mode, "--node", $"127.0.0.1:{port}", "--stream", "1");
             Assert.True(code == ExitCode.Ok, output + errors);
-            (_, output, _) = await Run.ToEndAsync("status", "--nodes", $"127.0.0.1:{port}", "--timeout", "60");
+            (_, output, _) = await Tool.RunAsync("status", "--nodes", $"127.0.0.1:{port}", "--timeout", "60");
             Assert.Equal(mode == "on", JsonDocument.Parse(output.Trim()).RootElement.GetProperty("read_only").GetBoolean());
         }
 
-        (int wrong, _, _) = await Run.ToEndAsync("readonly", "perhaps", "--node", $"127.0.0.1:{port}", "--stream", "1");
+        (int wrong, _, _) = await Tool.RunAsync("readonly", "perhaps", "--node", $"127.0.0.1:{port}", "--stream", "1");
         Assert.Equal(ExitCode.Usage, wrong);
     }
 
@@ -137,7 +128,7 @@ public sealed class NodeCommandSpec : IDisposable
     {
         int port = FreePort.Next();
 
-        (int code, _, string errors) = await Run.ToEndAsync("status", "--nodes", $"127.0.0.1:{port}", "--timeout", "1");
+        (int code, _, string errors) = await Tool.RunAsync("status", "--nodes", $"127.0.0.1:{port}", "--timeout", "1");
 
         Assert.Equal(ExitCode.Unreachable, code);
         Assert.Contains($"127.0.0.1:{port} did not answer", errors, StringComparison.Ordinal);
@@ -179,14 +170,14 @@ public sealed class NodeCommandSpec : IDisposable
         // Neither sees the other's log in its first look; one of them finds it locked when its stream begins.
         string more = OnFiles + "\nraft-actors.journal.wal.lock-timeout = 1s";
         (int port, int other) = (FreePort.Next(), FreePort.Next());
-        using Run first = new("node", "--config", Write(port, more, "first.conf"));
-        using Run second = new("node", "--config", Write(other, more, "second.conf"));
-        await UntilAsync(() => first.HasEnded || second.HasEnded, first);
-        (Run refused, Run up, int upPort) = first.HasEnded ? (first, second, other) : (second, first, port);
+        using TestProcess first = Tool.Start("node", "--config", Write(port, more, "first.conf"));
+        using TestProcess second = Tool.Start("node", "--config", Write(other, more, "second.conf"));
+        await first.UntilAsync(() => Task.FromResult(first.HasExited || second.HasExited));
+        (TestProcess refused, TestProcess up, int upPort) = first.HasExited ? (first, second, other) : (second, first, port);
 
-        Assert.Equal(ExitCode.Storage, await refused.WaitAsync());
+        (await refused.WaitAsync()).MustBe(ExitCode.Storage);
         Assert.Contains("is in use", refused.Errors, StringComparison.Ordinal);
-        await UntilAsync(async () => await Run.StatusAsync(upPort) is { } s && s.GetProperty("role").GetString() == "leader", up);
+        await up.UntilAsync(async () => await NodeStatus.AskAsync(upPort) is { } s && s.GetProperty("role").GetString() == "leader");
     }
 
     [Fact]
@@ -203,12 +194,11 @@ public sealed class NodeCommandSpec : IDisposable
     public async Task The_journal_of_another_node_is_refused_with_both_names(string more)
     {
         int port = FreePort.Next();
-        using (Run node = new("node", "--config", Write(port, more)))
+        using (TestProcess node = Tool.Start("node", "--config", Write(port, more)))
         {
-            await UntilAsync(() => node.Output.Contains("is up", StringComparison.Ordinal), node);
-            await UntilAsync(async () => await Run.StatusAsync(port) is { } s && s.GetProperty("role").GetString() == "leader", node);
-            node.Terminate();
-            Assert.Equal(0, await node.WaitAsync());
+            await node.PrintsAsync("is up");
+            await node.UntilAsync(async () => await NodeStatus.AskAsync(port) is { } s && s.GetProperty("role").GetString() == "leader");
+            (await node.TerminateAsync()).MustBe(ExitCode.Ok);
         }
 
         int other = FreePort.Next();
@@ -222,7 +212,7 @@ public sealed class NodeCommandSpec : IDisposable
         string file = _folder.File("broken.conf");
         await File.WriteAllTextAsync(file, "akka {\n  loglevel = INFO\n  actor { \n");
 
-        (int code, _, string errors) = await Run.ToEndAsync("node", "--config", file);
+        (int code, _, string errors) = await Tool.RunAsync("node", "--config", file);
 
         Assert.Equal(ExitCode.Configuration, code);
         Assert.Contains($"{file}, line 3, column 9: this '{{' is never closed", errors, StringComparison.Ordinal);
@@ -231,7 +221,7 @@ public sealed class NodeCommandSpec : IDisposable
     [Fact]
     public async Task A_missing_file_is_named()
     {
-        (int code, _, string errors) = await Run.ToEndAsync("node", "--config", _folder.File("none.conf"));
+        (int code, _, string errors) = await Tool.RunAsync("node", "--config", _folder.File("none.conf"));
 
         Assert.Equal(ExitCode.Configuration, code);
         Assert.Contains("none.conf", errors, StringComparison.Ordinal);
@@ -243,7 +233,7 @@ public sealed class NodeCommandSpec : IDisposable
         using TcpListener other = new(IPAddress.Loopback, 0);
         other.Start();
 
-        (int code, _, string errors) = await Run.ToEndAsync("node", "--config", Write(((IPEndPoint)other.LocalEndpoint).Port));
+        (int code, _, string errors) = await Tool.RunAsync("node", "--config", Write(((IPEndPoint)other.LocalEndpoint).Port));
 
         Assert.Equal(ExitCode.Address, code);
         Assert.Contains("in use", errors, StringComparison.Ordinal);
@@ -259,7 +249,7 @@ public sealed class NodeCommandSpec : IDisposable
         command.CommandText = "CREATE TABLE t(a); BEGIN EXCLUSIVE;";
         command.ExecuteNonQuery();
 
-        (int code, _, string errors) = await Run.ToEndAsync("node", "--config", config);
+        (int code, _, string errors) = await Tool.RunAsync("node", "--config", config);
 
         Assert.Equal(ExitCode.Storage, code);
         Assert.Contains("locked by another process", errors, StringComparison.Ordinal);
@@ -271,7 +261,7 @@ public sealed class NodeCommandSpec : IDisposable
         string config = Write(FreePort.Next());
         await File.WriteAllTextAsync(_folder.File("journal.db"), new string('x', 8192));
 
-        (int code, _, string errors) = await Run.ToEndAsync("node", "--config", config);
+        (int code, _, string errors) = await Tool.RunAsync("node", "--config", config);
 
         Assert.Equal(ExitCode.Storage, code);
         Assert.Contains("damaged", errors, StringComparison.Ordinal);
@@ -285,7 +275,7 @@ public sealed class NodeCommandSpec : IDisposable
         await File.WriteAllBytesAsync(Path.Combine(log, "0000000000000001.wal"), new byte[100_000]);
         string config = Write(FreePort.Next(), $"akka.persistence.journal.plugin = \"raft-actors.journal.wal\"\nraft-actors.journal.wal.directory = \"{log}\"");
 
-        (int code, string output, string errors) = await Run.ToEndAsync("node", "--config", config);
+        (int code, string output, string errors) = await Tool.RunAsync("node", "--config", config);
 
         Assert.Equal(ExitCode.Storage, code);
         Assert.DoesNotContain("is up", output, StringComparison.Ordinal);
@@ -299,39 +289,22 @@ public sealed class NodeCommandSpec : IDisposable
     [InlineData("transfer", "--timeout", "1e300")]
     [InlineData("pause", "--seconds", "-1")]
     [InlineData("pause", "--seconds", "1e300")]
-    public Task A_time_that_makes_no_sense_is_a_usage_error_that_names_the_option(string command, string option, string value) => Run.MustBeUsageErrorAsync(command, option, value);
+    public Task A_time_that_makes_no_sense_is_a_usage_error_that_names_the_option(string command, string option, string value) =>
+        UsageError.MustNameAsync(command, option, value);
 
     [Fact]
     public async Task A_wrong_command_line_is_a_usage_error()
     {
-        (int code, _, string errors) = await Run.ToEndAsync("node", "--confg", "x");
+        (int code, _, string errors) = await Tool.RunAsync("node", "--confg", "x");
 
         Assert.Equal(ExitCode.Usage, code);
         Assert.NotEmpty(errors);
     }
 
-    private static Task UntilAsync(Func<bool> condition, Run node) => UntilAsync(() => Task.FromResult(condition()), node);
-
-    private static async Task UntilAsync(Func<Task<bool>> condition, Run node)
-    {
-        using CancellationTokenSource timeout = new(TimeSpan.FromSeconds(120));
-        while (!await condition())
-        {
-            try
-            {
-                await Task.Delay(50, timeout.Token);
-            }
-            catch (OperationCanceledException)
-            {
-                Assert.Fail($"Timed out.\n{node.Output}\n{node.Errors}");
-            }
-        }
-    }
-
     /// <summary>In words for people.</summary>
     private static async Task MustBeRefusedAsync(string config, int expected, string named)
     {
-        (int code, _, string errors) = await Run.ToEndAsync("node", "--config", config);
+        (int code, _, string errors) = await Tool.RunAsync("node", "--config", config);
 
         Assert.Equal(expected, code);
         Assert.Contains(named, errors, StringComparison.Ordinal);

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
 using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
 using Xunit;
 
 namespace RaftActors.Node.Tests;
@@ -18,15 +19,15 @@ public sealed class NodeOnceSpec : IDisposable
     {
         int port = FreePort.Next();
         string config = Write(1, port);
-        using Run first = new("node", "--config", config);
+        using TestProcess first = Tool.Start("node", "--config", config);
         await UntilLeaderAsync(first, port);
 
-        (int code, string output, string errors) = await Run.ToEndAsync("node", "--config", config);
+        (int code, string output, string errors) = await Tool.RunAsync("node", "--config", config);
 
         Assert.Equal(ExitCode.Address, code);
         Assert.StartsWith($"raftactors: 127.0.0.1:{port} is in use by another process", Assert.Single(errors.TrimEnd().Split('\n')), StringComparison.Ordinal);
         Assert.Empty(output);
-        Assert.Equal("leader", (await Run.StatusAsync(port))?.GetProperty("role").GetString());
+        Assert.Equal("leader", (await NodeStatus.AskAsync(port))?.GetProperty("role").GetString());
     }
 
     [Fact]
@@ -35,14 +36,14 @@ public sealed class NodeOnceSpec : IDisposable
         int port = FreePort.Next();
         string config = Write(1, port);
         using Socket client = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        using (Run killed = new("node", "--config", config))
+        using (TestProcess killed = Tool.Start("node", "--config", config))
         {
             await UntilLeaderAsync(killed, port);
             await client.ConnectAsync(new IPEndPoint(IPAddress.Loopback, port));
         }
 
         // The system keeps the killed node's half of the connection for as long as the client has the other.
-        using Run again = new("node", "--config", config);
+        using TestProcess again = Tool.Start("node", "--config", config);
         await UntilLeaderAsync(again, port);
     }
 
@@ -50,26 +51,26 @@ public sealed class NodeOnceSpec : IDisposable
     public async Task A_leader_that_gets_two_signals_hands_over_and_ends_with_0()
     {
         int[] ports = [FreePort.Next(), FreePort.Next(), FreePort.Next()];
-        Run[] nodes = [.. Enumerable.Range(1, 3).Select(id => new Run("node", "--config", Write(id, ports)))];
+        TestProcess[] nodes = [.. Enumerable.Range(1, 3).Select(id => Tool.Start("node", "--config", Write(id, ports)))];
         try
         {
             // The leader has an election timeout for the transfer, which is too short for a follower that is still starting.
             await Task.WhenAll(nodes.Select((node, i) =>
-                node.UntilAsync(async () => (await Run.StatusAsync(ports[i]))?.GetProperty("ready").GetBoolean() == true)));
+                node.UntilAsync(async () => (await NodeStatus.AskAsync(ports[i]))?.GetProperty("ready").GetBoolean() == true)));
             JsonElement status = default;
             await nodes[0].UntilAsync(
-                async () => (status = await Run.StatusAsync(ports[0]) ?? default).ValueKind == JsonValueKind.Object
+                async () => (status = await NodeStatus.AskAsync(ports[0]) ?? default).ValueKind == JsonValueKind.Object
                     && status.GetProperty("leader").GetInt32() > 0);
             int leader = status.GetProperty("leader").GetInt32() - 1;
 
             // The leader waits for its followers, so the second signal finds it stopping, and not about to exit with its handlers gone.
-            Run[] followers = [.. nodes.Where(node => node != nodes[leader])];
+            TestProcess[] followers = [.. nodes.Where(node => node != nodes[leader])];
             Array.ForEach(followers, node => node.Signal("STOP"));
-            nodes[leader].Terminate();
-            nodes[leader].Terminate();
+            nodes[leader].Signal("TERM");
+            nodes[leader].Signal("TERM");
             Array.ForEach(followers, node => node.Signal("CONT"));
 
-            Assert.Equal(ExitCode.Ok, await nodes[leader].WaitAsync());
+            (await nodes[leader].WaitAsync()).MustBe(ExitCode.Ok);
             await nodes[(leader + 1) % 3].UntilAsync(
                 () => Task.FromResult(nodes.Any(n => n.Output.Contains("is transferring leadership to", StringComparison.Ordinal))));
         }
@@ -79,8 +80,8 @@ public sealed class NodeOnceSpec : IDisposable
         }
     }
 
-    private static Task UntilLeaderAsync(Run node, int port) =>
-        node.UntilAsync(async () => await Run.StatusAsync(port) is { } status && status.GetProperty("role").GetString() == "leader");
+    private static Task UntilLeaderAsync(TestProcess node, int port) =>
+        node.UntilAsync(async () => await NodeStatus.AskAsync(port) is { } status && status.GetProperty("role").GetString() == "leader");
 
     private string Write(int node, params int[] ports)
     {

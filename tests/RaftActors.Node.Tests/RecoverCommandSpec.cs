@@ -1,5 +1,6 @@
 using System.Text.Json;
 using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
 using Xunit;
 
 namespace RaftActors.Node.Tests;
@@ -15,49 +16,39 @@ public sealed class RecoverCommandSpec : IDisposable
     public async Task A_survivor_goes_on_when_the_operator_has_said_so_in_words()
     {
         int[] ports = [FreePort.Next(), FreePort.Next()];
-        using Run survivor = new("node", "--config", Write(1, ports));
+        using TestProcess survivor = Tool.Start("node", "--config", Write(1, ports));
         string[] ask = ["recover", "--stream", "1", "--survivor", $"1=127.0.0.1:{ports[0]}", "--timeout", "20"];
         string[] quorum = ["members", "quorum", "--node", $"127.0.0.1:{ports[0]}", "--stream", "1", "--timeout", "20"];
-        using (Run other = new("node", "--config", Write(2, ports)))
+        using (TestProcess other = Tool.Start("node", "--config", Write(2, ports)))
         {
-            await UntilAsync(async () => (await Run.StatusAsync(ports[0]))?.GetProperty("ready").GetBoolean() == true, survivor);
+            await survivor.UntilAsync(async () => (await NodeStatus.AskAsync(ports[0]))?.GetProperty("ready").GetBoolean() == true);
 
             // With a commit quorum of one a leader goes on without the other, so the other has to lead.
-            await UntilAsync(
-                async () => (await Run.ToEndAsync("transfer", "--to", "2", "--node", $"127.0.0.1:{ports[0]}", "--stream", "1", "--timeout", "10")).Code == ExitCode.Ok,
-                survivor);
-            await UntilAsync(async () => await Run.StatusAsync(ports[1]) is { } s && s.GetProperty("role").GetString() == "leader" && s.GetProperty("ready").GetBoolean(), other);
-            (int impossible, string refused, _) = await Run.ToEndAsync([.. quorum, "--commit", "1", "--election", "1"]);
+            await Tool.RetryAsync("transfer", "--to", "2", "--node", $"127.0.0.1:{ports[0]}", "--stream", "1", "--timeout", "10");
+            await other.UntilAsync(async () => await NodeStatus.AskAsync(ports[1]) is { } s
+                && s.GetProperty("role").GetString() == "leader" && s.GetProperty("ready").GetBoolean());
+            (int impossible, string refused, _) = await Tool.RunAsync([.. quorum, "--commit", "1", "--election", "1"]);
             Assert.True(impossible == ExitCode.Failure && refused.Contains("must be above 2", StringComparison.Ordinal), refused);
-            (int changed, string answer, string why) = await Run.ToEndAsync([.. quorum, "--commit", "1", "--election", "2"]);
+            (int changed, string answer, string why) = await Tool.RunAsync([.. quorum, "--commit", "1", "--election", "2"]);
             Assert.True(changed == ExitCode.Ok && answer.Contains("commit 1 election 2", StringComparison.Ordinal), answer + why);
         }
 
-        await UntilAsync(async () => (await Run.StatusAsync(ports[0]))?.GetProperty("leader").GetInt32() == 0, survivor);
-        (int asked, _, string plan) = await Run.ToEndAsync(ask);
+        await survivor.UntilAsync(async () => (await NodeStatus.AskAsync(ports[0]))?.GetProperty("leader").GetInt32() == 0);
+        (int asked, _, string plan) = await Tool.RunAsync(ask);
         Assert.Equal(ExitCode.Usage, asked);
         Assert.Contains("IS LOST", plan, StringComparison.Ordinal);
         Assert.Contains("fenced permanently once they learn of it: members 2", plan, StringComparison.Ordinal);
         Assert.Contains("--confirm \"lose data in stream 1\"", plan, StringComparison.Ordinal);
-        Assert.Equal(ExitCode.Usage, (await Run.ToEndAsync([.. ask, "--confirm", "yes"])).Code);
-        Assert.Equal(0, (await Run.StatusAsync(ports[0]))!.Value.GetProperty("generation").GetInt32());
+        Assert.Equal(ExitCode.Usage, (await Tool.RunAsync([.. ask, "--confirm", "yes"])).Code);
+        Assert.Equal(0, (await NodeStatus.AskAsync(ports[0]))!.Value.GetProperty("generation").GetInt32());
 
-        (int code, string output, string errors) = await Run.ToEndAsync([.. ask, "--confirm", "lose data in stream 1"]);
+        (int code, string output, string errors) = await Tool.RunAsync([.. ask, "--confirm", "lose data in stream 1"]);
         Assert.True(code == ExitCode.Ok, output + errors);
-        await UntilAsync(async () => await Run.StatusAsync(ports[0]) is { } s && s.GetProperty("role").GetString() == "leader" && s.GetProperty("ready").GetBoolean() && s.GetProperty("generation").GetInt32() == 1, survivor);
+        await survivor.UntilAsync(async () => await NodeStatus.AskAsync(ports[0]) is { } s
+            && s.GetProperty("role").GetString() == "leader" && s.GetProperty("ready").GetBoolean() && s.GetProperty("generation").GetInt32() == 1);
 
-        using Run back = new("node", "--config", Write(2, ports));
-        await UntilAsync(() => Task.FromResult((back.Output + back.Errors).Contains("fenced", StringComparison.Ordinal)), back);
-    }
-
-    private static async Task UntilAsync(Func<Task<bool>> condition, Run node)
-    {
-        using CancellationTokenSource timeout = new(TimeSpan.FromSeconds(120));
-        while (!await condition())
-        {
-            Assert.False(timeout.IsCancellationRequested, $"not in time: {node.Output} {node.Errors}");
-            await Task.Delay(50);
-        }
+        using TestProcess back = Tool.Start("node", "--config", Write(2, ports));
+        await back.PrintsAsync("fenced");
     }
 
     private string Write(int id, int[] ports)

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
 using Xunit;
 
 namespace RaftActors.Node.Tests;
@@ -21,13 +22,13 @@ public sealed class StatusCommandSpec : IDisposable
         int port = FreePort.Next();
         const string Machine = "state-machine = \"RaftActors.ChainedHashStateMachine, RaftActors\"";
         string streams = string.Join('\n', Enumerable.Range(1, Streams).Select(id => $"{{ id = {id}, {Machine} }}"));
-        using Run node = new("node", "--config", LoneNodeFile.Write(_folder, port, streams));
-        await node.UntilOutputAsync("is up");
+        using TestProcess node = Tool.Start("node", "--config", LoneNodeFile.Write(_folder, port, streams));
+        await node.PrintsAsync("is up");
 
         int silent = FreePort.Next();
-        (int code, string output, string errors) = await Run.ToEndAsync("status", "--nodes", $"127.0.0.1:{port}", "--timeout", "60");
+        (int code, string output, string errors) = await Tool.RunAsync("status", "--nodes", $"127.0.0.1:{port}", "--timeout", "60");
         string both = $"127.0.0.1:{silent},127.0.0.1:{port}";
-        (int codeOfTwo, string outputOfTwo, string errorsOfTwo) = await Run.ToEndAsync("status", "--nodes", both, "--timeout", "20");
+        (int codeOfTwo, string outputOfTwo, string errorsOfTwo) = await Tool.RunAsync("status", "--nodes", both, "--timeout", "20");
 
         Assert.Equal((ExitCode.Ok, string.Empty), (code, errors));
         Assert.Equal(Enumerable.Range(1, Streams), StreamsOf(output));
@@ -42,7 +43,7 @@ public sealed class StatusCommandSpec : IDisposable
     [InlineData(":4711")]
     public async Task What_is_no_address_is_refused_before_anybody_is_asked(string address)
     {
-        (int code, string output, string errors) = await Run.ToEndAsync("status", "--nodes", address);
+        (int code, string output, string errors) = await Tool.RunAsync("status", "--nodes", address);
 
         Assert.Equal((ExitCode.Usage, string.Empty), (code, output));
         Assert.Contains($"'{address}' is not the address of a node", errors, StringComparison.Ordinal);
