@@ -1,15 +1,12 @@
 using RaftActors.Tests.Shared;
+using Xunit.Abstractions;
 
 namespace RaftActors.Hosting.Tests;
 
 /// <summary>The first program of the README: it is printed as it is built, and does what the README says.</summary>
 [Trait("Tier", "Full")]
-public sealed class ReadmeSpec : IDisposable
+public sealed class ReadmeSpec(ITestOutputHelper output)
 {
-    private readonly TemporaryFolder _data = new();
-
-    public void Dispose() => _data.Dispose();
-
     [Fact]
     public void Program_must_be_printed_as_it_is()
     {
@@ -18,9 +15,6 @@ public sealed class ReadmeSpec : IDisposable
     }
 
     [Fact]
-    public async Task Three_processes_must_count_together_and_survive_the_loss_of_one()
-    {
-        await using CounterServers servers = new(Path.Combine(AppContext.BaseDirectory, "WebCounter.dll"), _data.Path);
-        await servers.MustCountTogetherAsync();
-    }
+    public Task Three_processes_must_count_together_and_survive_the_loss_of_one() =>
+        ReadmeCounter.MustCountTogetherAsync("WebCounter.dll", output);
 }

@@ -1,7 +1,7 @@
-using System.Diagnostics;
 using System.Text.RegularExpressions;
 using Akka.Actor;
 using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
 
 namespace RaftActors.Hosting.Tests;
 
@@ -25,30 +25,18 @@ public sealed class SkipToolSpec
               streams = [ { id = 1, state-machine = "{{typeof(Poisoned).FullName}}, {{typeof(Poisoned).Assembly.GetName().Name}}" } ]
             }
             """);
-        using Process node = ToolProcess.Start("node", "--config", folder.File("node.conf"));
-        try
-        {
-            string failure = await node.StandardError.ReadLineAsync().WaitAsync(TimeSpan.FromMinutes(2)) ?? string.Empty;
-            Assert.Contains("The node stays up", failure);
-            long first = long.Parse(Regex.Match(failure, @"entries (\d+)").Groups[1].Value, provider: null);
-            string skip = $"skip --node 127.0.0.1:{port} --stream 1 --index {first} --all --timeout 60";
-            string words = $"skip 2 entries from {first} to {first + 2}";
+        using TestProcess node = TestProgram.DotnetWithTestTypes(Tool.Assembly, "node", "--config", folder.File("node.conf")).Start();
+        await node.PrintsAsync("The node stays up");
+        string failure = node.Errors.Split('\n')[0];
+        Assert.Contains("The node stays up", failure);
+        long first = long.Parse(Regex.Match(failure, @"entries (\d+)").Groups[1].Value, provider: null);
+        string[] skip = $"skip --node 127.0.0.1:{port} --stream 1 --index {first} --all --timeout 60".Split(' ');
+        string words = $"skip 2 entries from {first} to {first + 2}";
 
-            (int code, string output) = await ToolProcess.RunAsync(skip);
-            Assert.True(code == 1 && output.Contains($"--confirm \"{words}\"", StringComparison.Ordinal), output);
-            (code, output) = await ToolProcess.RunAsync(skip, words);
+        (await Tool.RunAsync(skip)).MustBe(1, $"--confirm \"{words}\"");
+        (await Tool.RunAsync([.. skip, "--confirm", words])).MustBe(0);
 
-            Assert.True(code == 0, output);
-            using CancellationTokenSource patience = new(TimeSpan.FromMinutes(2));
-            while (await node.StandardOutput.ReadLineAsync(patience.Token) is var line && line != "applied 7")
-            {
-                Assert.NotNull(line);
-            }
-        }
-        finally
-        {
-            node.Kill();
-        }
+        await node.PrintsAsync("applied 7");
     }
 
     /// <summary>A byte state machine that gets the commands 0, 7 and 0 once, and fails at a 0.</summary>

@@ -1,9 +1,9 @@
-using System.Diagnostics;
 using System.Text.Json;
 using Akka.Actor;
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using RaftActors.Hosting.Tests.Network;
+using RaftActors.Tests.Shared.Processes;
 
 namespace RaftActors.Hosting.Tests.Backup;
 
@@ -98,16 +98,8 @@ public sealed class BackupToolSpec
         return path;
     }
 
-    private static async Task ExpectAsync(int code, string pattern, params string[] arguments)
-    {
-        string tool = Path.Combine(AppContext.BaseDirectory, "RaftActors.Node.dll");
-        ProcessStartInfo info = new("dotnet", [tool, .. arguments]) { RedirectStandardOutput = true, RedirectStandardError = true };
-        using Process process = Process.Start(info)!;
-        string said = string.Concat(await Task.WhenAll(process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync()));
-        await process.WaitForExitAsync();
-        Assert.True(process.ExitCode == code, $"exit code {process.ExitCode}: {said}");
-        Assert.Matches(pattern, said);
-    }
+    private static async Task ExpectAsync(int code, string pattern, params string[] arguments) =>
+        Assert.Matches(pattern, (await Tool.RunAsync(arguments)).MustBe(code).Text);
 
     /// <summary>Like the README's counter, it has no snapshots.</summary>
     public sealed class Tally : IStateMachine<Add, long>

@@ -1,5 +1,5 @@
-using RaftActors.Hosting.Tests.Operations;
 using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
 
 namespace RaftActors.Hosting.Tests.Health;
 
@@ -28,11 +28,11 @@ public sealed class InterruptedStartSpec : IDisposable
               streams = [{ id = 1, state-machine = "{{typeof(StalledStateMachine).FullName}}, RaftActors.Hosting.Tests" }]
             }
             """);
-        await MustExitAsync(() => Programs.Start(_folder.Path, "RaftActors.Node.dll", "node", "--config", "node.conf"));
+        await MustExitAsync(TestProgram.DotnetWithTestTypes(Tool.Assembly, "node", "--config", "node.conf").In(_folder.Path));
     }
 
     [Fact]
-    public Task Hosted_application_must_exit_with_0() => MustExitAsync(() => StartApplication($"--Raft:Hocon={SnapshotAtOnce}"));
+    public Task Hosted_application_must_exit_with_0() => MustExitAsync(Application($"--Raft:Hocon={SnapshotAtOnce}"));
 
     [Theory]
     [InlineData(StalledApplication.BeforeAkka)]
@@ -40,30 +40,28 @@ public sealed class InterruptedStartSpec : IDisposable
     [InlineData(StalledApplication.BeforeKestrel)]
     public async Task Hosted_application_must_exit_with_0_wherever_its_start_waits(string place)
     {
-        using Child application = StartApplication($"--Stall={place}");
+        using TestProcess application = Application($"--Stall={place}").Start();
         await application.PrintsAsync(StalledApplication.Waiting);
         Assert.Empty((await application.TerminateAsync()).MustBe(0).Errors);
     }
 
-    private Child StartApplication(string option) => Programs.Start(
-        _folder.Path,
+    private TestProgram Application(string option) => TestProgram.Dotnet(
         "RaftActors.Hosting.Tests.dll",
         nameof(StalledApplication),
         "--urls=http://127.0.0.1:0",
         "--Raft:NodeId=1",
         $"--Raft:Nodes:1=127.0.0.1:{_port}",
-        option);
+        option).In(_folder.Path);
 
-    private static async Task MustExitAsync(Func<Child> start)
+    private static async Task MustExitAsync(TestProgram program)
     {
-        using (Child first = start())
+        using (TestProcess first = program.Start())
         {
             await first.PrintsAsync(SnapshotTaken);
         }
 
-        using Child second = start();
+        using TestProcess second = program.Start();
         await second.PrintsAsync(StalledStateMachine.Loading);
-        Outcome outcome = (await second.TerminateAsync()).MustBe(0);
-        Assert.Empty(outcome.Errors);
+        Assert.Empty((await second.TerminateAsync()).MustBe(0).Errors);
     }
 }

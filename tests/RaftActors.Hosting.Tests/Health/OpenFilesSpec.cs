@@ -1,25 +1,26 @@
-using System.Globalization;
 using System.Net;
-using RaftActors.Hosting.Tests.Operations;
-using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
+using Xunit.Abstractions;
 
 namespace RaftActors.Hosting.Tests.Health;
 
 /// <summary>The README's counter, as a process that cannot open any file for a while.</summary>
 [Trait("Tier", "Full")]
-public sealed class OpenFilesSpec
+public sealed class OpenFilesSpec(ITestOutputHelper output)
 {
     [PrlimitFact]
     public async Task Lack_of_file_descriptors_at_a_segment_switch_must_heal_without_a_restart()
     {
-        using TemporaryFolder folder = new();
-        int port = FreePort.Next();
-        using Child counter = Programs.StartCounter(folder.Path, FreePort.Next(), port, "raft-actors.journal.wal.segment-size = 64k");
-        using HttpClient client = new() { BaseAddress = new Uri($"http://127.0.0.1:{port}") };
-        await counter.PrintsAsync("Now listening");
+        using WebProcesses servers = new(output);
+        string[] arguments = [.. servers.RaftArguments(1, [1]), "--Raft:Hocon=raft-actors.journal.wal.segment-size = 64k"];
+
+        // .NET aborts a process whose thread pool wants to grow while no file can be opened.
+        TestProcess counter = servers.Start(1, servers.Application(1, "WebCounter.dll", arguments)
+            .With("DOTNET_ThreadPool_ForceMaxWorkerThreads", "2")
+            .With("DOTNET_ThreadPool_ThreadsToKeepAlive", "-1"));
 
         // The connection stays open, and the web server has loaded what it needs.
-        await Wait.UntilAsync(async () => await ProbeAsync("ready") == HttpStatusCode.OK);
+        await counter.UntilAsync(async () => await ProbeAsync("ready") == HttpStatusCode.OK);
         Assert.Equal(HttpStatusCode.OK, await ProbeAsync("live"));
         Assert.Equal(1, await TryAddAsync());
 
@@ -33,25 +34,21 @@ public sealed class OpenFilesSpec
 
         await counter.PrintsAsync("Too many open files");
         Assert.Equal(HttpStatusCode.OK, await ProbeAsync("live"));
-        await Wait.UntilAsync(async () => await ProbeAsync("ready") == HttpStatusCode.ServiceUnavailable);
+        await counter.UntilAsync(async () => await ProbeAsync("ready") == HttpStatusCode.ServiceUnavailable);
 
         await PrlimitAsync($"--nofile={limit}:");
-        await Wait.UntilAsync(async () => await ProbeAsync("ready") == HttpStatusCode.OK);
+        await counter.UntilAsync(async () => await ProbeAsync("ready") == HttpStatusCode.OK);
         Assert.Equal(acknowledged + 1, await TryAddAsync());
 
         async Task<string> PrlimitAsync(params string[] arguments) =>
-            (await Child.RunAsync(folder.Path, [PrlimitFactAttribute.Program, $"--pid={counter.Id}", .. arguments])).MustBe(0).Output;
+            (await new TestProgram([PrlimitFactAttribute.Program, $"--pid={counter.Id}", .. arguments]).RunAsync()).MustBe(0).Output.Trim();
 
-        async Task<HttpStatusCode> ProbeAsync(string check)
-        {
-            using HttpResponseMessage answer = await client.GetAsync($"/health/{check}");
-            return answer.StatusCode;
-        }
+        async Task<HttpStatusCode?> ProbeAsync(string check) => (await servers.TrySendAsync(1, HttpMethod.Get, $"/health/{check}"))?.Status;
 
-        async Task<long?> TryAddAsync()
-        {
-            using HttpResponseMessage answer = await client.PostAsync("/add/1", null);
-            return answer.IsSuccessStatusCode ? long.Parse(await answer.Content.ReadAsStringAsync(), CultureInfo.InvariantCulture) : null;
-        }
+        // Even a write that fails must be answered.
+        async Task<long?> TryAddAsync() =>
+            Assert.IsType<WebReply>(await servers.TrySendAsync(1, HttpMethod.Post, "/add/1")) is { IsSuccess: true } reply
+                ? reply.As<long>()
+                : null;
     }
 }

@@ -1,7 +1,7 @@
-using System.Diagnostics;
-using System.Globalization;
 using System.Text.RegularExpressions;
 using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
+using Xunit.Abstractions;
 
 namespace RaftActors.Hosting.Tests.Kubernetes;
 
@@ -10,14 +10,11 @@ namespace RaftActors.Hosting.Tests.Kubernetes;
 /// probes ask, and repaired with the commands that the README names.
 /// </summary>
 [Trait("Tier", "Full")]
-public sealed partial class KubernetesSpec : IDisposable
+public sealed partial class KubernetesSpec(ITestOutputHelper output)
 {
     private static readonly string Example = Path.Combine(Repository.Root, "examples", "WebCounter");
 
     private readonly Manifest _manifest = new(Path.Combine(Example, "kubernetes.yaml"));
-    private readonly TemporaryFolder _data = new();
-
-    public void Dispose() => _data.Dispose();
 
     [Fact]
     public void Members_must_know_each_other_by_the_names_of_their_pods() =>
@@ -33,58 +30,42 @@ public sealed partial class KubernetesSpec : IDisposable
         Assert.All(mounted.Keys, file => Assert.Contains(file, _manifest.Settings.Values));
         Dictionary<string, string> settings = _manifest.Settings.Where(s => !s.Key.StartsWith("Raft:Nodes:", StringComparison.Ordinal))
             .ToDictionary(s => s.Key, s => mounted.GetValueOrDefault(s.Value, s.Value));
-        await using WebServers servers = new(Path.Combine(AppContext.BaseDirectory, "WebCounter.dll"), _data.Path);
-        int[] pods = [Start(1), Start(2), Start(3)];
-        await Task.WhenAll(pods.Select(p => servers.UntilAsync(p, _manifest.PathOf("readinessProbe"))));
-        Assert.Equal(5, await servers.AddOnceAsync(pods[0], 5));
+        using WebProcesses servers = new(output) { Host = "localhost" };
+        int[] pods = [1, 2, 3];
+        Array.ForEach(pods, Start);
+        await Task.WhenAll(pods.Select(pod => ProbeAsync(pod, "readinessProbe")));
+        Assert.Equal(5, await servers.AddOnceAsync(1, 5));
 
-        servers.Kill(pods[1]);
-        await servers.EndedAsync(pods[1]);
-        Directory.Delete(VolumeOf(2), recursive: true);
-        int again = Start(2);
-        await servers.UntilAsync(again, _manifest.PathOf("livenessProbe"));
+        await servers.KillAsync(2);
+        Directory.Delete(servers.DataOf(2), recursive: true);
+        Start(2);
+        await ProbeAsync(2, "livenessProbe");
 
         // The lost member may have led: a read is answered when another does.
-        await servers.UntilAsync(pods[0], string.Empty);
+        await servers.TotalAsync(1);
         MatchCollection commands = Commands().Matches(await File.ReadAllTextAsync(Path.Combine(Example, "README.md")));
         Assert.Equal(2, commands.Count);
         foreach (Match command in commands)
         {
             string arguments = PodAddress().Replace(command.Groups[1].Value, pod => servers.AddressOf(pod.Groups[1].Value[0] - '0'));
-            await RunAsync(arguments.Split(' '), settings);
+            TestProgram tool = settings.Aggregate(
+                Tool.Program(arguments.Split(' ')).In(Example),
+                (program, setting) => program.With(setting.Key.Replace(":", "__", StringComparison.Ordinal), setting.Value));
+            (await tool.RunAsync()).MustBe(0);
         }
 
-        await servers.UntilAsync(again, _manifest.PathOf("readinessProbe"));
-        Assert.Equal(5, await servers.TotalAsync(again));
+        await ProbeAsync(2, "readinessProbe");
+        Assert.Equal(5, await servers.TotalAsync(2));
 
-        int Start(int node) => servers.Start(
+        Task ProbeAsync(int node, string probe) => servers.GetAsync(node, $"/{_manifest.PathOf(probe)}");
+
+        void Start(int node) => servers.Start(node, servers.Application(node, "WebCounter.dll",
         [
             .. settings.SelectMany(s => new[] { $"--{s.Key}", s.Value }),
             "--Raft:Hocon", "raft-actors.stream-defaults { election-timeout-min = 3s, election-timeout-max = 4s }",
-            "--Raft:DataPath", VolumeOf(node),
-            "--Raft:NodeId", node.ToString(CultureInfo.InvariantCulture),
-        ]);
+            .. servers.RaftArguments(node, pods),
+        ]));
     }
-
-    private static async Task RunAsync(string[] arguments, Dictionary<string, string> settings)
-    {
-        ProcessStartInfo info = new("dotnet", [Path.Combine(AppContext.BaseDirectory, "RaftActors.Node.dll"), .. arguments])
-        {
-            RedirectStandardOutput = true,
-            WorkingDirectory = Example,
-        };
-        foreach ((string key, string value) in settings)
-        {
-            info.Environment[key.Replace(":", "__", StringComparison.Ordinal)] = value;
-        }
-
-        using Process process = Process.Start(info)!;
-        string output = await process.StandardOutput.ReadToEndAsync();
-        await process.WaitForExitAsync();
-        Assert.True(process.ExitCode == 0, $"raftactors {string.Join(' ', arguments)} ended with {process.ExitCode}: {output}");
-    }
-
-    private string VolumeOf(int node) => Path.Combine(_data.Path, $"{node}");
 
     [GeneratedRegex(@"kubectl exec counter-1 -- raftactors/raftactors (members .*)")]
     private static partial Regex Commands();

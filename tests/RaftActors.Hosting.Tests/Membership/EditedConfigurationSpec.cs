@@ -1,31 +1,32 @@
 using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
+using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
+using Xunit.Abstractions;
 
 namespace RaftActors.Hosting.Tests.Membership;
 
 /// <summary>What operators do to the README's counter, as real processes.</summary>
 [Trait("Tier", "Full")]
-public sealed class EditedConfigurationSpec : IAsyncLifetime
+public sealed class EditedConfigurationSpec(ITestOutputHelper output) : IDisposable
 {
     private static readonly int[] Three = [1, 2, 3];
-    private readonly CounterProcesses _nodes = new();
+    private readonly CounterProcesses _nodes = new(output);
 
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    public async Task DisposeAsync() => await _nodes.DisposeAsync();
+    public void Dispose() => _nodes.Dispose();
 
     [Fact]
     public async Task Listing_three_nodes_must_keep_the_data_of_the_first_and_say_how_to_add_the_others()
     {
         _nodes.Start(1, [1]);
-        Assert.Equal(100, await _nodes.AddAsync(1, 100));
+        Assert.Equal(100, await _nodes.AddOnceAsync(1, 100));
         _nodes.Start(2, Three);
         string advice = await _nodes.LoggedAsync(2, "waits to be added to the stream, which was founded by voters 1.");
         _nodes.Start(3, Three);
         await _nodes.LoggedAsync(3, "waits to be added");
         await _nodes.KillAsync(1);
         _nodes.Start(1, Three);
-        Assert.Equal(101, await _nodes.AddAsync(1, 1));
+        Assert.Equal(101, await _nodes.AddOnceAsync(1, 1));
         await _nodes.LoggedAsync(1, "lists voters 1,2,3, but the stored membership is voters 1.");
 
         await MustRunAsync(advice.Split("Run: raftactors ")[1]);
@@ -36,13 +37,13 @@ public sealed class EditedConfigurationSpec : IAsyncLifetime
     public async Task Node_that_lists_only_itself_must_commit_nothing_alone_and_swapped_folders_must_be_refused()
     {
         Array.ForEach(Three, node => _nodes.Start(node, Three, waitForAll: true));
-        Assert.Equal(100, await _nodes.AddAsync(3, 100));
+        Assert.Equal(100, await _nodes.AddOnceAsync(3, 100));
         Assert.Equal("100, 100, 100", await TotalsAsync());
         await _nodes.KillAsync(Three);
 
         _nodes.Start(3, [3]);
         await _nodes.LoggedAsync(3, "lists voters 3, but the stored membership is voters 1,2,3.");
-        await _nodes.AnswersAsync(3, "health/live", "Healthy");
+        await _nodes.GetAsync(3, "/health/live", "Healthy");
         Assert.Null(await _nodes.TryAddAsync(3, 7));
         await _nodes.KillAsync(3);
 
@@ -50,11 +51,11 @@ public sealed class EditedConfigurationSpec : IAsyncLifetime
         _nodes.Start(2, Three, dataOf: 1);
         await _nodes.LoggedAsync(1, "belongs to node 2, and this is node 1");
         await _nodes.LoggedAsync(2, "belongs to node 1, and this is node 2");
-        Assert.NotEqual(0, await _nodes.EndedAsync(1));
-        Assert.NotEqual(0, await _nodes.EndedAsync(2));
+        Assert.NotEqual(0, (await _nodes[1].WaitAsync()).Code);
+        Assert.NotEqual(0, (await _nodes[2].WaitAsync()).Code);
 
         Array.ForEach(Three, node => _nodes.Start(node, Three));
-        Assert.Equal(1100, await _nodes.AddAsync(1, 1000));
+        Assert.Equal(1100, await _nodes.AddOnceAsync(1, 1000));
         Assert.Equal("1100, 1100, 1100", await TotalsAsync());
     }
 
@@ -62,15 +63,15 @@ public sealed class EditedConfigurationSpec : IAsyncLifetime
     public async Task History_founded_while_the_first_node_was_down_must_be_reported_on_both_sides()
     {
         _nodes.Start(1, [1]);
-        Assert.Equal(100, await _nodes.AddAsync(1, 100));
+        Assert.Equal(100, await _nodes.AddOnceAsync(1, 100));
         await _nodes.KillAsync(1);
         _nodes.Start(2, Three);
         _nodes.Start(3, Three);
-        Assert.Equal(7, await _nodes.AddAsync(2, 7));
+        Assert.Equal(7, await _nodes.AddOnceAsync(2, 7));
         _nodes.Start(1, Three);
         await Task.WhenAll(Three.Select(node => _nodes.LoggedAsync(node, "a separately founded history")));
-        await Task.WhenAll(Three.Select(node => _nodes.AnswersAsync(node, "health/ready", "Degraded")));
-        await Task.WhenAll(Three.Select(node => _nodes.AnswersAsync(node, "health/live", "Healthy")));
+        await Task.WhenAll(Three.Select(node => _nodes.GetAsync(node, "/health/ready", "Degraded")));
+        await Task.WhenAll(Three.Select(node => _nodes.GetAsync(node, "/health/live", "Healthy")));
         Assert.Equal("100, 7, 7", await TotalsAsync());
     }
 
@@ -89,16 +90,15 @@ public sealed class EditedConfigurationSpec : IAsyncLifetime
             _nodes.Start(3, Three, join: true);
             foreach (int node in Three[1..])
             {
-                await _nodes.AnswersAsync(node, "health/live", "Healthy");
-                await MustRunAsync(
-                    $"members add --node {_nodes.Address(1)} --system counter --all-streams --id {node} --address {_nodes.Address(node)}");
+                await _nodes.GetAsync(node, "/health/live", "Healthy");
+                string member = $"--id {node} --address {_nodes.AddressOf(node)}";
+                await MustRunAsync($"members add --node {_nodes.AddressOf(1)} --system counter --all-streams {member}");
             }
 
             await MoreWritesAsync(Three);
             int leader = 0;
-            string status = $"status --nodes {_nodes.Address(1)} --system counter --timeout 60";
-            await _nodes.UntilAsync("a leader is known", async () =>
-                (leader = (int)JsonNode.Parse(await MustRunAsync(status))!["leader"]!) != 0);
+            string status = $"status --nodes {_nodes.AddressOf(1)} --system counter --timeout 60";
+            await Poll.UntilAsync(async () => (leader = (int)JsonNode.Parse(await MustRunAsync(status))!["leader"]!) != 0);
             await _nodes.KillAsync(leader);
             survivors = [.. Three.Where(node => node != leader)];
             await MoreWritesAsync(survivors);
@@ -112,7 +112,8 @@ public sealed class EditedConfigurationSpec : IAsyncLifetime
         // Each write adds 1 and answers the total, so a lost write would make a later one answer the same total again.
         long[] totals = [.. writes.Select(w => w.Total).OfType<long>()];
         Assert.Distinct(totals);
-        Assert.All(await Task.WhenAll(survivors.Select(_nodes.TotalAsync)), total => Assert.InRange(total, totals.Max(), writes.Count));
+        long[] final = await Task.WhenAll(survivors.Select(node => _nodes.TotalAsync(node)));
+        Assert.All(final, total => Assert.InRange(total, totals.Max(), writes.Count));
 
         async Task WriteAsync(int node)
         {
@@ -126,17 +127,11 @@ public sealed class EditedConfigurationSpec : IAsyncLifetime
         Task MoreWritesAsync(int[] nodes)
         {
             int before = writes.Count;
-            return _nodes.UntilAsync("each node acknowledges writes", () =>
-                Task.FromResult(nodes.All(node => writes.Skip(before).Count(w => w.Node == node && w.Total is not null) >= 20)));
+            return Poll.UntilAsync(() => nodes.All(node => writes.Skip(before).Count(w => w.Node == node && w.Total is not null) >= 20));
         }
     }
 
-    private async Task<string> TotalsAsync() => string.Join(", ", await Task.WhenAll(Three.Select(_nodes.TotalAsync)));
+    private async Task<string> TotalsAsync() => string.Join(", ", await Task.WhenAll(Three.Select(node => _nodes.TotalAsync(node))));
 
-    private static async Task<string> MustRunAsync(string command)
-    {
-        (int code, string output) = await CounterProcesses.ToolAsync(command);
-        Assert.True(code == 0, $"raftactors {command}\n{output}");
-        return output;
-    }
+    private static async Task<string> MustRunAsync(string command) => (await Tool.RunAsync(command.Split(' '))).MustBe(0).Text;
 }

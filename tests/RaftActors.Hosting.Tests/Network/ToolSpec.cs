@@ -1,7 +1,7 @@
-using System.Diagnostics;
 using System.Text;
 using System.Text.Json;
 using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
 
 namespace RaftActors.Hosting.Tests.Network;
 
@@ -58,18 +58,6 @@ public sealed class ToolSpec
         return path;
     }
 
-    private static async Task ExpectAsync(int code, string pattern, params string[] arguments)
-    {
-        string tool = Path.Combine(AppContext.BaseDirectory, "RaftActors.Node.dll");
-        ProcessStartInfo info = new("dotnet", [tool, .. arguments, "--timeout", "60"])
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
-        using Process process = Process.Start(info)!;
-        string said = string.Concat(await Task.WhenAll(process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync()));
-        await process.WaitForExitAsync();
-        Assert.True(process.ExitCode == code, $"Exit code {process.ExitCode}: {said}");
-        Assert.Matches($"(?s){pattern}", said);
-    }
+    private static async Task ExpectAsync(int code, string pattern, params string[] arguments) =>
+        Assert.Matches($"(?s){pattern}", (await Tool.RunAsync([.. arguments, "--timeout", "60"])).MustBe(code).Text);
 }

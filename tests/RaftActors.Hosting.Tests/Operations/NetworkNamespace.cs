@@ -1,3 +1,5 @@
+using RaftActors.Tests.Shared.Processes;
+
 namespace RaftActors.Hosting.Tests.Operations;
 
 /// <summary>
@@ -9,9 +11,9 @@ internal sealed class NetworkNamespace : IDisposable
     // Other users than root may configure networks only inside a user namespace.
     private static readonly bool NeedsUserNamespace = !Environment.IsPrivilegedProcess;
 
-    private readonly Child _holder;
+    private readonly TestProcess _holder;
 
-    private NetworkNamespace(Child holder) => _holder = holder;
+    private NetworkNamespace(TestProcess holder) => _holder = holder;
 
     /// <summary>What <c>ip link ... netns</c> takes.</summary>
     public int Id => _holder.Id;
@@ -26,17 +28,17 @@ internal sealed class NetworkNamespace : IDisposable
 
     public Task<NetworkNamespace> CreateInnerAsync() => CreateAsync([.. Enter, "unshare", "--net"]);
 
-    public Child Start(string folder, string[] command) => new(folder, [.. Enter, .. command]);
+    public TestProcess Start(string folder, string[] command) => new TestProgram([.. Enter, .. command]).In(folder).Start();
 
     /// <summary>Runs shell commands inside, which must all succeed.</summary>
     public async Task RunAsync(string script) =>
-        (await Child.RunAsync("/", [.. Enter, "sh", "-ec", $"PATH=$PATH:/usr/sbin:/sbin\n{script}"])).MustBe(0);
+        (await new TestProgram([.. Enter, "sh", "-ec", $"PATH=$PATH:/usr/sbin:/sbin\n{script}"]).RunAsync()).MustBe(0);
 
     public void Dispose() => _holder.Dispose();
 
     private static async Task<NetworkNamespace> CreateAsync(string[] unshare)
     {
-        NetworkNamespace created = new(new Child("/", [.. unshare, "cat"]));
+        NetworkNamespace created = new(new TestProgram([.. unshare, "cat"]).Start());
         try
         {
             // Until cat runs, the process is still in its parent's namespace, which the test must never configure.

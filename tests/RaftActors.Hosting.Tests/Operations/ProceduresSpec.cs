@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
 using Xunit.Abstractions;
 using static RaftActors.Hosting.Tests.Operations.Datacenter;
 
@@ -18,7 +19,7 @@ public sealed class ProceduresSpec(ITestOutputHelper output) : IAsyncLifetime
     private const string Forwarded = $"--node {Datacenter.ForwardedPort}";
 
     private readonly Shop _shop = new();
-    private Child[] _clients = [];
+    private TestProcess[] _clients = [];
     private long _acknowledged;
     private (long Least, long Most) _backedUp;
 
@@ -59,10 +60,10 @@ public sealed class ProceduresSpec(ITestOutputHelper output) : IAsyncLifetime
 
     private async Task StatusAsync()
     {
-        Outcome all = (await _shop.ToolAsync(Office, "status")).MustBe(0);
+        ProcessResult all = (await _shop.ToolAsync(Office, "status")).MustBe(0);
         Assert.Equal(
             ["orders 1", "orders 2", "orders 3", "stock 1", "stock 2", "stock 3"],
-            all.Output.Split('\n').Select(line => JsonNode.Parse(line)!).Select(s => $"{s["stream"]} {s["node_id"]}").Order());
+            all.Lines.Select(line => JsonNode.Parse(line)!).Select(s => $"{s["stream"]} {s["node_id"]}").Order());
         (await _shop.ToolAsync(Outside, $"status --nodes {Datacenter.ForwardedPort}", "web")).MustBe(1, "lacks the role operator");
     }
 
@@ -154,7 +155,7 @@ public sealed class ProceduresSpec(ITestOutputHelper output) : IAsyncLifetime
             (await _shop.ToolAsync(node, $"restore --from '{_shop.BackupFile}' --config appsettings.json")).MustBe(0);
             await _shop.StartAsync(node);
         }));
-        Child client = await _shop.StartClientAsync(Office, 5, _shop.AddressOf(1), _shop.AddressOf(2));
+        TestProcess client = await _shop.StartClientAsync(Office, 5, _shop.AddressOf(1), _shop.AddressOf(2));
         await _shop.ReadyAsync(1, 2);
 
         Assert.InRange(long.Parse(await client.AskAsync("add"), CultureInfo.InvariantCulture) - 1, _backedUp.Least, _backedUp.Most);
@@ -212,7 +213,7 @@ public sealed class ProceduresSpec(ITestOutputHelper output) : IAsyncLifetime
         }
     }
 
-    private async Task<TimeSpan> WriteAsync(Child client, Task until)
+    private async Task<TimeSpan> WriteAsync(TestProcess client, Task until)
     {
         using PeriodicTimer pace = new(TimeSpan.FromMilliseconds(50));
         List<TimeSpan> times = [];

@@ -3,19 +3,18 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using RaftActors.Hosting.Tests.Network;
 using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
 
 namespace RaftActors.Hosting.Tests.Operations;
 
 /// <summary>Deploys <see cref="ShopProgram"/> with TLS and roles to a <see cref="Datacenter"/>, one process on each host.</summary>
 internal sealed class Shop : IAsyncDisposable
 {
-    private static readonly TimeSpan Long = TimeSpan.FromSeconds(90);
-
     private readonly Site _authority = new(nodes: 0);
     private readonly Datacenter _datacenter = new();
     private readonly ConcurrentDictionary<(string Network, int Number), Lazy<Task<NetworkNamespace>>> _hosts = new();
-    private readonly ConcurrentDictionary<int, Child> _nodes = new();
-    private readonly ConcurrentQueue<(string Name, Child Process)> _started = new();
+    private readonly ConcurrentDictionary<int, TestProcess> _nodes = new();
+    private readonly ConcurrentQueue<(string Name, TestProcess Process)> _started = new();
 
     /// <summary>The list in the configuration: the server of each node ID. Processes get it when they start.</summary>
     public Dictionary<int, int> ServerOf { get; set; } = new() { [1] = 1, [2] = 2, [3] = 3 };
@@ -26,7 +25,7 @@ internal sealed class Shop : IAsyncDisposable
     public IEnumerable<string> NodeLines =>
         _started.Where(s => s.Name.StartsWith("node", StringComparison.Ordinal)).SelectMany(s => s.Process.Errors.Split('\n'));
 
-    public Child this[int node] => _nodes[node];
+    public TestProcess this[int node] => _nodes[node];
 
     public string BackupFile => _authority.Folder.File("shop.backup");
 
@@ -42,24 +41,20 @@ internal sealed class Shop : IAsyncDisposable
         await StatusAsync(node, ShopProgram.Orders);
     }
 
-    public async Task StopAsync(int node)
-    {
-        (await Child.RunAsync("/", "sh", "-c", $"kill -TERM {_nodes[node].Id}")).MustBe(0);
-        (await _nodes[node].WaitAsync()).MustBe(0);
-    }
+    public async Task StopAsync(int node) => (await _nodes[node].TerminateAsync()).MustBe(0);
 
     /// <summary>The server falls silent without closing its connections, until a node is started on it again.</summary>
     public async Task PowerOffAsync(int node)
     {
         await (await HostAsync(Datacenter.Servers, ServerOf[node])).RunAsync(
             "nft 'table ip off { chain out { type filter hook output priority 0; policy drop; }; }'");
-        (await Child.RunAsync("/", "sh", "-c", $"kill -KILL {_nodes[node].Id}")).MustBe(0);
-        await _nodes[node].WaitAsync();
+        Assert.False(_nodes[node].HasExited, _nodes[node].Errors);
+        await _nodes[node].KillAsync();
     }
 
     public void Wipe(int node) => Directory.Delete(Path.Combine(_authority.Folder.File($"node{node}"), "data"), recursive: true);
 
-    public async Task<Child> StartClientAsync(string network, int number, params string[] members) => Start(
+    public async Task<TestProcess> StartClientAsync(string network, int number, params string[] members) => Start(
         await HostAsync(network, number),
         Configure($"client-{network}.{number}", new { Host = $"{network}.{number}", Members = members, Tls = Tls("web") }));
 
@@ -67,14 +62,14 @@ internal sealed class Shop : IAsyncDisposable
     /// <param name="network">The office or the outside.</param>
     /// <param name="arguments">As typed into a shell.</param>
     /// <param name="certificate">The name in the operator's certificate.</param>
-    public async Task<Outcome> ToolAsync(string network, string arguments, string certificate = "ops")
+    public async Task<ProcessResult> ToolAsync(string network, string arguments, string certificate = "ops")
     {
         string folder = Configure($"{certificate}-{network}", new { Raft = new { Nodes = Nodes(), Tls = Tls(certificate) } });
         return await ToolAsync(await HostAsync(network, 2), folder, $"{arguments} --config appsettings.json --system shop --timeout 60");
     }
 
     /// <summary>Runs <c>raftactors</c> on a node's server, in the folder with its appsettings.json.</summary>
-    public async Task<Outcome> ToolAsync(int node, string arguments) =>
+    public async Task<ProcessResult> ToolAsync(int node, string arguments) =>
         await ToolAsync(await HostAsync(Datacenter.Servers, ServerOf[node]), Configure(node), arguments);
 
     public async Task<JsonNode> StatusAsync(int node, string stream = ShopProgram.Stock) =>
@@ -87,14 +82,13 @@ internal sealed class Shop : IAsyncDisposable
         {
             await Poll.UntilAsync(
                 () => StatusAsync(node, stream),
-                s => (bool)s["ready"]! && s["membership"]!["voters"].Deserialize<int[]>()!.Order().SequenceEqual(voters),
-                Long);
+                s => (bool)s["ready"]! && s["membership"]!["voters"].Deserialize<int[]>()!.Order().SequenceEqual(voters));
         }
     }
 
     public async ValueTask DisposeAsync()
     {
-        foreach ((_, Child process) in _started)
+        foreach ((_, TestProcess process) in _started)
         {
             process.Dispose();
         }
@@ -103,15 +97,15 @@ internal sealed class Shop : IAsyncDisposable
         await _authority.DisposeAsync();
     }
 
-    private static async Task<Outcome> ToolAsync(NetworkNamespace host, string folder, string arguments)
+    private static async Task<ProcessResult> ToolAsync(NetworkNamespace host, string folder, string arguments)
     {
-        using Child tool = host.Start(folder, ["sh", "-c", $"exec \"$@\" {arguments}", "sh", .. Child.Tool]);
+        using TestProcess tool = host.Start(folder, ["sh", "-c", $"exec \"$@\" {arguments}", "sh", .. Tool.Program().Words]);
         return await tool.WaitAsync();
     }
 
-    private Child Start(NetworkNamespace host, string folder)
+    private TestProcess Start(NetworkNamespace host, string folder)
     {
-        Child process = host.Start(folder, ShopProgram.Command);
+        TestProcess process = host.Start(folder, ShopProgram.Command);
         _started.Enqueue((Path.GetFileName(folder), process));
         return process;
     }

@@ -1,13 +1,11 @@
-using System.Diagnostics;
 using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
 
 namespace RaftActors.Hosting.Tests.Packages;
 
 /// <summary>The packages, made once, and a folder outside of the repository that can install them.</summary>
 public sealed class PackagesFixture : IAsyncLifetime
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(8);
-
     private readonly string _suffix = $"test{Environment.ProcessId}";
     private readonly TemporaryFolder _folder = new();
 
@@ -52,35 +50,10 @@ public sealed class PackagesFixture : IAsyncLifetime
     {
         // Through a file: servers that compilers leave running would hold a pipe open.
         string log = Path.Combine(Folder, "output.txt");
-        ProcessStartInfo info = new("bash", ["-c", "log=$1; shift; exec \"$@\" > \"$log\" 2>&1", "bash", log, program, .. arguments])
-        {
-            WorkingDirectory = folder,
-        };
+        TestProgram build = new(["bash", "-c", "log=$1; shift; exec \"$@\" > \"$log\" 2>&1", "bash", log, program, .. arguments]);
 
-        // The test runner's own SDK settings are not the application's.
-        foreach (string name in info.Environment.Keys.Where(k => k.StartsWith("MSBuild", StringComparison.OrdinalIgnoreCase)).ToArray())
-        {
-            info.Environment.Remove(name);
-        }
-
-        info.Environment["MSBUILDDISABLENODEREUSE"] = "1";
-        info.Environment["DOTNET_NOLOGO"] = "1";
-
-        // They have looked at this code already, and take half of the time.
-        info.Environment["RunAnalyzers"] = "false";
-        using Process process = Process.Start(info)!;
-        using CancellationTokenSource late = new(Patience);
-        try
-        {
-            await process.WaitForExitAsync(late.Token);
-        }
-        finally
-        {
-            process.Kill(entireProcessTree: true);
-        }
-
-        string output = await File.ReadAllTextAsync(log, CancellationToken.None);
-        Assert.True(process.ExitCode == 0, $"{program} {string.Join(' ', arguments)} ended with {process.ExitCode}:\n{output}");
-        return output;
+        // Analyzers have looked at this code already, and take half of the time.
+        ProcessResult result = await build.In(folder).AsBuild().With("RunAnalyzers", "false").RunAsync();
+        return (result with { Output = await File.ReadAllTextAsync(log) }).MustBe(0).Output;
     }
 }

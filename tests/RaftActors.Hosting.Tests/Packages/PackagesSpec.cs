@@ -2,6 +2,7 @@ using System.IO.Compression;
 using System.Text;
 using System.Xml.Linq;
 using RaftActors.Tests.Shared;
+using Xunit.Abstractions;
 
 namespace RaftActors.Hosting.Tests.Packages;
 
@@ -9,7 +10,7 @@ namespace RaftActors.Hosting.Tests.Packages;
 /// <remarks>Alone, because its builds take both cores and would stall the elections of other tests.</remarks>
 [Trait("Tier", "Full")]
 [Collection(Alone.Name)]
-public sealed class PackagesSpec(PackagesFixture made) : IClassFixture<PackagesFixture>
+public sealed class PackagesSpec(PackagesFixture made, ITestOutputHelper log) : IClassFixture<PackagesFixture>
 {
     [Fact]
     public void Packages_must_say_what_they_are_and_nothing_of_the_machine_that_made_them()
@@ -56,8 +57,7 @@ public sealed class PackagesSpec(PackagesFixture made) : IClassFixture<PackagesF
         await WriteProgramAsync(Repository.Root, web);
         await made.RunAsync(web, "dotnet", "build", "-o", "out");
 
-        await using CounterServers servers = new(Path.Combine(web, "out", "Web.dll"), Path.Combine(web, "data"));
-        await servers.MustCountTogetherAsync();
+        await ReadmeCounter.MustCountTogetherAsync(Path.Combine(web, "out", "Web.dll"), log);
     }
 
     [Fact]
@@ -117,8 +117,7 @@ public sealed class PackagesSpec(PackagesFixture made) : IClassFixture<PackagesF
         await WriteProgramAsync(Path.Combine(folder, "external", "RaftActors"), web);
         await made.RunAsync(web, "dotnet", "build");
 
-        await using CounterServers servers = new(Path.Combine(web, "bin", "Debug", "net10.0", "Web.dll"), Path.Combine(web, "data"));
-        await servers.MustCountTogetherAsync();
+        await ReadmeCounter.MustCountTogetherAsync(Path.Combine(web, "bin", "Debug", "net10.0", "Web.dll"), log);
     }
 
     // The README's program, as it is printed.
