@@ -1,17 +1,16 @@
-using System.Collections;
-using System.Diagnostics;
-using System.Formats.Tar;
 using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
 
 namespace RaftActors.FaultInjection.Tests.Upgrades;
 
 /// <summary>Programs as they were in an earlier version, built once from the history of this repository.</summary>
 internal static class EarlierVersion
 {
-    /// <summary>The version that today's nodes must get along with: a commit or a tag. A release changes this line.</summary>
-    public const string Commit = "7a8afc2";
-
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
+    /// <summary>
+    /// The version that today's nodes must get along with. A release changes this line. It is a full commit ID, because git fetches no
+    /// abbreviated one.
+    /// </summary>
+    public const string Commit = "7a8afc2b5c71e11f21d3d3b372a2cddff4cf1f6a";
 
     // The template's own project takes the packages, which that version did not publish.
     private const string TemplateProject = """
@@ -26,7 +25,7 @@ internal static class EarlierVersion
         </Project>
         """;
 
-    private static readonly string Folder = Path.Combine(Repository.Root, "artifacts", "earlier", Commit);
+    private static readonly string Folder = Path.Combine(Repository.Root, "artifacts", "earlier", Commit[..7]);
     private static readonly string Source = Path.Combine(Folder, "source");
 
     /// <summary>Builds KvServer, unless an earlier run has.</summary>
@@ -70,10 +69,7 @@ internal static class EarlierVersion
             Directory.Delete(Folder, recursive: true); // A run that was interrupted.
         }
 
-        Directory.CreateDirectory(Source);
-        string archive = Path.Combine(Folder, "source.tar");
-        await RunAsync("git", Repository.Root, "archive", "--format=tar", "--output", archive, Commit);
-        await TarFile.ExtractToDirectoryAsync(archive, Source, overwriteFiles: false);
+        await GitHistory.ExportAsync(Repository.Root, Commit, Source);
         await File.WriteAllTextAsync(extracted, "");
     }
 
@@ -86,52 +82,12 @@ internal static class EarlierVersion
             string[] build =
             [
                 "build", project, "-c", "Release", "-o", output, "-v", "quiet", "-nologo",
-                "-nodeReuse:false", "-p:RunAnalyzers=false", "-p:TreatWarningsAsErrors=false",
+                "-p:RunAnalyzers=false", "-p:TreatWarningsAsErrors=false",
             ];
-            await RunAsync(Environment.GetEnvironmentVariable("DOTNET_HOST_PATH") is { Length: > 0 } host ? host : "dotnet", Source, build);
+            (await new TestProgram([TestProgram.DotnetHost, .. build]).In(Source).AsBuild().RunAsync()).MustBe(0);
             await File.WriteAllTextAsync(built, "");
         }
 
         return Path.Combine(output, $"{name}.dll");
-    }
-
-    private static async Task RunAsync(string program, string folder, params string[] arguments)
-    {
-        ProcessStartInfo info = new(program, arguments)
-        {
-            WorkingDirectory = folder,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
-
-        // The test host tells its children which MSBuild it came from; a build of its own finds that out by itself.
-        foreach (string name in Environment.GetEnvironmentVariables().Cast<DictionaryEntry>().Select(e => (string)e.Key))
-        {
-            if (name.StartsWith("MSBUILD", StringComparison.OrdinalIgnoreCase))
-            {
-                info.Environment.Remove(name);
-            }
-        }
-
-        using Process process = Process.Start(info)!;
-        using CancellationTokenSource patience = new(Patience);
-        try
-        {
-            Task<string> output = process.StandardOutput.ReadToEndAsync(patience.Token);
-            Task<string> errors = process.StandardError.ReadToEndAsync(patience.Token);
-            await process.WaitForExitAsync(patience.Token);
-            Assert.True(
-                process.ExitCode == 0,
-                $"'{program} {string.Join(' ', arguments)}' failed. Version {Commit} is built from this repository's history: "
-                + "a clone without it gets it with 'git fetch --unshallow'.\n"
-                + await errors + await output);
-        }
-        finally
-        {
-            if (!process.HasExited)
-            {
-                process.Kill(entireProcessTree: true);
-            }
-        }
     }
 }
