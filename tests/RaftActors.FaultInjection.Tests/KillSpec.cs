@@ -75,6 +75,9 @@ public sealed class KillSpec(ITestOutputHelper output)
         int[] others = [.. cluster.Nodes.NodeIds.Where(n => n != leader)];
         await using RespClient client = await cluster.ConnectAsync(leader);
         await client.AcknowledgedAsync("SET", "a", "1");
+
+        // After an election this node is a follower, and may not have applied the write yet.
+        await cluster.Nodes.WaitForAgreementAsync(TestCluster.Patience);
         await Task.WhenAll(others.Select(cluster.Nodes.KillAsync));
 
         // The first may catch a leader that does not know yet; it cannot be acknowledged.

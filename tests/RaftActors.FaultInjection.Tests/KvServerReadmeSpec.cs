@@ -12,16 +12,9 @@ public sealed class KvServerReadmeSpec : IAsyncLifetime, IAsyncDisposable
     private const string Start = "dotnet run --project examples/KvServer -- ";
     private const string Client = "redis-cli -p ";
     private readonly string _folder = Directory.CreateTempSubdirectory("kv-readme-").FullName;
-    private readonly int[] _peers;
-    private readonly int[] _clients;
+    private readonly int[] _peers = FreePort.Several(4);
+    private readonly int[] _clients = FreePort.Several(4);
     private readonly KvCluster _nodes = new([]);
-
-    public KvServerReadmeSpec()
-    {
-        int[] ports = KvCluster.FreePorts(8);
-        _peers = ports[..4];
-        _clients = ports[4..];
-    }
 
     Task IAsyncLifetime.InitializeAsync() => Task.CompletedTask;
 

@@ -50,14 +50,9 @@ public sealed class LiveMembersSpec(ITestOutputHelper output)
         Assert.Contains("\"node_id\":4", members, StringComparison.Ordinal);
 
         // It was away, and a quorum decides without it: it may hear of the removal later.
-        for (DateTime end = DateTime.UtcNow + TestCluster.Patience; members.Contains($"\"node_id\":{leaves},", StringComparison.Ordinal);)
-        {
-            Assert.True(DateTime.UtcNow < end, members);
-            await Task.Delay(50);
-            members = (await atFourth.SendAsync("RAFT", "MEMBERS")).Text;
-        }
-
-        output.WriteLine(members);
+        output.WriteLine(await Poll.UntilAsync(
+            async () => (await atFourth.SendAsync("RAFT", "MEMBERS")).Text,
+            listed => !listed.Contains($"\"node_id\":{leaves},", StringComparison.Ordinal)));
 
         // Through a node that need not lead: what cannot be is refused for a reason, what is so already is acknowledged.
         Assert.Equal("REFUSED", (await atFourth.SettledAsync("RAFT", "TRANSFER", "9")).Code);
@@ -89,12 +84,10 @@ public sealed class LiveMembersSpec(ITestOutputHelper output)
         await UntilDoneAsync(cluster, other, "SET", "a", "1");
 
         // Nobody is there to catch up, so it takes its time.
-        Task<Outcome> asked = client.TryAsync("RAFT", "ADD", "9", $"127.0.0.1:{KvCluster.FreePorts(1)[0]}");
-        for (DateTime end = DateTime.UtcNow + TestCluster.Patience; !(await watch.SendAsync("RAFT", "MEMBERS")).Text.Contains("\"node_id\":9,", StringComparison.Ordinal);)
-        {
-            Assert.True(DateTime.UtcNow < end && !asked.IsCompleted);
-            await Task.Delay(10);
-        }
+        Task<Outcome> asked = client.TryAsync("RAFT", "ADD", "9", $"127.0.0.1:{FreePort.Next()}");
+        await cluster.UntilAsync(async () =>
+            asked.IsCompleted || (await watch.SendAsync("RAFT", "MEMBERS")).Text.Contains("\"node_id\":9,", StringComparison.Ordinal));
+        Assert.False(asked.IsCompleted);
 
         if (standsStill)
         {
@@ -113,7 +106,7 @@ public sealed class LiveMembersSpec(ITestOutputHelper output)
 
     private static (KvCluster Fourth, string Address) Fourth(TestCluster cluster)
     {
-        int[] ports = KvCluster.FreePorts(2);
+        int[] ports = FreePort.Several(2);
         string file = Path.Combine(cluster.Folder, "cluster-of-node4.json");
         File.WriteAllText(file, TestCluster.ClusterJson([.. cluster.Nodes.NodeIds.Select(cluster.PeerPortOf), ports[0]]));
         KvCluster fourth = new(

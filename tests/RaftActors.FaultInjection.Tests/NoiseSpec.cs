@@ -21,7 +21,7 @@ public sealed class NoiseSpec(ITestOutputHelper output, NoiseSpec.SharedCluster 
         await using TestCluster cluster = await TestCluster.StartAsync(3, TestCluster.OneLeader);
         await using (RespClient first = await cluster.ConnectAsync(1))
         {
-            Assert.True((await first.TryAsync("SET", "first", "1")).IsAcknowledged);
+            await first.AcknowledgedAsync("SET", "first", "1");
         }
 
         // All have applied it, so all know who leads.

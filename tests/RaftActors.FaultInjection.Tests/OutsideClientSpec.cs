@@ -1,3 +1,4 @@
+using RaftActors.Tests.Shared;
 using StackExchange.Redis;
 
 namespace RaftActors.FaultInjection.Tests;
@@ -9,8 +10,7 @@ public sealed class OutsideClientSpec
     public async Task StackExchange_Redis_must_find_what_it_wrote_and_go_on_without_the_leader()
     {
         // The first writes cannot be repeated, so nodes that are still being compiled must keep their leader.
-        await using TestCluster cluster = await TestCluster.StartAsync(
-            3, "raft-actors.stream-defaults { election-timeout-min = 2500ms, election-timeout-max = 3s }");
+        await using TestCluster cluster = await TestCluster.StartAsync(3, TestCluster.OneLeader);
         ConfigurationOptions options = new() { AbortOnConnectFail = false };
         foreach (int node in cluster.Nodes.NodeIds)
         {
@@ -40,19 +40,6 @@ public sealed class OutsideClientSpec
     }
 
     // Reads, and writes that do no harm twice, while the client finds out which servers are left.
-    private static async Task<T> AgainAsync<T>(Func<Task<T>> command)
-    {
-        using CancellationTokenSource late = new(TestCluster.Patience);
-        while (true)
-        {
-            try
-            {
-                return await command();
-            }
-            catch (Exception e) when (e is RedisException or RedisTimeoutException && !late.IsCancellationRequested)
-            {
-                await Task.Delay(50, CancellationToken.None);
-            }
-        }
-    }
+    private static Task<T> AgainAsync<T>(Func<Task<T>> command) =>
+        Poll.RetryAsync(command, e => e is RedisException or RedisTimeoutException);
 }

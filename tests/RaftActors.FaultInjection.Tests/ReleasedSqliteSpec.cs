@@ -11,20 +11,18 @@ public sealed class ReleasedSqliteSpec
 {
     private const long LastApplied = 210;
 
-    // The data names them, and they are in the range of KvCluster.FreePorts.
-    private static readonly int[] PeerPorts = [21201, 21202, 21203];
-
     [Fact]
     public async Task Everything_that_an_earlier_release_stored_must_be_there_and_stay()
     {
         using ReleasedFolders data = new("e286768-kv-sqlite.tar.gz");
-        int[] ports = [.. KvCluster.FreePorts(6).Except(PeerPorts)];
+
+        // The data names the peer ports 21201 to 21203, which FreePort never hands out.
         await using KvCluster cluster = new(Enumerable.Range(1, 3).Select(id => new KvNodeSettings
         {
             NodeId = id,
             ClusterFile = Path.Combine(data.Path, "cluster.json"),
             DataFolder = Path.Combine(data.Path, "old-sqlite", id.ToString(CultureInfo.InvariantCulture)),
-            Endpoint = new IPEndPoint(IPAddress.Loopback, ports[id - 1]),
+            Endpoint = new IPEndPoint(IPAddress.Loopback, FreePort.Next()),
         }));
         await cluster.StartAllAsync(TestCluster.Patience);
         int leader = await cluster.WaitForLeaderAsync(TestCluster.Patience);

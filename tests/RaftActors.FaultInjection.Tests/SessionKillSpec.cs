@@ -51,14 +51,10 @@ public sealed class SessionKillSpec(ITestOutputHelper output)
             Interlocked.Add(ref repeated, session.Repeated);
         }
 
-        async Task ProgressAsync(int increments)
+        Task ProgressAsync(int increments)
         {
             int goal = numbers.Count + increments;
-            using CancellationTokenSource patience = new(TestCluster.Patience);
-            while (numbers.Count < goal && !clients.Any(c => c.IsFaulted))
-            {
-                await Task.Delay(5, patience.Token);
-            }
+            return cluster.UntilAsync(() => Task.FromResult(numbers.Count >= goal || clients.Any(c => c.IsFaulted)));
         }
     }
 }

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using KvServer.Client;
 using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
 
 namespace RaftActors.FaultInjection.Tests;
 
@@ -16,36 +17,38 @@ public sealed class ShardedKvSpec
     [Fact]
     public async Task Counters_must_have_what_the_clients_know_whatever_moves_meanwhile()
     {
-        string output = await ExampleProgram.RunAsync(
-            Program,
-            first => AskAsync(int.Parse(first.Split(' ')[^1], CultureInfo.InvariantCulture)));
+        using TestProcess example = TestProgram.Dotnet(Program, "--seconds", "1").Start();
+        Task asking = AskAsync(int.Parse((await example.ReadLineAsync()).Split(' ')[^1], CultureInfo.InvariantCulture));
 
-        Assert.Contains("0 of 200 counters are wrong", output, StringComparison.Ordinal);
+        (await example.WaitAsync()).MustBe(0, "0 of 200 counters are wrong");
+        await asking;
     }
 
     /// <summary>Clients may say ASKING before a command, as they do where a server has sent them with ASK; it is done all the same.</summary>
     internal static async Task AskAsync(int port)
     {
-        using CancellationTokenSource late = new(TimeSpan.FromSeconds(60));
-        while (true)
+        IReadOnlyList<RespReply>? replies = await Poll.UntilAsync(
+            () => TrySendAsync(port, ["ASKING"], ["SET", "asked", "1"]), replies => replies is [_, { Text: "OK" }]);
+        Assert.Equal("OK", replies![0].Text);
+    }
+
+    /// <summary>Sends the commands on one connection. Null while the server is not running.</summary>
+    internal static async Task<IReadOnlyList<RespReply>?> TrySendAsync(int port, params string[][] commands)
+    {
+        try
         {
-            try
+            await using RespClient client = await RespClient.ConnectAsync(new IPEndPoint(IPAddress.Loopback, port), CancellationToken.None);
+            List<RespReply> replies = [];
+            foreach (string[] words in commands)
             {
-                await using RespClient client = await RespClient.ConnectAsync(new IPEndPoint(IPAddress.Loopback, port), late.Token);
-                RespReply asking = await client.SendAsync("ASKING");
-                RespReply set = await client.SendAsync("SET", "asked", "1");
-                if (set.Text == "OK")
-                {
-                    Assert.Equal("OK", asking.Text);
-                    return;
-                }
-            }
-            catch (Exception e) when (e is IOException or ConnectionLostException or System.Net.Sockets.SocketException)
-            {
-                // It starts.
+                replies.Add(await client.SendAsync(words));
             }
 
-            await Task.Delay(50, late.Token);
+            return replies;
+        }
+        catch (Exception e) when (e is IOException or ConnectionLostException or System.Net.Sockets.SocketException)
+        {
+            return null;
         }
     }
 }

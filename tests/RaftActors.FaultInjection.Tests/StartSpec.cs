@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using KvServer.Client;
 using KvServer.Client.Processes;
 using Microsoft.Data.Sqlite;
+using RaftActors.Tests.Shared;
 
 namespace RaftActors.FaultInjection.Tests;
 
@@ -91,10 +92,10 @@ public sealed class StartSpec
     public async Task Data_folder_in_use_must_be_refused_with_its_user()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(1);
-        KvNodeSettings settings = Settings(cluster) with { Endpoint = new IPEndPoint(IPAddress.Loopback, KvCluster.FreePorts(1)[0]) };
+        KvNodeSettings settings = Settings(cluster) with { Endpoint = new IPEndPoint(IPAddress.Loopback, FreePort.Next()) };
         Assert.Contains($"in use by another process (process {cluster.Nodes[1].ProcessId})", await FailsAsync(settings, Storage), StringComparison.Ordinal);
         await using RespClient client = await cluster.ConnectAsync(1);
-        Assert.True((await client.TryAsync("SET", "a", "1")).IsAcknowledged);
+        await client.AcknowledgedAsync("SET", "a", "1");
     }
 
     [Fact]
@@ -131,7 +132,7 @@ public sealed class StartSpec
         File.WriteAllBytes(journal, good);
         await cluster.Nodes.StartAsync(1, TestCluster.Patience);
         await using RespClient again = await cluster.ConnectAsync(1);
-        Assert.Equal("200", (await again.SendAsync("DBSIZE")).ToString());
+        Assert.Equal("200", (await again.AcknowledgedAsync("DBSIZE")).ToString());
     }
 
     [Fact]
@@ -200,7 +201,7 @@ public sealed class StartSpec
         await cluster.Nodes.StartAllAsync(TestCluster.Patience);
         await cluster.Nodes.WaitForLeaderAsync(TestCluster.Patience);
         await using RespClient client = await cluster.ConnectAsync(1);
-        Assert.True((await client.TryAsync("SET", "a", "1")).IsAcknowledged);
+        await client.AcknowledgedAsync("SET", "a", "1");
 
         // Another program takes the file: the next write fails.
         using (SqliteConnection holder = Open(cluster))
@@ -216,8 +217,8 @@ public sealed class StartSpec
 
         await cluster.Nodes.StartAsync(1, TestCluster.Patience);
         await using RespClient again = await cluster.ConnectAsync(1);
-        Assert.Equal("1", (await again.SendAsync("GET", "a")).Text);
-        Assert.True((await again.TryAsync("SET", "c", "1")).IsAcknowledged);
+        Assert.Equal("1", (await again.AcknowledgedAsync("GET", "a")).Text);
+        await again.AcknowledgedAsync("SET", "c", "1");
     }
 
     private static string DataOf(TestCluster cluster) => Path.Combine(cluster.Folder, "node1");

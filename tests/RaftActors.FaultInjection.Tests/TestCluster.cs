@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using System.Runtime.CompilerServices;
 using KvServer.Client;
 using KvServer.Client.Processes;
 using RaftActors.Tests.Shared;
@@ -9,7 +10,7 @@ namespace RaftActors.FaultInjection.Tests;
 /// <summary>A cluster of processes in a temporary folder, on free ports, with timings for one machine.</summary>
 internal sealed class TestCluster : IAsyncDisposable
 {
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    public static readonly TimeSpan Patience = Poll.Limit;
 
     /// <summary>For tests in which the leader must not change, however busy the machine is.</summary>
     public const string OneLeader = "raft-actors.stream-defaults { election-timeout-min = 4s, election-timeout-max = 5s }";
@@ -41,7 +42,7 @@ internal sealed class TestCluster : IAsyncDisposable
     public static TestCluster Prepare(int count, string settings = "", long heapLimit = 0, Func<int, string>? own = null)
     {
         string folder = Directory.CreateTempSubdirectory("kv-faults-").FullName;
-        int[] ports = KvCluster.FreePorts(2 * count);
+        int[] ports = FreePort.Several(2 * count);
         string cluster = Path.Combine(folder, "cluster.json");
         File.WriteAllText(cluster, ClusterJson(ports[..count]));
         string config = Path.Combine(folder, "node.conf");
@@ -100,13 +101,20 @@ internal sealed class TestCluster : IAsyncDisposable
     }
 
     /// <summary>Waits until one of these nodes has logged something: what a node logs is written behind what it does.</summary>
-    public async Task LoggedAsync(string text, params IEnumerable<int> nodes)
+    public Task LoggedAsync(string text, params IEnumerable<int> nodes) => UntilAsync(
+        () => Task.FromResult(nodes.Any(n => LogOf(n).Contains(text, StringComparison.Ordinal))),
+        $"one of the nodes {string.Join(", ", nodes)} logs '{text}'");
+
+    /// <summary>Waits for a condition, and fails with the end of each node's log.</summary>
+    public async Task UntilAsync(Func<Task<bool>> condition, [CallerArgumentExpression(nameof(condition))] string what = "")
     {
-        using CancellationTokenSource patience = new(Patience);
-        while (!nodes.Any(n => LogOf(n).Contains(text, StringComparison.Ordinal)))
+        try
         {
-            Assert.False(patience.IsCancellationRequested, $"'{text}' was not logged by {string.Join(", ", nodes)}:\n{Nodes.Tails()}");
-            await Task.Delay(20);
+            await Poll.UntilAsync(condition, what: what);
+        }
+        catch (TimeoutException e)
+        {
+            throw new TimeoutException($"{e.Message}\n{Nodes.Tails()}", e);
         }
     }
 

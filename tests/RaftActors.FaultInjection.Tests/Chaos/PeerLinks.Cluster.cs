@@ -1,5 +1,5 @@
 using System.Globalization;
-using KvServer.Client.Processes;
+using RaftActors.Tests.Shared;
 
 namespace RaftActors.FaultInjection.Tests.Chaos;
 
@@ -12,10 +12,7 @@ internal sealed partial class PeerLinks
     /// </summary>
     public static PeerLinks Prepare(TestCluster cluster)
     {
-        IReadOnlyList<int> nodes = cluster.Nodes.NodeIds;
-        int[] taken = [.. nodes.Select(cluster.PeerPortOf), .. nodes.Select(n => cluster.Nodes.EndpointOf(n).Port)];
-        int[] free = [.. KvCluster.FreePorts(taken.Length + nodes.Count).Except(taken)];
-        PeerLinks links = new(nodes.Select((node, i) => (node, i)).ToDictionary(n => n.node, n => (cluster.PeerPortOf(n.node), free[n.i])));
+        PeerLinks links = new(cluster.Nodes.NodeIds.ToDictionary(node => node, node => (cluster.PeerPortOf(node), FreePort.Next())));
         foreach ((int node, (int open, int own)) in links._ports)
         {
             File.AppendAllText(Path.Combine(cluster.Folder, $"node{node}.conf"), string.Create(CultureInfo.InvariantCulture, $$"""

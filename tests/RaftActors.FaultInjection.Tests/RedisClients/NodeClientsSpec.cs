@@ -1,11 +1,10 @@
-using System.Diagnostics;
-using KvServer.Client.Processes;
-using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
+using Xunit.Abstractions;
 
 namespace RaftActors.FaultInjection.Tests.RedisClients;
 
 /// <summary>node-redis and ioredis, with their defaults, against both example servers.</summary>
-public sealed class NodeClientsSpec
+public sealed class NodeClientsSpec(ITestOutputHelper output)
 {
     [NodeClientsFact]
     public async Task KvServer_must_serve_them()
@@ -17,49 +16,24 @@ public sealed class NodeClientsSpec
     [NodeClientsFact]
     public async Task ShardedKv_must_serve_them_under_a_host_name()
     {
-        using TemporaryFolder data = new();
-        int[] ports = KvCluster.FreePorts(6);
-        Process[] servers = [.. Enumerable.Range(1, 3).Select(Start)];
-        try
+        using ProcessGroup servers = new(output);
+        int[] nodes = [1, 2, 3];
+        foreach (int node in nodes)
         {
-            await Task.WhenAll(ports[3..].Select(ShardedKvSpec.AskAsync));
-            await RunClientsAsync("cluster", ports[3]);
-        }
-        finally
-        {
-            foreach (Process server in servers)
-            {
-                server.Kill();
-                await server.WaitForExitAsync();
-                server.Dispose();
-            }
+            servers.Start(node, TestProgram.Dotnet(ShardedKvSpec.Program,
+            [
+                "server", .. servers.RaftArguments(node, nodes),
+                $"--Clients=localhost:{servers.PortOf(node, "clients")}", "--Logging:LogLevel:Default=Error",
+            ]));
         }
 
-        Process Start(int id) => Process.Start("dotnet",
-        [
-            ShardedKvSpec.Program, "server", $"--Raft:NodeId={id}", $"--Raft:DataPath={data.File($"{id}")}",
-            .. ports[..3].Select((port, i) => $"--Raft:Nodes:{i + 1}=127.0.0.1:{port}"),
-            $"--Clients=localhost:{ports[id + 2]}", "--Logging:LogLevel:Default=Error",
-        ]);
+        await Task.WhenAll(nodes.Select(node => ShardedKvSpec.AskAsync(servers.PortOf(node, "clients"))));
+        await RunClientsAsync("cluster", servers.PortOf(1, "clients"));
     }
 
     private static async Task RunClientsAsync(string mode, int port)
     {
-        using Process node = Process.Start(new ProcessStartInfo("node", ["clients.mjs", mode, $"{port}"])
-        {
-            WorkingDirectory = NodeClientsFactAttribute.Folder,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        })!;
-        try
-        {
-            string[] said = await Task.WhenAll(node.StandardOutput.ReadToEndAsync(), node.StandardError.ReadToEndAsync())
-                .WaitAsync(TestCluster.Patience);
-            Assert.True(said[0] == "node-redis works\nioredis works\n", string.Concat(said));
-        }
-        finally
-        {
-            node.Kill();
-        }
+        ProcessResult result = await new TestProgram("node", "clients.mjs", mode, $"{port}").In(NodeClientsFactAttribute.Folder).RunAsync();
+        Assert.True(result.Output == "node-redis works\nioredis works\n", result.ToString());
     }
 }

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using RaftActors.Tests.Shared;
-using static RaftActors.FaultInjection.Tests.Reservations.ReservationNodes;
+using RaftActors.Tests.Shared.Processes;
 
 namespace RaftActors.FaultInjection.Tests.Reservations;
 
@@ -27,7 +27,7 @@ internal sealed class Customers : IAsyncDisposable
     public ConcurrentQueue<Hold> Purchases { get; } = new();
 
     /// <summary>Requests with the answers that they got.</summary>
-    public ConcurrentQueue<(string Path, string Key, Reply Reply)> Requests { get; } = new();
+    public ConcurrentQueue<(string Path, string Key, WebReply Reply)> Requests { get; } = new();
 
     public void Visit(string venue) => _venues = [.. _venues, venue];
 
@@ -35,7 +35,7 @@ internal sealed class Customers : IAsyncDisposable
     public async Task ProgressAsync(int holds = 8)
     {
         Dictionary<string, int> before = _venues.ToDictionary(venue => venue, HoldsIn);
-        await Poll.UntilAsync(() => _loops.Any(loop => loop.IsFaulted) || before.All(v => HoldsIn(v.Key) >= v.Value + holds), Limit);
+        await Poll.UntilAsync(() => _loops.Any(loop => loop.IsFaulted) || before.All(v => HoldsIn(v.Key) >= v.Value + holds));
         await Task.WhenAll(_loops.Where(loop => loop.IsFaulted));
     }
 
@@ -71,10 +71,10 @@ internal sealed class Customers : IAsyncDisposable
     }
 
     /// <summary>Null if the state machine rejected it.</summary>
-    private async Task<Reply?> PostAsync(string path, Random random)
+    private async Task<WebReply?> PostAsync(string path, Random random)
     {
         string key = Guid.NewGuid().ToString();
-        Reply reply = await _nodes.SendAsync(random.Next(1, 4), HttpMethod.Post, path, key);
+        WebReply reply = await _nodes.SendAsync(random.Next(1, 4), HttpMethod.Post, path, key);
         Assert.True(reply.Status is HttpStatusCode.OK or HttpStatusCode.Conflict, $"{path}: {reply}");
         Requests.Enqueue((path, key, reply));
         return reply.Status == HttpStatusCode.OK ? reply : null;

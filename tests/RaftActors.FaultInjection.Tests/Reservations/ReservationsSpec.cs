@@ -1,7 +1,7 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
 using Xunit.Abstractions;
 using static RaftActors.FaultInjection.Tests.Reservations.ReservationNodes;
 
@@ -13,16 +13,11 @@ public sealed class ReservationsSpec(ITestOutputHelper output) : IAsyncLifetime
 {
     private static readonly string[] Venues = ["arena", "club", "opera"];
 
-    private readonly ReservationNodes _nodes = new();
-    private readonly Stopwatch _clock = Stopwatch.StartNew();
+    private readonly ReservationNodes _nodes = new(output);
 
     public Task InitializeAsync() => Task.CompletedTask;
 
-    public async Task DisposeAsync()
-    {
-        await _nodes.DisposeAsync();
-        output.WriteLine(string.Join('\n', _nodes.Log.TakeLast(150)));
-    }
+    public Task DisposeAsync() => _nodes.DisposeAsync().AsTask();
 
     [Fact]
     public async Task Seats_must_be_sold_once_and_holds_expire_once_and_projections_equal_the_streams()
@@ -53,31 +48,30 @@ public sealed class ReservationsSpec(ITestOutputHelper output) : IAsyncLifetime
         Assert.Contains(customers.Requests, request => request.Reply.Status == HttpStatusCode.Conflict);
 
         // Keys have survived all of it. That the repetitions change nothing is part of the comparison below.
-        foreach ((string path, string key, Reply reply) in customers.Requests.Where((_, i) => i % 10 == 0))
+        foreach ((string path, string key, WebReply reply) in customers.Requests.Where((_, i) => i % 10 == 0))
         {
             Assert.Equal(reply, await _nodes.SendAsync(2, HttpMethod.Post, path, key));
         }
 
         List<(string Venue, Seat Seat)> expected = SeatsAccordingTo(customers);
-        await Poll.UntilAsync(async () => (await SeatsAsync(1)).All(row => row.Seat.Sold || row.Seat.Customer is null), Limit);
+        await Poll.UntilAsync(async () => (await SeatsAsync(1)).All(row => row.Seat.Sold || row.Seat.Customer is null));
         foreach (int node in All)
         {
             Assert.Equal(expected, await SeatsAsync(node));
             await Poll.UntilAsync(
                 () => Task.FromResult(_nodes.ProjectionOf(node)),
                 rows => rows.SequenceEqual(expected),
-                Limit,
-                $"the projection of node {node} equals the streams");
+                what: $"the projection of node {node} equals the streams");
         }
 
-        Assert.Contains(_nodes.Log, line => line.StartsWith("3: ", StringComparison.Ordinal) && line.Contains("was rebuilt"));
+        Assert.Contains(_nodes.Processes.LinesOf(3), line => line.Contains("was rebuilt"));
         foreach (string venue in Venues)
         {
             await ReportAsync(venue, report => report.Sold == customers.Purchases.Count(purchase => purchase.Venue == venue));
         }
 
         // Deleting a venue is no failure of its leader service.
-        Assert.DoesNotContain(_nodes.Log, line => line.Contains("EventId=631") && line.Contains("being stopped"));
+        Assert.DoesNotContain(_nodes.Processes.Lines, line => line.Contains("EventId=631") && line.Contains("being stopped"));
         Note("verified");
     }
 
@@ -136,10 +130,10 @@ public sealed class ReservationsSpec(ITestOutputHelper output) : IAsyncLifetime
     private async Task KillLeaderAndReplaceVenueAsync(Customers customers)
     {
         await ExpectAsync(HttpStatusCode.OK, 1, HttpMethod.Post, "/venues/club/old/hold/ann", "c");
-        await Poll.UntilAsync(() => All.All(node => _nodes.ProjectionOf(node).Any(row => row.Venue == "club")), Limit);
+        await Poll.UntilAsync(() => All.All(node => _nodes.ProjectionOf(node).Any(row => row.Venue == "club")));
         Report before = await ReportAsync("arena", _ => true);
         Note($"killing node {before.Node}");
-        await _nodes.KillAsync(before.Node);
+        await _nodes.Processes.KillAsync(before.Node);
         await ReportAsync("arena", report => report.Node != before.Node && report.Token > before.Token);
         await ExpectAsync(HttpStatusCode.OK, 1, HttpMethod.Delete, "/venues/club");
         await ExpectAsync(HttpStatusCode.OK, 1, HttpMethod.Put, "/venues/club");
@@ -152,9 +146,9 @@ public sealed class ReservationsSpec(ITestOutputHelper output) : IAsyncLifetime
     private async Task KillAllAsync(Customers customers)
     {
         // A rebuild would hide a projection that has gone wrong, so no log is compacted before this point.
-        Assert.DoesNotContain(_nodes.Log, line => line.Contains("was rebuilt"));
+        Assert.DoesNotContain(_nodes.Processes.Lines, line => line.Contains("was rebuilt"));
         Note("killing all nodes");
-        await _nodes.KillAsync(All);
+        await _nodes.Processes.KillAsync(All);
         _nodes.Compacting = 3;
         await _nodes.StartAsync(All);
         await customers.ProgressAsync(30);
@@ -163,7 +157,7 @@ public sealed class ReservationsSpec(ITestOutputHelper output) : IAsyncLifetime
     private async Task LoseProjectionAsync(Customers customers)
     {
         Note("killing node 3, and deleting its projection");
-        await _nodes.KillAsync(3);
+        await _nodes.Processes.KillAsync(3);
         _nodes.DeleteProjection(3);
         await _nodes.StartAsync(3);
         await customers.ProgressAsync();
@@ -183,20 +177,15 @@ public sealed class ReservationsSpec(ITestOutputHelper output) : IAsyncLifetime
     private async Task<Report> ReportAsync(string venue, Func<Report, bool> condition) => (await Poll.UntilAsync(
         async () => (await _nodes.GetAsync<Report[]>(1, "/sales")).SingleOrDefault(report => report.Venue == venue),
         report => report is not null && condition(report),
-        Limit,
-        $"the expected report of {venue}"))!;
+        what: $"the expected report of {venue}"))!;
 
     private async Task ExpectAsync(HttpStatusCode status, int node, HttpMethod method, string path, string? key = null)
     {
-        Reply reply = await _nodes.SendAsync(node, method, path, key);
+        WebReply reply = await _nodes.SendAsync(node, method, path, key);
         Assert.True(reply.Status == status, $"{method} {path}: {reply}");
     }
 
-    private void Note(string what)
-    {
-        output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{_clock.Elapsed.TotalSeconds,5:0.0} s  {what}"));
-        _nodes.Log.Enqueue($"--- {what}");
-    }
+    private void Note(string step) => _nodes.Processes.Note(step);
 
     private sealed record Report(string Venue, int Sold, int Node, long Token);
 }

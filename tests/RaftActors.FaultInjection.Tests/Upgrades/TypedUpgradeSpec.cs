@@ -1,9 +1,10 @@
 using System.Text;
+using Xunit.Abstractions;
 
 namespace RaftActors.FaultInjection.Tests.Upgrades;
 
 /// <summary>The template's application as the earlier version compiled it, on that version's libraries and on today's.</summary>
-public sealed class TypedUpgradeSpec
+public sealed class TypedUpgradeSpec(ITestOutputHelper output)
 {
     private static readonly byte[] CurrentFormat = "RaftApp/Change {"u8.ToArray();
 
@@ -13,7 +14,7 @@ public sealed class TypedUpgradeSpec
     public async Task Nodes_of_both_versions_must_share_commands_and_snapshots_and_change_the_format_last()
     {
         (string earlier, string today) = await EarlierVersion.BuildTemplateAsync();
-        await using Shops shops = new(3);
+        using Shops shops = new(3, output);
         Array.ForEach([1, 2, 3], node => shops.Start(node, earlier));
         await WriteAsync(shops, 1, 2, 3);
 
@@ -46,7 +47,7 @@ public sealed class TypedUpgradeSpec
     public async Task Snapshot_that_the_earlier_version_could_write_but_not_read_must_be_recovered()
     {
         (string earlier, string today) = await EarlierVersion.BuildTemplateAsync();
-        await using Shops shops = new(1);
+        using Shops shops = new(1, output);
         shops.Start(1, earlier);
         await SetAsync(shops, 1, "$type", 1);
         await SetAsync(shops, 1, "caf\u00e9", 10);

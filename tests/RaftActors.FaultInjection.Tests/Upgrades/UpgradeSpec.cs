@@ -123,35 +123,29 @@ public sealed class UpgradeSpec(ITestOutputHelper output)
     private static async Task MissSnapshotAsync(TestCluster cluster)
     {
         long goal = await CommittedAsync(cluster) + (EntriesBetweenSnapshots * 3 / 2);
-        using CancellationTokenSource patience = new(TestCluster.Patience);
-        while (await CommittedAsync(cluster) < goal)
-        {
-            Assert.False(patience.IsCancellationRequested, $"Two nodes did not get to entry {goal}.\n{cluster.Nodes.Tails()}");
-            await Task.Delay(20);
-        }
+        await cluster.UntilAsync(async () => await CommittedAsync(cluster) >= goal, $"two nodes commit entry {goal}");
     }
 
     private static async Task CatchUpAsync(TestCluster cluster, int node)
     {
         long goal = await CommittedAsync(cluster);
-        using CancellationTokenSource patience = new(TestCluster.Patience);
-        while (await KvStatus.TryAskAsync(cluster.Nodes.EndpointOf(node)) is not { } status || status.Applied < goal)
-        {
-            Assert.False(patience.IsCancellationRequested, $"Node {node} did not get to entry {goal}.\n{cluster.Nodes.Tails()}");
-            await Task.Delay(20);
-        }
+        await cluster.UntilAsync(
+            async () => (await KvStatus.TryAskAsync(cluster.Nodes.EndpointOf(node)))?.Applied >= goal, $"node {node} applies entry {goal}");
     }
 
-    private static async Task LeadAsync(TestCluster cluster, int node)
-    {
-        using CancellationTokenSource patience = new(TestCluster.Patience);
-        while (await cluster.Nodes.LeaderAsync() != node)
+    private static Task LeadAsync(TestCluster cluster, int node) => cluster.UntilAsync(
+        async () =>
         {
-            Assert.False(patience.IsCancellationRequested, $"Node {node} did not become leader.\n{cluster.Nodes.Tails()}");
+            if (await cluster.Nodes.LeaderAsync() == node)
+            {
+                return true;
+            }
+
             await using RespClient client = await cluster.ConnectAsync(node);
             _ = await client.TryAsync("RAFT", "TRANSFER", node.ToString(CultureInfo.InvariantCulture));
-        }
-    }
+            return false;
+        },
+        $"node {node} leads");
 
     private void Say(string what) =>
         output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{_watch.Elapsed.TotalSeconds,6:0.0} s  {what}"));
