@@ -4,12 +4,12 @@ using System.Runtime.Loader;
 namespace RaftActors.Node.Commands;
 
 /// <summary>
-/// <c>raftactors bench</c> and the two commands behind it. They are a program of the repository, tests/RaftActors.Bench, and no part
+/// <c>raftactors bench</c> and the two commands behind it. They are a program of the repository, tests/Benchmarks/Cluster, and no part
 /// of this one.
 /// </summary>
 internal static class LoadGenerator
 {
-    private const string Project = "tests/RaftActors.Bench";
+    private const string Project = "tests/Benchmarks/Cluster";
 
     private static readonly string[] Commands = ["bench", "bench-node", "bench-peer"];
 

@@ -5,8 +5,9 @@ using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using RaftActors.Hosting;
 
-namespace RaftActors.Hosting.Tests.Catalog;
+namespace RaftActors.Bench.Catalog;
 
 /// <summary>
 /// A process of <see cref="CatalogBenchmark"/>, with a declared stream beside the catalog. It answers each line of
@@ -14,6 +15,8 @@ namespace RaftActors.Hosting.Tests.Catalog;
 /// </summary>
 internal sealed class BenchmarkNode(RaftCatalog<Deposit> catalog, int streams)
 {
+    public const string SystemName = "app";
+
     private readonly long[] _acknowledged = new long[streams];
     private readonly long[] _unknown = new long[streams];
     private readonly ConcurrentQueue<double> _latencies = new();
@@ -26,10 +29,10 @@ internal sealed class BenchmarkNode(RaftCatalog<Deposit> catalog, int streams)
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new HostApplicationBuilderSettings { Args = args });
         builder.Logging.ClearProviders().SetMinimumLevel(LogLevel.Warning)
             .AddSimpleConsole(o => o.SingleLine = true).AddConsole(o => o.LogToStandardErrorThreshold = LogLevel.Trace);
-        builder.Services.AddAkka(HostCluster.SystemName, akka => akka
+        builder.Services.AddAkka(SystemName, akka => akka
             .ConfigureLoggers(loggers => loggers.ClearLoggers().AddLoggerFactory().LogLevel = Akka.Event.LogLevel.WarningLevel)
             .WithRaft(builder.Configuration.GetSection("Raft"))
-            .WithRaftStream<Counter>("counter"));
+            .WithRaftStream<Account>("declared"));
         int streams = int.Parse(builder.Configuration["Streams"]!);
         builder.Services.AddRaftCatalog<Account, Deposit>("accounts", options =>
         {

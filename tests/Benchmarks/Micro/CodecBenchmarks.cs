@@ -1,7 +1,7 @@
 using BenchmarkDotNet.Attributes;
 using RaftActors.Protocol;
 
-namespace RaftActors.Benchmarks;
+namespace RaftActors.Bench.Micro;
 
 /// <summary>The batch that goes to the journal, to the peers and into their journals: made once, checked on every member, walked when it is applied.</summary>
 [MemoryDiagnoser]

@@ -7,31 +7,31 @@ virtual machine changes from one second to the next. Progress goes to stderr.
 """
 import argparse, contextlib, os, shlex, signal, statistics, subprocess, sys, tempfile, time
 
-TESTS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+BENCHMARKS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.dont_write_bytecode = True
-sys.path.insert(0, os.path.join(TESTS, "RaftActors.Benchmarks", "braft"))
 from compare import Cluster
 
 PLACE = ["--id", "{id}", "--data", "{dir}", "--ports", "{ports}"]
 FIRST = "first 3 s, 64 clients"
 BRAFT = "braft"
+README_NODE = "Peers/ReadmeNode/ReadmeNode"
 RUNTIME = "linux-arm64" if os.uname().machine == "aarch64" else "linux-x64"
 
-# Name: title, project below tests, arguments.
+# Name: title, project below tests/Benchmarks, arguments.
 ROWS = {
-    "readme": ("README's program", "Peers/ReadmeNode", []),
-    "client": ("the same through StreamClient", "Peers/ReadmeNode", ["--client"]),
-    "token": ("the same with cancellation tokens", "Peers/ReadmeNode", ["--token"]),
-    "published": ("the same published as raft-app", "Peers/ReadmeNode", []),
-    "bytes": ("bytes, bench-node", "RaftActors.Bench", ["bench-node"]),
-    "streams": ("bytes, 1,000 streams", "RaftActors.Bench", ["bench-node", "--streams", "1000"]),
-    "dotnext": ("DotNext", "Peers/DotNextNode", []),
+    "readme": ("README's program", README_NODE, []),
+    "client": ("the same through StreamClient", README_NODE, ["--client"]),
+    "token": ("the same with cancellation tokens", README_NODE, ["--token"]),
+    "published": ("the same published as raft-app", README_NODE, []),
+    "bytes": ("bytes, bench-node", "Cluster/RaftActors.Bench", ["bench-node"]),
+    "streams": ("bytes, 1,000 streams", "Cluster/RaftActors.Bench", ["bench-node", "--streams", "1000"]),
+    "dotnext": ("DotNext", "Peers/DotNextNode/DotNextNode", []),
 }
 
 
 def options():
     a = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    a.add_argument("--braft", metavar="PATH", help="braft_node, built from RaftActors.Benchmarks/braft/braft_node.cpp")
+    a.add_argument("--braft", metavar="PATH", help="braft_node, built from braft_node.cpp")
     a.add_argument("--rows", nargs="*", choices=ROWS, default=[name for name in ROWS if name != "token"])
     a.add_argument("--extra", action="append", default=[], metavar="TITLE=COMMAND", help="another node that speaks the control protocol")
     a.add_argument("--clients", type=int, nargs="+", default=[1, 64, 512])
@@ -48,8 +48,8 @@ def options():
 
 def build(project, skip, publish=False):
     """The path of the project's program."""
-    folder = os.path.join(TESTS, project)
-    published = os.path.join(os.path.dirname(TESTS), "artifacts", "published-peer")
+    folder = os.path.join(BENCHMARKS, os.path.dirname(project))
+    published = os.path.join(os.path.dirname(os.path.dirname(BENCHMARKS)), "artifacts", "published-peer")
     verb = ["publish", "-r", RUNTIME, "-p:AsTemplate=true", "--artifacts-path", published, "-o", published] if publish else ["build"]
     command = ["dotnet", *verb, folder, "-c", "Release", "-v", "quiet", "-nologo", "-clp:NoSummary"]
     if not skip and subprocess.run(command, stdout=sys.stderr).returncode != 0:

@@ -1,7 +1,7 @@
 using BenchmarkDotNet.Attributes;
 using RaftActors.Protocol;
 
-namespace RaftActors.Benchmarks;
+namespace RaftActors.Bench.Micro;
 
 /// <summary>One write through a leader's core: proposal, own disk, the answers of two peers, commitment, applied. No actors, no IO.</summary>
 [MemoryDiagnoser]

@@ -4,7 +4,7 @@ using Akka.Persistence;
 using BenchmarkDotNet.Attributes;
 using RaftActors.Journal;
 
-namespace RaftActors.Benchmarks;
+namespace RaftActors.Bench.Micro;
 
 /// <summary>Events through Akka.Persistence into the write-ahead log, durable before they count: one at a time, and what piles up behind the sync.</summary>
 [MemoryDiagnoser]
@@ -12,7 +12,10 @@ public class JournalBenchmarks
 {
     private readonly string _folder = Path.Combine(Path.GetTempPath(), $"raftactors-benchmarks-{Guid.NewGuid():N}");
     private ActorSystem _system = null!;
-    private IActorRef _writer = ActorRefs.Nobody;
+    private IActorRef[] _writers = [];
+
+    [Params(1, 64)]
+    public int Writers { get; set; }
 
     [Params(1, 100)]
     public int Events { get; set; }
@@ -30,7 +33,7 @@ public class JournalBenchmarks
             raft-actors.journal.wal { directory = "{{_folder.Replace('\\', '/')}}", fsync = {{Fsync}} }
             """;
         _system = ActorSystem.Create("benchmarks", ConfigurationFactory.ParseString(config).WithFallback(RaftJournal.DefaultConfig()));
-        _writer = _system.ActorOf(Props.Create(() => new Writer()));
+        _writers = [.. Enumerable.Range(0, Writers).Select(Start)];
     }
 
     [GlobalCleanup]
@@ -41,23 +44,25 @@ public class JournalBenchmarks
     }
 
     [Benchmark]
-    public Task Write()
+    public Task Write() => Task.WhenAll(_writers.Select(writer =>
     {
         Request request = new(Events);
-        _writer.Tell(request, ActorRefs.NoSender);
+        writer.Tell(request, ActorRefs.NoSender);
         return request.Done.Task;
-    }
+    }));
+
+    private IActorRef Start(int id) => _system.ActorOf(Props.Create(() => new Writer(id)));
 
     private sealed record Request(int Events)
     {
         public TaskCompletionSource Done { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 
-    private sealed class Writer : UntypedPersistentActor
+    private sealed class Writer(int id) : UntypedPersistentActor
     {
         private readonly byte[] _data = new byte[128];
 
-        public override string PersistenceId => "writer";
+        public override string PersistenceId => $"writer-{id}";
 
         protected override void OnCommand(object message)
         {

@@ -4,7 +4,7 @@ using Akka.Dispatch;
 using BenchmarkDotNet.Attributes;
 using RaftActors.Dispatch;
 
-namespace RaftActors.Benchmarks;
+namespace RaftActors.Bench.Micro;
 
 /// <summary>What it costs to get a message to an actor: the node's mailbox by itself, and a round through a dispatcher.</summary>
 [MemoryDiagnoser]

@@ -1,7 +1,7 @@
 using BenchmarkDotNet.Attributes;
 using RaftActors.Threads;
 
-namespace RaftActors.Benchmarks;
+namespace RaftActors.Bench.Micro;
 
 /// <summary>What it costs to wake a thread and to be woken by it: the floor under every step of a write that changes threads. One operation is both ways.</summary>
 public class WakeBenchmarks

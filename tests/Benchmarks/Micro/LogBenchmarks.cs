@@ -1,7 +1,7 @@
 using BenchmarkDotNet.Attributes;
 using RaftActors.Protocol;
 
-namespace RaftActors.Benchmarks;
+namespace RaftActors.Bench.Micro;
 
 /// <summary>A follower's core: an append that comes in, goes to the disk and is acknowledged; and the recovery of a log.</summary>
 [MemoryDiagnoser]

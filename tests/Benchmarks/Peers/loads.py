@@ -6,9 +6,8 @@ Each load runs with and without deferred batches (spare-appends-below). Progress
 import argparse, contextlib, os, signal, statistics, subprocess, sys, tempfile
 
 sys.dont_write_bytecode = True
-from table import PLACE, TESTS, Cluster, build, table
+from table import BENCHMARKS, PLACE, README_NODE, Cluster, build, table
 
-NODE = "Peers/ReadmeNode"
 SETTINGS = {
     "defaults": "",
     "without deferred batches": "raft-actors.stream-defaults.spare-appends-below = 0b",
@@ -64,7 +63,7 @@ def on_loopback(o, node, data):
 
 
 def with_delay(o, node, data):
-    relay = [sys.executable, os.path.join(TESTS, "Peers", "relay.py"), "0.5", *(str(o.port + i) for i in range(3))]
+    relay = [sys.executable, os.path.join(BENCHMARKS, "Peers", "relay.py"), "0.5", *(str(o.port + i) for i in range(3))]
     with running(relay), Cluster("delayed", ["env", "Raft__ListenOn=127.0.0.2", *node, *PLACE], data, o.port) as cluster:
         yield from rates(o, "1 ms more between nodes", lambda clients, seconds: cluster.load(clients, seconds, o.bytes), o.warm_up)
 
@@ -72,7 +71,7 @@ def with_delay(o, node, data):
 def main():
     o = options()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))  # So that the nodes are stopped.
-    program = build(NODE, skip=o.no_build)
+    program = build(README_NODE, skip=o.no_build)
     figures, failed = {}, {setting: 0 for setting in SETTINGS}
     with tempfile.TemporaryDirectory(prefix="loads-", dir=o.data) as data:
         for r in range(o.rounds):
