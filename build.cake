@@ -21,9 +21,12 @@ int Dotnet(string arguments, bool mayFail = false)
 }
 
 // The quick tier leaves out these projects, and elsewhere the tests with [Trait("Tier", "Full")]. What is asked for by name always runs.
-string[] fullTierProjects = ["FaultInjection", "LifeCycle", "Mutants", "Node.Tests"];
+string[] fullTierProjects = ["FaultInjection", "LifeCycle", "Mutants"];
 var quick = !all && filter is "" && project is "";
-if (quick) filter = "Tier!=Full";
+
+// The tests of the tool start processes; of that project, only the checks of the manual are quick.
+string FilterOf(string name) =>
+    !quick ? filter : name is "RaftActors.Node.Tests" ? "Tier!=Full&FullyQualifiedName~.Documents." : "Tier!=Full";
 
 IEnumerable<string> TestProjects() =>
     System.IO.Directory.GetFiles("tests", "*.csproj", SearchOption.AllDirectories)
@@ -49,7 +52,7 @@ Task("Test").IsDependentOn("Build").Does(() =>
         var clock = Stopwatch.StartNew();
         Console.WriteLine($"--- {name}");
         var exit = Dotnet($"test {path} -c {configuration} --no-build --nologo -v quiet --results-directory \"{results}\" --logger \"trx;LogFileName={name}.trx\" --blame-hang-timeout 10m"
-            + (filter is "" ? "" : $" --filter \"{filter}\""), mayFail: true);
+            + (FilterOf(name) is "" ? "" : $" --filter \"{FilterOf(name)}\""), mayFail: true);
         var trx = System.IO.Path.Combine(results, name + ".trx");
         int p = 0, f = 0, s = 0;
         if (System.IO.File.Exists(trx))
@@ -87,7 +90,7 @@ Task("Demo").Does(() =>
 
 Task("Bench").Does(() =>
 {
-    const string Generator = "tests/RaftActors.Bench/RaftActors.Bench.csproj";
+    const string Generator = "tests/Benchmarks/Cluster";
     Dotnet($"build {Generator} -c {configuration} -v quiet -nologo -clp:NoSummary");
     System.IO.Directory.CreateDirectory("artifacts/bench");
     var exit = Dotnet($"run --project {Generator} -c {configuration} --no-build -- bench --table artifacts/bench/table.md --plot artifacts/bench/plot.svg --seconds {Argument("seconds", "5")} --runs {Argument("runs", "3")}" + (Argument("postgresql", "") is { Length: > 0 } server ? $" --postgresql \"{server}\"" : ""), mayFail: true);

@@ -43,6 +43,7 @@ public sealed partial class DocumentsSpec
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task Every_target_of_the_build_must_exist_with_its_options()
     {
         string[] commands = [.. Manual.Commands("./build.sh ")];
@@ -64,6 +65,7 @@ public sealed partial class DocumentsSpec
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task Every_command_within_a_sentence_must_exist_with_its_options()
     {
         IEnumerable<Match> found = Manual.Files.SelectMany(file => Inline().Matches(Manual.Text(file)));

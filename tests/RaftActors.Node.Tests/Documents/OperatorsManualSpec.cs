@@ -6,6 +6,7 @@ using Xunit;
 namespace RaftActors.Node.Tests.Documents;
 
 /// <summary>Runs every <c>raftactors</c> command that the documents print, in their order, against a cluster of processes.</summary>
+[Trait("Tier", "Full")]
 public sealed partial class OperatorsManualSpec : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
