@@ -56,8 +56,8 @@ if ! command -v dotnet >/dev/null 2>&1; then
   echo "build.sh: the .NET 10 SDK is needed and 'dotnet' is not on the PATH." >&2
   exit 1
 fi
-if [ "$(dotnet --version | cut -d. -f1)" -lt 10 ]; then
-  echo "build.sh: the .NET 10 SDK is needed; this is $(dotnet --version)." >&2
+if ! dotnet --version >/dev/null 2>&1; then
+  { echo "build.sh: global.json needs a .NET 10 SDK. Installed are:"; dotnet --list-sdks; } >&2
   exit 1
 fi
 

@@ -1,0 +1,53 @@
+# The scripts that this workflow calls have been run on Linux only. Its jobs for macOS and Windows are untried.
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  test:
+    name: ${{ matrix.os }}
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          # As root, the script installs what some tests need, and they may create network namespaces.
+          - os: ubuntu-latest
+            command: sudo --preserve-env env "PATH=$PATH" .ci/run
+          # The quick tier: the full one needs Linux.
+          - os: macos-latest
+            command: ./build.sh test
+          - os: windows-latest
+            command: ./build.cmd test
+    steps:
+      # Tests compare files of the repository with what programs write.
+      - name: Keep line endings
+        run: git config --global core.autocrlf false
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # The upgrade tests build earlier releases from the history.
+          persist-credentials: false
+      - uses: actions/setup-dotnet@v5
+        with:
+          global-json-file: global.json
+      - name: Test
+        run: ${{ matrix.command }}
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: results-${{ matrix.os }}
+          path: |
+            artifacts/test-results
+            artifacts/simulation
