@@ -22,7 +22,8 @@ public sealed class ClusterUnderLoadSpec(ITestOutputHelper output) : IDisposable
     private readonly ProcessGroup _nodes = new(output);
     private readonly ActorSystem _client = ActorSystem.Create("client", ConfigurationFactory.ParseString("""
         akka { loglevel = OFF, actor.provider = remote }
-        akka.remote { dot-netty.tcp { hostname = "127.0.0.1", port = 0 }, retry-gate-closed-for = 200ms }
+        akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0 }
+        akka.remote.retry-gate-closed-for = 200ms
         """).WithFallback(RaftTransport.Config).WithFallback(RaftSettings.Serializers()));
 
     private long _acknowledged;

@@ -1,4 +1,5 @@
 using BenchmarkDotNet.Attributes;
+using RaftActors.Journal;
 using RaftActors.Journal.Wal;
 
 namespace RaftActors.Bench.Micro;
