@@ -101,7 +101,9 @@ public sealed class RaftLease : Lease
         return _isShard ? Task.FromResult(true) : WithinTimeoutAsync(confirmed);
     }
 
-    /// <summary>Whether nobody else can hold the lease at this instant. It reads the clock, so it is right after a pause too.</summary>
+    /// <summary>
+    /// Whether the lease is held exclusively at this instant. It reads the clock, so it is also correct after a process pause.
+    /// </summary>
     public override bool CheckLease() => FencingToken is not null;
 
     private async Task<bool> WithinTimeoutAsync(Task<bool> confirmed)

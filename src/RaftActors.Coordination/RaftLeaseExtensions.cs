@@ -18,7 +18,7 @@ public static class RaftLeaseExtensions
     /// </summary>
     /// <param name="builder">The actor system's builder.</param>
     /// <param name="configure">Changes the options; null for the defaults.</param>
-    /// <exception cref="RaftConfigurationException">An option is impossible.</exception>
+    /// <exception cref="RaftConfigurationException">An option is invalid.</exception>
     public static AkkaConfigurationBuilder WithRaftLease(this AkkaConfigurationBuilder builder, Action<RaftLeaseOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
@@ -43,7 +43,7 @@ public static class RaftLeaseExtensions
     /// <summary>The same with options from the application's configuration, such as the section <c>Lease</c> of appsettings.json.</summary>
     /// <param name="builder">The actor system's builder.</param>
     /// <param name="section">A section with properties of <see cref="RaftLeaseOptions"/>.</param>
-    /// <exception cref="RaftConfigurationException">An option is unknown or impossible.</exception>
+    /// <exception cref="RaftConfigurationException">An option is unknown or invalid.</exception>
     public static AkkaConfigurationBuilder WithRaftLease(this AkkaConfigurationBuilder builder, IConfiguration section)
     {
         ArgumentNullException.ThrowIfNull(section);

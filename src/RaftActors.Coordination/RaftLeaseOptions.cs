@@ -16,8 +16,8 @@ public sealed class RaftLeaseOptions
     public IReadOnlyList<string> Voters { get; set; } = [];
 
     /// <summary>
-    /// How long the locks of a crashed or unreachable node stay taken; 20 s by default. A node renews them after a tenth of this time, and
-    /// gives them up when it could not for four fifths of it.
+    /// How long the locks of a crashed or unreachable node stay held; 20 s by default. A node renews them after a tenth of this time, and
+    /// gives them up when renewal has failed for four fifths of it.
     /// </summary>
     public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(20);
 

@@ -30,7 +30,7 @@ public sealed class RaftLock : IAsyncDisposable
     /// </summary>
     public long FencingToken => _claim.Token;
 
-    /// <summary>Whether nobody else can hold the lock at this instant. It reads the clock, and never becomes true again.</summary>
+    /// <summary>Whether the lock is held exclusively at this instant. It reads the clock. Once false, it stays false.</summary>
     public bool IsHeld => _client.IsHeld(_claim);
 
     /// <summary>Cancelled when the lock could not be renewed or the actor system shuts down, before anybody else can acquire it.</summary>

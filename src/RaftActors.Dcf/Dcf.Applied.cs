@@ -10,19 +10,17 @@ public sealed partial class Dcf
     private ImmutableDictionary<StreamId, LogIndex> _applied = ImmutableDictionary<StreamId, LogIndex>.Empty;
 
     /// <summary>
-    /// Says how far the application has applied a stream, durably (DCF: <c>dcf_set_applied_index</c>). Before the start: the callbacks
-    /// begin behind that entry. When entries behind it have left the log, the
-    /// start goes on and reports a <see cref="DcfMissingLogException"/>. On a node that runs, from within a callback too: the log of this
-    /// node need not keep the entries up to there, and forgets them with its next
-    /// snapshot (<c>snapshot-every-entries</c>, <c>snapshot-every-bytes</c>), but for a reserve. What the application has not released in
-    /// this way, or with <see cref="TruncateAsync"/>, is kept. A state machine of
-    /// one's own (<see cref="DcfOptions.StateMachine"/>) is not concerned: it goes on from its snapshots. Not together with
-    /// <c>apply-before-own-disk</c>: after a crash the application could have applied more than the
-    /// log holds.
+    /// Declares how far the application has durably applied a stream (DCF: <c>dcf_set_applied_index</c>). Before the start: the callbacks
+    /// begin after that entry. If later entries have already been compacted, the start continues and reports a
+    /// <see cref="DcfMissingLogException"/>. On a running node, also from within a callback: this node's log no longer needs the entries up
+    /// to that index, and deletes them with its next snapshot (<c>snapshot-every-entries</c>, <c>snapshot-every-bytes</c>), except for a
+    /// reserve. What the application has not released in this way, or with <see cref="TruncateAsync"/>, is kept. A custom state machine
+    /// (<see cref="DcfOptions.StateMachine"/>) is not affected: it resumes from its snapshots. Do not combine this with
+    /// <c>apply-before-own-disk</c>: after a crash the application could have applied more than the log holds.
     /// </summary>
     /// <param name="stream">The stream.</param>
     /// <param name="index">The last entry that the application has applied, from a callback of this node.</param>
-    /// <exception cref="ArgumentOutOfRangeException">The node runs, and has not given the application that much.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">The node runs, and has not delivered that entry to the application yet.</exception>
     public void SetAppliedIndex(StreamId stream, LogIndex index)
     {
         if (_state == (int)State.New)
@@ -40,15 +38,14 @@ public sealed partial class Dcf
     }
 
     /// <summary>
-    /// Lets the log of this node forget entries (DCF: <c>dcf_truncate</c>): the application needs nothing in front of
-    /// <paramref name="firstIndexKept"/> again. A node that is away and lacks entries that no log has any more
-    /// is told so when it comes back (<see cref="DcfMissingLogException"/>); <see cref="GetClusterMinAppliedIndexAsync"/> says what all
-    /// have. The log is shortened in steps, so a little more may stay. With a state
-    /// machine of one's own only what its newest snapshot covers is forgotten.
+    /// Deletes old entries from this node's log (DCF: <c>dcf_truncate</c>): the application no longer needs anything before
+    /// <paramref name="firstIndexKept"/>. A node that is down and lacks entries that no log has any more is told so when it comes back
+    /// (<see cref="DcfMissingLogException"/>); <see cref="GetClusterMinAppliedIndexAsync"/> says what all nodes have applied. The log is
+    /// shortened in steps, so a little more may stay. With a custom state machine, only what its newest snapshot covers is deleted.
     /// </summary>
     /// <param name="stream">The stream.</param>
     /// <param name="firstIndexKept">The first entry that is kept.</param>
-    /// <param name="cancellationToken">Gives up waiting.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
     public async Task<DcfAdminResult> TruncateAsync(StreamId stream, LogIndex firstIndexKept, CancellationToken cancellationToken = default)
     {
         RaftStream handle = GetStream(stream);
@@ -89,14 +86,14 @@ public sealed partial class Dcf
     }
 
     /// <summary>
-    /// Goes on after a <see cref="DcfMissingLogException"/>: the application has the state of another node (<see cref="FetchStateAsync"/>,
-    /// or a copy made its own way), and gets what comes behind it. The stream
+    /// Resumes after a <see cref="DcfMissingLogException"/>: the application has the state of another node (<see cref="FetchStateAsync"/>,
+    /// or a copy made its own way), and gets the entries after it. The stream
     /// is started again on this node.
     /// </summary>
     /// <param name="stream">The stream.</param>
     /// <param name="applied">The last entry that is in the state.</param>
-    /// <param name="cancellationToken">Gives up waiting.</param>
-    /// <exception cref="ArgumentOutOfRangeException">Entries behind it have left the log: the state is too old.</exception>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <exception cref="ArgumentOutOfRangeException">Later entries have already been compacted: the state is too old.</exception>
     public async Task ResumeAsync(StreamId stream, LogIndex applied, CancellationToken cancellationToken = default)
     {
         StreamStatus status = await GetStream(stream).GetStatusAsync(cancellationToken).ConfigureAwait(false);

@@ -16,9 +16,9 @@ public sealed partial class Dcf
     /// <param name="nodeId">The new node.</param>
     /// <param name="ip">Where it listens.</param>
     /// <param name="port">The port.</param>
-    /// <param name="role">What it shall be; LEADER means a voter.</param>
+    /// <param name="role">Its role; LEADER means a voter.</param>
     /// <param name="waitTimeout">How long to wait for the outcome; null for a minute.</param>
-    /// <param name="cancellationToken">Gives up waiting.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
     public Task<DcfAdminResult> AddMemberAsync(StreamId stream, uint nodeId, string ip, int port, DcfRole role, TimeSpan? waitTimeout = null, CancellationToken cancellationToken = default)
     {
         Member member = new(new NodeId(nodeId), KindOf(role), $"{ip}:{port}");
@@ -29,17 +29,17 @@ public sealed partial class Dcf
     /// <param name="stream">The stream.</param>
     /// <param name="nodeId">The node; it may be dead, and it may be the leader.</param>
     /// <param name="waitTimeout">How long to wait for the outcome; null for a minute.</param>
-    /// <param name="cancellationToken">Gives up waiting.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
     public Task<DcfAdminResult> RemoveMemberAsync(
         StreamId stream, uint nodeId, TimeSpan? waitTimeout = null, CancellationToken cancellationToken = default) =>
         ChangeAsync(stream, new MembershipChange.Remove(new NodeId(nodeId)), waitTimeout, cancellationToken);
 
     /// <summary>
-    /// Deletes what this node keeps of a stream: its log and its snapshots, after <see cref="RemoveMemberAsync"/>. The stream is stopped here, and later starts leave it out, unless they are told to join
-    /// (<see cref="DcfOptions.Join"/>). The other streams go on.
+    /// Deletes what this node keeps of a stream: its log and its snapshots, after <see cref="RemoveMemberAsync"/>. The stream is stopped
+    /// here, and later starts leave it out, unless they are told to join (<see cref="DcfOptions.Join"/>). The other streams keep running.
     /// </summary>
     /// <param name="stream">The stream.</param>
-    /// <param name="cancellationToken">Gives up waiting.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
     /// <exception cref="InvalidOperationException">This node still belongs to the stream, as far as it knows, or cannot know because nobody leads.</exception>
     public async Task DeleteStreamDataAsync(StreamId stream, CancellationToken cancellationToken = default)
     {
@@ -84,13 +84,15 @@ public sealed partial class Dcf
 
     private readonly record struct DcfRemoval(bool IsRemoved, string Reason);
 
-    /// <summary>Changes what a node is in a stream, and how much it is wanted as leader (DCF: <c>dcf_change_member_role</c>, <c>dcf_change_member</c>).</summary>
+    /// <summary>
+    /// Changes a node's role and election priority in a stream (DCF: <c>dcf_change_member_role</c>, <c>dcf_change_member</c>).
+    /// </summary>
     /// <param name="stream">The stream.</param>
     /// <param name="nodeId">The node.</param>
-    /// <param name="role">What it shall be; LEADER means a voter.</param>
-    /// <param name="priority">Its priority from then on; null to keep it.</param>
+    /// <param name="role">Its new role; LEADER means a voter.</param>
+    /// <param name="priority">Its new priority; null to keep it.</param>
     /// <param name="waitTimeout">How long to wait for the outcome; null for a minute.</param>
-    /// <param name="cancellationToken">Gives up waiting.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
     public Task<DcfAdminResult> ChangeMemberRoleAsync(
         StreamId stream,
         uint nodeId,
@@ -105,7 +107,7 @@ public sealed partial class Dcf
     /// </summary>
     /// <param name="change">One element, alone or in an array.</param>
     /// <param name="waitTimeout">How long to wait for the outcome; null for a minute.</param>
-    /// <param name="cancellationToken">Gives up waiting.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
     /// <exception cref="DcfConfigurationException">Malformed JSON, an unknown key, or a value out of its range.</exception>
     public async Task<DcfAdminResult> ChangeMemberAsync(string change, TimeSpan? waitTimeout = null, CancellationToken cancellationToken = default)
     {
@@ -122,14 +124,14 @@ public sealed partial class Dcf
     }
 
     /// <summary>
-    /// Says how much this node is wanted as leader of a stream (DCF: <c>dcf_set_election_priority</c>). The priority is part of the
-    /// membership here: all nodes know it, and it outlives restarts.
+    /// Sets this node's election priority in a stream (DCF: <c>dcf_set_election_priority</c>). The priority is part of the
+    /// membership here: all nodes know it, and it survives restarts.
     /// </summary>
     /// <param name="stream">The stream.</param>
-    /// <param name="priority">0 or above; the highest is wanted most.</param>
+    /// <param name="priority">0 or above; the node with the highest is preferred as leader.</param>
     /// <param name="waitTimeout">How long to wait for the outcome; null for a minute.</param>
-    /// <param name="cancellationToken">Gives up waiting.</param>
-    /// <returns>Not done while <c>AUTO_ELC_PRIORITY_EN</c> is 0, as in DCF.</returns>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <returns>Refused while <c>AUTO_ELC_PRIORITY_EN</c> is 0, as in DCF.</returns>
     public async Task<DcfAdminResult> SetElectionPriorityAsync(
         StreamId stream, int priority, TimeSpan? waitTimeout = null, CancellationToken cancellationToken = default)
     {
@@ -151,11 +153,14 @@ public sealed partial class Dcf
                 .ConfigureAwait(false);
     }
 
-    /// <summary>Changes which groups have to have every commit (DCF: <c>dcf_set_param("MAJORITY_GROUPS", ...)</c>). Part of the membership here: one call holds for all nodes.</summary>
+    /// <summary>
+    /// Changes the groups that every commit must include (DCF: <c>dcf_set_param("MAJORITY_GROUPS", ...)</c>). Part of the membership here:
+    /// one call applies to all nodes.
+    /// </summary>
     /// <param name="stream">The stream.</param>
     /// <param name="groups">The groups; none to require none.</param>
     /// <param name="waitTimeout">How long to wait for the outcome; null for a minute.</param>
-    /// <param name="cancellationToken">Gives up waiting.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
     public async Task<DcfAdminResult> SetMajorityGroupsAsync(StreamId stream, IEnumerable<int> groups, TimeSpan? waitTimeout = null, CancellationToken cancellationToken = default)
     {
         StreamStatus status = await GetStream(stream).GetStatusAsync(cancellationToken).ConfigureAwait(false);
@@ -163,11 +168,14 @@ public sealed partial class Dcf
         return await ChangeAsync(stream, new MembershipChange.ChangeQuorum(rule), waitTimeout, cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Lets a node lead a stream (DCF: <c>dcf_promote_leader</c>). When it does not take over in time, the present leader serves on.</summary>
+    /// <summary>
+    /// Transfers the leadership of a stream to a node (DCF: <c>dcf_promote_leader</c>). When it does not take over in time, the current
+    /// leader resumes serving.
+    /// </summary>
     /// <param name="stream">The stream.</param>
-    /// <param name="nodeId">The node that shall lead.</param>
-    /// <param name="waitTimeout">How long to wait; null for the longest election timeout.</param>
-    /// <param name="cancellationToken">Gives up waiting.</param>
+    /// <param name="nodeId">The node that is to lead.</param>
+    /// <param name="waitTimeout">How long to wait; null for the maximum election timeout.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
     public Task<DcfAdminResult> PromoteLeaderAsync(
         StreamId stream, uint nodeId, TimeSpan? waitTimeout = null, CancellationToken cancellationToken = default) =>
         AskAsync(stream, async operations =>
@@ -182,23 +190,30 @@ public sealed partial class Dcf
             };
         });
 
-    /// <summary>This node gives up leading a stream (DCF: <c>dcf_demote_follower</c>), and asks the furthest voter to lead. Does nothing when it does not lead.</summary>
+    /// <summary>
+    /// Makes this node step down as the leader of a stream (DCF: <c>dcf_demote_follower</c>), and asks the most up-to-date voter to take
+    /// over. Does nothing when it does not lead.
+    /// </summary>
     /// <param name="stream">The stream.</param>
-    /// <param name="cancellationToken">Gives up waiting.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
     public Task DemoteFollowerAsync(StreamId stream, CancellationToken cancellationToken = default) => GetStream(stream).StepDownAsync(cancellationToken);
 
-    /// <summary>This node stands for election in a stream at once (DCF: <c>dcf_timeout_notify</c>). The others refuse while they hear a leader.</summary>
+    /// <summary>
+    /// Makes this node start an election in a stream at once (DCF: <c>dcf_timeout_notify</c>). The others refuse while they hear from a
+    /// leader.
+    /// </summary>
     /// <param name="stream">The stream.</param>
-    /// <param name="cancellationToken">Gives up waiting.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
     public Task TimeoutNotifyAsync(StreamId stream, CancellationToken cancellationToken = default) => GetStream(stream).TriggerElectionAsync(cancellationToken);
 
     /// <summary>
-    /// Stops the replication of a node for a while (DCF: <c>dcf_pause_rep</c>): it gets heartbeats, but no entries. If the other voters are not a quorum, nothing is committed meanwhile.
+    /// Pauses replication to a node (DCF: <c>dcf_pause_rep</c>): it gets heartbeats, but no entries. If the other voters are not a quorum,
+    /// nothing is committed meanwhile.
     /// </summary>
     /// <param name="stream">The stream.</param>
     /// <param name="nodeId">The node.</param>
-    /// <param name="pauseTime">How long; zero: go on at once. At most <c>max-replication-pause</c>.</param>
-    /// <param name="cancellationToken">Gives up waiting.</param>
+    /// <param name="pauseTime">How long; zero resumes replication at once. At most <c>max-replication-pause</c>.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
     public Task<DcfAdminResult> PauseRepAsync(
         StreamId stream, uint nodeId, TimeSpan pauseTime, CancellationToken cancellationToken = default) =>
         AskAsync(

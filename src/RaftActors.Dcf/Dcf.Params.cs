@@ -20,14 +20,18 @@ public sealed partial class Dcf
     private IReadOnlyList<int> MajorityGroups => _params.TryGetValue(DcfParams.MajorityGroups, out string? groups) ? DcfParams.GroupsOf(groups) : _options.MajorityGroups;
 
     /// <summary>
-    /// Sets a parameter by DCF's name (<c>dcf_set_param</c>): <c>ELECTION_TIMEOUT</c>, <c>RUN_MODE</c>, <c>DATA_PATH</c> and so on, in DCF's units. Before the start it stands in front of <see cref="DcfOptions"/>; of a
-    /// node that runs, only what may be changed then, for all its streams and until it stops. Parameters belong to this node, so set them on every node; only <c>MAJORITY_GROUPS</c> on a node that runs
-    /// is for the whole cluster.
+    /// Sets a parameter by DCF's name (<c>dcf_set_param</c>): <c>ELECTION_TIMEOUT</c>, <c>RUN_MODE</c>, <c>DATA_PATH</c> and so on, in
+    /// DCF's units. Before the start it takes precedence over <see cref="DcfOptions"/>. A running node accepts only parameters that may
+    /// change at run time, and applies them to all its streams until it stops. Parameters belong to this node, so set them on every node;
+    /// only <c>MAJORITY_GROUPS</c> on a running node applies to the whole cluster.
     /// </summary>
     /// <param name="name">The name, in capitals.</param>
     /// <param name="value">The value.</param>
-    /// <param name="cancellationToken">Gives up waiting.</param>
-    /// <exception cref="DcfConfigurationException">The name is unknown or means nothing here, the value is not allowed, or it could only be set before the start. The message says what is allowed; nothing is changed.</exception>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <exception cref="DcfConfigurationException">
+    /// The name is unknown or is not supported, the value is not allowed, or it could only be set before the start. The message says what
+    /// is allowed; nothing is changed.
+    /// </exception>
     /// <exception cref="InvalidOperationException">The node has stopped.</exception>
     public async Task SetParamAsync(string name, string value, CancellationToken cancellationToken = default)
     {
@@ -68,8 +72,8 @@ public sealed partial class Dcf
 
     /// <summary>The value of a parameter that is in force (<c>dcf_get_param</c>), in DCF's units. Of a password, only whether it is set.</summary>
     /// <param name="name">The name, in capitals.</param>
-    /// <param name="cancellationToken">Gives up waiting.</param>
-    /// <exception cref="DcfConfigurationException">The name is unknown or means nothing here.</exception>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <exception cref="DcfConfigurationException">The name is unknown or is not supported.</exception>
     public async Task<string> GetParamAsync(string name, CancellationToken cancellationToken = default)
     {
         DcfParam param = DcfParams.Find(name);

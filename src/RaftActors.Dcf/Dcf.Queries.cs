@@ -7,7 +7,7 @@ namespace RaftActors.Dcf;
 public sealed partial class Dcf
 {
     /// <summary>One JSON object for each stream of this node (DCF: <c>dcf_query_cluster_info</c>, <c>dcf_query_statistics_info</c>).</summary>
-    /// <param name="cancellationToken">Gives up waiting.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
     public async Task<string> QueryClusterInfoAsync(CancellationToken cancellationToken = default)
     {
         string[] all = await Task.WhenAll(Streams.Select(s => QueryStreamInfoAsync(s, cancellationToken))).ConfigureAwait(false);
@@ -19,13 +19,13 @@ public sealed partial class Dcf
     /// DCF's for leader and nodes.
     /// </summary>
     /// <param name="stream">The stream.</param>
-    /// <param name="cancellationToken">Gives up waiting.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
     public async Task<string> QueryStreamInfoAsync(StreamId stream, CancellationToken cancellationToken = default) =>
         DcfStreamInfo.Write(await GetStream(stream).GetStatusAsync(cancellationToken).ConfigureAwait(false));
 
     /// <summary>Who leads a stream, and where (DCF: <c>dcf_query_leader_info</c>).</summary>
     /// <param name="stream">The stream.</param>
-    /// <param name="cancellationToken">Gives up waiting.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
     /// <returns>None and null while nobody is known to lead.</returns>
     public async Task<(NodeId Node, string? Address)> QueryLeaderInfoAsync(StreamId stream, CancellationToken cancellationToken = default)
     {
@@ -35,13 +35,13 @@ public sealed partial class Dcf
 
     /// <summary>True when this node takes part in a stream whose leader it knows (DCF: <c>dcf_node_is_healthy</c>).</summary>
     /// <param name="stream">The stream.</param>
-    /// <param name="cancellationToken">Gives up waiting.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
     public async Task<bool> NodeIsHealthyAsync(StreamId stream, CancellationToken cancellationToken = default) =>
         (await GetStream(stream).GetStatusAsync(cancellationToken).ConfigureAwait(false)).Health == StreamHealth.Healthy;
 
     /// <summary>Term and role of this node in a stream (DCF: <c>dcf_get_current_term_and_role</c>).</summary>
     /// <param name="stream">The stream.</param>
-    /// <param name="cancellationToken">Gives up waiting.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
     public async Task<(Term Term, Role Role)> GetCurrentTermAndRoleAsync(StreamId stream, CancellationToken cancellationToken = default)
     {
         StreamStatus status = await GetStream(stream).GetStatusAsync(cancellationToken).ConfigureAwait(false);
@@ -51,7 +51,7 @@ public sealed partial class Dcf
     /// <summary>Whether another node of a stream can be reached and answers for it (DCF: <c>dcf_get_conn_status</c>); asked over the network, not remembered.</summary>
     /// <param name="stream">The stream.</param>
     /// <param name="nodeId">The node.</param>
-    /// <param name="cancellationToken">Gives up waiting.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
     public async Task<bool> GetConnStatusAsync(StreamId stream, uint nodeId, CancellationToken cancellationToken = default)
     {
         StreamStatus status = await GetStream(stream).GetStatusAsync(cancellationToken).ConfigureAwait(false);
@@ -60,7 +60,7 @@ public sealed partial class Dcf
 
     /// <summary>The last index of this node's log (DCF: <c>dcf_get_last_index</c>), and the last on its disk (<c>dcf_get_node_last_disk_index</c>).</summary>
     /// <param name="stream">The stream.</param>
-    /// <param name="cancellationToken">Gives up waiting.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
     public async Task<(LogIndex Last, LogIndex OnDisk)> GetLastIndexAsync(StreamId stream, CancellationToken cancellationToken = default)
     {
         StreamStatus status = await GetStream(stream).GetStatusAsync(cancellationToken).ConfigureAwait(false);
@@ -70,7 +70,7 @@ public sealed partial class Dcf
     /// <summary>The last index on the disk of any node of a stream (DCF: <c>dcf_get_node_last_disk_index</c>).</summary>
     /// <param name="stream">The stream.</param>
     /// <param name="nodeId">The node.</param>
-    /// <param name="cancellationToken">Gives up waiting.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
     /// <returns>Null when the stream has no such node, or it does not answer.</returns>
     public async Task<LogIndex?> GetNodeLastDiskIndexAsync(StreamId stream, uint nodeId, CancellationToken cancellationToken = default)
     {
@@ -82,7 +82,7 @@ public sealed partial class Dcf
 
     /// <summary>The last index of the leader's log (DCF: <c>dcf_get_leader_last_index</c>), and its commit index (<c>dcf_get_data_commit_index</c>, leader).</summary>
     /// <param name="stream">The stream.</param>
-    /// <param name="cancellationToken">Gives up waiting.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
     /// <returns>Null when no leader is known, or it does not answer.</returns>
     public async Task<(LogIndex Last, LogIndex Committed)?> GetLeaderLastIndexAsync(StreamId stream, CancellationToken cancellationToken = default)
     {
@@ -94,7 +94,7 @@ public sealed partial class Dcf
 
     /// <summary>What this node knows to be committed (DCF: <c>dcf_get_data_commit_index</c>, local).</summary>
     /// <param name="stream">The stream.</param>
-    /// <param name="cancellationToken">Gives up waiting.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
     public async Task<LogIndex> GetDataCommitIndexAsync(StreamId stream, CancellationToken cancellationToken = default) =>
         (await GetStream(stream).GetStatusAsync(cancellationToken).ConfigureAwait(false)).CommitIndex;
 
@@ -103,7 +103,7 @@ public sealed partial class Dcf
     /// acknowledged before the call is in it, and this node has applied it.
     /// </summary>
     /// <param name="stream">The stream.</param>
-    /// <param name="cancellationToken">Gives up waiting.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
     /// <returns>Null when no quorum answers.</returns>
     public async Task<LogIndex?> GetConsensusCommitIndexAsync(StreamId stream, CancellationToken cancellationToken = default) =>
         await GetStream(stream).ReadBarrierAsync(cancellationToken: cancellationToken).ConfigureAwait(false) is ReadCompleted completed
@@ -112,8 +112,8 @@ public sealed partial class Dcf
 
     /// <summary>The lowest index that any node of a stream has applied (DCF: <c>dcf_get_cluster_min_applied_idx</c>). Loggers apply nothing and do not count.</summary>
     /// <param name="stream">The stream.</param>
-    /// <param name="cancellationToken">Gives up waiting.</param>
-    /// <returns>Null when a node does not answer: then nobody knows.</returns>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <returns>Null when a node does not answer: the minimum is then unknown.</returns>
     public async Task<LogIndex?> GetClusterMinAppliedIndexAsync(StreamId stream, CancellationToken cancellationToken = default)
     {
         StreamStatus status = await GetStream(stream).GetStatusAsync(cancellationToken).ConfigureAwait(false);
@@ -126,7 +126,7 @@ public sealed partial class Dcf
     /// that is promoted waits for it; other nodes, which may be dead, are not asked (<see cref="GetClusterMinAppliedIndexAsync"/>).
     /// </summary>
     /// <param name="stream">The stream.</param>
-    /// <param name="cancellationToken">Gives up waiting.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
     public async Task<bool> CheckIfAllLogsAppliedAsync(StreamId stream, CancellationToken cancellationToken = default)
     {
         StreamStatus status = await GetStream(stream).GetStatusAsync(cancellationToken).ConfigureAwait(false);
@@ -138,7 +138,7 @@ public sealed partial class Dcf
     /// <summary>Reads one committed entry from this node's log (DCF: <c>dcf_read</c>); a compacted one says so.</summary>
     /// <param name="stream">The stream.</param>
     /// <param name="index">Its index.</param>
-    /// <param name="cancellationToken">Gives up waiting.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
     public Task<CommittedEntryAnswer> ReadAsync(StreamId stream, LogIndex index, CancellationToken cancellationToken = default) => GetStream(stream).ReadCommittedAsync(index, cancellationToken);
 
     private async Task<JsonElement?> AskAsync(StreamId stream, Member member, CancellationToken cancellationToken)

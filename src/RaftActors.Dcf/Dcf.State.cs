@@ -6,13 +6,13 @@ namespace RaftActors.Dcf;
 // The state of the application, for a node that lacks entries.
 public sealed partial class Dcf
 {
-    private const int MostBlockBytes = 1 << 20;
+    private const int MaxBlockBytes = 1 << 20;
     private const int ReadAttempts = 5;
     private static readonly TimeSpan StateWait = TimeSpan.FromMilliseconds(200);
 
     /// <summary>
     /// Registers the callback that writes the application's state for a node that lacks entries (<see cref="FetchStateAsync"/>). Anyone who
-    /// can reach the port of this node can ask for it, as for everything that nodes tell each other: use TLS where others can.
+    /// can reach the port of this node can ask for it, as with all traffic between nodes: use TLS on an untrusted network.
     /// </summary>
     /// <param name="callback">May be called for several nodes at the same time.</param>
     /// <exception cref="InvalidOperationException">The node is started already.</exception>
@@ -21,12 +21,12 @@ public sealed partial class Dcf
     /// <summary>
     /// Fetches the application's state from another node, after a <see cref="DcfMissingLogException"/>. That node's application writes it
     /// (<see cref="RegisterStateSource"/>) into a file below its data path,
-    /// and this one reads it from there. When the state is in place here, <see cref="ResumeAsync"/> goes on behind it.
+    /// and this one reads it from there. When the state is in place here, <see cref="ResumeAsync"/> continues after it.
     /// </summary>
     /// <param name="stream">The stream.</param>
     /// <param name="destination">Where the state goes. When the call fails, a part of it may be there.</param>
     /// <param name="from">The node that gives it; null for the leader.</param>
-    /// <param name="cancellationToken">Gives up.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
     /// <returns>The last entry that is in the state.</returns>
     /// <exception cref="RaftActorsException">No such node, or it does not answer, or its application gives no state.</exception>
     public async Task<LogIndex> FetchStateAsync(
@@ -76,7 +76,7 @@ public sealed partial class Dcf
     private void StartStateSource(string folder)
     {
         long frame = System.Settings.Config.GetByteSize("akka.remote.dot-netty.tcp.maximum-frame-size", 128_000) ?? 128_000;
-        int block = (int)Math.Min(frame / 2, MostBlockBytes);
+        int block = (int)Math.Min(frame / 2, MaxBlockBytes);
         Props source = Props.Create(() => new StateSourceActor(_callbacks, Path.Combine(folder, "transfers"), block));
         System.ActorOf(source.WithDispatcher(UserCode), StateSourceActor.Name);
     }

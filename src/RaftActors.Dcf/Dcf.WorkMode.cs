@@ -8,14 +8,19 @@ public sealed partial class Dcf
     private static readonly TimeSpan AskWait = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// Goes on without a majority (DCF: <c>dcf_set_work_mode</c>): a forced recovery, see <see cref="RaftStream.ForceRecoveryAsync"/>. <b>Acknowledged writes that none of the nodes that answer has are
-    /// lost</b>, and nodes that do not answer are fenced: they come back with empty disks only. All nodes of the stream are asked how far they are; the recovery takes place on the furthest, which need
-    /// not be this one. DCF expects the call on every node that is left; here one is enough, and calls on others are refused because the stream works again.
+    /// Continues without a majority (DCF: <c>dcf_set_work_mode</c>): a forced recovery, see <see cref="RaftStream.ForceRecoveryAsync"/>.
+    /// <b>Acknowledged writes that none of the nodes that answer has are lost</b>, and nodes that do not answer are fenced: they come back
+    /// with empty disks only. All nodes of the stream are asked for their log positions; the recovery takes place on the most up-to-date
+    /// one, which need not be this one. DCF expects the call on every node that is left; here one is enough, and calls on others are
+    /// refused because the stream works again.
     /// </summary>
     /// <param name="stream">The stream.</param>
-    /// <param name="mode"><see cref="DcfWorkMode.Minority"/>. <see cref="DcfWorkMode.Normal"/> is what the stream is in afterwards by itself; nodes come back with <see cref="AddMemberAsync"/>.</param>
+    /// <param name="mode">
+    /// <see cref="DcfWorkMode.Minority"/>. <see cref="DcfWorkMode.Normal"/> is restored automatically afterwards; nodes come back with
+    /// <see cref="AddMemberAsync"/>.
+    /// </param>
     /// <param name="voteNum">How many nodes have to answer, this one included; with fewer nothing is done.</param>
-    /// <param name="cancellationToken">Gives up waiting.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
     public async Task<DcfAdminResult> SetWorkModeAsync(StreamId stream, DcfWorkMode mode, int voteNum, CancellationToken cancellationToken = default)
     {
         if (mode == DcfWorkMode.Normal)

@@ -5,8 +5,8 @@ using RaftActors.Protocol;
 namespace RaftActors.Dcf;
 
 /// <summary>
-/// One node, in the words of DCF: register callbacks, start it from the cluster JSON, write on the leader, ask. Every stream that the
-/// JSON gives the node runs in one ActorSystem over one port. Members are thread-safe, except that callbacks are registered
+/// One node with DCF's API: register callbacks, start it from the cluster JSON, write on the leader, and query it. Every stream that the
+/// JSON gives the node runs in one ActorSystem over one port. Its methods are thread-safe, but callbacks must be registered
 /// before the start.
 /// </summary>
 public sealed partial class Dcf : IAsyncDisposable
@@ -23,7 +23,7 @@ public sealed partial class Dcf : IAsyncDisposable
     private ImmutableDictionary<StreamId, DcfStreamRun> _runs = ImmutableDictionary<StreamId, DcfStreamRun>.Empty;
     private int _state;
 
-    /// <summary>Makes a node that is not started yet.</summary>
+    /// <summary>Creates a node that is not started yet.</summary>
     /// <param name="options">Data path, settings, state machines.</param>
     public Dcf(DcfOptions? options = null) => _options = options ?? new DcfOptions();
 
@@ -40,7 +40,7 @@ public sealed partial class Dcf : IAsyncDisposable
     /// <summary>The cluster that is in force, from the metadata. Null before the start.</summary>
     public DcfClusterConfig? Cluster { get; private set; }
 
-    /// <summary>The node's ActorSystem, for applications that run actors of their own beside the streams.</summary>
+    /// <summary>The node's ActorSystem, for applications that run actors of their own alongside the streams.</summary>
     /// <exception cref="InvalidOperationException">The node is not started.</exception>
     public ActorSystem System => _system ?? throw new InvalidOperationException("The node is not started; call StartAsync first.");
 
@@ -48,7 +48,7 @@ public sealed partial class Dcf : IAsyncDisposable
     public IReadOnlyList<StreamId> Streams => [.. _streams.Keys.Order()];
 
     /// <summary>Registers the callback for committed writes of the leader.</summary>
-    /// <param name="callback">Called in log order, one call at a time a stream; exceptions are reported and swallowed.</param>
+    /// <param name="callback">Called in log order, one call at a time per stream; exceptions are reported and swallowed.</param>
     /// <exception cref="InvalidOperationException">The node is started already.</exception>
     public void RegisterAfterWriter(AfterWriter callback) => Register(() => _callbacks.AfterWriter = callback);
 
@@ -87,13 +87,13 @@ public sealed partial class Dcf : IAsyncDisposable
     public void RegisterThreadMemctxInit(ThreadMemctxInit callback) => Register(() => _callbacks.ThreadMemctxInit = callback);
 
     /// <summary>
-    /// Starts the node (DCF: <c>dcf_start</c>). The first start checks <paramref name="cluster"/> and writes it to the metadata below
-    /// the data path; every later start reads the metadata, takes from <paramref name="cluster"/> only where nodes have moved to, and says
-    /// so in the log. Completes when every stream has recovered and takes part.
+    /// Starts the node (DCF: <c>dcf_start</c>). The first start checks <paramref name="cluster"/> and writes it to the metadata below the
+    /// data path; every later start reads the metadata, takes from <paramref name="cluster"/> only changed addresses, and logs that.
+    /// Completes when every stream has recovered and takes part.
     /// </summary>
     /// <param name="nodeId">This node, above 0.</param>
     /// <param name="cluster">The cluster JSON, or the older string form; see <see cref="DcfClusterConfig.Parse"/>.</param>
-    /// <param name="cancellationToken">Gives up waiting; what was started is stopped again.</param>
+    /// <param name="cancellationToken">Stops waiting; what was started is stopped again.</param>
     /// <exception cref="DcfConfigurationException">Bad configuration, a node id that is not in it, a data path that cannot be used, or a
     /// port that is taken. Nothing runs then.</exception>
     /// <exception cref="RaftActorsException">A stream could not start; the message says why.</exception>
@@ -136,7 +136,7 @@ public sealed partial class Dcf : IAsyncDisposable
     /// <inheritdoc/>
     public async ValueTask DisposeAsync() => await StopAsync().ConfigureAwait(false);
 
-    /// <summary>The handle of one stream, for what DCF has no word for.</summary>
+    /// <summary>The handle of one stream, for features that DCF's API lacks.</summary>
     /// <param name="stream">The stream.</param>
     /// <exception cref="StreamNotFoundException">This node does not belong to it.</exception>
     public RaftStream GetStream(StreamId stream) =>
@@ -148,7 +148,7 @@ public sealed partial class Dcf : IAsyncDisposable
     /// <param name="stream">The stream.</param>
     /// <param name="buffer">What to write; copied before the call returns.</param>
     /// <param name="key">Carried along and given to the callbacks.</param>
-    /// <param name="cancellationToken">Gives up waiting; the write may still be committed.</param>
+    /// <param name="cancellationToken">Stops waiting; the write may still be committed.</param>
     public Task<DcfWriteResult> WriteAsync(StreamId stream, ReadOnlyMemory<byte> buffer, ulong key = 0, CancellationToken cancellationToken = default) =>
         ProposeAsync(stream, buffer, new ProposeOptions { Key = key, Forward = false }, cancellationToken);
 
@@ -158,7 +158,7 @@ public sealed partial class Dcf : IAsyncDisposable
         ProposeAsync(stream, buffer, new ProposeOptions { Key = key, Forward = true }, cancellationToken);
 
     /// <summary>
-    /// Sends bytes to another node of the stream, beside the log, at most once (DCF: <c>dcf_send_msg</c>); there
+    /// Sends bytes to another node of the stream, outside the log, at most once (DCF: <c>dcf_send_msg</c>); there
     /// <see cref="RegisterMsgProc"/> gets them.
     /// </summary>
     /// <param name="stream">The stream.</param>
@@ -169,7 +169,7 @@ public sealed partial class Dcf : IAsyncDisposable
     /// <summary>Sends the same bytes to every other node of the stream (DCF: <c>dcf_broadcast_msg</c>).</summary>
     /// <param name="stream">The stream.</param>
     /// <param name="buffer">At most <c>max-user-message-size</c> bytes; copied before the call returns.</param>
-    /// <returns>What became of each.</returns>
+    /// <returns>The result for each node.</returns>
     public ImmutableSortedDictionary<NodeId, MessageResult> BroadcastMsg(StreamId stream, ReadOnlyMemory<byte> buffer) => GetStream(stream).BroadcastMessage(buffer);
 
     private void Register(Action set)

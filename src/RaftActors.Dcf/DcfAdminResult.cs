@@ -3,7 +3,7 @@ using RaftActors.Protocol;
 namespace RaftActors.Dcf;
 
 /// <summary>How an administrative call ended.</summary>
-/// <param name="Success">True when it was done. False otherwise, also when the wait was over before the outcome was known.</param>
-/// <param name="Leader">Who leads, as far as the answer says.</param>
-/// <param name="Reason">In words, when it was not done.</param>
+/// <param name="Success">True when it was done. False otherwise, also when the timeout expired before the outcome was known.</param>
+/// <param name="Leader">The leader, if the answer names one.</param>
+/// <param name="Reason">Why it was not done, as text.</param>
 public sealed record DcfAdminResult(bool Success, NodeId Leader, string? Reason);

@@ -4,8 +4,9 @@ using Akka.Configuration;
 namespace RaftActors.Dcf;
 
 /// <summary>
-/// DCF's DN_FLOW_CONTROL_RTO and DN_FLOW_CONTROL_RPO: the leader refuses writes (<see cref="DcfWriteStatus.Overloaded"/>) while the slowest healthy node is further behind than this. Everything is off by
-/// default. For all streams of the node; a leader goes by its own values, so give all nodes the same.
+/// DCF's DN_FLOW_CONTROL_RTO and DN_FLOW_CONTROL_RPO: the leader refuses writes (<see cref="DcfWriteStatus.Overloaded"/>) while the slowest
+/// healthy node is further behind than this. Everything is off by default. For all streams of the node; a leader uses its own values, so
+/// give all nodes the same.
 /// </summary>
 public sealed record DcfFlowControl
 {

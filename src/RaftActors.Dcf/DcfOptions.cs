@@ -11,9 +11,9 @@ public sealed record DcfOptions
     /// <summary>
     /// DCF's DATA_PATH: the folder under which the node keeps what belongs to it, in a folder named by its id: the cluster configuration,
     /// the write-ahead log of its streams, and snapshots. A journal or
-    /// snapshot store that <see cref="Config"/> names takes the place of these files.
+    /// snapshot store that <see cref="Config"/> names replaces these files.
     /// When nobody sets it, the cluster configuration goes to <c>data</c> below the current folder and the log stays in memory: nothing of
-    /// it survives a restart, and the node says so.
+    /// it survives a restart, and the node logs a warning.
     /// </summary>
     public string DataPath
     {
@@ -23,26 +23,25 @@ public sealed record DcfOptions
 
     /// <summary>
     /// True for a node that is added to streams that exist (<see cref="Dcf.AddMemberAsync"/> on another node): it waits for its leader, and
-    /// neither votes nor stands for election
+    /// neither votes nor campaigns
     /// before. The cluster configuration names this node, and others that it may hear from.
     /// </summary>
     public bool Join { get; init; }
 
     /// <summary>
-    /// DCF's MAJORITY_GROUPS: groups, each of which needs one voter with everything that is committed, at the first start of a stream; the
-    /// same on all nodes. Nodes get their group in the cluster JSON.
-    /// Later it is changed with <see cref="Dcf.SetMajorityGroupsAsync"/>.
+    /// DCF's MAJORITY_GROUPS: the groups in each of which one voter must have every committed entry. Used at the first start of a stream;
+    /// the same on all nodes. Nodes get their group in the cluster JSON. Later it is changed with <see cref="Dcf.SetMajorityGroupsAsync"/>.
     /// </summary>
     public IReadOnlyList<int> MajorityGroups { get; init; } = [];
 
     /// <summary>
-    /// HOCON that stands before the defaults: journal, timings, dispatchers, TLS. The address to listen at comes from the cluster
-    /// configuration and stands before this.
+    /// HOCON that overrides the defaults: journal, timings, dispatchers, TLS. The listen address comes from the cluster configuration, and
+    /// overrides this.
     /// </summary>
     public Config? Config { get; init; }
 
     /// <summary>
-    /// How far the slowest healthy node may be behind; null for what <see cref="Config"/> says, and without that any distance.
+    /// How far the slowest healthy node may be behind; null for what <see cref="Config"/> says, which by default is no limit.
     /// </summary>
     public DcfFlowControl? FlowControl { get; init; }
 

@@ -1,11 +1,11 @@
 namespace RaftActors.Dcf;
 
-/// <summary>How a stream is worked (DCF: <c>dcf_work_mode_t</c>).</summary>
+/// <summary>The work mode of a stream (DCF: <c>dcf_work_mode_t</c>).</summary>
 public enum DcfWorkMode
 {
-    /// <summary>By its quorums.</summary>
+    /// <summary>Decisions need the usual quorums.</summary>
     Normal = 0,
 
-    /// <summary>By the few that are left: a forced recovery, which may lose acknowledged writes.</summary>
+    /// <summary>The surviving minority continues: a forced recovery, which may lose acknowledged writes.</summary>
     Minority = 1,
 }

@@ -44,7 +44,9 @@ public sealed class CatalogStream<TCommand>
     /// <param name="command">The command. It is encoded before this method returns.</param>
     /// <param name="cancellationToken">Stops waiting; the command may still be applied.</param>
     /// <exception cref="CommandRejectedException">The state machine refused it.</exception>
-    /// <exception cref="ProposalFailedException">There is no result; the exception says whether the command may be applied.</exception>
+    /// <exception cref="ProposalFailedException">
+    /// There is no result; the exception says whether the command may have been applied.
+    /// </exception>
     /// <exception cref="StreamNotFoundException">The stream was deleted.</exception>
     public Task<object?> ProposeAsync(TCommand command, CancellationToken cancellationToken = default) =>
         SendAsync<object?>(null, command, cancellationToken);
@@ -74,9 +76,9 @@ public sealed class CatalogStream<TCommand>
         SendAsync<TResult>(key ?? throw new ArgumentNullException(nameof(key)), command, cancellationToken);
 
     /// <summary>Asks the state machine on one of the stream's nodes.</summary>
-    /// <typeparam name="TAnswer">What the state machine answers to such a query.</typeparam>
+    /// <typeparam name="TAnswer">The answer type of the query.</typeparam>
     /// <param name="query">The query.</param>
-    /// <param name="consistency">How fresh the state has to be.</param>
+    /// <param name="consistency">The read consistency.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
     /// <exception cref="CommandRejectedException">The state machine refused it.</exception>
     /// <exception cref="QueryFailedException">It was not answered.</exception>

@@ -20,7 +20,7 @@ public static class RaftCatalogExtensions
     /// <param name="services">The application's services.</param>
     /// <param name="name">The catalog's name, which no declared stream may have. Renaming it makes another, empty catalog.</param>
     /// <param name="configure">Changes the defaults.</param>
-    /// <exception cref="RaftConfigurationException">An option is impossible, or the name is taken.</exception>
+    /// <exception cref="RaftConfigurationException">An option is invalid, or the name is taken.</exception>
     public static IServiceCollection AddRaftCatalog<TStateMachine, TCommand>(
         this IServiceCollection services, string name, Action<RaftCatalogOptions>? configure = null)
         where TStateMachine : class

@@ -19,8 +19,8 @@ public sealed class RaftCatalogOptions
     public string? Settings { get; set; }
 
     /// <summary>
-    /// The first of the 16,777,216 stream ids that the catalog assigns; null for a range that follows from its name. Set it if the start is
-    /// refused because another stream has an id in that range. It cannot be changed later.
+    /// The first of the 16,777,216 stream ids that the catalog assigns; null for a range that is derived from its name. Set it if the start
+    /// is refused because another stream has an id in that range. It cannot be changed later.
     /// </summary>
     public uint? FirstId { get; set; }
 

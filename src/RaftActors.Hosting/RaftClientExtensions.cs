@@ -5,7 +5,7 @@ using RaftActors.Transport;
 
 namespace RaftActors.Hosting;
 
-/// <summary>Streams from where they have no member.</summary>
+/// <summary>Clients of streams, also for nodes that have no member.</summary>
 public static class RaftClientExtensions
 {
     /// <summary>
@@ -16,7 +16,7 @@ public static class RaftClientExtensions
     /// <param name="builder">The actor system's builder. The system needs remoting: <c>WithRaft</c>, <c>WithRemoting</c> or
     /// <c>WithClustering</c>.</param>
     /// <param name="name">The stream's name.</param>
-    /// <param name="configure">Says where its members are, and what else is different; null on a node of <c>WithRaft</c>.</param>
+    /// <param name="configure">Sets the members' addresses and other options; null on a node of <c>WithRaft</c>.</param>
     public static AkkaConfigurationBuilder WithRaftClient<TCommand>(
         this AkkaConfigurationBuilder builder,
         string name,

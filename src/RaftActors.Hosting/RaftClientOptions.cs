@@ -1,9 +1,9 @@
 namespace RaftActors.Hosting;
 
-/// <summary>What may be different for one client of a stream.</summary>
+/// <summary>The options of a stream's client.</summary>
 public sealed class RaftClientOptions
 {
-    /// <summary>The stream's number; null for one that follows from its name (<see cref="RaftStreamOptions.Id"/>).</summary>
+    /// <summary>The stream's ID; null to derive it from the name (<see cref="RaftStreamOptions.Id"/>).</summary>
     public uint? Id { get; set; }
 
     /// <summary>

@@ -14,13 +14,13 @@ namespace RaftActors.Hosting;
 public static class RaftHostingExtensions
 {
     /// <summary>
-    /// Makes this actor system a node that can run streams: remoting at its address, a write-ahead log and snapshot files below its data path, health checks "raft-live" and "raft-ready".
-    /// What the application configures itself wins; docs/HOSTING.md lists every change.
-    /// When the host stops, readiness fails, leaderships move, open requests finish, and the actor system stops last.
+    /// Makes this actor system a node that can run streams: remoting at its address, a write-ahead log and snapshot files below its data
+    /// path, health checks "raft-live" and "raft-ready". The application's own configuration takes precedence; docs/HOSTING.md lists every
+    /// change. When the host stops, readiness fails, leaderships move, open requests finish, and the actor system stops last.
     /// </summary>
     /// <param name="builder">The actor system's builder.</param>
     /// <param name="configure">Sets the node's id, the nodes and the data path.</param>
-    /// <exception cref="RaftConfigurationException">An option is missing or impossible.</exception>
+    /// <exception cref="RaftConfigurationException">An option is missing or invalid.</exception>
     public static AkkaConfigurationBuilder WithRaft(this AkkaConfigurationBuilder builder, Action<RaftNodeOptions> configure)
     {
         ArgumentNullException.ThrowIfNull(configure);
@@ -36,18 +36,21 @@ public static class RaftHostingExtensions
     /// <summary>The same with options from the application's configuration, for instance the section <c>Raft</c> of appsettings.json.</summary>
     /// <param name="builder">The actor system's builder.</param>
     /// <param name="section">A section with <c>NodeId</c>, <c>Nodes</c>, <c>DataPath</c>.</param>
-    /// <exception cref="RaftConfigurationException">An option is unknown, missing or impossible.</exception>
+    /// <exception cref="RaftConfigurationException">An option is unknown, missing or invalid.</exception>
     public static AkkaConfigurationBuilder WithRaft(this AkkaConfigurationBuilder builder, IConfiguration section)
     {
         ArgumentNullException.ThrowIfNull(section);
         return builder.WithRaft(options => NodeConfiguration.Bind(section, options));
     }
 
-    /// <summary>Starts a stream when the actor system is up; the host is started when its journal is read. Its state machine is made by the application's container.</summary>
+    /// <summary>
+    /// Starts a stream when the actor system is up. The host's start completes once the stream's journal is recovered. The application's
+    /// container creates the state machine.
+    /// </summary>
     /// <typeparam name="TStateMachine">An <see cref="IStateMachine{TCommand, TResult}"/> or <see cref="IStateMachine"/>.</typeparam>
     /// <param name="builder">The actor system's builder.</param>
     /// <param name="name">The stream's name, the same on every node.</param>
-    /// <param name="configure">What is different for this stream; null for nothing.</param>
+    /// <param name="configure">Changes the stream's options; null for the defaults.</param>
     public static AkkaConfigurationBuilder WithRaftStream<TStateMachine>(this AkkaConfigurationBuilder builder, string name, Action<RaftStreamOptions>? configure = null)
         where TStateMachine : class
     {
@@ -91,7 +94,7 @@ public static class RaftHostingExtensions
 
     /// <summary>A typed stream that runs here, by its name.</summary>
     /// <typeparam name="TCommand">The base type of all commands.</typeparam>
-    /// <typeparam name="TResult">What a command answers.</typeparam>
+    /// <typeparam name="TResult">The result type of all commands.</typeparam>
     /// <param name="system">The actor system.</param>
     /// <param name="name">The name that <see cref="WithRaftStream{TStateMachine}"/> got.</param>
     /// <exception cref="StreamNotFoundException">No stream of that name runs here.</exception>
@@ -103,7 +106,7 @@ public static class RaftHostingExtensions
     /// several streams have the same types. Calls that a hosted service makes before the stream has started wait for it.
     /// </summary>
     /// <typeparam name="TCommand">The base type of all commands.</typeparam>
-    /// <typeparam name="TResult">What a command answers.</typeparam>
+    /// <typeparam name="TResult">The result type of all commands.</typeparam>
     /// <param name="services">The application's services.</param>
     /// <param name="name">The name that <see cref="WithRaftStream{TStateMachine}"/> got.</param>
     public static IServiceCollection AddRaftStream<TCommand, TResult>(this IServiceCollection services, string name)

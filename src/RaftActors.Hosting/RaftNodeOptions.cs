@@ -6,15 +6,18 @@ using RaftActors.Transport;
 
 namespace RaftActors.Hosting;
 
-/// <summary>What a node needs to know to run streams. Can be bound from a section of the application's configuration.</summary>
+/// <summary>The options of a node. They can be bound from a section of the application's configuration.</summary>
 public sealed class RaftNodeOptions
 {
-    /// <summary>This node, 1 to 4294967295: one of <see cref="Nodes"/>. It belongs to the data below <see cref="DataPath"/>; never start another node on that data.</summary>
+    /// <summary>
+    /// This node's ID, 1 to 4294967295, and one of <see cref="Nodes"/>. It belongs to the data in <see cref="DataPath"/>; never start
+    /// another node on that data.
+    /// </summary>
     public uint NodeId { get; set; }
 
     /// <summary>
-    /// All nodes, the same on each: id and <c>host:port</c>, where a name is better than an address that may change. They found each new
-    /// stream; for a stream that exists they supply addresses only.
+    /// All nodes, the same on each: id and <c>host:port</c>, where a host name is better than an IP address that may change. They are the
+    /// founding members of each new stream; for an existing stream they supply addresses only.
     /// </summary>
     public Dictionary<string, string> Nodes { get; set; } = [];
 
@@ -44,7 +47,9 @@ public sealed class RaftNodeOptions
     /// <summary>Mutual TLS and rights; null for plaintext, unless the application configures TLS in another way.</summary>
     public RaftTlsOptions? Tls { get; set; }
 
-    /// <summary>More settings as HOCON, read strictly. They win over everything here, but cannot weaken <see cref="Tls"/>.</summary>
+    /// <summary>
+    /// More settings as HOCON, read strictly. They take precedence over all other options, but cannot weaken <see cref="Tls"/>.
+    /// </summary>
     public string? Hocon { get; set; }
 
     internal Config ToConfig()

@@ -4,25 +4,28 @@ using RaftActors.Configuration;
 
 namespace RaftActors.Hosting;
 
-/// <summary>What may be different for one stream. Nothing needs to be.</summary>
+/// <summary>The options of one stream; all are optional.</summary>
 public sealed class RaftStreamOptions
 {
-    /// <summary>The stream's number; null for one that follows from its name. The same on every node. Renaming a stream without it makes another stream.</summary>
+    /// <summary>
+    /// The stream's ID, the same on every node; null to derive it from the name. Without an explicit ID, renaming a stream creates a new
+    /// one.
+    /// </summary>
     public uint? Id { get; set; }
 
     /// <summary>The members at the stream's first start; null for all nodes as voters. The same on every node.</summary>
     public IReadOnlyList<Member>? Members { get; set; }
 
-    /// <summary>True on a node that is added to a stream that exists: it waits until the leader takes it in.</summary>
+    /// <summary>True on a node that is added to an existing stream: it waits until the leader adds it.</summary>
     public bool Join { get; set; }
 
     /// <summary>Overrides of <c>raft-actors.stream-defaults</c> as HOCON, for instance <c>election-timeout-min = 2s</c>.</summary>
     public string? Settings { get; set; }
 
-    /// <summary>Hears what happens to the stream here; null for nobody.</summary>
+    /// <summary>Receives the stream's events on this node; null for none.</summary>
     public IStreamObserver? Observer { get; set; }
 
-    /// <summary>The number of a stream that was given none: FNV-1a of its name, which is part of what is stored.</summary>
+    /// <summary>The default ID of a stream: the FNV-1a hash of its name. It is part of the stored format.</summary>
     /// <param name="name">The stream's name.</param>
     public static StreamId IdOf(string name)
     {

@@ -15,11 +15,11 @@ namespace RaftActors.Journal;
 
 /// <summary>
 /// Akka.Persistence snapshot store in files (plugin id <c>raft-actors.snapshot-store.file</c>). A snapshot is written to a temporary file,
-/// synced, and renamed; both ends carry checksums; a damaged file is told in the log and the one before it is taken.
+/// synced, and renamed; both ends carry checksums; a damaged file is logged, and the previous snapshot is loaded instead.
 /// </summary>
 /// <remarks>
-/// The base class hands over tokens that end with <c>circuit-breaker.call-timeout</c>. Nothing here listens to them: a file that is being written is finished, and who asked has been told by then that it
-/// took too long.
+/// The base class passes tokens that are cancelled after <c>circuit-breaker.call-timeout</c>. They are ignored: a file that is being
+/// written is completed, and the caller has had its timeout by then.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class FileSnapshotStore : SnapshotStore
@@ -31,7 +31,7 @@ public sealed class FileSnapshotStore : SnapshotStore
     private WorkThread _disk;
 
     /// <summary>Created by Akka.Persistence with the plugin's section of the configuration.</summary>
-    /// <exception cref="ConfigurationException">A setting makes no sense.</exception>
+    /// <exception cref="ConfigurationException">A setting is invalid.</exception>
     public FileSnapshotStore(Config snapshotConfig)
     {
         _settings = FileSnapshotSettings.From(snapshotConfig.WithFallback(RaftJournal.DefaultConfig().GetConfig(RaftJournal.SnapshotStorePluginId)));

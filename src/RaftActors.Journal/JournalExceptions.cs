@@ -1,6 +1,6 @@
 namespace RaftActors.Journal;
 
-/// <summary>Something the write-ahead log or the snapshot store cannot do; the message says what and where.</summary>
+/// <summary>An operation of the write-ahead log or the snapshot store failed; the message says what and where.</summary>
 public class JournalException : Exception
 {
     /// <summary>Creates the exception.</summary>
@@ -31,7 +31,9 @@ public sealed class JournalDamagedException : JournalException
     public long Offset { get; }
 }
 
-/// <summary>There is no room for the write; nothing of it was stored. Reads go on, and so do writes once there is room again.</summary>
+/// <summary>
+/// There is no disk space for the write; nothing of it was stored. Reads continue, and writes resume once space is available.
+/// </summary>
 public sealed class JournalFullException : JournalException
 {
     /// <summary>Creates the exception.</summary>
@@ -41,7 +43,7 @@ public sealed class JournalFullException : JournalException
     }
 }
 
-/// <summary>A write or sync failed. What the disk holds is unknown, so the log takes no write any more until it is opened anew.</summary>
+/// <summary>A write or sync failed. The contents of the disk are unknown, so the log accepts no writes until it is reopened.</summary>
 public sealed class JournalFailedException : JournalException
 {
     /// <summary>Creates the exception.</summary>
@@ -54,7 +56,7 @@ public sealed class JournalFailedException : JournalException
         new($"The journal in {directory} failed and refuses writes until it is reopened: {path}: {cause.Message}", cause);
 }
 
-/// <summary>Another process, or another log in this one, has the directory.</summary>
+/// <summary>Another process, or another log in this process, is using the directory.</summary>
 public sealed class JournalInUseException : JournalException
 {
     /// <summary>Creates the exception.</summary>

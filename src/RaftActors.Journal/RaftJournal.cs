@@ -16,7 +16,7 @@ public static class RaftJournal
     private static readonly Config Defaults = Load();
 
     /// <summary>
-    /// The defaults of both plugins, including their class names. A user's configuration goes in front:
+    /// The defaults of both plugins, including their class names. Use them as a fallback:
     /// <c>config.WithFallback(RaftJournal.DefaultConfig())</c>.
     /// </summary>
     public static Config DefaultConfig() => Defaults;
@@ -31,8 +31,8 @@ public static class RaftJournal
 }
 
 /// <summary>
-/// Adds <see cref="RaftJournal.DefaultConfig"/> below the configuration of an actor system, for applications that are configured by a
-/// file alone: <c>akka.extensions = ["RaftActors.Journal.RaftJournalExtension, RaftActors.Journal"]</c>.
+/// Adds <see cref="RaftJournal.DefaultConfig"/> as a fallback to the configuration of an actor system, for applications that are configured
+/// by a file alone: <c>akka.extensions = ["RaftActors.Journal.RaftJournalExtension, RaftActors.Journal"]</c>.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RaftJournalExtension : ExtensionIdProvider<RaftJournalDefaults>
@@ -46,7 +46,7 @@ public sealed class RaftJournalExtension : ExtensionIdProvider<RaftJournalDefaul
     }
 }
 
-/// <summary>The mark that the defaults of this package are in an actor system's configuration.</summary>
+/// <summary>Marks an actor system whose configuration has the defaults of this package.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RaftJournalDefaults : IExtension
 {

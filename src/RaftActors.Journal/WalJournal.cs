@@ -11,11 +11,11 @@ namespace RaftActors.Journal;
 
 /// <summary>
 /// Akka.Persistence journal on one write-ahead log for all persistent actors of the node (plugin id <c>raft-actors.journal.wal</c>).
-/// What waits together is written and synced together; nothing is acknowledged before it is durable.
+/// Concurrent writes are written and synced together; nothing is acknowledged before it is durable.
 /// </summary>
 /// <remarks>
-/// It speaks the journal protocol itself. <see cref="AsyncWriteJournal"/> sends every answer through an actor on another dispatcher, which wakes two
-/// more threads for each write.
+/// It implements the journal protocol directly. <see cref="AsyncWriteJournal"/> sends every answer through an actor on another dispatcher,
+/// which wakes two more threads for each write.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
@@ -27,7 +27,7 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly WalSettings _settings;
     private readonly ReplayFilterSettings _filter;
-    private readonly TimeSpan _patience;
+    private readonly TimeSpan _callTimeout;
     private readonly bool _publishes;
     private readonly EventEncoder _encoder;
     private readonly WriteAnswers _answers;
@@ -38,13 +38,13 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
     private Exception? _notOpened;
 
     /// <summary>Created by Akka.Persistence with the plugin's section of the configuration.</summary>
-    /// <exception cref="ConfigurationException">A setting makes no sense.</exception>
+    /// <exception cref="ConfigurationException">A setting is invalid.</exception>
     public WalJournal(Config journalConfig)
     {
         Config config = journalConfig.WithFallback(RaftJournal.DefaultConfig().GetConfig(RaftJournal.JournalPluginId));
         _settings = WalSettings.From(config);
         _filter = ReplayFilterSettings.From(config);
-        _patience = config.GetTimeSpan("circuit-breaker.call-timeout", TimeSpan.FromMinutes(1));
+        _callTimeout = config.GetTimeSpan("circuit-breaker.call-timeout", TimeSpan.FromMinutes(1));
         _publishes = Persistence.Instance.Apply(_system).Settings.Internal.PublishPluginCommands;
         _encoder = new EventEncoder(_system, config.GetString("serializer", null), _settings.MaxAtomicWriteBytes);
         _answers = new WriteAnswers(Self);
@@ -85,7 +85,7 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
     {
         base.PreStart();
         _ = _opening.PipeTo(Self, Self, static log => new Opened(log), static e => new NotOpened((e as AggregateException)?.InnerException ?? e));
-        Timers.StartPeriodicTimer(LookForOverdue.Instance, LookForOverdue.Instance, _patience / 4);
+        Timers.StartPeriodicTimer(LookForOverdue.Instance, LookForOverdue.Instance, _callTimeout / 4);
         PluginShutdown.WaitFor(_closed.Task, _system, _settings.Directory);
     }
 
@@ -120,7 +120,7 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
                 _ = _opening.PipeTo(Sender, Self, static log => log.PersistenceIds());
                 return true;
             case LookForOverdue:
-                _answers.GiveUp(_patience, _settings.Directory);
+                _answers.GiveUp(_callTimeout, _settings.Directory);
                 return true;
             case Opened opened:
                 _opened = opened.Log;
@@ -195,9 +195,9 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
         try
         {
             long highest;
-            using (CancellationTokenSource patience = new(_patience))
+            using (CancellationTokenSource timeout = new(_callTimeout))
             {
-                highest = await ReadHighestSequenceNrAsync(request.PersistenceId, Math.Max(0, request.FromSequenceNr - 1), patience.Token).ConfigureAwait(false);
+                highest = await ReadHighestSequenceNrAsync(request.PersistenceId, Math.Max(0, request.FromSequenceNr - 1), timeout.Token).ConfigureAwait(false);
             }
 
             long to = Math.Min(request.ToSequenceNr, highest);
@@ -226,7 +226,7 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
         try
         {
             WriteAheadLog log = await _opening.ConfigureAwait(false);
-            await log.DeleteAsync(request.PersistenceId, request.ToSequenceNr).WaitAsync(_patience).ConfigureAwait(false);
+            await log.DeleteAsync(request.PersistenceId, request.ToSequenceNr).WaitAsync(_callTimeout).ConfigureAwait(false);
             request.PersistentActor.Tell(new DeleteMessagesSuccess(request.ToSequenceNr), self);
             Publish(request);
         }

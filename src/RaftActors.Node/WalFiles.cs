@@ -21,7 +21,7 @@ internal static class WalFiles
         }
 
         // A node that is just ending may still hold the lock.
-        DateTime patience = DateTime.UtcNow + config.GetTimeSpan(RaftJournal.JournalPluginId + ".lock-timeout", TimeSpan.FromSeconds(5));
+        DateTime deadline = DateTime.UtcNow + config.GetTimeSpan(RaftJournal.JournalPluginId + ".lock-timeout", TimeSpan.FromSeconds(5));
         while (true)
         {
             try
@@ -35,7 +35,7 @@ internal static class WalFiles
 
                 return;
             }
-            catch (JournalInUseException) when (DateTime.UtcNow < patience)
+            catch (JournalInUseException) when (DateTime.UtcNow < deadline)
             {
                 await Task.Delay(LockRetry, cancellationToken).ConfigureAwait(false);
             }

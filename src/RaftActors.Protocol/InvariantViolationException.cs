@@ -9,7 +9,7 @@ namespace RaftActors.Protocol;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class InvariantViolationException : InvalidOperationException
 {
-    /// <summary>Makes the exception.</summary>
+    /// <summary>Creates the exception.</summary>
     /// <param name="rule">What should have held.</param>
     public InvariantViolationException(string rule)
         : base(rule)

@@ -12,7 +12,7 @@ public sealed partial class RaftCore
     /// <summary>The part of <see cref="LogBytesInMemory"/> that is on disk; it is bounded by <see cref="RaftOptions.MaxLogBytesInMemory"/>.</summary>
     public long DurableBytesInMemory => _state.Log.DurableBytesInMemory;
 
-    /// <summary>Reads from the journal that are under way, for peers and for the state machine.</summary>
+    /// <summary>Reads from the journal that are in progress, for peers and for the state machine.</summary>
     public int EntryReadsUnderWay => _state.Reads.Count;
 
     /// <summary>Reads from the journal that did not bring what the log says.</summary>
@@ -24,7 +24,7 @@ public sealed partial class RaftCore
     /// <summary>The same in bytes of batches.</summary>
     public long UnappliedBytes => _state.Applying.Bytes;
 
-    /// <summary>So much is committed and not applied that this member takes in no more entries.</summary>
+    /// <summary>So much is committed and not applied that this member accepts no more entries.</summary>
     public bool IsApplyQueueFull => _state.IsApplyQueueFull;
 
     private void OnEntriesRead(long ticket, IReadOnlyList<EntryBatch> batches)

@@ -6,7 +6,7 @@ public sealed partial class RaftCore
     /// <summary>How well this member could lead.</summary>
     public Fitness Fitness => _state.Fitness;
 
-    /// <summary>True for a leader that hears a voter whose state machine runs.</summary>
+    /// <summary>True for a leader that can reach a voter whose state machine runs.</summary>
     public bool HasSuccessor => _state.Leadership is { } leadership && _succession.Best(leadership, _state.IsHeard) is not null;
 
     /// <summary>True for a leader with a successor that the other voters could elect without this member's vote.</summary>

@@ -31,7 +31,7 @@ public sealed partial class RaftCore
     private bool _started;
     private bool _starting;
 
-    /// <summary>Makes a core from what the journal held, replayed in order.</summary>
+    /// <summary>Creates a core from what the journal held, replayed in order.</summary>
     /// <param name="options">Identity, membership, timings and bounds.</param>
     /// <param name="journal">Every event of the journal, oldest first; empty at the very first start.</param>
     /// <param name="stateAt">How far the state machine is restored from a snapshot; null for as far as the newest snapshot in the journal.</param>
@@ -87,13 +87,15 @@ public sealed partial class RaftCore
     /// <summary>Which stream this member belongs to, as its frames say it; <see cref="StreamIdentity.None"/> until that is certain.</summary>
     public StreamIdentity Identity => _guard.Spoken;
 
-    /// <summary>True for a member that a forced recovery has left out: it does nothing any more, and its journal will not start again.</summary>
+    /// <summary>
+    /// True for a member that a forced recovery has excluded: it does nothing any more, and its journal will not start again.
+    /// </summary>
     public bool IsFenced => _state.FencedBy is not null;
 
     /// <summary>This member does nothing any more; what it has written last has still to be confirmed.</summary>
     private bool HasEnded => IsFenced || _committed.AreDisputed;
 
-    /// <summary>The leader of the current term, as far as known.</summary>
+    /// <summary>The leader of the current term, if known.</summary>
     public NodeId Leader => _state.Leader;
 
     /// <summary>The highest index known to be committed.</summary>
@@ -105,7 +107,7 @@ public sealed partial class RaftCore
     /// <summary>The newest snapshot on this member's disk; null when there is none.</summary>
     public SnapshotInfo? Snapshot => _state.Snapshot;
 
-    /// <summary>The last entry that the log no longer holds, because a snapshot stands for it; zero while the log is whole.</summary>
+    /// <summary>The last entry that the log no longer holds, because a snapshot covers it; zero if the log was never compacted.</summary>
     public EntryId LogBase => _state.Log.Base;
 
     /// <summary>The last entry of the log, durable or not.</summary>
@@ -126,19 +128,21 @@ public sealed partial class RaftCore
     /// <summary>The membership that was in force when the log ended at <paramref name="index"/>.</summary>
     public StreamMembership MembershipAt(LogIndex index) => _state.Memberships.At(index).Membership;
 
-    /// <summary>Who is to lead after a transfer that is under way; none when there is none.</summary>
+    /// <summary>Who is to lead after a transfer that is in progress; none when there is none.</summary>
     public NodeId TransferTarget => _state.Leadership?.Transfer?.Target ?? NodeId.None;
 
-    /// <summary>True while a change of the membership is under way at this leader.</summary>
+    /// <summary>True while a membership change is in progress at this leader.</summary>
     public bool IsChangingMembership => _state.Leadership?.Change is not null || _state.Membership.IsJoint;
 
-    /// <summary>True for a log-only member that leads until an electable voter is up to date; it serves nobody meanwhile.</summary>
+    /// <summary>True for a log-only member that leads until an electable voter is up to date; it serves no clients meanwhile.</summary>
     public bool IsCaretaker => _state.Leadership is { TakesCare: true };
 
     /// <summary>True for a leader that has committed an entry of its own term and so may serve reads; never for a log-only member, which leads only until somebody else can.</summary>
     public bool IsReady => _state.Leadership is { TakesCare: false } leadership && _state.CommitIndex >= leadership.NoOp;
 
-    /// <summary>True for a leader that may answer reads without a round at the time of the latest step (braft: is_leader_lease_valid).</summary>
+    /// <summary>
+    /// True for a leader that may answer reads without a round trip at the time of the latest step (braft: is_leader_lease_valid).
+    /// </summary>
     public bool IsLeaderLeaseValid => _state.Leadership is { } leadership && leadership.Lease.IsValid(leadership);
 
     /// <summary>What a leader knows about its peers, in order of ids; empty for everybody else.</summary>
@@ -159,16 +163,18 @@ public sealed partial class RaftCore
     /// <summary>Promises that wait for the journal.</summary>
     public int HeldPromises => _state.Outbox.Count;
 
-    /// <summary>Which life of this member this is (<see cref="RaftOptions.Incarnation"/>); 0 when it has no incarnation.</summary>
+    /// <summary>This member's incarnation ID (<see cref="RaftOptions.Incarnation"/>); 0 when it has no incarnation.</summary>
     public ulong Incarnation => _state.Incarnations.Own != 0 ? _state.Incarnations.Own : _state.Options.Incarnation;
 
     /// <summary>True when this member lost its journal while it belonged to the stream, as others have said. It takes no part until it is removed and added again.</summary>
     public bool HasLostJournal => _state.HasLostJournal;
 
-    /// <summary>True while this member waits to be taken in, or has not got as far as the entry that did it: it neither votes nor stands for election.</summary>
+    /// <summary>
+    /// True while this member waits to be added, or has not yet received the entry that added it: it neither votes nor campaigns.
+    /// </summary>
     public bool IsJoining => _state.IsJoining;
 
-    /// <summary>True when the stream went on without this member, as its log or another member says.</summary>
+    /// <summary>True when this member was removed from the stream, according to its log or another member.</summary>
     public bool IsRemoved =>
         _state.WasRemoved || (!_state.IsLeader && !_state.IsJoining && _state.Membership.Find(_state.Self) is null);
 
@@ -176,10 +182,10 @@ public sealed partial class RaftCore
     /// <param name="member">The member.</param>
     public ulong KnownIncarnation(NodeId member) => _state.Incarnations.Find(member, _state.Membership.JoinedAt(member))?.Incarnation ?? 0;
 
-    /// <summary>Messages that were impossible and changed nothing.</summary>
+    /// <summary>Invalid messages that were dropped without effect.</summary>
     public long DroppedMessages { get; private set; }
 
-    /// <summary>Why the last of them was impossible, in words; empty when there was none.</summary>
+    /// <summary>Why the last of them was invalid; empty when there was none.</summary>
     public string LastDropReason { get; private set; } = string.Empty;
 
     /// <summary>The batch that holds the entry at <paramref name="index"/>, committed or not; null when it is not in memory (<see cref="FirstInMemory"/>).</summary>
@@ -196,8 +202,9 @@ public sealed partial class RaftCore
     public long CountEntries(LogIndex after, LogIndex last) => _state.Log.Gaps.Count(after, last);
 
     /// <summary>
-    /// What a snapshot of the state machine stands for that has applied everything up to <paramref name="applied"/>; null when the log has moved beyond it, or while <see cref="DurableIndex"/> is in front of it:
-    /// a state machine that is ahead of its log (<see cref="RaftOptions.ApplyBeforeOwnDisk"/>) can be saved, but the snapshot counts only when the log is there too.
+    /// Describes a snapshot of a state machine that has applied everything up to <paramref name="applied"/>; null when the log has moved
+    /// beyond it, or while <see cref="DurableIndex"/> is below it: a state machine that is ahead of its log
+    /// (<see cref="RaftOptions.ApplyBeforeOwnDisk"/>) can be saved, but the snapshot counts only when the log has reached that index too.
     /// </summary>
     public SnapshotInfo? DescribeSnapshot(LogIndex applied) =>
         applied > LogIndex.Zero && applied >= LogBase.Index && applied <= _state.MayBeSnapshotUpTo && EntryFrom(applied) == applied

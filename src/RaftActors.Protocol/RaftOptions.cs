@@ -18,38 +18,39 @@ public sealed record RaftOptions
     /// </summary>
     public required StreamMembership Membership { get; init; }
 
-    /// <summary>The shortest time without a leader before a member asks for an election. Above the heartbeat interval.</summary>
+    /// <summary>The minimum time without a leader before a member starts an election. It must exceed the heartbeat interval.</summary>
     public TimeSpan ElectionTimeoutMin { get; init; } = TimeSpan.FromMilliseconds(1000);
 
-    /// <summary>The longest; each wait is drawn evenly between the two (Raft paper section 5.2).</summary>
+    /// <summary>The maximum; each timeout is chosen uniformly at random between the two (Raft paper section 5.2).</summary>
     public TimeSpan ElectionTimeoutMax { get; init; } = TimeSpan.FromMilliseconds(2000);
 
     /// <summary>
-    /// The same number for all members of a stream, another one for each stream: who stands for election first depends on it, so that streams
-    /// with the same members have different leaders. 0: chance alone decides.
+    /// The same number for all members of a stream, another one for each stream: it determines which member campaigns first, so that
+    /// streams with the same members have different leaders. 0: the order is random.
     /// </summary>
     public ulong ElectionOrder { get; init; }
 
-    /// <summary>How often an idle leader speaks.</summary>
+    /// <summary>How often an idle leader sends heartbeats.</summary>
     public TimeSpan HeartbeatInterval { get; init; } = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// After so long without anything but heartbeats the stream rests: no heartbeats, no timers, until something happens or the shell says
-    /// that a member is silent (<see cref="Effect.Quiesced"/>). Zero: never. Members of which some do not have it go on as ever.
+    /// After this long with nothing but heartbeats, the stream quiesces: no heartbeats, no timers, until something happens or the shell
+    /// says that a member is silent (<see cref="Effect.Quiesced"/>). Zero: never. A stream in which some members lack it does not quiesce.
     /// </summary>
     public TimeSpan QuiesceAfter { get; init; }
 
     /// <summary>Ask for pre-votes before raising the term (thesis section 9.6).</summary>
     public bool PreVote { get; init; } = true;
 
-    /// <summary>A leader that has not heard a quorum for an election timeout steps down (thesis section 6.2).</summary>
+    /// <summary>A leader that has not heard from a quorum for an election timeout steps down (thesis section 6.2).</summary>
     public bool CheckQuorum { get; init; } = true;
 
-    /// <summary>Bytes of entries in one append message, at the most, unless a single batch is larger.</summary>
+    /// <summary>The maximum size of the entries in one append message, unless a single batch is larger.</summary>
     public int MaxAppendBytes { get; init; } = 1 << 20;
 
     /// <summary>
-    /// Bytes that stay free in front of each batch of proposals, in the same array, for whatever the shell puts around a batch that it sends (<see cref="EntryBatch.TryTakeRoom"/>).
+    /// Bytes of headroom before each batch of proposals, in the same array, for whatever the shell puts around a batch that it sends
+    /// (<see cref="EntryBatch.TryTakeRoom"/>).
     /// </summary>
     public int BatchRoom { get; init; }
 
@@ -60,7 +61,8 @@ public sealed record RaftOptions
     public long MaxInFlightBytes { get; init; } = 16 << 20;
 
     /// <summary>
-    /// While an append is under way to a near peer (<see cref="CoalesceAppendsRoundTrip"/>), what it lacks waits for the answer until it has so many bytes, and goes as one (Nagle's algorithm, RFC 896, for appends). 0: never.
+    /// While an append is in flight to a near peer (<see cref="CoalesceAppendsRoundTrip"/>), further entries wait for its answer until they
+    /// have this many bytes, and are then sent together (Nagle's algorithm, RFC 896, for appends). 0: never.
     /// </summary>
     public int CoalesceAppendsBelow { get; init; }
 
@@ -68,21 +70,27 @@ public sealed record RaftOptions
     public TimeSpan CoalesceAppendsRoundTrip { get; init; } = TimeSpan.FromMilliseconds(1);
 
     /// <summary>
-    /// A near peer that a quorum can do without gets nothing until it lacks so many bytes, or for <see cref="SpareAppendsFor"/>: its disk and everybody's processor have fewer, larger portions to work on. Where those that are
-    /// not spared do not answer in time, it gets everything. 0: nobody is spared.
+    /// Deferred batches: a near peer that the quorum does not need gets nothing until it lacks this many bytes, or for
+    /// <see cref="SpareAppendsFor"/>. That saves disk syncs on the peer and CPU time everywhere. If the other peers do not answer in time,
+    /// it gets everything. 0 disables this.
     /// </summary>
     public int SpareAppendsBelow { get; init; }
 
-    /// <summary>How long anything is kept back from a spared peer at most, and after which time without an answer the others no longer count as prompt. Above 0; heartbeats are an upper bound.</summary>
+    /// <summary>
+    /// The maximum delay of a deferred batch, and after which time without an answer the others no longer count as prompt. Above 0;
+    /// heartbeats are an upper bound.
+    /// </summary>
     public TimeSpan SpareAppendsFor { get; init; } = TimeSpan.FromMilliseconds(5);
 
     /// <summary>
-    /// Peers are spared only while the leader has appended at least so many batches a second between its last two heartbeats. 0: at any
+    /// Batches are deferred only while the leader has appended at least so many batches a second between its last two heartbeats. 0: at any
     /// load.
     /// </summary>
     public int SpareAppendsFromRate { get; init; }
 
-    /// <summary>Entries that a leader takes in before the oldest of them is committed; above it, proposals are refused as overloaded.</summary>
+    /// <summary>
+    /// Entries that a leader accepts before the oldest of them is committed; above it, proposals are refused as overloaded.
+    /// </summary>
     public int MaxUncommittedEntries { get; init; } = 100_000;
 
     /// <summary>The same in bytes.</summary>
@@ -90,7 +98,7 @@ public sealed record RaftOptions
 
     /// <summary>
     /// Bytes of entries that stay in memory once they are on disk; older ones are read from the journal for peers that still need them.
-    /// Above 0. What is not on disk yet comes on top.
+    /// Above 0. What is not on disk yet is additional.
     /// </summary>
     public long MaxLogBytesInMemory { get; init; } = 64 << 20;
 
@@ -102,7 +110,9 @@ public sealed record RaftOptions
     /// </summary>
     public long SpareLogBytesInMemory { get; init; } = 1 << 20;
 
-    /// <summary>Reads from the journal that may be under way for peers at the same time, each up to <see cref="MaxAppendBytes"/>. Above 0.</summary>
+    /// <summary>
+    /// Reads from the journal that may be in progress for peers at the same time, each up to <see cref="MaxAppendBytes"/>. Above 0.
+    /// </summary>
     public int MaxEntryReads { get; init; } = 4;
 
     /// <summary>
@@ -118,8 +128,9 @@ public sealed record RaftOptions
     public TimeSpan MaxReplicationPause { get; init; } = TimeSpan.FromHours(1);
 
     /// <summary>
-    /// How many entries the slowest healthy member's disk may be behind the leader's log (a recovery point objective); above it the leader refuses proposals. 0: no such bound. Healthy is who was
-    /// heard within <see cref="ElectionTimeoutMin"/>, is not paused, gets no snapshot, makes progress, and was within the bounds once since it last was not.
+    /// How many entries the slowest healthy member's disk may be behind the leader's log (a recovery point objective); above it the leader
+    /// refuses proposals. 0: no such bound. A member is healthy if it has answered within <see cref="ElectionTimeoutMin"/>, is not paused,
+    /// is not receiving a snapshot, makes progress, and has been within the bounds at least once since it was last unhealthy.
     /// </summary>
     public int PaceLagEntries { get; init; }
 
@@ -144,22 +155,27 @@ public sealed record RaftOptions
     public bool FullConsensus { get; init; }
 
     /// <summary>
-    /// A leader gives its state machine, and so answers, what a quorum of the others has on disk although its own disk has not yet (thesis section 10.2.1; NuRaft: parallel log appending). Commitment does not
-    /// change, and followers never apply what is not on their own disk. After a crash of the leader the log may end in front of what its state machine had applied: only for state machines that begin again with the
-    /// snapshot and the log, as all do that keep no state of their own on disk. What the own disk lacks counts against <see cref="MaxUnappliedEntries"/> and <see cref="MaxUnappliedBytes"/>; snapshots wait for it.
+    /// A leader applies and answers entries that a quorum of the others has on disk, even before its own disk has them (thesis section
+    /// 10.2.1; NuRaft: parallel log appending). Commitment does not change, and followers never apply what is not on their own disk. After
+    /// a crash of the leader the log may end before the index that its state machine had applied, so use this only for state machines that
+    /// restart from the snapshot and the log, as all do that keep no state of their own on disk. What the own disk lacks counts against
+    /// <see cref="MaxUnappliedEntries"/> and <see cref="MaxUnappliedBytes"/>; snapshots wait for it.
     /// </summary>
     public bool ApplyBeforeOwnDisk { get; init; }
 
     /// <summary>
-    /// A leader tells idle peers what is committed when its state machine has applied it and <see cref="RaftInput.TellCommits"/> comes, not at once: what clients propose upon their answers then carries it, and
-    /// no message of its own is needed. For state machines that are quickly done. The heartbeat tells in any case, and a state machine that is behind or has failed is not waited for.
+    /// A leader tells idle peers what is committed when its state machine has applied it and <see cref="RaftInput.TellCommits"/> comes, not
+    /// at once: the clients' next proposals then carry the commit index, and no separate message is needed. For fast state machines. The
+    /// heartbeat carries it in any case, and a state machine that is behind or has failed is not waited for.
     /// </summary>
     public bool CommitNoticesAfterApply { get; init; }
 
     /// <summary>Reads that may wait for their confirmation; above it, reads are refused.</summary>
     public int MaxPendingReads { get; init; } = 10_000;
 
-    /// <summary>Entries that a snapshot covers and that the log keeps all the same, so that a peer a little behind does not need the whole snapshot.</summary>
+    /// <summary>
+    /// Entries that a snapshot covers and that the log keeps anyway, so that a peer that lags a little does not need the whole snapshot.
+    /// </summary>
     public int ReservedEntries { get; init; } = DefaultReservedEntries;
 
     /// <summary>
@@ -167,16 +183,22 @@ public sealed record RaftOptions
     /// </summary>
     public long ReservedBytes { get; init; } = DefaultReservedBytes;
 
-    /// <summary>How many bytes of its log a leader keeps at the most, beyond <see cref="ReservedEntries"/>, for members that get a snapshot or catch up behind one.</summary>
+    /// <summary>
+    /// The maximum bytes of log that a leader keeps, beyond <see cref="ReservedEntries"/>, for members that get a snapshot or catch up
+    /// after one.
+    /// </summary>
     public long ReservedBytesForPeers { get; init; } = 1L << 30;
 
-    /// <summary>Never stand for election unless told to (<see cref="RaftInput.Campaign"/>, <see cref="TimeoutNow"/>): an operator or another program decides who leads.</summary>
+    /// <summary>
+    /// Never campaign unless told to (<see cref="RaftInput.Campaign"/>, <see cref="TimeoutNow"/>): an operator or another program decides
+    /// who leads.
+    /// </summary>
     public bool ManualElection { get; init; }
 
     /// <summary>
     /// The voter that is to lead when the stream starts for the first time, the same on all members; none: the first that is elected. It
-    /// stands for election at once, and the others leave it some election timeouts. With <see cref="ManualElection"/> later starts begin
-    /// like that too, with the voter that led last, until it hears a leader. Nobody waits for it for ever, and nobody is deposed for it.
+    /// campaigns at once, and the others wait a few election timeouts for it. With <see cref="ManualElection"/> later starts begin like
+    /// that too, with the voter that led last, until it hears from a leader. Nobody waits for it forever, and nobody is deposed for it.
     /// </summary>
     public NodeId FirstLeader { get; init; }
 
@@ -189,13 +211,15 @@ public sealed record RaftOptions
     public bool FoundsInEpoch { get; init; }
 
     /// <summary>
-    /// How long a voter with a higher <see cref="Member.Priority"/> than the leader's must have been up to date before the leader hands over to it; zero: never.
+    /// How long a voter with a higher <see cref="Member.Priority"/> than the leader's must have been up to date before the leader transfers
+    /// leadership to it; zero: never.
     /// </summary>
     public TimeSpan PrioritySwitchAfter { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// A leader may answer reads that ask for it (<see cref="RaftInput.ReadIndex.Lease"/>) without a round while it holds a lease (thesis section 6.4.1). All members of the stream must have the same here, or
-    /// a member without it votes too early. A member that has just started gives no vote for the shortest election timeout.
+    /// A leader may answer reads that ask for it (<see cref="RaftInput.ReadIndex.Lease"/>) without a round trip while it holds a lease
+    /// (thesis section 6.4.1). All members of the stream must have the same here, or a member without it votes too early. A member that has
+    /// just started gives no vote for the minimum election timeout.
     /// </summary>
     public bool LeaseReads { get; init; }
 
@@ -208,17 +232,18 @@ public sealed record RaftOptions
     /// <summary>How many rounds a new voter may take to catch up (thesis section 4.2.1).</summary>
     public int CatchUpRounds { get; init; } = 10;
 
-    /// <summary>A new voter that makes no progress for this long is taken out again.</summary>
+    /// <summary>A new voter that makes no progress for this long is removed again.</summary>
     public TimeSpan CatchUpTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// The incarnation that this member takes when its journal names none: a number that no other start of any member draws, above 0. A member with a journal keeps the one that stands there. 0: the
-    /// member has none, and peers cannot tell whether it lost its journal.
+    /// The incarnation that this member takes when its journal names none: a number that no other start of any member generates, above 0. A
+    /// member with a journal keeps the one that is stored there. 0: the member has none, and peers cannot tell whether it lost its journal.
     /// </summary>
     public ulong Incarnation { get; init; }
 
     /// <summary>
-    /// A stream that is formed by this member gets an identity, drawn from <see cref="RandomSeed"/>, and members of other streams are not heard. False for members that know nothing of identities.
+    /// A stream that is formed by this member gets an identity, generated from <see cref="RandomSeed"/>, and members of other streams are
+    /// ignored. False for members that know nothing of identities.
     /// </summary>
     public bool Identifies { get; init; }
 
@@ -232,8 +257,9 @@ public sealed record RaftOptions
     public bool WaitsForAllFounders { get; init; }
 
     /// <summary>
-    /// The seed of the core's only randomness: the election timeouts, identities of streams, and the number at which the contexts of forwarded reads
-    /// begin. Must differ from one run of the node to the next, or an answer to a former run could be taken for a new one.
+    /// The seed of the core's only randomness: the election timeouts, identities of streams, and the number at which the contexts of
+    /// forwarded reads begin. Must differ from one run of the node to the next, or an answer to a former run could be mistaken for a new
+    /// one.
     /// </summary>
     public ulong RandomSeed { get; init; }
 

@@ -1,7 +1,8 @@
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// Options of a running member that may be changed at any time, because no promise to a peer or a client rests on them. What is null stays as it is.
+/// Options of a running member that may be changed at any time, because no promise to a peer or a client depends on them. What is null
+/// stays as it is.
 /// </summary>
 public sealed record RaftTuning
 {
@@ -23,7 +24,10 @@ public sealed record RaftTuning
     /// <summary><see cref="RaftOptions.PaceLagTime"/>; zero: no bound.</summary>
     public TimeSpan? PaceLagTime { get; init; }
 
-    /// <summary><see cref="RaftOptions.ElectionTimeoutMin"/> (braft: reset_election_timeout_ms); at least three heartbeat intervals. Counts from the next wait on, and not where leases rest on it.</summary>
+    /// <summary>
+    /// <see cref="RaftOptions.ElectionTimeoutMin"/> (braft: reset_election_timeout_ms); at least three heartbeat intervals. Applies from
+    /// the next timeout on, and not where leases depend on it.
+    /// </summary>
     public TimeSpan? ElectionTimeoutMin { get; init; }
 
     /// <summary><see cref="RaftOptions.ElectionTimeoutMax"/>.</summary>
@@ -52,7 +56,7 @@ public sealed record RaftTuning
 
     /// <summary>Options with this change.</summary>
     /// <param name="options">The options.</param>
-    /// <exception cref="ArgumentException">A value is impossible.</exception>
+    /// <exception cref="ArgumentException">A value is invalid.</exception>
     public RaftOptions ApplyTo(RaftOptions options)
     {
         RaftOptions tuned = options with

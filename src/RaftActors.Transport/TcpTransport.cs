@@ -14,9 +14,8 @@ using RaftActors.Transport.Tls;
 namespace RaftActors.Transport;
 
 /// <summary>
-/// Carries Akka.Remote over TCP or TLS, in the place of the transport that comes with it and with the same bytes on the wire. Switched on
-/// by
-/// <see cref="RaftTransport.Config"/>; Akka.Remote makes it.
+/// Carries Akka.Remote over TCP or TLS. It replaces Akka's own transport, and has the same wire format. Enabled by
+/// <see cref="RaftTransport.Config"/>, and created by Akka.Remote.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TcpTransport : Akka.Remote.Transport.Transport
@@ -32,7 +31,7 @@ public sealed class TcpTransport : Akka.Remote.Transport.Transport
     private readonly ConcurrentDictionary<Connection, bool> _connections = new(ReferenceEqualityComparer.Instance);
     private Socket? _listener;
 
-    /// <summary>Made by Akka.Remote.</summary>
+    /// <summary>Created by Akka.Remote.</summary>
     /// <param name="system">The actor system.</param>
     /// <param name="config">The section that <c>akka.remote.enabled-transports</c> names.</param>
     /// <exception cref="ConfigurationException">A setting is wrong; says which, and what is allowed.</exception>

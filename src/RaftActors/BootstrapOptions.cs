@@ -12,20 +12,22 @@ public sealed record BootstrapOptions
     /// <summary>The member whose storage is prepared.</summary>
     public required NodeId NodeId { get; init; }
 
-    /// <summary>Everybody who belongs to the stream at its beginning; the same for all members that are prepared. At least one of them is a voter.</summary>
+    /// <summary>The initial membership, the same for all members that are prepared. It must contain at least one voter.</summary>
     public required ImmutableArray<Member> Members { get; init; }
 
-    /// <summary>How many members decide, the same for all members that are prepared; see <see cref="StreamDefinition.Quorum"/>.</summary>
+    /// <summary>The quorum rule, the same for all members that are prepared; see <see cref="StreamDefinition.Quorum"/>.</summary>
     public QuorumRule Quorum { get; init; } = QuorumRule.Majority;
 
     /// <summary>
-    /// How many entries the state of <see cref="StateMachine"/> stands for: the log begins behind them. 0, the default, for an empty state machine.
+    /// The last log index that the state of <see cref="StateMachine"/> covers; the log starts after it. The default, 0, means an empty
+    /// state machine.
     /// </summary>
     public LogIndex LastLogIndex { get; init; }
 
     /// <summary>
-    /// Makes the state machine whose state becomes the first snapshot; only asked when <see cref="LastLogIndex"/> is above 0, and then it must be given and support snapshots. Members that are
-    /// prepared with the same index must be given the same state. <see cref="IStateMachine.OnShutdown"/> is called at the end.
+    /// Creates the state machine whose state becomes the first snapshot. It is called only when <see cref="LastLogIndex"/> is above 0, and
+    /// then it must be given and support snapshots. Members that are prepared with the same index must be given the same state.
+    /// <see cref="IStateMachine.OnShutdown"/> is called at the end.
     /// </summary>
     public Func<IStateMachine>? StateMachine { get; init; }
 

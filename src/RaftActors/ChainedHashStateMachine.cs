@@ -6,9 +6,11 @@ namespace RaftActors;
 
 /// <summary>
 /// A state machine that keeps nothing but a digest of everything applied, in order. For streams whose users follow the log
-/// through callbacks, for trying out a cluster, and for telling whether two members applied the same.
+/// through callbacks, for trying out a cluster, and for checking whether two members applied the same entries.
 /// </summary>
-/// <remarks>The digest is a 64-bit mix over index, key and data of each entry; it finds differences, it does not withstand an attacker.</remarks>
+/// <remarks>
+/// The digest is a 64-bit mix over index, key and data of each entry; it detects differences, but is not cryptographically secure.
+/// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ChainedHashStateMachine : IStateMachine
 {

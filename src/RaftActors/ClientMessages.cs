@@ -18,7 +18,10 @@ public sealed record Propose(
     bool Forward = true,
     TimeSpan? Timeout = null)
 {
-    /// <summary>A number by which the same sender can take the proposal back with <see cref="CancelProposal"/>; 0 when it will not. Not to be used again before the answer has come.</summary>
+    /// <summary>
+    /// An ID with which the same sender can cancel the proposal (<see cref="CancelProposal"/>); 0 for none. Do not reuse it before the
+    /// answer has arrived.
+    /// </summary>
     public ulong CancellationId { get; init; }
 
     /// <summary>See <see cref="ProposeOptions.Session"/>.</summary>
@@ -26,8 +29,9 @@ public sealed record Propose(
 }
 
 /// <summary>
-/// Sent to <see cref="RaftStream.Ref"/> by the sender of a <see cref="Propose"/>: if the proposal still waits in a queue there, it is answered <see cref="ProposalRefused"/> with
-/// <see cref="RefusalCode.Cancelled"/> and will never be proposed. If it may be in a log already, it takes its course and is answered as ever. This message itself has no answer.
+/// Sent to <see cref="RaftStream.Ref"/> by the sender of a <see cref="Propose"/>: if the proposal still waits in a queue there, it is
+/// answered <see cref="ProposalRefused"/> with <see cref="RefusalCode.Cancelled"/> and will never be proposed. If it may be in a log
+/// already, it proceeds and is answered as usual. This message itself has no answer.
 /// </summary>
 /// <param name="CancellationId">See <see cref="Propose.CancellationId"/>.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -37,7 +41,7 @@ public sealed record CancelProposal(ulong CancellationId);
 /// Sent to <see cref="RaftStream.Ref"/> by any actor, also a remote one; the sender gets a <see cref="ReadAnswer"/>.
 /// </summary>
 /// <param name="Request">What <see cref="IStateMachine.Query"/> gets.</param>
-/// <param name="Consistency">How fresh the answer has to be.</param>
+/// <param name="Consistency">The read consistency.</param>
 /// <param name="Timeout">How long to wait; null for the stream's <c>client-timeout</c>.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Query(

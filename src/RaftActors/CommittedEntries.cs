@@ -5,8 +5,8 @@ using RaftActors.Internal.Clients;
 namespace RaftActors;
 
 /// <summary>
-/// Committed entries of users, oldest first. Enumerating it with <c>foreach</c> allocates nothing. Indexes need not be consecutive: entries of the
-/// protocol itself (the first entry of a term, memberships) are left out, and so are commands of sessions that were applied before.
+/// Committed application entries, oldest first. Enumerating it with <c>foreach</c> allocates nothing. Indexes need not be consecutive:
+/// entries of the protocol itself (the first entry of a term, memberships) are left out, and so are duplicates of session commands.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CommittedEntries : IEnumerable<CommittedEntry>
@@ -79,14 +79,14 @@ public sealed class CommittedEntries : IEnumerable<CommittedEntry>
     internal bool IsAnswered { get; set; }
 
     /// <summary>
-    /// Says, from within <see cref="IStateMachine.Apply"/>, that the last <paramref name="count"/> entries of this call are not applied: the state is as it was before them. The state machine
-    /// goes into its error state, the applied index stands before them, and clients that wait for one of them are told <see
-    /// cref="CommittedNotApplied"/>. Consensus goes on.
+    /// Reports, from within <see cref="IStateMachine.Apply"/>, that the last <paramref name="count"/> entries of this call were not
+    /// applied: the state is as it was before them. The state machine enters its error state, the applied index stays just before them, and
+    /// clients that wait for one of them get <see cref="CommittedNotApplied"/>. Consensus continues.
     /// </summary>
     /// <param name="count">How many, counted from the last entry of this call, from 1 to <see cref="Count"/>.</param>
     /// <param name="error">What went wrong; goes to <see cref="IStateMachine.OnError"/>, to the observer and into the status.</param>
     /// <exception cref="ArgumentOutOfRangeException">There are not that many.</exception>
-    /// <exception cref="InvalidOperationException">The call of <see cref="IStateMachine.Apply"/> is over.</exception>
+    /// <exception cref="InvalidOperationException">The call of <see cref="IStateMachine.Apply"/> has returned.</exception>
     public void RollBack(int count, Exception error)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(count, 1);
@@ -102,11 +102,13 @@ public sealed class CommittedEntries : IEnumerable<CommittedEntry>
         }
     }
 
-    /// <summary>The same as <see cref="RollBack"/>, by the first entry that is not applied.</summary>
-    /// <param name="first">Its index; one of this call. When called more than once, the earliest counts.</param>
+    /// <summary>Like <see cref="RollBack"/>, given the first entry that was not applied.</summary>
+    /// <param name="first">
+    /// Its index, which must be among the entries of this call. If called more than once, the lowest index counts.
+    /// </param>
     /// <param name="error">What went wrong.</param>
     /// <exception cref="ArgumentOutOfRangeException">No entry of this call has that index.</exception>
-    /// <exception cref="InvalidOperationException">The call of <see cref="IStateMachine.Apply"/> is over.</exception>
+    /// <exception cref="InvalidOperationException">The call of <see cref="IStateMachine.Apply"/> has returned.</exception>
     public void RollBackFrom(LogIndex first, Exception error)
     {
         ArgumentNullException.ThrowIfNull(error);
@@ -187,7 +189,7 @@ public sealed class CommittedEntries : IEnumerable<CommittedEntry>
 
         readonly object IEnumerator.Current => Current;
 
-        /// <summary>Goes to the next entry; false behind the last.</summary>
+        /// <summary>Advances to the next entry; false after the last.</summary>
         public bool MoveNext()
         {
             while (_batch.MoveNext())

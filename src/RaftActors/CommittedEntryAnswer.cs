@@ -16,17 +16,17 @@ public abstract record CommittedEntryAnswer
     }
 }
 
-/// <summary>The entry, as it stands in the log.</summary>
-/// <param name="Index">Its place.</param>
+/// <summary>The entry, as it is stored in the log.</summary>
+/// <param name="Index">Its log index.</param>
 /// <param name="Term">Its term.</param>
 /// <param name="Kind">What it is for; <see cref="EntryKind.Normal"/> for users' entries.</param>
-/// <param name="Key">The number that the proposer sent along.</param>
+/// <param name="Key">The proposer's <see cref="ProposeOptions.Key"/>.</param>
 /// <param name="Data">The proposer's bytes.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CommittedEntryFound(LogIndex Index, Term Term, EntryKind Kind, ulong Key, ReadOnlyMemory<byte> Data) : CommittedEntryAnswer;
 
-/// <summary>No entry is known to be committed there yet.</summary>
-/// <param name="CommitIndex">Up to where entries are known to be committed.</param>
+/// <summary>No entry is known to be committed at that index yet.</summary>
+/// <param name="CommitIndex">The highest index known to be committed.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CommittedEntryNotYet(LogIndex CommitIndex) : CommittedEntryAnswer;
 
@@ -36,7 +36,7 @@ public sealed record CommittedEntryNotYet(LogIndex CommitIndex) : CommittedEntry
 public sealed record CommittedEntryCompacted(LogIndex FirstIndex) : CommittedEntryAnswer;
 
 /// <summary>The stream could not answer.</summary>
-/// <param name="Reason">Why.</param>
+/// <param name="Reason">The reason.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CommittedEntryUnavailable(string Reason) : CommittedEntryAnswer
 {

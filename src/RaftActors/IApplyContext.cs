@@ -10,13 +10,13 @@ public interface IApplyContext
     /// <summary>The state machine version that was effective when the command was written.</summary>
     int Version { get; }
 
-    /// <summary>When the leader wrote the command, in UTC. It never goes back.</summary>
+    /// <summary>When the leader wrote the command, in UTC. It never decreases.</summary>
     /// <exception cref="InvalidOperationException">The command was written before the state machine used time.</exception>
     DateTimeOffset Now { get; }
 
     /// <summary>
-    /// Has a command applied once, when <see cref="Now"/> has reached <paramref name="due"/>. Replaces a pending timer with the same key.
-    /// Call it before you change the state, because it may reject the current command.
+    /// Schedules a command to be applied once, when <see cref="Now"/> has reached <paramref name="due"/>. Replaces a pending timer with the
+    /// same key. Call it before you change the state, because it may reject the current command.
     /// </summary>
     /// <param name="key">Names the timer: 1 to 256 bytes in UTF-8.</param>
     /// <param name="command">One of the stream's commands, of at most 32 KiB. It is serialized at once.</param>

@@ -10,7 +10,7 @@ public interface ISnapshotOf<TState> : IObjectSnapshots
     /// <summary>The state. It is serialized before the next command is applied, so no copy is needed.</summary>
     TState Save();
 
-    /// <summary>Replaces the whole state by what <see cref="Save"/> of this or another member gave.</summary>
+    /// <summary>Replaces the whole state with what <see cref="Save"/> returned on this or another member.</summary>
     /// <param name="state">The state.</param>
     void Load(TState state);
 
@@ -23,7 +23,7 @@ public interface ISnapshotOf<TState> : IObjectSnapshots
     void IObjectSnapshots.LoadObject(object state) => Load((TState)state);
 }
 
-/// <summary>What <see cref="ISnapshotOf{TState}"/> is without its type. Not for applications.</summary>
+/// <summary>The non-generic base of <see cref="ISnapshotOf{TState}"/>. Not for applications.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface IObjectSnapshots
 {
@@ -31,6 +31,6 @@ public interface IObjectSnapshots
     object SaveObject();
 
     /// <summary>Replaces the whole state.</summary>
-    /// <param name="state">What <see cref="SaveObject"/> gave.</param>
+    /// <param name="state">What <see cref="SaveObject"/> returned.</param>
     void LoadObject(object state);
 }

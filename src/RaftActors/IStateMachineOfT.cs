@@ -1,32 +1,36 @@
 namespace RaftActors;
 
 /// <summary>
-/// A replicated state that takes commands and gives results as objects. They arrive unchanged or are refused.
+/// A replicated state machine that takes commands and returns results as objects. They arrive unchanged or are refused.
 /// All members apply the same commands in the
-/// same order, so an implementation must be deterministic: no clock, no randomness, no outside state may decide what it does.
+/// same order, so an implementation must be deterministic: it must not depend on a clock, randomness or external state.
 /// </summary>
 /// <remarks>
-/// Every method is called by one caller, one call at a time. To keep the log short, implement <see cref="ISnapshotOf{TState}"/> or, for a state that is too large for one object,
-/// <see cref="IStreamedSnapshots"/> too; without either the log is kept whole and replayed at each start.
+/// Every method is called by one caller, one call at a time. To keep the log short, implement <see cref="ISnapshotOf{TState}"/> or, for a
+/// state that is too large for one object, <see cref="IStreamedSnapshots"/> too; without either the log is never compacted, and is replayed
+/// in full at each start.
 /// <para>Commands live in the log for as long as it is kept: a new version of the application must be able to read the old ones.
 /// docs/VERSIONING.md describes how commands, state and logic can change.</para>
 /// </remarks>
 /// <typeparam name="TCommand">The base type of all commands.</typeparam>
-/// <typeparam name="TResult">What a command answers.</typeparam>
+/// <typeparam name="TResult">The result type of all commands.</typeparam>
 public interface IStateMachine<in TCommand, out TResult>
     where TCommand : notnull
 {
     /// <summary>Applies a command and answers the client that proposed it.</summary>
     /// <param name="command">The command.</param>
-    /// <exception cref="CommandRejectedException">The command is refused, and has changed nothing; the proposer gets the reason. Any other exception stops the state machine for good.</exception>
+    /// <exception cref="CommandRejectedException">
+    /// The command is refused, and has changed nothing; the proposer gets the reason. After any other exception, nothing is applied until
+    /// the stream is restarted.
+    /// </exception>
     TResult Apply(TCommand command);
 
-    /// <summary>The same for those that want to know where the command stands in the log.</summary>
+    /// <summary>Implement this overload if the logic needs the command's log position.</summary>
     /// <param name="command">The command.</param>
     /// <param name="id">Its term and index, the same on every member.</param>
     TResult Apply(TCommand command, EntryId id) => Apply(command);
 
-    /// <summary>The same for a state machine whose logic has changed (<see cref="StateMachineVersion"/>).</summary>
+    /// <summary>Implement this overload if the logic depends on the effective version (<see cref="StateMachineVersion"/>).</summary>
     /// <param name="command">The command.</param>
     /// <param name="id">Its term and index, the same on every member.</param>
     /// <param name="version">The version that was effective when it was written: the same on every member and in every replay.</param>
@@ -62,12 +66,12 @@ public interface IStateMachine<in TCommand, out TResult>
 
     /// <summary>This member no longer leads.</summary>
     /// <param name="term">The term that it led.</param>
-    /// <param name="reason">Why, in words.</param>
+    /// <param name="reason">The reason, as text.</param>
     void OnLeaderStop(Term term, string reason)
     {
     }
 
-    /// <summary>The stream stops here; the last call.</summary>
+    /// <summary>The stream is stopping on this member; the last call.</summary>
     void OnShutdown()
     {
     }

@@ -1,8 +1,8 @@
 namespace RaftActors;
 
 /// <summary>
-/// Hears what happens to one stream on this member, in order with the applied entries, on the dispatcher of user code. Exceptions of an
-/// observer are logged and otherwise ignored.
+/// Receives the events of one stream on this member, in order with the applied entries, on the user-code dispatcher. Exceptions that it
+/// throws are logged and otherwise ignored.
 /// </summary>
 public interface IStreamObserver
 {
@@ -13,7 +13,8 @@ public interface IStreamObserver
     }
 
     /// <summary>
-    /// An entry is committed and applied here that this member did not put into the log itself in its present term: it follows, or the entry is older.
+    /// An entry is committed and applied on this member that it did not append as the leader of its current term: it is a follower, or the
+    /// entry is from an earlier term.
     /// </summary>
     /// <param name="entry">The entry.</param>
     void OnFollowerCommitted(CommittedEntry entry)
@@ -40,7 +41,7 @@ public interface IStreamObserver
     {
     }
 
-    /// <summary>Another leader is known, or none.</summary>
+    /// <summary>The known leader has changed, or is no longer known.</summary>
     /// <param name="leader">The leader; <see cref="NodeId.None"/> when there is none.</param>
     /// <param name="term">The term now.</param>
     void OnLeaderChanged(NodeId leader, Term term)
@@ -48,33 +49,35 @@ public interface IStreamObserver
     }
 
     /// <summary>A membership is committed.</summary>
-    /// <param name="membership">Who belongs to the stream now.</param>
-    /// <param name="index">The entry that says so.</param>
+    /// <param name="membership">The new membership.</param>
+    /// <param name="index">The index of the membership entry.</param>
     void OnMembershipCommitted(StreamMembership membership, LogIndex index)
     {
     }
 
-    /// <summary>A snapshot of this member's state machine is on disk, and the log forgets what it covers, but for a reserve.</summary>
+    /// <summary>
+    /// A snapshot of this member's state machine is on disk, and the log that it covers is compacted, except for a reserve.
+    /// </summary>
     /// <param name="index">The last index that it covers.</param>
     /// <param name="bytes">Its size.</param>
     void OnSnapshotTaken(LogIndex index, long bytes)
     {
     }
 
-    /// <summary>The leader's snapshot has taken the place of this member's log and state.</summary>
+    /// <summary>The leader's snapshot has replaced this member's log and state.</summary>
     /// <param name="index">The last index that it covers.</param>
     void OnSnapshotInstalled(LogIndex index)
     {
     }
 
-    /// <summary>A message of another member's application has come (<see cref="RaftStream.SendMessage"/>).</summary>
+    /// <summary>A message from another member's application has arrived (<see cref="RaftStream.SendMessage"/>).</summary>
     /// <param name="from">The member.</param>
     /// <param name="data">Its bytes; they may be kept.</param>
     void OnMessage(NodeId from, ReadOnlyMemory<byte> data)
     {
     }
 
-    /// <summary>Something went wrong for good: the state machine failed, or the journal did.</summary>
+    /// <summary>An unrecoverable error has occurred: the state machine or the journal has failed.</summary>
     /// <param name="exception">What happened.</param>
     void OnException(Exception exception)
     {

@@ -5,7 +5,7 @@ namespace RaftActors;
 /// types, use <see cref="ITimedApply{TCommand, TResult}"/> instead.
 /// </summary>
 /// <typeparam name="TCommand">The base type of all commands.</typeparam>
-/// <typeparam name="TResult">What a command answers.</typeparam>
+/// <typeparam name="TResult">The result type of all commands.</typeparam>
 public interface ITimedStateMachine<in TCommand, out TResult> : IStateMachine<TCommand, TResult>
     where TCommand : notnull
 {

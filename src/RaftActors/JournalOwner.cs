@@ -4,15 +4,17 @@ using RaftActors.Internal.Common;
 namespace RaftActors;
 
 /// <summary>
-/// Tells whose journal it is, for applications that look before they start streams. A node that is given the journal of another one finds nothing under its own name: it would begin as if it had never voted and
-/// never acknowledged an entry.
+/// Determines which node owns a journal, for applications that check before they start streams. A node that is given another node's journal
+/// finds nothing under its own persistence IDs, and would start as if it had never voted or acknowledged an entry.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class JournalOwner
 {
-    /// <summary>The node whose journal it is instead; none when it is this node's, or nobody's yet.</summary>
-    /// <param name="node">Who is about to use it; none when that is not known, and then no journal is another's.</param>
-    /// <param name="persistenceIds">Who has events in it. Ids that no stream has do not count: other actors may keep theirs beside.</param>
+    /// <summary>The other node that owns the journal; none if it belongs to this node, or to no node yet.</summary>
+    /// <param name="node">The node that is about to use it; none if that is unknown, in which case the result is none too.</param>
+    /// <param name="persistenceIds">
+    /// The persistence IDs in the journal. Those that belong to no stream are ignored, as other actors may share the journal.
+    /// </param>
     public static NodeId OtherThan(NodeId node, IEnumerable<string> persistenceIds)
     {
         ArgumentNullException.ThrowIfNull(persistenceIds);

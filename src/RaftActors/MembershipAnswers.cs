@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 
 namespace RaftActors;
 
-/// <summary>What came of a change of the membership. Exactly one of the three sealed records below.</summary>
+/// <summary>The outcome of a membership change. Exactly one of the three sealed records below.</summary>
 [JsonDerivedType(typeof(MembershipCommitted), nameof(MembershipCommitted))]
 [JsonDerivedType(typeof(MembershipNotChanged), nameof(MembershipNotChanged))]
 [JsonDerivedType(typeof(MembershipOutcomeUnknown), nameof(MembershipOutcomeUnknown))]
@@ -16,25 +16,28 @@ public abstract record MembershipAnswer
 }
 
 /// <summary>The change is complete and committed.</summary>
-/// <param name="Membership">Who belongs to the stream now.</param>
-/// <param name="Index">The entry that says so.</param>
+/// <param name="Membership">The new membership.</param>
+/// <param name="Index">The index of the membership entry.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MembershipCommitted(StreamMembership Membership, LogIndex Index) : MembershipAnswer;
 
 /// <summary>The change did not take place.</summary>
-/// <param name="Refusal">Why, for programs.</param>
-/// <param name="Reason">Why, for people.</param>
-/// <param name="Leader">Who leads, as far as known.</param>
+/// <param name="Refusal">The reason, as a code.</param>
+/// <param name="Reason">The reason, as text.</param>
+/// <param name="Leader">The leader, if known.</param>
 /// <param name="LeaderAddress">Where the leader is; null when unknown.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MembershipNotChanged(ChangeRefusal Refusal, string Reason, NodeId Leader, string? LeaderAddress) : MembershipAnswer;
 
-/// <summary>The change may or may not take place, or may be under way still. The membership in the status tells; asking for the same change again does no harm.</summary>
+/// <summary>
+/// The change may or may not take effect, or may still be in progress. Check the membership in the status; repeating the same change is
+/// safe.
+/// </summary>
 /// <param name="Reason">What happened.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MembershipOutcomeUnknown(string Reason) : MembershipAnswer;
 
-/// <summary>What came of a leadership transfer. One of the two sealed records below.</summary>
+/// <summary>The outcome of a leadership transfer. One of the two sealed records below.</summary>
 [JsonDerivedType(typeof(LeadershipTransferred), nameof(LeadershipTransferred))]
 [JsonDerivedType(typeof(LeadershipNotTransferred), nameof(LeadershipNotTransferred))]
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -46,15 +49,15 @@ public abstract record TransferAnswer
 }
 
 /// <summary>Another member leads.</summary>
-/// <param name="Leader">Who; usually the one that was asked for.</param>
+/// <param name="Leader">The new leader; usually the requested one.</param>
 /// <param name="Term">Its term.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LeadershipTransferred(NodeId Leader, Term Term) : TransferAnswer;
 
-/// <summary>Leadership was not handed over.</summary>
-/// <param name="Outcome">Why, for programs.</param>
-/// <param name="Reason">Why, for people.</param>
-/// <param name="Leader">Who leads, as far as known.</param>
+/// <summary>Leadership was not transferred.</summary>
+/// <param name="Outcome">The reason, as a code.</param>
+/// <param name="Reason">The reason, as text.</param>
+/// <param name="Leader">The leader, if known.</param>
 /// <param name="LeaderAddress">Where the leader is; null when unknown.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LeadershipNotTransferred(TransferOutcome Outcome, string Reason, NodeId Leader, string? LeaderAddress) : TransferAnswer;

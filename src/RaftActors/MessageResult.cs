@@ -2,11 +2,11 @@ using System.ComponentModel;
 
 namespace RaftActors;
 
-/// <summary>What became of a message to another member (<see cref="RaftStream.SendMessage"/>).</summary>
+/// <summary>The result of sending a message to another member (<see cref="RaftStream.SendMessage"/>).</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum MessageResult
 {
-    /// <summary>It is on its way, at most once: it may still get lost, and nobody says so.</summary>
+    /// <summary>Queued for at-most-once delivery: it may still be lost without notice.</summary>
     Queued = 0,
 
     /// <summary>Not sent: it is larger than <c>max-user-message-size</c>.</summary>

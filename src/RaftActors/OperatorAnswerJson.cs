@@ -8,15 +8,15 @@ namespace RaftActors;
 /// <summary>
 /// The answers of <see cref="IStreamOperator"/> as one JSON object on one line: what <c>raftactors</c> prints and what nodes send each
 /// other.
-/// <c>outcome</c> is done, refused or unknown; the rest says more. Keys are only ever added.
+/// <c>outcome</c> is done, refused or unknown; the other keys give details. Keys are only ever added.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class OperatorAnswerJson
 {
-    /// <summary>It was done, and there is nothing more to say.</summary>
+    /// <summary>The answer for a success without details.</summary>
     public static string Done { get; } = Write(static json => json.WriteString("outcome", "done"));
 
-    /// <summary>Writes what came of a change of the membership.</summary>
+    /// <summary>Writes the outcome of a membership change.</summary>
     /// <param name="answer">The answer.</param>
     public static string Write(MembershipAnswer answer) => Write(json =>
     {
@@ -37,7 +37,7 @@ public static class OperatorAnswerJson
         }
     });
 
-    /// <summary>Writes what came of a leadership transfer.</summary>
+    /// <summary>Writes the outcome of a leadership transfer.</summary>
     /// <param name="answer">The answer.</param>
     public static string Write(TransferAnswer answer) => Write(json =>
     {
@@ -54,13 +54,13 @@ public static class OperatorAnswerJson
         }
     });
 
-    /// <summary>Writes what came of a request to pause the replication of a member.</summary>
+    /// <summary>Writes the outcome of a request to pause replication to a member.</summary>
     /// <param name="answer">The answer.</param>
     public static string Write(PauseAnswer answer) => answer is ReplicationNotPaused refused
         ? Write(json => WriteRefusal(json, refused.Outcome.ToString(), refused.Reason, refused.Leader, refused.LeaderAddress))
         : Done;
 
-    /// <summary>Writes what came of a request for a snapshot.</summary>
+    /// <summary>Writes the outcome of a request for a snapshot.</summary>
     /// <param name="answer">The answer.</param>
     public static string Write(SnapshotAnswer answer) => Write(json =>
     {
@@ -81,7 +81,7 @@ public static class OperatorAnswerJson
         }
     });
 
-    /// <summary>Writes what came of a request for a shorter log.</summary>
+    /// <summary>Writes the outcome of a request to truncate the log.</summary>
     /// <param name="answer">The answer.</param>
     public static string Write(TruncateAnswer answer) => Write(json =>
     {
@@ -98,7 +98,7 @@ public static class OperatorAnswerJson
         }
     });
 
-    /// <summary>Writes what came of a forced recovery.</summary>
+    /// <summary>Writes the outcome of a forced recovery.</summary>
     /// <param name="answer">The answer.</param>
     public static string Write(RecoveryAnswer answer) => Write(json =>
     {

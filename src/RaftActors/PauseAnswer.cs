@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 
 namespace RaftActors;
 
-/// <summary>What came of a request to pause the replication of a member. One of the two sealed records below.</summary>
+/// <summary>The outcome of a request to pause replication to a member. One of the two sealed records below.</summary>
 [JsonDerivedType(typeof(ReplicationPaused), nameof(ReplicationPaused))]
 [JsonDerivedType(typeof(ReplicationNotPaused), nameof(ReplicationNotPaused))]
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -14,16 +14,16 @@ public abstract record PauseAnswer
     }
 }
 
-/// <summary>The leader does as asked.</summary>
+/// <summary>The leader has paused or resumed replication as requested.</summary>
 /// <param name="Peer">The member.</param>
 /// <param name="Duration">How long it gets no entries; zero when it gets them again.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReplicationPaused(NodeId Peer, TimeSpan Duration) : PauseAnswer;
 
 /// <summary>Nothing has changed.</summary>
-/// <param name="Outcome">Why, for programs.</param>
-/// <param name="Reason">Why, for people.</param>
-/// <param name="Leader">Who leads, as far as known.</param>
+/// <param name="Outcome">The reason, as a code.</param>
+/// <param name="Reason">The reason, as text.</param>
+/// <param name="Leader">The leader, if known.</param>
 /// <param name="LeaderAddress">Where the leader is; null when unknown.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReplicationNotPaused(PauseOutcome Outcome, string Reason, NodeId Leader, string? LeaderAddress) : PauseAnswer;

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 
 namespace RaftActors;
 
-/// <summary>What a proposer may conclude. Exactly one of the six sealed records below.</summary>
+/// <summary>The outcome of a proposal. Exactly one of the six sealed records below.</summary>
 [JsonDerivedType(typeof(ProposalCommitted), nameof(ProposalCommitted))]
 [JsonDerivedType(typeof(CommittedNotApplied), nameof(CommittedNotApplied))]
 [JsonDerivedType(typeof(NotLeader), nameof(NotLeader))]
@@ -18,25 +18,29 @@ public abstract record ProposalAnswer
     }
 }
 
-/// <summary>The entry is committed and applied here; it will never be lost.</summary>
-/// <param name="Index">Its place in the log.</param>
+/// <summary>
+/// The entry is committed and will never be lost. The leader that accepted it has applied it; a member that forwarded the proposal may not
+/// have yet.
+/// </summary>
+/// <param name="Index">Its log index.</param>
 /// <param name="Term">Its term.</param>
 /// <param name="Result">What the state machine replied; empty when it did not.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ProposalCommitted(LogIndex Index, Term Term, ReadOnlyMemory<byte> Result) : ProposalAnswer;
 
 /// <summary>
-/// The entry is committed and will never be lost, so it must not be proposed again; but the state machine of the member that took it has failed and rolled it back
-/// (<see cref="CommittedEntries.RollBack"/>), or came to its error before it. The other members apply it. No result is known.
+/// The entry is committed and will never be lost, so it must not be proposed again. But the state machine of the leader that accepted it
+/// has failed: it rolled the entry back (<see cref="CommittedEntries.RollBack"/>), or failed at an earlier one. The other members apply it.
+/// No result is known.
 /// </summary>
-/// <param name="Index">Its place in the log.</param>
+/// <param name="Index">Its log index.</param>
 /// <param name="Term">Its term.</param>
 /// <param name="Reason">Why it is not applied there.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CommittedNotApplied(LogIndex Index, Term Term, string Reason) : ProposalAnswer;
 
 /// <summary>Certainly not accepted: this member does not lead (and was not allowed to forward, or knew no leader in time).</summary>
-/// <param name="Leader">Who leads, as far as known; <see cref="NodeId.None"/> otherwise.</param>
+/// <param name="Leader">The leader, if known; <see cref="NodeId.None"/> otherwise.</param>
 /// <param name="LeaderAddress">Where the leader is, as configured; null when unknown.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record NotLeader(NodeId Leader, string? LeaderAddress) : ProposalAnswer
@@ -45,8 +49,8 @@ public sealed record NotLeader(NodeId Leader, string? LeaderAddress) : ProposalA
     public string? Reason { get; init; }
 }
 
-/// <summary>Certainly not accepted: a bound is reached. Slow down and try again.</summary>
-/// <param name="Reason">Which bound.</param>
+/// <summary>Certainly not accepted: a limit is reached. Back off and retry.</summary>
+/// <param name="Reason">Which limit.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Overloaded(string Reason) : ProposalAnswer;
 
@@ -62,8 +66,8 @@ public sealed record OutcomeUnknown(string Reason) : ProposalAnswer;
 /// <see cref="RefusalCode.SessionSerialTooOld"/> an earlier attempt may have been applied, and with
 /// <see cref="RefusalCode.SessionResultForgotten"/> the command was. With any other code the command is certainly not applied.
 /// </summary>
-/// <param name="Code">Why, for programs.</param>
-/// <param name="Reason">Why, for people.</param>
+/// <param name="Code">The reason, as a code.</param>
+/// <param name="Reason">The reason, as text.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ProposalRefused(RefusalCode Code, string Reason) : ProposalAnswer;
 
@@ -86,17 +90,18 @@ public enum RefusalCode : byte
     /// <summary>The state machine is in its error state.</summary>
     StateMachineFailed = 4,
 
-    /// <summary>The proposal makes no sense.</summary>
+    /// <summary>The proposal is invalid.</summary>
     Invalid = 5,
 
-    /// <summary>The stream has failed on this member (its journal did) and waits to be started again.</summary>
+    /// <summary>The stream has failed on this member because its journal did, and waits to be restarted.</summary>
     StreamFailed = 6,
 
-    /// <summary>The proposer cancelled it while it waited in a queue: no log has it.</summary>
+    /// <summary>The proposer cancelled it while it was queued; it is in no log.</summary>
     Cancelled = 7,
 
     /// <summary>
-    /// There is no such session: it expired, was closed, or had to make room for another. The entry was not applied; whether an earlier attempt with the same serial was, is not known any more.
+    /// There is no such session: it expired, was closed, or was evicted for another. The entry was not applied; whether an earlier attempt
+    /// with the same serial was, is not known any more.
     /// </summary>
     SessionExpired = 8,
 
@@ -105,7 +110,7 @@ public enum RefusalCode : byte
     /// </summary>
     SessionSerialTooOld = 9,
 
-    /// <summary>The command was applied once, but its result was too large to be remembered, or to be sent to a remote client.</summary>
+    /// <summary>The command was applied once, but its result was too large to be stored, or to be sent to a remote client.</summary>
     SessionResultForgotten = 10,
 
     /// <summary>The leader is in read-only mode (<see cref="RaftStream.EnterReadOnlyModeAsync"/>): an operator wants no writes for now.</summary>

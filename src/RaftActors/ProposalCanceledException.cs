@@ -9,7 +9,8 @@ public sealed class ProposalCanceledException : OperationCanceledException
             cancellationToken) => IsCertainlyNotProposed = isCertainlyNotProposed;
 
     /// <summary>
-    /// True when the proposal was taken out of a queue: it is in no log and never will be. False when it had gone further: it may be committed, now or later (as with <see cref="OutcomeUnknown"/>).
+    /// True if the proposal was removed from a queue: it is in no log and never will be. False if it had already left the queue: it may be
+    /// committed, now or later (as with <see cref="OutcomeUnknown"/>).
     /// </summary>
     public bool IsCertainlyNotProposed { get; }
 }

@@ -1,6 +1,6 @@
 namespace RaftActors;
 
-/// <summary>A typed command has no result. <see cref="IsCertainlyNotApplied"/> says whether it may be proposed again without harm.</summary>
+/// <summary>A typed command has no result. <see cref="IsCertainlyNotApplied"/> says whether it is safe to propose again.</summary>
 public sealed class ProposalFailedException : RaftActorsException
 {
     internal ProposalFailedException(ProposalAnswer answer)

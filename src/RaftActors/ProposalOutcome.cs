@@ -3,15 +3,15 @@ using System.ComponentModel;
 namespace RaftActors;
 
 /// <summary>
-/// What a proposer may conclude, as a value: nothing is allocated for an entry that is committed and applied, which is what nearly all are. Anything else is in <see cref="Answer"/>, as
-/// <see cref="RaftStream.ProposeValueAsync"/> answers it.
+/// The outcome of a proposal as a value type, so that the common case, an entry that is committed and applied, allocates nothing. Any other
+/// outcome is in <see cref="Answer"/>, as <see cref="RaftStream.ProposeValueAsync"/> would return it.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ProposalOutcome
 {
     private readonly ProposalAnswer? _other;
 
-    /// <summary>The outcome that an answer tells of.</summary>
+    /// <summary>Converts an answer.</summary>
     /// <param name="answer">Any answer.</param>
     public ProposalOutcome(ProposalAnswer answer)
     {
@@ -34,10 +34,13 @@ public readonly record struct ProposalOutcome
         Result = result;
     }
 
-    /// <summary>The entry is committed and applied here; it will never be lost.</summary>
+    /// <summary>
+    /// The entry is committed and will never be lost. The leader that accepted it has applied it; a member that forwarded the proposal may
+    /// not have yet.
+    /// </summary>
     public bool IsCommitted { get; }
 
-    /// <summary>When <see cref="IsCommitted"/>: its place in the log.</summary>
+    /// <summary>When <see cref="IsCommitted"/>: its log index.</summary>
     public LogIndex Index { get; }
 
     /// <summary>When <see cref="IsCommitted"/>: its term.</summary>
@@ -46,8 +49,8 @@ public readonly record struct ProposalOutcome
     /// <summary>When <see cref="IsCommitted"/>: what the state machine replied; empty when it did not.</summary>
     public ReadOnlyMemory<byte> Result { get; }
 
-    /// <summary>The same as an object. When <see cref="IsCommitted"/> it is made anew by each call, otherwise it is there already.</summary>
-    /// <exception cref="InvalidOperationException">This is the default value, which is the outcome of nothing.</exception>
+    /// <summary>The same outcome as an object. When <see cref="IsCommitted"/>, each call allocates a new one.</summary>
+    /// <exception cref="InvalidOperationException">This is the default value, which holds no outcome.</exception>
     public ProposalAnswer Answer => IsCommitted
         ? new ProposalCommitted(Index, Term, Result)
         : _other ?? throw new InvalidOperationException("A default ProposalOutcome does not belong to a proposal.");

@@ -2,7 +2,7 @@ using System.ComponentModel;
 
 namespace RaftActors;
 
-/// <summary>What may go along with a proposal.</summary>
+/// <summary>The options of a proposal.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ProposeOptions
 {
@@ -15,21 +15,23 @@ public sealed record ProposeOptions
     /// <summary>When not zero: refuse unless the leader's term is this one.</summary>
     public Term ExpectedTerm { get; init; }
 
-    /// <summary>Send it on to the leader when this member does not lead. When false, the answer is <see cref="NotLeader"/>.</summary>
+    /// <summary>
+    /// Whether to forward the proposal to the leader if this member does not lead. If false, the answer is then <see cref="NotLeader"/>.
+    /// </summary>
     public bool Forward { get; init; } = true;
 
     /// <summary>
-    /// When given: the command of a client session that this is. It is applied once at the most, however often it is proposed; repeated, it is answered with the first result.
-    /// <see cref="RaftSession"/> counts serials and repeats by itself.
+    /// If set, identifies the proposal as a command of a client session. It is applied at most once, however often it is proposed; a
+    /// repetition gets the first result. <see cref="RaftSession"/> assigns serials and retries automatically.
     /// </summary>
     public SessionSerial Session { get; init; }
 
     /// <summary>
-    /// Let the code behind the await run on the thread that has just applied the entry, before the state machine goes on (braft:
-    /// closures). Without it, code that is quick runs soon afterwards, mostly on the same thread, and other code on the thread pool. Only for
-    /// code that is quickly done and never blocks: the stream's state machine stands still meanwhile, and code that waits there for an answer
-    /// of the same stream waits for ever. An answer that does not come from the state machine (refused, timed out, outcome unknown) always
-    /// continues on the pool. For <see cref="RaftStream.ProposeAsync"/>, <see cref="RaftStream.ProposeValueAsync"/> and
+    /// Runs the continuation of the await on the thread that has just applied the entry, before the state machine continues (braft:
+    /// closures). Without it, fast continuations run soon afterwards, mostly on the same thread, and slow ones on the thread pool. Use it
+    /// only for code that is fast and never blocks: the stream's state machine waits meanwhile, and code that blocks there on an answer
+    /// from the same stream deadlocks. An answer that does not come from the state machine (refused, timed out, outcome unknown) always
+    /// continues on the pool. Applies to <see cref="RaftStream.ProposeAsync"/>, <see cref="RaftStream.ProposeValueAsync"/> and
     /// <see cref="RaftStream.ProposeOutcomeAsync"/>; false by default.
     /// </summary>
     public bool ContinueInline { get; init; }

@@ -17,7 +17,7 @@ public static class RaftBackup
     /// </param>
     /// <param name="streams">Streams that run here; null for all streams of the cluster, wherever they run.</param>
     /// <param name="progress">Called after each megabyte or less.</param>
-    /// <param name="cancellationToken">Gives up and removes what was written.</param>
+    /// <param name="cancellationToken">Cancels the backup and deletes what was written.</param>
     /// <exception cref="BackupException">
     /// A stream does not run here or has no quorum, or reading or writing failed. If <see cref="BackupException.Missing"/> names streams,
     /// all others have been written.
@@ -42,7 +42,7 @@ public static class RaftBackup
     /// <summary>Checks that a backup is intact and complete. Needs neither a cluster nor the application's types.</summary>
     /// <param name="path">The file.</param>
     /// <param name="progress">Called after each megabyte or less.</param>
-    /// <param name="cancellationToken">Gives up.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
     /// <exception cref="BackupException">The file cannot be read, is no backup, or is truncated, damaged or incomplete.</exception>
     public static Task<IReadOnlyList<StreamBackup>> VerifyAsync(
         string path, IProgress<BackupProgress>? progress = null, CancellationToken cancellationToken = default)
@@ -54,7 +54,7 @@ public static class RaftBackup
     /// <summary>Checks that backups are intact, and complete when taken together. Returns the copies that a restore would use.</summary>
     /// <param name="paths">One or more files.</param>
     /// <param name="progress">Called after each megabyte or less.</param>
-    /// <param name="cancellationToken">Gives up.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
     /// <exception cref="BackupException">A file is unreadable or damaged, or streams are <see cref="BackupException.Missing"/>.</exception>
     public static async Task<IReadOnlyList<StreamBackup>> VerifyAllAsync(
         IEnumerable<string> paths, IProgress<BackupProgress>? progress = null, CancellationToken cancellationToken = default)
@@ -70,12 +70,12 @@ public static class RaftBackup
     /// The streams get a new identity, so they never exchange entries or votes with the cluster that was backed up.
     /// </summary>
     /// <param name="system">An actor system whose configuration names the node's journal and snapshot store.</param>
-    /// <param name="paths">One or more backups, which are verified first. Of a stream that is in several, the newest copy counts.</param>
+    /// <param name="paths">One or more backups, which are verified first. If a stream is in several, its newest copy is used.</param>
     /// <param name="options">The new cluster; null to take it from the configuration.</param>
     /// <param name="progress">Called after each megabyte or less that is written.</param>
-    /// <param name="cancellationToken">Gives up. The streams then refuse to start until the restore is repeated.</param>
+    /// <param name="cancellationToken">Cancels the restore. The streams then refuse to start until the restore is repeated.</param>
     /// <returns>The streams that this node holds.</returns>
-    /// <exception cref="RaftConfigurationException">The node id or the members are missing or impossible.</exception>
+    /// <exception cref="RaftConfigurationException">The node id or the members are missing or invalid.</exception>
     /// <exception cref="BackupException">A file is damaged, streams are missing, the storage is not empty, or writing failed.</exception>
     public static Task<IReadOnlyList<StreamBackup>> RestoreAsync(
         ActorSystem system,

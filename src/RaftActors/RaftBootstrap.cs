@@ -11,23 +11,32 @@ using RaftActors.Internal.Streams;
 namespace RaftActors;
 
 /// <summary>
-/// Prepares the storage of a member before the stream runs there for the first time (braft: <c>bootstrap</c>): with its membership, and with a first snapshot from a state machine when the stream does
-/// not begin empty.
+/// Prepares the storage of a member before the stream runs there for the first time (braft: <c>bootstrap</c>): with its membership, and
+/// with a first snapshot from a state machine when the stream does not start empty.
 /// </summary>
 /// <remarks>
-/// Two ways lead to a running stream. All members are prepared with the same options, but for <see cref="BootstrapOptions.NodeId"/>, and started as ever. Or one is prepared as the only member; the
-/// others start with empty storage and <see cref="StreamDefinition.Join"/>, are added (<see cref="RaftStream.AddMemberAsync"/>) and fed by it. What must not be: some of several members prepared,
-/// and others started empty as members; the empty ones could elect one of themselves, and the prepared state would be lost. Preparing needs the actor system's journal and snapshot store, not
-/// the extension: load it (or start the streams) afterwards.
+/// There are two ways to a running stream. Either prepare all members with the same options, except for
+/// <see cref="BootstrapOptions.NodeId"/>, and start them as usual. Or prepare one as the only member, start the others with empty storage
+/// and <see cref="StreamDefinition.Join"/>, and add them (<see cref="RaftStream.AddMemberAsync"/>); it then replicates to them. Never
+/// prepare only some of the members and start the others empty: the empty ones could elect one of themselves, and the prepared state would
+/// be lost. Preparing needs the actor system's journal and snapshot store, but not the extension: load that, or start the streams,
+/// afterwards.
 /// </remarks>
 public static class RaftBootstrap
 {
-    /// <summary>Writes journal and, when asked for, snapshot through the plugins that <c>raft-actors.journal</c> names in the actor system.</summary>
+    /// <summary>
+    /// Writes the journal and, if requested, a snapshot through the plugins that <c>raft-actors.journal</c> names in the actor system.
+    /// </summary>
     /// <param name="system">An actor system whose configuration names the member's journal and snapshot store. The stream must not run in it.</param>
     /// <param name="options">What to write.</param>
-    /// <param name="cancellationToken">Gives up. What was written by then may have to be deleted before another attempt.</param>
-    /// <exception cref="RaftConfigurationException">A setting or the membership is impossible.</exception>
-    /// <exception cref="BootstrapException">The storage is not empty, the state machine cannot save its state, or a plugin failed. The storage is not to be used then unless it was not empty before.</exception>
+    /// <param name="cancellationToken">
+    /// Cancels the operation. What was written by then may have to be deleted before another attempt.
+    /// </param>
+    /// <exception cref="RaftConfigurationException">A setting or the membership is invalid.</exception>
+    /// <exception cref="BootstrapException">
+    /// The storage is not empty, the state machine cannot save its state, or a plugin failed. Unless it held data before the call, do not
+    /// use the storage afterwards.
+    /// </exception>
     public static async Task RunAsync(ActorSystem system, BootstrapOptions options, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(system);
@@ -79,11 +88,22 @@ public static class RaftBootstrap
     /// </summary>
     /// <param name="system">An actor system with the node's configuration, without the extension. The stream must not run in it.</param>
     /// <param name="id">The stream.</param>
-    /// <param name="lastLogIndex">How many entries the state stands for; 0 for an empty state machine.</param>
-    /// <param name="state">What the state machine reads with <see cref="IStateMachine.LoadSnapshotAsync"/>, to its end: the state that becomes the first snapshot. Given exactly when <paramref name="lastLogIndex"/> is above 0.</param>
-    /// <param name="cancellationToken">Gives up. What was written by then may have to be deleted before another attempt.</param>
-    /// <exception cref="RaftConfigurationException">A setting or the membership is impossible, the stream is not configured, or the state machine cannot read the state. Nothing is written then.</exception>
-    /// <exception cref="BootstrapException">The storage is not empty, the state machine cannot save its state, or a plugin failed. The storage is not to be used then unless it was not empty before.</exception>
+    /// <param name="lastLogIndex">The last log index that the state covers; 0 for an empty state machine.</param>
+    /// <param name="state">
+    /// What the state machine reads with <see cref="IStateMachine.LoadSnapshotAsync"/>, to its end: the state that becomes the first
+    /// snapshot. Pass it if and only if <paramref name="lastLogIndex"/> is above 0.
+    /// </param>
+    /// <param name="cancellationToken">
+    /// Cancels the operation. What was written by then may have to be deleted before another attempt.
+    /// </param>
+    /// <exception cref="RaftConfigurationException">
+    /// A setting or the membership is invalid, the stream is not configured, or the state machine cannot read the state. Nothing is written
+    /// then.
+    /// </exception>
+    /// <exception cref="BootstrapException">
+    /// The storage is not empty, the state machine cannot save its state, or a plugin failed. Unless it held data before the call, do not
+    /// use the storage afterwards.
+    /// </exception>
     public static async Task RunConfiguredAsync(ActorSystem system, StreamId id, LogIndex lastLogIndex = default, Stream? state = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(system);

@@ -9,13 +9,16 @@ using RaftActors.Internal.Sessions;
 namespace RaftActors;
 
 /// <summary>
-/// A client session (thesis section 6.3): what is proposed through it is applied exactly once, however often it has to be sent, and answered with the result of that one time. It counts the commands,
-/// repeats them over changes of the leader, unknown outcomes and overload, and keeps itself while it has nothing to do. Thread-safe. Made by
-/// <see cref="RaftStream.OpenSessionAsync"/>; dispose it, or it is kept until the stream stops here.
+/// A client session (thesis section 6.3). A command that is proposed through it is applied exactly once, however often it has to be sent,
+/// and is answered with the result of that one application. The session numbers its commands, retries them through leader changes, unknown
+/// outcomes and overload, and sends keep-alives while it is idle. Thread-safe. Created by <see cref="RaftStream.OpenSessionAsync"/>;
+/// dispose it, or it stays open until the stream stops on this node.
 /// </summary>
 /// <remarks>
-/// Commands that are under way at the same time may be applied in any order; await one before the next, or open the session with <see cref="SessionOptions.MaxPipelined"/> 1, where order matters. A session ends when it is closed,
-/// when it could not be used or kept for its timeout, or when it has to make room for others (<c>max-sessions</c>); then open another, knowing that what was answered <see cref="OutcomeUnknown"/> may have been applied.
+/// Concurrent commands may be applied in any order. Where order matters, await each before the next, or set
+/// <see cref="SessionOptions.MaxPipelined"/> to 1. A session ends when it is closed, when neither a command nor a keep-alive gets through
+/// for its timeout, or when it is evicted for others (<c>max-sessions</c>). Then open another; a command that was answered with
+/// <see cref="OutcomeUnknown"/> may have been applied.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RaftSession : IAsyncDisposable
@@ -33,26 +36,31 @@ public sealed class RaftSession : IAsyncDisposable
         Grant = grant;
     }
 
-    /// <summary>The session's number; 0 is none.</summary>
+    /// <summary>The session's ID; never 0.</summary>
     public ulong Id => Grant.SessionId;
 
-    /// <summary>How long the session lives without being used.</summary>
+    /// <summary>How long the session may stay unused before it expires.</summary>
     public TimeSpan Timeout => Grant.Timeout;
 
-    /// <summary>What it may take up.</summary>
+    /// <summary>The session's ID and limits.</summary>
     public SessionGrant Grant { get; }
 
-    /// <summary>True when the session is known to be gone: nothing more is accepted.</summary>
+    /// <summary>True when the session is known to have ended; it accepts no more commands.</summary>
     public bool IsOver => _isOver;
 
     /// <summary>
-    /// Proposes a command and repeats it until its outcome is certain or the time is up. <see cref="OutcomeUnknown"/> is answered only when the time is up, the session is over, or the stream stops here, and an attempt may
-    /// have reached a log. After it the command is not repeated any more.
+    /// Proposes a command, and retries until its outcome is certain or the timeout expires. The answer is <see cref="OutcomeUnknown"/> only
+    /// if the timeout expires, the session ends or the stream stops on this node, and an attempt may have reached a log. The command is not
+    /// retried after that.
     /// </summary>
     /// <param name="data">The bytes; copied before this method returns.</param>
-    /// <param name="timeout">How long to try, waiting for others of this session included; null for the stream's <c>client-timeout</c>.</param>
+    /// <param name="timeout">
+    /// How long to retry, including the wait for other commands of this session; null for the stream's <c>client-timeout</c>.
+    /// </param>
     /// <param name="key">See <see cref="ProposeOptions.Key"/>.</param>
-    /// <param name="cancellationToken">Gives up; <see cref="ProposalCanceledException"/> says whether the command may have been applied.</param>
+    /// <param name="cancellationToken">
+    /// Stops retrying; <see cref="ProposalCanceledException"/> says whether the command may have been applied.
+    /// </param>
     public Task<ProposalAnswer> ProposeAsync(ReadOnlyMemory<byte> data, TimeSpan? timeout = null, ulong key = 0, CancellationToken cancellationToken = default)
     {
         if (ProposalCheck.Refusal(data.Length, Term.Zero, timeout, _link.Settings) is { } refusal)
@@ -76,7 +84,8 @@ public sealed class RaftSession : IAsyncDisposable
     }
 
     /// <summary>
-    /// Ends the session when what is under way has ended, so that it takes up no room any more. When that cannot be done within the stream's <c>client-timeout</c>, it ends by itself some time later.
+    /// Waits for the pending commands, then closes the session to free its resources. If that does not succeed within the stream's
+    /// <c>client-timeout</c>, the session expires later.
     /// </summary>
     public Task CloseAsync()
     {

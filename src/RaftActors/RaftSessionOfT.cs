@@ -5,7 +5,7 @@ namespace RaftActors;
 
 /// <summary>A client session of a typed stream: each command is applied exactly once, however often it has to be sent. Thread-safe.</summary>
 /// <typeparam name="TCommand">The base type of all commands.</typeparam>
-/// <typeparam name="TResult">What a command answers.</typeparam>
+/// <typeparam name="TResult">The result type of all commands.</typeparam>
 public sealed class RaftSession<TCommand, TResult> : IAsyncDisposable
     where TCommand : notnull
 {
@@ -20,12 +20,16 @@ public sealed class RaftSession<TCommand, TResult> : IAsyncDisposable
     /// <summary>The same session without types.</summary>
     public RaftSession Session { get; }
 
-    /// <summary>Proposes a command and repeats it until its outcome is certain or the time is up.</summary>
+    /// <summary>Proposes a command, and retries until its outcome is certain or the timeout expires.</summary>
     /// <param name="command">The command.</param>
     /// <param name="timeout">How long to try; null for the stream's <c>client-timeout</c>.</param>
-    /// <param name="cancellationToken">Gives up; <see cref="ProposalCanceledException"/> says whether the command may be applied.</param>
+    /// <param name="cancellationToken">
+    /// Stops retrying; <see cref="ProposalCanceledException"/> says whether the command may have been applied.
+    /// </param>
     /// <exception cref="CommandRejectedException">The state machine refused it.</exception>
-    /// <exception cref="ProposalFailedException">There is no result; the exception says whether the command may be applied.</exception>
+    /// <exception cref="ProposalFailedException">
+    /// There is no result; the exception says whether the command may have been applied.
+    /// </exception>
     /// <exception cref="RaftSerializationException">The command or its result would not arrive unchanged.</exception>
     public Task<TResult> ProposeAsync(TCommand command, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
         SendAsync<TResult>(command, timeout, cancellationToken);
@@ -38,7 +42,7 @@ public sealed class RaftSession<TCommand, TResult> : IAsyncDisposable
         ICommand<TDeclared> command, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
         SendAsync<TDeclared>(command, timeout, cancellationToken);
 
-    /// <summary>Ends the session when what is under way has ended.</summary>
+    /// <summary>Waits for the pending commands, then closes the session.</summary>
     public ValueTask DisposeAsync() => Session.DisposeAsync();
 
     /// <inheritdoc/>

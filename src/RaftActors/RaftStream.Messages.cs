@@ -9,9 +9,9 @@ namespace RaftActors;
 public sealed partial class RaftStream
 {
     /// <summary>
-    /// Sends bytes to another member of the stream, beside the log: not replicated, not ordered with entries, at most once. There they come to
-    /// <see cref="IStreamObserver.OnMessage"/> and, as <see cref="StreamMessageReceived"/>, to everyone that has subscribed to the actor
-    /// system's event stream. Messages from one member to another keep their order unless one is larger than the transport's frames.
+    /// Sends bytes to another member of the stream, outside the log: they are not replicated, not ordered with entries, and delivered at
+    /// most once. The receiver gets them in <see cref="IStreamObserver.OnMessage"/>, and as <see cref="StreamMessageReceived"/> on its
+    /// actor system's event stream. Messages from one member to another keep their order unless one is larger than the transport's frames.
     /// </summary>
     /// <param name="to">The member.</param>
     /// <param name="data">The bytes, at most <c>max-user-message-size</c>; copied before this method returns.</param>
@@ -32,7 +32,7 @@ public sealed partial class RaftStream
 
     /// <summary>Sends the same bytes to every other member that this one knows.</summary>
     /// <param name="data">The bytes, at most <c>max-user-message-size</c>; copied before this method returns.</param>
-    /// <returns>What became of each; empty when the stream does not run here, or has no other members.</returns>
+    /// <returns>The result for each member; empty when the stream does not run here, or has no other members.</returns>
     public ImmutableSortedDictionary<NodeId, MessageResult> BroadcastMessage(ReadOnlyMemory<byte> data)
     {
         if (_link.Gate.Channels is not { } channels)

@@ -6,19 +6,24 @@ namespace RaftActors;
 public sealed partial class RaftStream
 {
     /// <summary>
-    /// Puts this member into read-only mode (braft: <c>enter_readonly_mode</c>): while it leads, it refuses what clients propose, and new sessions, with <see cref="RefusalCode.ReadOnly"/>, whether they come to it or
-    /// to a member that sends them on. When the task has completed, nothing more gets into its log that way; what was in the log before takes its course. Reads, replication, changes of the membership, and keeping
-    /// and closing sessions go on.
+    /// Puts this member into read-only mode (braft: <c>enter_readonly_mode</c>). While it leads, it refuses client proposals and new
+    /// sessions with <see cref="RefusalCode.ReadOnly"/>, including those that other members forward. Once the task has completed, no more
+    /// of them enter its log; entries that are already in the log proceed as usual. Reads, replication, membership changes, session
+    /// keep-alives and closing sessions continue.
     /// </summary>
     /// <remarks>
-    /// The mode belongs to this member, not to the stream: a follower that is in it takes what its leader replicates and sends proposals on as always, and another leader that is not in it takes writes. It is
-    /// not written down: it survives changes of role and restarts of the node's actor, and ends with <see cref="LeaveReadOnlyModeAsync"/>, or when the stream stops here. Setting it twice does nothing.
+    /// The mode belongs to this member, not to the stream: a read-only follower replicates and forwards proposals as usual, and another
+    /// leader that is not read-only accepts writes. The mode is not persisted. It survives role changes and restarts of the node's actor,
+    /// and ends with <see cref="LeaveReadOnlyModeAsync"/> or when the stream stops on this node. Setting it twice has no further effect.
     /// </remarks>
-    /// <param name="cancellationToken">Stops waiting; the mode is set all the same.</param>
+    /// <param name="cancellationToken">Stops waiting; the mode is set anyway.</param>
     public Task EnterReadOnlyModeAsync(CancellationToken cancellationToken = default) => SetReadOnlyAsync(true, cancellationToken);
 
-    /// <summary>Ends what <see cref="EnterReadOnlyModeAsync"/> began (braft: <c>leave_readonly_mode</c>); does nothing when this member is not in that mode.</summary>
-    /// <param name="cancellationToken">Stops waiting; the mode is ended all the same.</param>
+    /// <summary>
+    /// Ends the mode that <see cref="EnterReadOnlyModeAsync"/> set (braft: <c>leave_readonly_mode</c>); does nothing when this member is
+    /// not in that mode.
+    /// </summary>
+    /// <param name="cancellationToken">Stops waiting; the mode is ended anyway.</param>
     public Task LeaveReadOnlyModeAsync(CancellationToken cancellationToken = default) => SetReadOnlyAsync(false, cancellationToken);
 
     private Task SetReadOnlyAsync(bool isReadOnly, CancellationToken cancellationToken)

@@ -7,20 +7,23 @@ namespace RaftActors;
 public sealed partial class RaftStream
 {
     /// <summary>
-    /// Opens a client session: what is proposed through it is applied exactly once, and repeated until that is certain (thesis section 6.3).
+    /// Opens a client session, which retries each command until its outcome is certain, and applies it exactly once (thesis section 6.3).
     /// </summary>
-    /// <param name="options">Timeouts, and how much may be under way; null for the defaults.</param>
-    /// <param name="cancellationToken">Gives up; a session that was opened nevertheless is closed again.</param>
+    /// <param name="options">Timeouts and the pipelining limit; null for the defaults.</param>
+    /// <param name="cancellationToken">Stops waiting; a session that was opened nevertheless is closed again.</param>
     /// <exception cref="SessionNotOpenedException">It could not be opened in time, or the stream has stopped here.</exception>
     public Task<RaftSession> OpenSessionAsync(SessionOptions? options = null, CancellationToken cancellationToken = default) =>
         OpenSession(options ?? SessionOptions.Default, null, 1, cancellationToken);
 
-    /// <summary>Goes on with a session that was opened before, through this member or another, for instance by this client before it was started again. Only one may use a session at a time.</summary>
-    /// <param name="grant">What opening it has given (<see cref="RaftSession.Grant"/>).</param>
-    /// <param name="nextSerial">Above all serials that were used in it.</param>
-    /// <param name="options">Timeouts, and how much may be under way; null for the defaults.</param>
+    /// <summary>
+    /// Resumes a session that was opened earlier through any member, for instance by this client before it restarted. Only one client may
+    /// use a session at a time.
+    /// </summary>
+    /// <param name="grant">The session's <see cref="RaftSession.Grant"/>.</param>
+    /// <param name="nextSerial">A number above all serials that were used in it.</param>
+    /// <param name="options">Timeouts and the pipelining limit; null for the defaults.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
-    /// <exception cref="SessionNotOpenedException">There is no such session any more, or that could not be found out in time.</exception>
+    /// <exception cref="SessionNotOpenedException">There is no such session any more, or that could not be determined in time.</exception>
     public Task<RaftSession> ResumeSessionAsync(SessionGrant grant, ulong nextSerial, SessionOptions? options = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(grant);
@@ -29,11 +32,12 @@ public sealed partial class RaftStream
     }
 
     /// <summary>
-    /// Opens, keeps or closes a session for a client that counts its serials itself and proposes with <see cref="ProposeOptions.Session"/>: one that talks to several members in turn, or writes its numbers down.
+    /// Opens, keeps alive or closes a session for a client that assigns its own serials and proposes with
+    /// <see cref="ProposeOptions.Session"/>, such as one that switches between members or persists its serials.
     /// <see cref="SessionGrant.Of"/> reads the answer to <see cref="RaftActors.OpenSession"/>.
     /// </summary>
-    /// <param name="request">What is wanted.</param>
-    /// <param name="cancellationToken">Takes the request back while it waits in a queue; stops waiting when it has gone further.</param>
+    /// <param name="request">The request.</param>
+    /// <param name="cancellationToken">Withdraws the request while it is queued; after that, only stops waiting.</param>
     public Task<ProposalAnswer> RequestAsync(SessionRequest request, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(request);

@@ -5,16 +5,19 @@ namespace RaftActors;
 // What may be changed while the stream runs.
 public sealed partial class RaftStream
 {
-    /// <summary>What <see cref="TuneAsync"/> has changed so far; what is null there is as the settings say.</summary>
+    /// <summary>
+    /// The overrides that <see cref="TuneAsync"/> has set so far; where a property is null, the configured setting applies.
+    /// </summary>
     public RaftTuning Tuning => _link.Status.Tuning;
 
     /// <summary>
-    /// Changes settings of this member while it runs; when the task has completed, they are in force. They belong to this member, so tell every member. They are not written down: they survive changes of role and
-    /// restarts of the node's actor, and end when the stream stops here.
+    /// Changes settings of this member while it runs; they are in effect when the task has completed. They apply to this member only, so
+    /// call it on every member. They are not persisted: they survive role changes and restarts of the node's actor, and end when the stream
+    /// stops on this node.
     /// </summary>
     /// <param name="tuning">What to change.</param>
-    /// <param name="cancellationToken">Stops waiting; the change is made all the same.</param>
-    /// <exception cref="ArgumentException">A value is impossible; nothing is changed.</exception>
+    /// <param name="cancellationToken">Stops waiting; the change is made anyway.</param>
+    /// <exception cref="ArgumentException">A value is invalid; nothing is changed.</exception>
     public Task TuneAsync(RaftTuning tuning, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(tuning);
@@ -28,10 +31,11 @@ public sealed partial class RaftStream
     }
 
     /// <summary>
-    /// Lets the log of this member forget entries now, without the reserve that <c>snapshot-reserved-entries</c> keeps (DCF: <c>dcf_truncate</c>). Only what this member's newest snapshot covers and its state
-    /// machine has applied; otherwise nothing happens, and the answer says how far it could go. Peers that need what is gone get a snapshot.
+    /// Deletes old entries from this member's log now, without the reserve of <c>snapshot-reserved-entries</c> (DCF: <c>dcf_truncate</c>).
+    /// This member's newest snapshot must cover them, and its state machine must have applied them; otherwise nothing is deleted, and the
+    /// answer names the highest possible index. Peers that need the deleted entries get a snapshot.
     /// </summary>
-    /// <param name="firstKept">The first entry to keep. Of a batch that holds it, older entries may stay too.</param>
+    /// <param name="firstKept">The first entry to keep. Older entries of the same batch may be kept too.</param>
     /// <param name="cancellationToken">Stops waiting for the answer.</param>
     public Task<TruncateAnswer> TruncateLogAsync(LogIndex firstKept, CancellationToken cancellationToken = default) =>
         AskAsync(new PendingTruncation(firstKept), _link.Settings.ClientTimeout, cancellationToken);

@@ -12,7 +12,9 @@ public partial class RaftStream<TCommand, TResult>
     /// <param name="key">Identifies the request within the stream: 1 to 256 bytes in UTF-8.</param>
     /// <param name="command">The command.</param>
     /// <param name="timeout">How long to wait for the outcome; null for the stream's <c>client-timeout</c>.</param>
-    /// <param name="cancellationToken">Stops waiting; <see cref="ProposalCanceledException"/> says whether it may be applied.</param>
+    /// <param name="cancellationToken">
+    /// Stops waiting; <see cref="ProposalCanceledException"/> says whether it may have been applied.
+    /// </param>
     /// <exception cref="ArgumentException">The key is empty or too long.</exception>
     /// <exception cref="CommandRejectedException">The state machine refused it, now or the first time.</exception>
     /// <exception cref="ProposalFailedException">

@@ -4,9 +4,9 @@ using RaftActors.Internal.Typed;
 
 namespace RaftActors;
 
-/// <summary>A stream of typed commands on this node, for clients. Thread-safe and cheap. Made by <see cref="TypedStreams"/>.</summary>
+/// <summary>A stream of typed commands on this node, for clients. Thread-safe and cheap. Created by <see cref="TypedStreams"/>.</summary>
 /// <typeparam name="TCommand">The base type of all commands.</typeparam>
-/// <typeparam name="TResult">What a command answers.</typeparam>
+/// <typeparam name="TResult">The result type of all commands.</typeparam>
 public partial class RaftStream<TCommand, TResult>
     where TCommand : notnull
 {
@@ -31,12 +31,19 @@ public partial class RaftStream<TCommand, TResult>
 
     private RaftStream? Started => _stream.IsCompletedSuccessfully ? _stream.Result : null;
 
-    /// <summary>Replicates a command, applies it and gives its result. Any member takes it and sends it on to the leader.</summary>
+    /// <summary>
+    /// Replicates a command, applies it and returns its result. Any member accepts it and forwards it to the leader. The result comes from
+    /// the leader, so a stale read on this member may not reflect the command yet.
+    /// </summary>
     /// <param name="command">The command.</param>
     /// <param name="timeout">How long to wait for the outcome; null for the stream's <c>client-timeout</c>.</param>
-    /// <param name="cancellationToken">Takes the command back while it waits; <see cref="ProposalCanceledException"/> says whether it may be applied.</param>
+    /// <param name="cancellationToken">
+    /// Withdraws the command while it is queued; <see cref="ProposalCanceledException"/> says whether it may have been applied.
+    /// </param>
     /// <exception cref="CommandRejectedException">The state machine refused it.</exception>
-    /// <exception cref="ProposalFailedException">There is no result; the exception says whether the command may be applied.</exception>
+    /// <exception cref="ProposalFailedException">
+    /// There is no result; the exception says whether the command may have been applied.
+    /// </exception>
     /// <exception cref="RaftSerializationException">The command or its result would not arrive unchanged.</exception>
     public Task<TResult> ProposeAsync(TCommand command, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
         SendAsync<TResult>(command, timeout, cancellationToken);
@@ -49,10 +56,10 @@ public partial class RaftStream<TCommand, TResult>
         ICommand<TDeclared> command, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
         SendAsync<TDeclared>(command, timeout, cancellationToken);
 
-    /// <summary>Asks the state machine here, when its state is as fresh as asked for.</summary>
-    /// <typeparam name="TAnswer">What the state machine answers to such a query.</typeparam>
+    /// <summary>Queries the state machine on this member, with the requested consistency.</summary>
+    /// <typeparam name="TAnswer">The answer type of the query.</typeparam>
     /// <param name="query">The query.</param>
-    /// <param name="consistency">How fresh the state has to be.</param>
+    /// <param name="consistency">The read consistency.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
     /// <exception cref="CommandRejectedException">The state machine refused it.</exception>
     /// <exception cref="QueryFailedException">It was not answered.</exception>
@@ -70,9 +77,9 @@ public partial class RaftStream<TCommand, TResult>
         IQuery<TAnswer> query, ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellationToken = default) =>
         QueryAsync<TAnswer>((object)query, consistency, cancellationToken);
 
-    /// <summary>Opens a session: what is proposed through it is applied exactly once, and repeated until that is certain.</summary>
-    /// <param name="options">Timeouts, and how much may be under way; null for the defaults.</param>
-    /// <param name="cancellationToken">Gives up.</param>
+    /// <summary>Opens a session, which retries each command until its outcome is certain, and applies it exactly once.</summary>
+    /// <param name="options">Timeouts and the pipelining limit; null for the defaults.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
     /// <exception cref="SessionNotOpenedException">It could not be opened in time, or the stream has stopped here.</exception>
     public async Task<RaftSession<TCommand, TResult>> OpenSessionAsync(
         SessionOptions? options = null, CancellationToken cancellationToken = default)

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 
 namespace RaftActors;
 
-/// <summary>What came of a forced recovery. Exactly one of the three sealed records below.</summary>
+/// <summary>The outcome of a forced recovery. Exactly one of the three sealed records below.</summary>
 [JsonDerivedType(typeof(RecoveryForcedHere), nameof(RecoveryForcedHere))]
 [JsonDerivedType(typeof(RecoveryNotForced), nameof(RecoveryNotForced))]
 [JsonDerivedType(typeof(RecoveryOutcomeUnknown), nameof(RecoveryOutcomeUnknown))]
@@ -15,18 +15,18 @@ public abstract record RecoveryAnswer
     }
 }
 
-/// <summary>The recovery is on this member's disk; it stands for election, and takes the other survivors in when it leads.</summary>
+/// <summary>The recovery is durable on this member. It now campaigns, and adds the other survivors once it leads.</summary>
 /// <param name="Generation">The new history.</param>
-/// <param name="Base">The last entry that it took over. What others had behind it, acknowledged or not, is lost.</param>
+/// <param name="Base">The last entry that the new history keeps. What other members had after it, acknowledged or not, is lost.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RecoveryForcedHere(Generation Generation, EntryId Base) : RecoveryAnswer;
 
 /// <summary>Nothing was changed.</summary>
-/// <param name="Reason">Why.</param>
+/// <param name="Reason">The reason.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RecoveryNotForced(string Reason) : RecoveryAnswer;
 
-/// <summary>The recovery may or may not have taken place; the generation in the status tells.</summary>
+/// <summary>The recovery may or may not have taken place; check the generation in the status.</summary>
 /// <param name="Reason">What happened.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RecoveryOutcomeUnknown(string Reason) : RecoveryAnswer;

@@ -3,14 +3,17 @@ using System.ComponentModel;
 
 namespace RaftActors;
 
-/// <summary>What a forced recovery would be: who would go on, from where, and what may be lost. Made by <see cref="RaftAdmin.PlanRecoveryAsync"/>; changes nothing.</summary>
+/// <summary>
+/// What a forced recovery would do: which members would remain, whose log would be kept, and what may be lost. Created by
+/// <see cref="RaftAdmin.PlanRecoveryAsync"/>; changes nothing.
+/// </summary>
 /// <param name="Stream">The stream.</param>
-/// <param name="Survivors">Everybody who was named.</param>
-/// <param name="Reports">How far those are that answered.</param>
-/// <param name="Silent">Those that did not answer, or have no part in the stream; they may have more than anybody else.</param>
-/// <param name="Furthest">The member that the recovery would be forced on; none when nobody answered.</param>
-/// <param name="Excluded">The present members that were not named: they would be fenced.</param>
-/// <param name="Leader">A leader that somebody hears: then nothing has to be forced. None when there is none.</param>
+/// <param name="Survivors">All members that were named.</param>
+/// <param name="Reports">The log positions of those that answered.</param>
+/// <param name="Silent">Those that did not answer, or do not belong to the stream; they may be more up to date than all others.</param>
+/// <param name="Furthest">The most up-to-date member, which the recovery would be forced on; none when nobody answered.</param>
+/// <param name="Excluded">The current members that were not named: they would be fenced.</param>
+/// <param name="Leader">A leader that a survivor can reach, in which case no recovery is needed; none if there is none.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RecoveryPlan(
     StreamId Stream,

@@ -4,8 +4,8 @@ using System.Text.Json.Nodes;
 namespace RaftActors;
 
 /// <summary>The answer to <see cref="IStreamOperator.SkipEntryAsync"/> and <see cref="IStreamOperator.RebuildAsync"/>.</summary>
-/// <param name="Outcome">What happened, for programs.</param>
-/// <param name="Reason">What happened, for people.</param>
+/// <param name="Outcome">What happened, as a code.</param>
+/// <param name="Reason">What happened, as text.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RepairAnswer(RepairOutcome Outcome, string Reason)
 {

@@ -4,13 +4,14 @@ using System.ComponentModel;
 namespace RaftActors;
 
 /// <summary>
-/// What a session that was opened may take up. It is the result of the entry that opens it, as bytes: version 1, flags 1,
-/// reserved 2, results at the most 4, timeout in milliseconds 8; little-endian, extend-only.
+/// The ID and limits of an open session. It is the result of the entry that opens it, as bytes: version 1, flags 1,
+/// reserved 2, maximum results 4, timeout in milliseconds 8; little-endian, extend-only.
 /// </summary>
 /// <param name="SessionId">The session: the index of the entry that opened it.</param>
-/// <param name="Timeout">How long it lives without being used.</param>
+/// <param name="Timeout">How long it may stay unused before it expires.</param>
 /// <param name="MaxResults">
-/// How many commands it remembers. Do not have more in the air, counted from the lowest serial whose answer is still wanted to the highest that was sent.
+/// How many commands it remembers. Do not have more in flight, counted from the lowest serial whose answer is still wanted to the highest
+/// that was sent.
 /// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SessionGrant(ulong SessionId, TimeSpan Timeout, int MaxResults)

@@ -2,7 +2,7 @@ using System.ComponentModel;
 
 namespace RaftActors;
 
-/// <summary>A session could not be opened, or is not there any more.</summary>
+/// <summary>A session could not be opened, or no longer exists.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SessionNotOpenedException : RaftActorsException
 {

@@ -4,7 +4,8 @@ using RaftActors.Configuration;
 namespace RaftActors;
 
 /// <summary>
-/// About client sessions, sent to <see cref="RaftStream.Ref"/> by any actor, also a remote one; the sender gets a <see cref="ProposalAnswer"/>. One of the three sealed records below.
+/// A request that manages a client session, sent to <see cref="RaftStream.Ref"/> by any actor, also a remote one; the sender gets a
+/// <see cref="ProposalAnswer"/>. One of the three sealed records below.
 /// </summary>
 /// <param name="Wait">How long to wait for the answer; null for the stream's <c>client-timeout</c>.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -17,8 +18,11 @@ public abstract record SessionRequest(TimeSpan? Wait)
     private protected static ProposalRefused? Refusal(ulong session) => session == 0 ? new ProposalRefused(RefusalCode.Invalid, "there is no session 0") : null;
 }
 
-/// <summary>Opens a session. When it is committed, <see cref="SessionGrant.Of"/> reads the answer. Asked again after an unknown outcome, it opens another; the first expires.</summary>
-/// <param name="Timeout">How long it lives without being used, up to 30 days; null for <c>session-timeout</c>.</param>
+/// <summary>
+/// Opens a session. When it is committed, <see cref="SessionGrant.Of"/> reads the answer. Repeated after an unknown outcome, it opens
+/// another; the first expires.
+/// </summary>
+/// <param name="Timeout">How long it may stay unused before it expires, up to 30 days; null for <c>session-timeout</c>.</param>
 /// <param name="Wait">How long to wait for the answer; null for the stream's <c>client-timeout</c>.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record OpenSession(TimeSpan? Timeout = null, TimeSpan? Wait = null) : SessionRequest(Wait)
@@ -31,7 +35,7 @@ public sealed record OpenSession(TimeSpan? Timeout = null, TimeSpan? Wait = null
             : base.Refusal();
 }
 
-/// <summary>Keeps a session that has nothing to propose. <see cref="RefusalCode.SessionExpired"/> when it is too late.</summary>
+/// <summary>Keeps an idle session alive. <see cref="RefusalCode.SessionExpired"/> when it is too late.</summary>
 /// <param name="Session">The session.</param>
 /// <param name="Wait">How long to wait for the answer; null for the stream's <c>client-timeout</c>.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]

@@ -19,11 +19,13 @@ public abstract record SnapshotAnswer
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SnapshotCompleted(LogIndex Index) : SnapshotAnswer;
 
-/// <summary>No snapshot was taken, or it is not known; the log is as it was.</summary>
-/// <param name="Reason">Why, in words.</param>
+/// <summary>No snapshot was taken, or the outcome is unknown; the log is unchanged.</summary>
+/// <param name="Reason">The reason, as text.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SnapshotFailed(string Reason) : SnapshotAnswer
 {
-    /// <summary>True when nothing is wrong: the newest snapshot stands for all that the application has released (<see cref="ILogForwarder"/>).</summary>
+    /// <summary>
+    /// True when nothing is wrong: the newest snapshot already covers all that the application has released (<see cref="ILogForwarder"/>).
+    /// </summary>
     public bool IsNothingNew { get; init; }
 }

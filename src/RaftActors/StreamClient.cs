@@ -6,19 +6,18 @@ using RaftActors.Internal.Typed;
 namespace RaftActors;
 
 /// <summary>
-/// An actor that takes the commands of a typed stream from anywhere, also where the stream has no member. It follows the leader, and
-/// repeats what got no answer through a session, so that each command is applied once.
+/// An actor that accepts the commands of a typed stream on any node, even one without a member. It follows the leader, and retries
+/// unanswered commands through a session, so that each is applied once.
 /// </summary>
 /// <remarks>
 /// Tell it a command, an <see cref="IdempotentCommand"/> or a <see cref="StreamQuery"/>. The sender gets the result
-/// (<see cref="Akka.Done"/> for null), or a
-/// <see cref="Status.Failure"/> with a <see cref="CommandRejectedException"/>, <see cref="ProposalFailedException"/> or
-/// <see cref="QueryFailedException"/>, which <c>Ask</c> throws. Who waits for each answer before the next command has them applied in that
-/// order; commands that are under way together may overtake each other.
+/// (<see cref="Akka.Done"/> for null), or a <see cref="Status.Failure"/> with a <see cref="CommandRejectedException"/>,
+/// <see cref="ProposalFailedException"/> or <see cref="QueryFailedException"/>, which <c>Ask</c> throws. A sender that waits for each
+/// answer before the next command gets them applied in order; concurrent commands may be reordered.
 /// </remarks>
 public static class StreamClient
 {
-    /// <summary>How to make it.</summary>
+    /// <summary>The props of the actor.</summary>
     /// <typeparam name="TCommand">The base type of all commands.</typeparam>
     /// <param name="system">The actor system that it will run in; its serializers carry the commands.</param>
     /// <param name="options">The stream and its members.</param>
@@ -46,5 +45,5 @@ public static class StreamClient
 
 /// <summary>Sent to a <see cref="StreamClient"/>: asks the state machine.</summary>
 /// <param name="Query">What <see cref="IStateMachine{TCommand, TResult}.Query"/> gets.</param>
-/// <param name="Consistency">How fresh the state has to be.</param>
+/// <param name="Consistency">The read consistency.</param>
 public sealed record StreamQuery(object Query, ReadConsistency Consistency = ReadConsistency.Linearizable);

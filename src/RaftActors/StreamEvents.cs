@@ -22,12 +22,12 @@ public sealed record StreamStopped(StreamId Stream, NodeId Node) : StreamEvent(S
 /// <summary>The stream failed on this member, see <see cref="StreamHealth.Failed"/>.</summary>
 /// <param name="Stream">The stream.</param>
 /// <param name="Node">This member.</param>
-/// <param name="Reason">Why.</param>
-/// <param name="Cause">The exception behind it; null when there is none.</param>
+/// <param name="Reason">The reason.</param>
+/// <param name="Cause">The exception that caused it; null when there is none.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamFailed(StreamId Stream, NodeId Node, string Reason, Exception? Cause) : StreamEvent(Stream, Node)
 {
-    /// <summary>Whether the member begins anew by itself, as when its disk was full and there is room again.</summary>
+    /// <summary>Whether the member restarts automatically, as it does when its disk was full and space is available again.</summary>
     public bool BeginsAnew { get; init; }
 
     /// <summary>An entry has stopped the state machine. The member still votes, and a restart would fail at the same entry.</summary>
@@ -39,12 +39,12 @@ public sealed record StreamFailed(StreamId Stream, NodeId Node, string Reason, E
 /// <param name="Node">This member.</param>
 /// <param name="Role">The role now.</param>
 /// <param name="Term">The term now.</param>
-/// <param name="Leader">The leader, as far as known.</param>
-/// <param name="Reason">Why, in words.</param>
+/// <param name="Leader">The leader, if known.</param>
+/// <param name="Reason">The reason, as text.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamRoleChanged(StreamId Stream, NodeId Node, Role Role, Term Term, NodeId Leader, string Reason) : StreamEvent(Stream, Node);
 
-/// <summary>Another leader is known, or none.</summary>
+/// <summary>The known leader has changed, or is no longer known.</summary>
 /// <param name="Stream">The stream.</param>
 /// <param name="Node">This member.</param>
 /// <param name="Leader">The leader; <see cref="NodeId.None"/> when there is none.</param>
@@ -52,33 +52,36 @@ public sealed record StreamRoleChanged(StreamId Stream, NodeId Node, Role Role, 
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamLeaderChanged(StreamId Stream, NodeId Node, NodeId Leader, Term Term) : StreamEvent(Stream, Node);
 
-/// <summary>Another membership is in force on this member. It takes effect when it is in the log, so it may still be taken back; see <see cref="StreamMembershipCommitted"/>.</summary>
+/// <summary>
+/// A new membership is in effect on this member. It takes effect when it is in the log, so it may still be rolled back; see
+/// <see cref="StreamMembershipCommitted"/>.
+/// </summary>
 /// <param name="Stream">The stream.</param>
 /// <param name="Node">This member.</param>
-/// <param name="Membership">Who belongs to the stream.</param>
-/// <param name="Index">The entry that says so.</param>
+/// <param name="Membership">The new membership.</param>
+/// <param name="Index">The index of the membership entry.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamMembershipChanged(StreamId Stream, NodeId Node, StreamMembership Membership, LogIndex Index) : StreamEvent(Stream, Node);
 
-/// <summary>A membership is committed; nobody will take it back.</summary>
+/// <summary>A membership is committed, and will never be rolled back.</summary>
 /// <param name="Stream">The stream.</param>
 /// <param name="Node">This member.</param>
-/// <param name="Membership">Who belongs to the stream.</param>
-/// <param name="Index">The entry that says so.</param>
+/// <param name="Membership">The new membership.</param>
+/// <param name="Index">The index of the membership entry.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamMembershipCommitted(StreamId Stream, NodeId Node, StreamMembership Membership, LogIndex Index) : StreamEvent(Stream, Node);
 
 /// <summary>
-/// A member lost its journal and came back as if nothing had happened: nothing that it says counts, and it is not fed, until it is removed and added again. Published by those that notice it,
-/// and by the member itself when it is told.
+/// A member lost its journal and restarted under the same ID. Its messages are ignored and nothing is replicated to it until it is removed
+/// and added again. Published by the members that notice it, and by the member itself when it is told.
 /// </summary>
 /// <param name="Stream">The stream.</param>
 /// <param name="Node">This member.</param>
-/// <param name="Member">The one that lost its journal; this member itself, perhaps.</param>
+/// <param name="Member">The member that lost its journal, which may be this one.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamMemberLostJournal(StreamId Stream, NodeId Node, NodeId Member) : StreamEvent(Stream, Node);
 
-/// <summary>A snapshot of the state machine is on disk, and the log forgets what it covers, but for a reserve.</summary>
+/// <summary>A snapshot of the state machine is on disk, and the log that it covers is compacted, except for a reserve.</summary>
 /// <param name="Stream">The stream.</param>
 /// <param name="Node">This member.</param>
 /// <param name="Index">The last index that it covers.</param>
@@ -86,14 +89,14 @@ public sealed record StreamMemberLostJournal(StreamId Stream, NodeId Node, NodeI
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamSnapshotTaken(StreamId Stream, NodeId Node, LogIndex Index, long Bytes) : StreamEvent(Stream, Node);
 
-/// <summary>The leader's snapshot has taken the place of this member's log and state.</summary>
+/// <summary>The leader's snapshot has replaced this member's log and state.</summary>
 /// <param name="Stream">The stream.</param>
 /// <param name="Node">This member.</param>
 /// <param name="Index">The last index that it covers.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamSnapshotInstalled(StreamId Stream, NodeId Node, LogIndex Index) : StreamEvent(Stream, Node);
 
-/// <summary>A message of another member's application has come (<see cref="RaftStream.SendMessage"/>).</summary>
+/// <summary>A message from another member's application has arrived (<see cref="RaftStream.SendMessage"/>).</summary>
 /// <param name="Stream">The stream.</param>
 /// <param name="Node">This member.</param>
 /// <param name="From">The member that sent it.</param>
@@ -117,9 +120,12 @@ public sealed record StreamEntriesCommitted(StreamId Stream, NodeId Node, LogInd
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamRecoveryForced(StreamId Stream, NodeId Node, Generation Generation, NodeId Origin) : StreamEvent(Stream, Node);
 
-/// <summary>A forced recovery has gone on without this member: it has stopped for good, until its journal is wiped and it is added again. <see cref="StreamFailed"/> follows.</summary>
+/// <summary>
+/// A forced recovery has excluded this member: it stays stopped until its journal is wiped and it is added again.
+/// <see cref="StreamFailed"/> follows.
+/// </summary>
 /// <param name="Stream">The stream.</param>
 /// <param name="Node">This member.</param>
-/// <param name="Generation">The history that it has no part in.</param>
+/// <param name="Generation">The history that it is excluded from.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamMemberFenced(StreamId Stream, NodeId Node, Generation Generation) : StreamEvent(Stream, Node);

@@ -24,11 +24,11 @@ public sealed record StreamStatus
     /// <summary>The vote cast in that term.</summary>
     public NodeId VotedFor { get; init; }
 
-    /// <summary>The leader, as far as known.</summary>
+    /// <summary>The leader, if known.</summary>
     public NodeId Leader { get; init; }
 
     /// <summary>
-    /// When this member learned that the leader leads, by its calendar; on the leader, when it began to lead. Null while none is known.
+    /// When this member learned of the current leader, by its wall clock; on the leader, when it began to lead. Null while none is known.
     /// </summary>
     public DateTimeOffset? LeaderSince { get; init; }
 
@@ -38,10 +38,12 @@ public sealed record StreamStatus
     /// <summary>The highest index known to be committed.</summary>
     public LogIndex CommitIndex { get; init; }
 
-    /// <summary>The term of the entry there; 0 when there is none, or when the log does not hold it any more.</summary>
+    /// <summary>
+    /// The term of the entry at <see cref="CommitIndex"/>; 0 when there is none, or when the log does not hold it any more.
+    /// </summary>
     public Term CommitTerm { get; init; }
 
-    /// <summary>The highest index applied to the state machine. Belongs together with <see cref="StateHash"/>.</summary>
+    /// <summary>The highest index applied to the state machine. Read atomically with <see cref="StateHash"/>.</summary>
     public LogIndex AppliedIndex { get; init; }
 
     /// <summary>The last entry of the log.</summary>
@@ -50,10 +52,10 @@ public sealed record StreamStatus
     /// <summary>The highest index whose journal write is confirmed.</summary>
     public LogIndex DurableIndex { get; init; }
 
-    /// <summary>What the newest snapshot covers; 0 when there is none.</summary>
+    /// <summary>The last index that the newest snapshot covers; 0 when there is none.</summary>
     public LogIndex SnapshotIndex { get; init; }
 
-    /// <summary>Who belongs to the stream.</summary>
+    /// <summary>The membership in effect.</summary>
     public StreamMembership Membership { get; init; } = StreamMembership.Empty;
 
     /// <summary><see cref="IStateMachine.StateHash"/> at <see cref="AppliedIndex"/>; 0 if it has thrown.</summary>
@@ -80,58 +82,67 @@ public sealed record StreamStatus
     /// <summary>Client sessions that are open at <see cref="AppliedIndex"/>.</summary>
     public int Sessions { get; init; }
 
-    /// <summary>How far the other members are; only a leader knows.</summary>
+    /// <summary>The replication progress of the other members; only a leader knows it.</summary>
     public ImmutableArray<StreamPeerStatus> Peers { get; init; } = [];
 
     /// <summary>The identity of the stream, the same on all of its members and of no other stream; <see cref="StreamIdentity.None"/> until it has one.</summary>
     public StreamIdentity Identity { get; init; }
 
-    /// <summary>Which life of this member this is: drawn when it began with an empty journal. 0 while it is not known.</summary>
+    /// <summary>This member's incarnation ID, generated when it started with an empty journal; 0 while it is not known.</summary>
     public ulong Incarnation { get; init; }
 
     /// <summary>True when this member lost its journal while it belonged to the stream: it takes no part until it is removed and added again.</summary>
     public bool HasLostJournal { get; init; }
 
-    /// <summary>What waits where.</summary>
+    /// <summary>The lengths of the stream's queues.</summary>
     public QueueSizes Queues { get; init; } = new();
 
-    /// <summary>How the stream is on this member.</summary>
+    /// <summary>The stream's health on this member.</summary>
     public StreamHealth Health { get; init; }
 
     /// <summary>Why it failed; null when <see cref="Health"/> is not <see cref="StreamHealth.Failed"/>.</summary>
     public string? FailureReason { get; init; }
 
-    /// <summary>Why <see cref="Health"/> is not <see cref="StreamHealth.Healthy"/>, and what to do about it, in words; null when it is.</summary>
+    /// <summary>Why <see cref="Health"/> is not <see cref="StreamHealth.Healthy"/>, and what to do about it; null when it is.</summary>
     public string? HealthReason { get; init; }
 
     /// <summary>
-    /// True when a request has a good chance: this member takes part and is up to date, a leader is known, and on the leader the first entry of its term is committed. What a load balancer should go by.
+    /// True when a request is likely to succeed: this member participates and is up to date, a leader is known, and on the leader the first
+    /// entry of its term is committed. Load balancers should use this.
     /// </summary>
     public bool IsReady { get; init; }
 
-    /// <summary>True on a leader that may answer <see cref="ReadConsistency.Lease"/> without a round now (braft: is_leader_lease_valid).</summary>
+    /// <summary>
+    /// True on a leader that may answer <see cref="ReadConsistency.Lease"/> without a round trip now (braft: is_leader_lease_valid).
+    /// </summary>
     public bool IsLeaderLeaseValid { get; init; }
 
     /// <summary>True while this member is in read-only mode (<see cref="RaftStream.EnterReadOnlyModeAsync"/>), whatever its role.</summary>
     public bool IsReadOnly { get; init; }
 
-    /// <summary>The last time something of this stream came from a peer; null when nothing did.</summary>
+    /// <summary>When this stream last received anything from a peer; null if it never did.</summary>
     public DateTimeOffset? LastPeerActivity { get; init; }
 
-    /// <summary>How late the scheduler's ticks for elections and heartbeats came to this member at the worst, in about the last half minute to minute. Near the election timeout, members take each other for dead.</summary>
+    /// <summary>
+    /// The longest delay of this member's election and heartbeat timers in about the last 30 to 60 seconds. If it approaches the election
+    /// timeout, members suspect each other of being dead.
+    /// </summary>
     public TimeSpan TimerLag { get; init; }
 }
 
-/// <summary>How far a peer is, as its leader sees it.</summary>
+/// <summary>The replication progress of a peer, as its leader sees it.</summary>
 /// <param name="Node">The peer.</param>
 /// <param name="Match">The highest index known to be in its log, on its disk.</param>
 /// <param name="Next">The next index to send.</param>
-/// <param name="State">How it is being replicated to, in words: Probing, Replicating, InstallingSnapshot, or AnotherIncarnation when it lost its journal: remove it and add it again.</param>
+/// <param name="State">
+/// The replication state, as text: Probing, Replicating, InstallingSnapshot, or AnotherIncarnation when it lost its journal: remove it and
+/// add it again.
+/// </param>
 /// <param name="Reachable">False while the transport says that it cannot be reached.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamPeerStatus(NodeId Node, LogIndex Match, LogIndex Next, string State, bool Reachable);
 
-/// <summary>What waits where in one stream's actors.</summary>
+/// <summary>The lengths of the queues in one stream's actors.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record QueueSizes
 {
@@ -141,7 +152,7 @@ public sealed record QueueSizes
     /// <summary>Proposals that wait for a leader to be known.</summary>
     public int WaitingForLeader { get; init; }
 
-    /// <summary>Proposals sent on to the leader and not answered yet.</summary>
+    /// <summary>Proposals forwarded to the leader and not answered yet.</summary>
     public int Forwarded { get; init; }
 
     /// <summary>Proposals in the log that are not applied yet.</summary>
@@ -164,8 +175,8 @@ public sealed record QueueSizes
 }
 
 /// <summary>
-/// How a stream is on one member. Further values may come; anyone who does not know one should treat it as a member that cannot serve now,
-/// and ask <see cref="StreamStatus.IsReady"/>.
+/// The health of a stream on one member. More values may be added; treat an unknown one as a member that cannot serve now, and check
+/// <see cref="StreamStatus.IsReady"/>.
 /// </summary>
 public enum StreamHealth
 {
@@ -179,8 +190,8 @@ public enum StreamHealth
     NoLeader = 2,
 
     /// <summary>
-    /// Something failed for good, and an operator is needed: the journal (lost, damaged, cannot be written) or a forced recovery without this member, which then takes no part any more; or the state machine, and
-    /// then the member votes and keeps the log, but applies nothing.
+    /// An operator is needed. Either the journal is lost, damaged or unwritable, or a forced recovery has excluded this member; it then no
+    /// longer participates. Or the state machine has failed; the member then votes and stores the log, but applies nothing.
     /// </summary>
     Failed = 3,
 
@@ -190,15 +201,15 @@ public enum StreamHealth
     /// <summary>Stopped.</summary>
     Stopped = 4,
 
-    /// <summary>Has not yet applied what was committed when it started, or is far behind a new leader. It passes by itself.</summary>
+    /// <summary>Has not yet applied what was committed when it started, or is far behind a new leader. This resolves by itself.</summary>
     CatchingUp = 5,
 
-    /// <summary>The stream went on without this member, which was removed from it. Stop it here, or add it again.</summary>
+    /// <summary>This member was removed from the stream. Stop it, or add it again.</summary>
     Removed = 6,
 
     /// <summary>
-    /// Takes part, but its disk takes as long for a write as members wait for a leader, or does not answer at all; then <see
-    /// cref="StreamStatus.IsReady"/> is false too. It passes with the disk's trouble.
+    /// Participates, but a disk write takes as long as an election timeout, or the disk does not respond at all, in which case
+    /// <see cref="StreamStatus.IsReady"/> is false too. This ends when the disk recovers.
     /// </summary>
     SlowDisk = 7,
 

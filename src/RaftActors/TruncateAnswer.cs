@@ -14,13 +14,13 @@ public abstract record TruncateAnswer
     }
 }
 
-/// <summary>The log has forgotten what it could.</summary>
+/// <summary>The log was truncated as far as possible.</summary>
 /// <param name="FirstKept">The first entry that the log still has: at most the one that was asked for.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LogTruncated(LogIndex FirstKept) : TruncateAnswer;
 
-/// <summary>Nothing was forgotten.</summary>
-/// <param name="Reason">Why, in words.</param>
+/// <summary>Nothing was deleted.</summary>
+/// <param name="Reason">The reason, as text.</param>
 /// <param name="Highest">The highest entry that could be named as the first one to keep; 0 when it is not known.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LogNotTruncated(string Reason, LogIndex Highest) : TruncateAnswer;

@@ -3,14 +3,14 @@ using RaftActors.Internal.Typed;
 
 namespace RaftActors;
 
-/// <summary>Streams of typed commands: how a typed state machine gets into a <see cref="StreamDefinition"/>, and how its clients get at it.</summary>
+/// <summary>Adapts a typed state machine for a <see cref="StreamDefinition"/>, and gives clients typed access to its stream.</summary>
 public static class TypedStreams
 {
     /// <summary>A typed state machine for <see cref="StreamDefinition.StateMachine"/>.</summary>
     /// <param name="system">The actor system whose serializers carry commands, results and snapshots.</param>
-    /// <param name="create">Makes an empty state machine; called at each start of the stream's node.</param>
+    /// <param name="create">Creates an empty state machine; called each time the member starts.</param>
     /// <typeparam name="TCommand">The base type of all commands.</typeparam>
-    /// <typeparam name="TResult">What a command answers.</typeparam>
+    /// <typeparam name="TResult">The result type of all commands.</typeparam>
     public static Func<IStateMachine> StateMachineOf<TCommand, TResult>(ActorSystem system, Func<IStateMachine<TCommand, TResult>> create)
         where TCommand : notnull
     {
@@ -22,8 +22,8 @@ public static class TypedStreams
 
     /// <summary>The same for state machines whose type is known at run time only, such as those of a container.</summary>
     /// <param name="system">The actor system whose serializers carry commands, results and snapshots.</param>
-    /// <param name="create">Makes an <see cref="IStateMachine"/> or an <see cref="IStateMachine{TCommand, TResult}"/>.</param>
-    /// <exception cref="ArgumentException">Thrown when the state machine is made: it is neither.</exception>
+    /// <param name="create">Creates an <see cref="IStateMachine"/> or an <see cref="IStateMachine{TCommand, TResult}"/>.</param>
+    /// <exception cref="ArgumentException">Thrown when the state machine is created, if it is neither.</exception>
     public static Func<IStateMachine> StateMachineOf(ActorSystem system, Func<object> create)
     {
         ArgumentNullException.ThrowIfNull(system);
@@ -36,11 +36,11 @@ public static class TypedStreams
         };
     }
 
-    /// <summary>Proposes and asks with objects to a stream that runs a typed state machine.</summary>
+    /// <summary>A typed handle for a stream that runs a typed state machine.</summary>
     /// <param name="stream">The stream.</param>
     /// <param name="system">The actor system that it runs in.</param>
     /// <typeparam name="TCommand">The base type of all commands.</typeparam>
-    /// <typeparam name="TResult">What a command answers.</typeparam>
+    /// <typeparam name="TResult">The result type of all commands.</typeparam>
     public static RaftStream<TCommand, TResult> Typed<TCommand, TResult>(this RaftStream stream, ActorSystem system)
         where TCommand : notnull
     {
@@ -52,7 +52,7 @@ public static class TypedStreams
     /// <param name="starting">Completes when the stream has started.</param>
     /// <param name="system">The actor system that it runs in.</param>
     /// <typeparam name="TCommand">The base type of all commands.</typeparam>
-    /// <typeparam name="TResult">What a command answers.</typeparam>
+    /// <typeparam name="TResult">The result type of all commands.</typeparam>
     public static RaftStream<TCommand, TResult> Typed<TCommand, TResult>(this Task<RaftStream> starting, ActorSystem system)
         where TCommand : notnull
     {

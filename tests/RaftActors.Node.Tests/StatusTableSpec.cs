@@ -78,7 +78,7 @@ public sealed class StatusTableSpec
     {
         MemberReport[] reports = [.. Enumerable.Range(1, 9).Select(id => Report(1, "leader", 1, 1) with { StreamId = (uint)id, Stream = $"s{id}" })];
         reports[6] = reports[6] with { Ready = false, Health = "failed" };
-        string[] lines = Shown(StatusTable.Make([new NodeAnswer("a:1", reports, null)], mostRows: 2));
+        string[] lines = Shown(StatusTable.Make([new NodeAnswer("a:1", reports, null)], maxRows: 2));
 
         Assert.Equal(["s7", "s1"], lines.Where(l => l.Contains("a:1", StringComparison.Ordinal)).Select(l => l.Trim().Split(' ')[0]));
         Assert.Contains(lines, l => l.Contains("7 more rows do not fit", StringComparison.Ordinal));

@@ -2,7 +2,7 @@ using RaftActors.Protocol;
 
 namespace RaftActors.Dcf;
 
-/// <summary>A write that the leader took in is committed (DCF: <c>dcf_register_after_writer</c>).</summary>
+/// <summary>A write that the leader accepted is committed (DCF: <c>dcf_register_after_writer</c>).</summary>
 /// <param name="stream">The stream.</param>
 /// <param name="index">The index of the entry.</param>
 /// <param name="buffer">The bytes written; valid after the call too.</param>
@@ -20,7 +20,7 @@ public delegate void ConsensusNotify(StreamId stream, LogIndex index, ReadOnlyMe
 /// <summary>
 /// This node is promoted or demoted (DCF: <c>dcf_register_status_notify</c>). <see cref="Role.Leader"/>: it leads, and was given everything
 /// that was committed before. <see cref="Role.Follower"/>: it no longer leads.
-/// Candidacies are not told.
+/// Candidacies are not reported.
 /// </summary>
 /// <param name="stream">The stream.</param>
 /// <param name="newRole">The role now.</param>
@@ -28,10 +28,10 @@ public delegate void StatusNotify(StreamId stream, Role newRole);
 
 /// <summary>The stream has a new leader (DCF: <c>dcf_register_election_notify</c>).</summary>
 /// <param name="stream">The stream.</param>
-/// <param name="newLeader">Who leads; none while nobody does.</param>
+/// <param name="newLeader">The leader; none while there is none.</param>
 public delegate void ElectionNotify(StreamId stream, NodeId newLeader);
 
-/// <summary>A message of another node's application has come (DCF: <c>dcf_register_msg_proc</c>).</summary>
+/// <summary>A message from another node's application has arrived (DCF: <c>dcf_register_msg_proc</c>).</summary>
 /// <param name="stream">The stream.</param>
 /// <param name="source">The node that sent it.</param>
 /// <param name="buffer">The bytes; valid after the call too.</param>
@@ -45,8 +45,8 @@ public delegate void ExceptionReport(StreamId stream, Exception exception);
 /// <summary>
 /// A line for the log (DCF: <c>dcf_register_log_output</c>). It goes to Akka's loggers too, unless <c>akka.loggers</c> is empty.
 /// </summary>
-/// <param name="level">How serious it is.</param>
-/// <param name="source">What it comes from.</param>
+/// <param name="level">The severity.</param>
+/// <param name="source">The log source.</param>
 /// <param name="message">The line.</param>
 /// <param name="cause">What went wrong, if anything.</param>
 public delegate void LogOutput(Akka.Event.LogLevel level, string source, string message, Exception? cause);
@@ -71,6 +71,6 @@ public delegate void ThreadMemctxInit();
 /// </summary>
 /// <param name="stream">The stream.</param>
 /// <param name="destination">Where to write.</param>
-/// <param name="cancellationToken">The node stops: give up.</param>
-/// <returns>The last entry that is in what was written.</returns>
+/// <param name="cancellationToken">Cancelled when the node stops.</param>
+/// <returns>The index of the last entry that the written state includes.</returns>
 public delegate Task<LogIndex> StateSource(StreamId stream, Stream destination, CancellationToken cancellationToken);

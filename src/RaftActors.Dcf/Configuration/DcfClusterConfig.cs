@@ -22,7 +22,7 @@ public sealed class DcfClusterConfig
 
     /// <summary>
     /// Reads the JSON form, <c>[{"stream_id":1,"node_id":1,"ip":"127.0.0.1","port":4001,"role":"LEADER"}, ...]</c>, or the older string
-    /// form, <c>stream$node$ip$port$role,...</c>; which of the two is told by the first character.
+    /// form, <c>stream$node$ip$port$role,...</c>; the first character determines which.
     /// </summary>
     /// <param name="text">The configuration.</param>
     /// <exception cref="DcfConfigurationException">Malformed text, a missing or unknown key, a value out of its range, or nodes that contradict each other.</exception>
@@ -49,8 +49,10 @@ public sealed class DcfClusterConfig
 
     /// <summary>Reads a file with one of the forms that <see cref="Parse"/> takes, saved as UTF-8 or UTF-16.</summary>
     /// <param name="path">The file.</param>
-    /// <param name="cancellationToken">Gives up.</param>
-    /// <exception cref="DcfConfigurationException">The file cannot be read, or says what <see cref="Parse"/> refuses; the message names the file.</exception>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <exception cref="DcfConfigurationException">
+    /// The file cannot be read, or <see cref="Parse"/> refuses its content; the message names the file.
+    /// </exception>
     public static async Task<DcfClusterConfig> LoadAsync(string path, CancellationToken cancellationToken = default)
     {
         string full = Path.GetFullPath(path);
@@ -73,7 +75,7 @@ public sealed class DcfClusterConfig
     public ImmutableArray<Member> MembersOf(StreamId stream) =>
         [.. Nodes.Where(n => n.Stream == stream).OrderBy(n => n.Node).Select(n => new Member(n.Node, n.Kind, n.Address) { Group = n.Group, Priority = n.Priority })];
 
-    /// <summary>What the configuration says of one node: an element per stream it belongs to.</summary>
+    /// <summary>The configuration of one node: one element per stream it belongs to.</summary>
     /// <param name="node">The node.</param>
     /// <exception cref="DcfConfigurationException">The node is in no stream.</exception>
     public ImmutableArray<DcfStreamNode> Of(NodeId node)

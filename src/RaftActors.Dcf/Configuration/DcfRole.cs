@@ -9,7 +9,9 @@ public enum DcfRole
     /// <summary>A voter.</summary>
     Follower,
 
-    /// <summary>Votes and stores the log, and serves nobody; leads at most as a caretaker. Unlike DCF's, its state machine is kept up too.</summary>
+    /// <summary>
+    /// Votes and stores the log, but serves no clients; leads only as a caretaker. Unlike in DCF, its state machine is kept up to date too.
+    /// </summary>
     Logger,
 
     /// <summary>Receives and applies the log, has no vote.</summary>

@@ -13,13 +13,13 @@ public sealed record DcfStreamNode(StreamId Stream, NodeId Node, string Ip, int 
     /// <summary>Its group (DCF: group), such as a zone; 0 for none. Groups that must have every commit are named by MAJORITY_GROUPS.</summary>
     public int Group { get; init; }
 
-    /// <summary>How much it is wanted as leader (DCF: election priority); equal numbers are equal chances.</summary>
+    /// <summary>Its election priority, as in DCF; nodes with equal priorities are equally likely to be elected.</summary>
     public int Priority { get; init; }
 
     /// <summary><c>ip:port</c>, IPv6 addresses in brackets.</summary>
     public string Address => Ip.Contains(':', StringComparison.Ordinal) ? $"[{Ip}]:{Port}" : $"{Ip}:{Port}";
 
-    /// <summary>The kind of member that the role stands for.</summary>
+    /// <summary>The kind of member that the role corresponds to.</summary>
     public MemberKind Kind => Role switch
     {
         DcfRole.Logger => MemberKind.LogOnly,

@@ -18,9 +18,9 @@ internal sealed class DcfLogFile(string path) : IDisposable
     /// <summary>How the time is written in the names of older files.</summary>
     public required string BackupName { get; init; }
 
-    public required Func<long> MostBytes { get; init; }
+    public required Func<long> MaxBytes { get; init; }
 
-    public required Func<int> MostBackups { get; init; }
+    public required Func<int> MaxBackups { get; init; }
 
     /// <exception cref="IOException">It cannot be written.</exception>
     /// <exception cref="UnauthorizedAccessException">This process may not write it.</exception>
@@ -42,7 +42,7 @@ internal sealed class DcfLogFile(string path) : IDisposable
         try
         {
             byte[] bytes = Encoding.UTF8.GetBytes(line);
-            if (_file is { Position: > 0 } full && full.Position + bytes.Length > MostBytes())
+            if (_file is { Position: > 0 } full && full.Position + bytes.Length > MaxBytes())
             {
                 Dispose();
                 Roll();
@@ -77,7 +77,7 @@ internal sealed class DcfLogFile(string path) : IDisposable
 
         // File systems count time in steps of milliseconds, so names decide between files of the same step.
         foreach (string old in backups.OrderByDescending(File.GetLastWriteTimeUtc).ThenByDescending(f => f, StringComparer.Ordinal)
-            .Skip(MostBackups()))
+            .Skip(MaxBackups()))
         {
             File.Delete(old);
         }

@@ -11,8 +11,8 @@ internal sealed class DcfLogFiles : IDisposable
 {
     private const string Folder = "LOG_PATH";
     private const string NodeName = "INSTANCE_NAME";
-    private const string MostMegabytes = "MAX_LOG_FILE_SIZE";
-    private const string MostBackups = "LOG_BACKUP_FILE_COUNT";
+    private const string MaxMegabytes = "MAX_LOG_FILE_SIZE";
+    private const string MaxBackups = "LOG_BACKUP_FILE_COUNT";
     private const string NameFormat = "LOG_FILENAME_FORMAT";
     private const string FilePermission = "LOG_FILE_PERMISSION";
     private const string FolderPermission = "LOG_PATH_PERMISSION";
@@ -32,8 +32,8 @@ internal sealed class DcfLogFiles : IDisposable
             FilePermission = Convert.ToInt32(param(FilePermission), 8),
             FolderPermission = Convert.ToInt32(param(FolderPermission), 8),
             BackupName = param(NameFormat) == "1" ? "yyyy-MM-dd_HHmmssfff" : "yyyyMMddHHmmssfff",
-            MostBytes = () => DcfParams.Number(param(MostMegabytes)) << 20,
-            MostBackups = () => (int)DcfParams.Number(param(MostBackups)),
+            MaxBytes = () => DcfParams.Number(param(MaxMegabytes)) << 20,
+            MaxBackups = () => (int)DcfParams.Number(param(MaxBackups)),
         };
     }
 
@@ -42,8 +42,8 @@ internal sealed class DcfLogFiles : IDisposable
     [
         DcfParam.Text(Folder, "a folder for log files; without it, none are written"),
         DcfParam.Text(NodeName, "a name for this node in the files below LOG_PATH"),
-        DcfParam.Own(MostMegabytes, 1, 1000, "M bytes", 10) with { IsReadLater = true },
-        DcfParam.Own(MostBackups, 1, 100, "older files that are kept", 10) with { IsReadLater = true },
+        DcfParam.Own(MaxMegabytes, 1, 1000, "M bytes", 10) with { IsReadLater = true },
+        DcfParam.Own(MaxBackups, 1, 100, "older files that are kept", 10) with { IsReadLater = true },
         DcfParam.Own(NameFormat, 0, 1, "(older files are named 0: dcf_20260131235959999.rlog, 1: dcf_2026-01-31_235959999.rlog)", 0),
         Mode(FilePermission, "600", "640"),
         Mode(FolderPermission, "700", "750"),

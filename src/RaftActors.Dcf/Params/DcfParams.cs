@@ -165,10 +165,10 @@ internal static class DcfParams
     /// </summary>
     private static DcfParam ElectionTimeout()
     {
-        const int Least = 1000;
-        const int Most = 600_000;
+        const int Min = 1000;
+        const int Max = 600_000;
         return DcfParam.Number(
-            "ELECTION_TIMEOUT", Least, Most, "ms",
+            "ELECTION_TIMEOUT", Min, Max, "ms",
             ElectionSettings,
             c => Ms(c, Stream + "election-timeout-min"),
             ms => new RaftTuning
@@ -178,10 +178,10 @@ internal static class DcfParams
             },
             t => t.ElectionTimeoutMin is { } timeout ? (long)timeout.TotalMilliseconds : null) with
         {
-            Allowed = $"1 to {Most / 1000} s, or {Least} to {Most} ms",
+            Allowed = $"1 to {Max / 1000} s, or {Min} to {Max} ms",
             Parse = text => !TryNumber(text, out long value) ? null
-                : value is >= 1 and <= Most / 1000 ? Text(value * 1000)
-                : value is >= Least and <= Most ? Text(value)
+                : value is >= 1 and <= Max / 1000 ? Text(value * 1000)
+                : value is >= Min and <= Max ? Text(value)
                 : null,
         };
     }

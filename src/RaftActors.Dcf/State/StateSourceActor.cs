@@ -8,8 +8,8 @@ internal sealed class StateSourceActor(DcfCallbackTable callbacks, string folder
 {
     public const string Name = "dcf-state";
 
-    private const int MostTransfers = 4;
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+    private const int MaxTransfers = 4;
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(2);
 
     private readonly Dictionary<ulong, StateTransfer> _transfers = [];
 
@@ -23,7 +23,7 @@ internal sealed class StateSourceActor(DcfCallbackTable callbacks, string folder
             Directory.Delete(folder, recursive: true);
         }
 
-        Timers.StartPeriodicTimer(nameof(Sweep), Sweep.Instance, Patience / 4);
+        Timers.StartPeriodicTimer(nameof(Sweep), Sweep.Instance, IdleTimeout / 4);
     }
 
     protected override void PostStop()
@@ -42,7 +42,7 @@ internal sealed class StateSourceActor(DcfCallbackTable callbacks, string folder
                 Sender.Tell(Answer(frame[0], first, second));
                 break;
             case Sweep:
-                foreach ((ulong id, StateTransfer transfer) in _transfers.Where(t => Now - t.Value.LastUse > Patience).ToArray())
+                foreach ((ulong id, StateTransfer transfer) in _transfers.Where(t => Now - t.Value.LastUse > IdleTimeout).ToArray())
                 {
                     _transfers.Remove(id);
                     transfer.Dispose();
@@ -63,8 +63,8 @@ internal sealed class StateSourceActor(DcfCallbackTable callbacks, string folder
         {
             case StateFrames.Open when callbacks.StateSource is null:
                 return StateFrames.Failure("the application of that node provides no state (Dcf.RegisterStateSource)");
-            case StateFrames.Open when _transfers.Count >= MostTransfers:
-                return StateFrames.Failure($"{MostTransfers} nodes are already fetching the state");
+            case StateFrames.Open when _transfers.Count >= MaxTransfers:
+                return StateFrames.Failure($"{MaxTransfers} nodes are already fetching the state");
             case StateFrames.Open:
                 ulong id = (ulong)Random.Shared.NextInt64(1, long.MaxValue);
                 string path = Path.Combine(folder, id.ToString("x16", System.Globalization.CultureInfo.InvariantCulture));

@@ -18,7 +18,7 @@ internal sealed class DcfForwarder(StreamId stream, DcfPosition position, ulong 
     /// </summary>
     private const int SnapshotBytes = DigestBytes + sizeof(ulong);
 
-    private const int MostMarks = 4096;
+    private const int MaxMarks = 4096;
 
     private readonly ChainedHashStateMachine _digest = new();
     private readonly List<Mark> _marks = [];
@@ -33,7 +33,7 @@ internal sealed class DcfForwarder(StreamId stream, DcfPosition position, ulong 
         _digest.Apply(entries);
         _applied += entries.Count;
         _marks.Add(new Mark(entries.Last, _digest.StateHash(), _applied));
-        if (_marks.Count > MostMarks)
+        if (_marks.Count > MaxMarks)
         {
             // Every second one goes: the log is then shortened in larger steps, however long it is.
             int kept = 0;

@@ -3,9 +3,9 @@ using RaftActors.Protocol;
 namespace RaftActors.Dcf;
 
 /// <summary>
-/// Entries are gone that the application of this node was never given (DCF: <c>DCF_EXCEPTION_MISSING_LOG</c>): the other nodes had
-/// shortened their logs when this one came back. It is given nothing more, and the node
-/// does not lead, until the application has the state from elsewhere and says so (<see cref="Dcf.ResumeAsync"/>).
+/// Entries that this node's application never received are gone (DCF: <c>DCF_EXCEPTION_MISSING_LOG</c>): the other nodes had compacted
+/// their logs when this one came back. It is given nothing more, and the node does not lead, until the application has the state from
+/// elsewhere and says so (<see cref="Dcf.ResumeAsync"/>).
 /// </summary>
 public sealed class DcfMissingLogException : RaftActorsException
 {

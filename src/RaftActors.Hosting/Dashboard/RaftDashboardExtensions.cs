@@ -22,8 +22,8 @@ public static class RaftDashboardExtensions
     /// Serves a read-only page with role, term, leader, progress, lag and health of every stream, and elections and membership changes as they happen. Conventions such as <c>RequireAuthorization()</c> apply to all of it.
     /// </summary>
     /// <param name="endpoints">The application.</param>
-    /// <param name="pattern">Where the page is; its events are at <c>events</c> below.</param>
-    /// <param name="allowRemote">True to answer to other machines too, and through a proxy.</param>
+    /// <param name="pattern">The path of the page; its events are served at <c>events</c> below it.</param>
+    /// <param name="allowRemote">True to also serve other machines, and requests through a proxy.</param>
     public static IEndpointConventionBuilder MapRaftDashboard(this IEndpointRouteBuilder endpoints, string pattern = "/raft", bool allowRemote = false)
     {
         ArgumentNullException.ThrowIfNull(endpoints);

@@ -8,12 +8,12 @@ namespace RaftActors.Hosting;
 public static class RaftHealthEndpoints
 {
     /// <summary>
-    /// Maps three endpoints: <c>/health/live</c> (restart the process when this fails for long), <c>/health/ready</c> (send requests
+    /// Maps three endpoints: <c>/health/live</c> (restart the process when this keeps failing), <c>/health/ready</c> (send requests
     /// elsewhere while this fails), and <c>/health</c> with every check of the application. The first two take all checks with the tags
     /// "live" and "ready". The services need <c>AddHealthChecks()</c>.
     /// </summary>
     /// <param name="endpoints">The application.</param>
-    /// <param name="pattern">What the paths begin with.</param>
+    /// <param name="pattern">The prefix of the paths.</param>
     public static IEndpointConventionBuilder MapRaftHealthChecks(this IEndpointRouteBuilder endpoints, string pattern = "/health")
     {
         ArgumentNullException.ThrowIfNull(endpoints);

@@ -1,6 +1,6 @@
 namespace RaftActors.Journal.Storage;
 
-/// <summary>What the log asks of a file system. Tests put one in its place that fails when they say so.</summary>
+/// <summary>What the log asks of a file system. Tests substitute one that fails on demand.</summary>
 internal interface IFileSystem
 {
     void CreateDirectory(string path);

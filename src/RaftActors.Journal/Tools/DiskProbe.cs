@@ -4,40 +4,46 @@ using RaftActors.Journal.Wal;
 namespace RaftActors.Journal;
 
 /// <summary>What a <see cref="DiskProbe"/> has measured.</summary>
-/// <param name="Writers">How many wrote at the same time.</param>
+/// <param name="Writers">The number of concurrent writers.</param>
 /// <param name="Bytes">The size of each write.</param>
-/// <param name="PastTheCache">True when the writes went past the system's cache, as the write-ahead log's do by default; false where the file system does not offer that.</param>
-/// <param name="SyncsPerSecond">Writes with their sync, of all writers together.</param>
+/// <param name="PastTheCache">
+/// True if the writes bypassed the page cache (direct I/O), as the write-ahead log's do by default; false if the file system does not
+/// support that.
+/// </param>
+/// <param name="SyncsPerSecond">Synced writes per second, of all writers together.</param>
 /// <param name="P50Ms">Median of one write with its sync, in ms.</param>
-/// <param name="P99Ms">99 of 100 took no longer, in ms.</param>
-/// <param name="MaxMs">The longest, in ms.</param>
-/// <param name="SlowPerSecond">How many took longer than <see cref="DiskProbe.Slow"/>, in a second.</param>
+/// <param name="P99Ms">The 99th percentile, in ms.</param>
+/// <param name="MaxMs">The maximum, in ms.</param>
+/// <param name="SlowPerSecond">How many per second took longer than <see cref="DiskProbe.Slow"/>.</param>
 public sealed record DiskProbeResult(int Writers, int Bytes, bool PastTheCache, double SyncsPerSecond, double P50Ms, double P99Ms, double MaxMs, double SlowPerSecond);
 
 /// <summary>
-/// Measures how long a small write and its sync take in a folder: what no durable write of a stream can be faster than. It does what the write-ahead log does, with nothing around it: whole blocks, into space that is reserved and
-/// written already, then <c>fdatasync</c>.
+/// Measures how long a small write and its sync take in a folder, which is the lower bound for a durable write of a stream. It does only
+/// what the write-ahead log does: it writes whole blocks into preallocated, initialized space, then calls <c>fdatasync</c>.
 /// </summary>
-/// <remarks>Several writers stand for several nodes on one disk. Each has a file of 16 MiB or of 64 writes, whichever is more, which is removed afterwards. Thread-safe; two probes at once measure each other.</remarks>
+/// <remarks>
+/// Several writers simulate several nodes on one disk. Each has a file of 16 MiB or of 64 writes, whichever is more, which is removed
+/// afterwards. Thread-safe; concurrent probes affect each other's results.
+/// </remarks>
 public static class DiskProbe
 {
-    /// <summary>What one block takes; sizes are rounded up to a multiple of it.</summary>
+    /// <summary>The size of a block; write sizes are rounded up to a multiple of it.</summary>
     public const int BlockSize = BlockWriter.Block;
 
-    /// <summary>The most that one write may have: 8 MiB, as past the cache in the write-ahead log.</summary>
-    public const int MaxBytes = BlockWriter.Most;
+    /// <summary>The maximum size of one write: 8 MiB, as for direct I/O in the write-ahead log.</summary>
+    public const int MaxBytes = BlockWriter.MaxBytes;
 
-    /// <summary>The most that may write at the same time.</summary>
+    /// <summary>The maximum number of concurrent writers.</summary>
     public const int MaxWriters = 64;
 
-    /// <summary>From here on a sync counts as slow: 2 ms.</summary>
+    /// <summary>The threshold for a slow sync: 2 ms.</summary>
     public static TimeSpan Slow { get; } = TimeSpan.FromMilliseconds(2);
 
     /// <summary>Runs on threads of its own, one for each writer.</summary>
     /// <param name="directory">An existing folder on the disk in question.</param>
     /// <param name="writers">1 to <see cref="MaxWriters"/>.</param>
     /// <param name="bytes">1 to <see cref="MaxBytes"/>, rounded up to whole blocks.</param>
-    /// <param name="duration">Above zero. Preparing the files comes on top.</param>
+    /// <param name="duration">Above zero. Preparing the files takes additional time.</param>
     /// <param name="cancellation">Ends it early; the files are removed then as well.</param>
     /// <exception cref="ArgumentOutOfRangeException">A number is out of its bounds.</exception>
     /// <exception cref="DirectoryNotFoundException">There is no such folder.</exception>

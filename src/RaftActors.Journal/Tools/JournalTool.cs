@@ -4,12 +4,12 @@ using RaftActors.Journal.Wal;
 
 namespace RaftActors.Journal;
 
-/// <summary>One record of a log, for people to read.</summary>
+/// <summary>One record of a log, in readable form.</summary>
 /// <param name="File">Name of the segment file.</param>
 /// <param name="Offset">Where in the file the record begins.</param>
 /// <param name="Lsn">Its number in the log.</param>
 /// <param name="Kind">name, event, delete, head, trim or mark.</param>
-/// <param name="PersistenceId">Whom it concerns; empty for records of the log itself.</param>
+/// <param name="PersistenceId">The persistence ID; empty for records of the log itself.</param>
 /// <param name="SequenceNr">Number of an event; highest number of a delete or head.</param>
 /// <param name="SerializerId">Of an event.</param>
 /// <param name="Manifest">Of an event; the text of a name.</param>
@@ -36,15 +36,15 @@ public sealed record JournalReport(
 
 /// <summary>What a repair did.</summary>
 /// <param name="Damage">What was wrong; null when nothing was, and then nothing was changed.</param>
-/// <param name="MovedTo">The folder with the damaged segment as it was and all segments behind it.</param>
-/// <param name="LostRecords">Intact records behind the damage, which are no longer in the log.</param>
+/// <param name="MovedTo">The folder with the damaged segment as it was and all later segments.</param>
+/// <param name="LostRecords">Intact records after the damage, which are no longer in the log.</param>
 public sealed record JournalRepair(string? Damage, string? MovedTo, long LostRecords);
 
 /// <summary>Reads, checks and repairs the files of a log that no process has open.</summary>
 public static class JournalTool
 {
     /// <summary>Calls <paramref name="visit"/> for every record, in order.</summary>
-    /// <exception cref="JournalException">The log is in use, or damaged; what stands before the damage was visited.</exception>
+    /// <exception cref="JournalException">The log is in use, or damaged; the records before the damage were visited.</exception>
     public static void Dump(string directory, Action<JournalRecord> visit)
     {
         ArgumentNullException.ThrowIfNull(visit);
@@ -52,7 +52,7 @@ public static class JournalTool
         LogReader.Close(LogReader.Read(FileSystem.Instance, directory, StorageMode.Read, (segment, offset, record) => visit(Describe(segment, offset, record))).State);
     }
 
-    /// <summary>Reads everything and checks every checksum and every order.</summary>
+    /// <summary>Reads the whole log, and verifies all checksums and the order of all records.</summary>
     /// <exception cref="JournalDamagedException">The log is damaged; says where.</exception>
     /// <exception cref="JournalException">The log is in use or cannot be read.</exception>
     public static JournalReport Verify(string directory)
@@ -81,10 +81,10 @@ public static class JournalTool
     }
 
     /// <summary>
-    /// Ends a damaged log before the damage. The damaged segment as it was, and every segment behind it, is kept in a folder beside.
-    /// Acknowledged events behind the damage are lost to this log: only for who accepts that.
+    /// Truncates a damaged log before the damage. The original damaged segment and all later ones are kept in a separate folder.
+    /// Acknowledged events after the damage are lost from this log, so use it only if you accept that.
     /// </summary>
-    /// <exception cref="JournalException">The log is in use, or the damage is of a kind that this cannot mend.</exception>
+    /// <exception cref="JournalException">The log is in use, or the damage is of a kind that this cannot repair.</exception>
     public static JournalRepair Repair(string directory)
     {
         using IDisposable taken = Take(directory);

@@ -10,8 +10,8 @@ namespace RaftActors.Journal;
 /// </summary>
 internal sealed unsafe class ProbeFile : IDisposable
 {
-    private const int LeastSize = 16 * 1024 * 1024;
-    private const int LeastSlots = 64;
+    private const int MinSize = 16 * 1024 * 1024;
+    private const int MinSlots = 64;
 
     private readonly string _path;
     private readonly int _size;
@@ -26,7 +26,7 @@ internal sealed unsafe class ProbeFile : IDisposable
     public ProbeFile(string directory, int bytes)
     {
         _size = RoundUp(bytes);
-        _slots = Math.Max(LeastSlots, LeastSize / _size);
+        _slots = Math.Max(MinSlots, MinSize / _size);
         _path = Path.Combine(directory, string.Create(CultureInfo.InvariantCulture, $"probe-{Guid.NewGuid():N}.tmp"));
         _bytes = (byte*)NativeMemory.AlignedAlloc((nuint)_size, BlockWriter.Block);
         try

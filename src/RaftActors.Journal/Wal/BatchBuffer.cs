@@ -11,7 +11,7 @@ internal sealed class BatchBuffer
     private readonly List<ReadOnlyMemory<byte>> _pieces = [];
 
     // Below this a copy costs less than a piece of its own in the write.
-    private const int LeastOutside = 4096;
+    private const int MinOutside = 4096;
 
     private byte[] _bytes = new byte[64 * 1024];
     private int _inside;
@@ -126,7 +126,7 @@ internal sealed class BatchBuffer
         uint writer = Reference(e.Writer, ref _lastWriter);
         (string?, uint) none = default;
         uint adapter = e.AdapterManifest.Length == 0 ? 0 : Reference(e.AdapterManifest, ref none);
-        bool outside = e.Payload.Length >= LeastOutside;
+        bool outside = e.Payload.Length >= MinOutside;
         int length = RecordFormat.EventLength(e.Payload.Length);
         Span<byte> record = outside ? NextOutside(e.Payload) : Next(length);
         BinaryPrimitives.WriteUInt32LittleEndian(record[24..], id);

@@ -11,7 +11,7 @@ internal sealed unsafe class BlockWriter : IDisposable
     public const int Block = 4096;
 
     // What max-batch-bytes lets through by default. Each of these bytes is copied once here instead of into the cache, whose pages cost more than the copy; beyond this the buffer would be what costs.
-    public const int Most = 8 * 1024 * 1024;
+    public const int MaxBytes = 8 * 1024 * 1024;
 
     private byte* _bytes;
     private int _capacity;
@@ -27,7 +27,7 @@ internal sealed unsafe class BlockWriter : IDisposable
     /// <returns>False when it cannot be done like this, and nothing is done.</returns>
     public bool TryWrite(Segment segment, List<ReadOnlyMemory<byte>> pieces, int length)
     {
-        if (_refused || length > Most || !Use(segment))
+        if (_refused || length > MaxBytes || !Use(segment))
         {
             return false;
         }
@@ -112,7 +112,7 @@ internal sealed unsafe class BlockWriter : IDisposable
         if (capacity > _capacity)
         {
             // The block that is kept moves along.
-            _capacity = Math.Max(capacity, Math.Max(64 * 1024, Math.Min(2 * _capacity, Most + Block)));
+            _capacity = Math.Max(capacity, Math.Max(64 * 1024, Math.Min(2 * _capacity, MaxBytes + Block)));
             byte* larger = (byte*)NativeMemory.AlignedAlloc((nuint)_capacity, Block);
             if (_bytes != null)
             {

@@ -10,7 +10,7 @@ internal sealed partial class LogWriter
     public const string LockFile = "wal.lock";
 
     /// <exception cref="JournalInUseException">Somebody else has the directory.</exception>
-    public static IDisposable TakeLock(IFileSystem files, string directory, TimeSpan patience)
+    public static IDisposable TakeLock(IFileSystem files, string directory, TimeSpan timeout)
     {
         string path = Path.Combine(directory, LockFile);
         long begin = Stopwatch.GetTimestamp();
@@ -21,7 +21,7 @@ internal sealed partial class LogWriter
                 return taken;
             }
 
-            if (Stopwatch.GetElapsedTime(begin) >= patience)
+            if (Stopwatch.GetElapsedTime(begin) >= timeout)
             {
                 throw new JournalInUseException($"The journal in {directory} is in use: another process, or another journal in this one, has the lock {path}.");
             }

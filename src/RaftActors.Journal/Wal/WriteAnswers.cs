@@ -33,17 +33,17 @@ internal sealed class WriteAnswers(IActorRef journal)
     public void Fail(Place place, Exception reason) => End(place, null, reason);
 
     /// <summary>Fails what has been waiting for too long. Its outcome, if there is ever one, goes nowhere: the persistent actor reads what is stored when it starts again.</summary>
-    public void GiveUp(TimeSpan patience, string directory)
+    public void GiveUp(TimeSpan timeout, string directory)
     {
         List<Place> overdue;
         lock (_open)
         {
-            overdue = [.. _open.Where(p => !p.HasEnded && Stopwatch.GetElapsedTime(p.Since) > patience)];
+            overdue = [.. _open.Where(p => !p.HasEnded && Stopwatch.GetElapsedTime(p.Since) > timeout)];
         }
 
         foreach (Place place in overdue)
         {
-            Fail(place, new TimeoutException($"The disk of the journal in {directory} has not answered for {patience.TotalSeconds} s (circuit-breaker.call-timeout)."));
+            Fail(place, new TimeoutException($"The disk of the journal in {directory} has not answered for {timeout.TotalSeconds} s (circuit-breaker.call-timeout)."));
         }
     }
 

@@ -6,7 +6,7 @@ namespace RaftActors.Node.Commands;
 /// <summary>What values of options must be like.</summary>
 internal static class OptionRules
 {
-    private const int MostSeconds = 86_400;
+    private const int MaxSeconds = 86_400;
 
     /// <summary>Makes the command line a wrong one, with this message, unless the condition holds.</summary>
     public static void Require(OptionResult result, bool holds, string message)
@@ -37,8 +37,8 @@ internal static class OptionRules
         Option<double> option = new(name) { Description = description, DefaultValueFactory = _ => byDefault };
         option.Validators.Add(r => Require(
             r,
-            r.GetValueOrDefault<double>() is <= MostSeconds and var seconds && (seconds > 0 || (mayBeNone && seconds == 0)),
-            $"{name} must be {(mayBeNone ? "from" : "above")} 0, up to {MostSeconds} seconds."));
+            r.GetValueOrDefault<double>() is <= MaxSeconds and var seconds && (seconds > 0 || (mayBeNone && seconds == 0)),
+            $"{name} must be {(mayBeNone ? "from" : "above")} 0, up to {MaxSeconds} seconds."));
         return option;
     }
 

@@ -14,8 +14,8 @@ internal static class StatusTable
 
     /// <summary>Makes the table.</summary>
     /// <param name="answers">What the nodes said.</param>
-    /// <param name="mostRows">As many rows as there is room for. What needs somebody comes first.</param>
-    public static IRenderable Make(IReadOnlyList<NodeAnswer> answers, int mostRows = int.MaxValue)
+    /// <param name="maxRows">As many rows as there is room for. What needs somebody comes first.</param>
+    public static IRenderable Make(IReadOnlyList<NodeAnswer> answers, int maxRows = int.MaxValue)
     {
         Table table = new Table().Border(TableBorder.Simple).AddColumns("Stream", "Node", "Address", "Role");
         foreach (string number in (string[])["Term", "Commit", "Lag"])
@@ -25,14 +25,14 @@ internal static class StatusTable
 
         table.AddColumns("Health", "Leader since");
         List<Text[]> rows = [.. answers.Where(a => a.Trouble is not null).Select(RowOf), .. MembersOf(answers)];
-        foreach (Text[] row in rows.Take(mostRows))
+        foreach (Text[] row in rows.Take(maxRows))
         {
             table.AddRow(row);
         }
 
-        if (rows.Count > mostRows)
+        if (rows.Count > maxRows)
         {
-            table.Caption(new TableTitle($"{rows.Count - mostRows} more rows do not fit."));
+            table.Caption(new TableTitle($"{rows.Count - maxRows} more rows do not fit."));
         }
 
         return RollbackOf([.. answers.SelectMany(a => a.Reports)]) is { } line ? new Rows(table, line) : table;

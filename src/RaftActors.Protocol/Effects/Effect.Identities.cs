@@ -8,9 +8,10 @@ public abstract partial record Effect
     public sealed record StreamIdentified(StreamIdentity Identity) : Effect;
 
     /// <summary>
-    /// A member of another stream speaks to this one: nothing that it says is heard. Told once for each run, sender and identity.
+    /// A member of another stream has sent a message to this one; all its messages are ignored. Reported once for each run, sender and
+    /// identity.
     /// </summary>
-    /// <param name="From">The id under which it speaks.</param>
+    /// <param name="From">The id under which it sends.</param>
     /// <param name="Own">The identity of this member's stream; none while it has not been told.</param>
     /// <param name="Met">The identity of the other one.</param>
     public sealed record StrangerRefused(NodeId From, StreamIdentity Own, StreamIdentity Met) : Effect
@@ -24,9 +25,9 @@ public abstract partial record Effect
     public sealed record FoundingStored(Founding Founding) : Effect;
 
     /// <summary>
-    /// Somebody would take back what is committed. This member has changed nothing, and remembers on its disk what is committed: stop for
-    /// good. The core does nothing any more.
+    /// A peer would overwrite a committed entry. This member has changed nothing, and has persisted its commit index: stop permanently. The
+    /// core does nothing any more.
     /// </summary>
-    /// <param name="Reason">What happened, in words, and what to do.</param>
+    /// <param name="Reason">What happened, as text, and what to do.</param>
     public sealed record CommittedEntryDisputed(string Reason) : Effect;
 }

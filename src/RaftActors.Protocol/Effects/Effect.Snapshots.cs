@@ -6,7 +6,7 @@ public abstract partial record Effect
     /// A peer needs entries that the log no longer holds: read the snapshot block by block, each with <see cref="RaftInput.SnapshotBlockRead"/>, guided by
     /// <see cref="SnapshotAcknowledged"/>. Ends with <see cref="StopSendingSnapshot"/>, or when this member no longer leads.
     /// </summary>
-    /// <param name="Peer">Who needs it.</param>
+    /// <param name="Peer">The peer that needs it.</param>
     /// <param name="Snapshot">The newest snapshot.</param>
     public sealed record SendSnapshot(NodeId Peer, SnapshotInfo Snapshot) : Effect;
 
@@ -14,7 +14,7 @@ public abstract partial record Effect
     /// The leader cannot read the snapshot or the entries that a peer needs. A new snapshot repairs that, even one that replaces the newest
     /// at the same index; report it with <see cref="RaftInput.SnapshotTaken"/>. Repeated at growing intervals while reads fail.
     /// </summary>
-    /// <param name="Peer">Who needs it.</param>
+    /// <param name="Peer">The peer that needs it.</param>
     public sealed record SnapshotNeeded(NodeId Peer) : Effect;
 
     /// <summary>The peer has what it needs, or cannot be reached: stop reading for it.</summary>
@@ -23,7 +23,7 @@ public abstract partial record Effect
 
     /// <summary>The peer has answered a block: send the next from <paramref name="Offset"/> on.</summary>
     /// <param name="Peer">The peer.</param>
-    /// <param name="Snapshot">The last index of the snapshot that it speaks of.</param>
+    /// <param name="Snapshot">The last index of the snapshot in question.</param>
     /// <param name="Id">The content's id.</param>
     /// <param name="Offset">How much the peer has stored.</param>
     /// <param name="Accepted">False when it could not use the block.</param>

@@ -59,7 +59,7 @@ public abstract partial record Effect
 
     /// <summary>Start (or restart) a timer. Report <see cref="RaftInput.TimerElapsed"/> with the same generation.</summary>
     /// <param name="Timer">Which one; each exists once.</param>
-    /// <param name="Generation">Tells late ticks of an earlier start.</param>
+    /// <param name="Generation">Identifies late ticks of an earlier start.</param>
     /// <param name="After">How long from now.</param>
     public sealed record StartTimer(RaftTimer Timer, long Generation, TimeSpan After) : Effect;
 
@@ -68,8 +68,8 @@ public abstract partial record Effect
     public sealed record StopTimer(RaftTimer Timer) : Effect;
 
     /// <summary>
-    /// Entries are committed: hand these batches to the state machine, in order. The next ones come when it has room (<see cref="RaftInput.Applied"/>). <paramref name="First"/> may stand inside the first batch,
-    /// <paramref name="Last"/> inside the last.
+    /// Entries are committed: pass these batches to the state machine, in order. The next ones come when it has capacity
+    /// (<see cref="RaftInput.Applied"/>). <paramref name="First"/> may lie inside the first batch, <paramref name="Last"/> inside the last.
     /// </summary>
     /// <param name="First">The first newly committed index.</param>
     /// <param name="Last">The last of them.</param>
@@ -84,56 +84,56 @@ public abstract partial record Effect
     /// <param name="For">The peer that lacks them; none for this member's own state machine.</param>
     /// <param name="First">The first index.</param>
     /// <param name="Last">The last index. Fewer entries are an answer too.</param>
-    /// <param name="MaxBytes">Bytes of batches, at the most, but at least one batch.</param>
+    /// <param name="MaxBytes">The maximum size of the batches; at least one batch is returned.</param>
     public sealed record ReadEntries(long Ticket, NodeId For, LogIndex First, LogIndex Last, long MaxBytes) : Effect;
 
     /// <summary>Role, term or known leader changed.</summary>
     /// <param name="Role">The role now.</param>
     /// <param name="Term">The term now.</param>
-    /// <param name="Leader">The leader of that term, as far as known.</param>
-    /// <param name="Reason">Why, in words for the log.</param>
+    /// <param name="Leader">The leader of that term, if known.</param>
+    /// <param name="Reason">The reason, for the log.</param>
     public sealed record RoleChanged(Role Role, Term Term, NodeId Leader, string Reason) : Effect;
 
-    /// <summary>A proposal got its place. It is not committed yet.</summary>
+    /// <summary>A proposal was appended to the log. It is not committed yet.</summary>
     /// <param name="Ticket">From <see cref="RaftInput.Propose"/>.</param>
     /// <param name="First">The id of its first entry; the others follow.</param>
     /// <param name="Count">How many entries.</param>
     public sealed record ProposalAccepted(long Ticket, EntryId First, int Count) : Effect;
 
-    /// <summary>A proposal was not taken, with certainty.</summary>
+    /// <summary>A proposal was certainly not accepted.</summary>
     /// <param name="Ticket">From <see cref="RaftInput.Propose"/>.</param>
-    /// <param name="Refusal">Why.</param>
-    /// <param name="Leader">Who leads, as far as known.</param>
+    /// <param name="Refusal">The reason.</param>
+    /// <param name="Leader">The leader, if known.</param>
     /// <param name="Reason">Overloaded: which bound is reached, when it is another one than that on uncommitted entries.</param>
     public sealed record ProposalRefused(long Ticket, ProposalRefusal Refusal, NodeId Leader, string? Reason = null) : Effect;
 
-    /// <summary>What came of a request to pause the replication of a peer.</summary>
+    /// <summary>The outcome of a request to pause replication to a peer.</summary>
     /// <param name="Ticket">From <see cref="RaftInput.PauseReplication"/>.</param>
-    /// <param name="Outcome">What came of it.</param>
-    /// <param name="Leader">Who leads, as far as known.</param>
+    /// <param name="Outcome">The outcome.</param>
+    /// <param name="Leader">The leader, if known.</param>
     public sealed record PauseAnswered(long Ticket, PauseOutcome Outcome, NodeId Leader) : Effect;
 
     /// <summary>Another membership is in force: a new one was appended, or one that was not committed is truncated.</summary>
-    /// <param name="Membership">Who belongs to the stream now.</param>
-    /// <param name="Index">The entry that says so; 0 when it is the membership of the first start.</param>
+    /// <param name="Membership">The new membership.</param>
+    /// <param name="Index">The index of the membership entry; 0 when it is the membership of the first start.</param>
     public sealed record MembershipChanged(StreamMembership Membership, LogIndex Index) : Effect;
 
-    /// <summary>A change of the membership is complete and committed.</summary>
+    /// <summary>A membership change is complete and committed.</summary>
     /// <param name="Ticket">From <see cref="RaftInput.ChangeMembership"/>.</param>
-    /// <param name="Membership">Who belongs to the stream now.</param>
-    /// <param name="Index">The entry that says so.</param>
+    /// <param name="Membership">The new membership.</param>
+    /// <param name="Index">The index of the membership entry.</param>
     public sealed record ChangeAccepted(long Ticket, StreamMembership Membership, LogIndex Index) : Effect;
 
-    /// <summary>A change of the membership did not take place; with <see cref="ChangeRefusal.LeadershipLost"/> it still may.</summary>
+    /// <summary>A membership change did not take place; with <see cref="ChangeRefusal.LeadershipLost"/> it still may.</summary>
     /// <param name="Ticket">From <see cref="RaftInput.ChangeMembership"/>.</param>
-    /// <param name="Refusal">Why.</param>
-    /// <param name="Reason">Why, in words.</param>
-    /// <param name="Leader">Who leads, as far as known.</param>
+    /// <param name="Refusal">The reason.</param>
+    /// <param name="Reason">The reason, as text.</param>
+    /// <param name="Leader">The leader, if known.</param>
     public sealed record ChangeRefused(long Ticket, ChangeRefusal Refusal, string Reason, NodeId Leader) : Effect;
 
     /// <summary>A leadership transfer is over.</summary>
     /// <param name="Ticket">From <see cref="RaftInput.TransferLeadership"/>; 0 for one that the leader began itself.</param>
-    /// <param name="Outcome">What came of it.</param>
+    /// <param name="Outcome">The outcome.</param>
     /// <param name="Target">Who was to lead; none when it did not come to that.</param>
     public sealed record TransferEnded(long Ticket, TransferOutcome Outcome, NodeId Target) : Effect;
 
@@ -144,18 +144,18 @@ public abstract partial record Effect
 
     /// <summary>Reads of this ticket cannot be confirmed now; the client may ask again.</summary>
     /// <param name="Ticket">From <see cref="RaftInput.ReadIndex"/>.</param>
-    /// <param name="Leader">Who leads, as far as known.</param>
-    /// <param name="Reason">Why, in words.</param>
+    /// <param name="Leader">The leader, if known.</param>
+    /// <param name="Reason">The reason, as text.</param>
     public sealed record ReadRefused(long Ticket, NodeId Leader, string Reason) : Effect;
 }
 
-/// <summary>What came of a leadership transfer.</summary>
+/// <summary>The outcome of a leadership transfer.</summary>
 public enum TransferOutcome : byte
 {
-    /// <summary>This member no longer leads; who does will be known soon, and need not be the target.</summary>
+    /// <summary>This member no longer leads. The new leader will be known soon, and need not be the target.</summary>
     HandedOver = 0,
 
-    /// <summary>The time was up: this member leads on.</summary>
+    /// <summary>The transfer timed out; this member remains the leader.</summary>
     TimedOut = 1,
 
     /// <summary>This member does not lead.</summary>
@@ -164,14 +164,14 @@ public enum TransferOutcome : byte
     /// <summary>The target cannot lead, or nobody else can.</summary>
     NoTarget = 3,
 
-    /// <summary>Another transfer is under way.</summary>
+    /// <summary>Another transfer is in progress.</summary>
     Busy = 4,
 
     /// <summary>The target leads already.</summary>
     LeadsAlready = 5,
 }
 
-/// <summary>What came of a request to pause the replication of a peer.</summary>
+/// <summary>The outcome of a request to pause replication to a peer.</summary>
 public enum PauseOutcome : byte
 {
     /// <summary>The peer gets no entries until the time is up.</summary>
@@ -190,7 +190,7 @@ public enum PauseOutcome : byte
     BadDuration = 4,
 }
 
-/// <summary>Why a proposal was certainly not taken.</summary>
+/// <summary>Why a proposal was certainly not accepted.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum ProposalRefusal : byte
 {
@@ -203,6 +203,6 @@ public enum ProposalRefusal : byte
     /// <summary>The term is not the one that the proposer expected.</summary>
     TermChanged = 2,
 
-    /// <summary>The leader is handing over leadership.</summary>
+    /// <summary>The leader is transferring leadership.</summary>
     Transferring = 3,
 }

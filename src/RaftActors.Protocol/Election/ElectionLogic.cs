@@ -8,11 +8,11 @@ namespace RaftActors.Protocol;
 /// </summary>
 internal sealed class ElectionLogic
 {
-    private const int MostTurnsWaited = 3;
-    private const int MostDoublings = 3;
+    private const int MaxTurnsWaited = 3;
+    private const int MaxDoublings = 3;
 
     /// <summary>Longest election timeouts that a log-only voter leaves to those that can serve. More than the priorities make anybody wait.</summary>
-    private const int CaretakerPatience = MostTurnsWaited + 1;
+    private const int CaretakerTimeouts = MaxTurnsWaited + 1;
 
     private readonly RaftState _state;
     private readonly RoleTransitions _roles;
@@ -115,7 +115,7 @@ internal sealed class ElectionLogic
     {
         // Where thousands of streams elect at once, an answer may take longer than a round. Two candidates that have split the votes have
         // heard each other, and part as soon as ever.
-        _silentRounds = _state.Tally is { IsSilent: true } ? Math.Min(_silentRounds + 1, MostDoublings) : 0;
+        _silentRounds = _state.Tally is { IsSilent: true } ? Math.Min(_silentRounds + 1, MaxDoublings) : 0;
         const string late = "the election timed out";
         if (StandsByItself || MayStandAsCaretaker)
         {
@@ -211,7 +211,7 @@ internal sealed class ElectionLogic
             _roles.BecomeFollower(_state.Term, NodeId.None, NodeId.None, $"member {from} is also campaigning");
         }
 
-        // A newer term begins this member's wait anew. That counts as a turn, or a preferred member that cannot win would always be first.
+        // A newer term restarts this member's wait. That counts as a turn, or a preferred member that cannot win would always be first.
         bool hasLostTurn = _state.Term > voter.Term && StandsByItself;
         if (verdict == VoteVerdict.LogIsBehind && !voter.LeaderIsAlive && (MayStandInstead || (hasLostTurn && IsMyTurn())))
         {
@@ -365,8 +365,9 @@ internal sealed class ElectionLogic
     private bool MayStand => _state.MayCampaign && !_state.WasRemoved && !_state.IsJoining && _state.Log.Last.Index >= _state.KnownCommitted;
 
     /// <summary>
-    /// Who is refused for its log begins its wait anew. This member has what it lacks and no leader either; waiting for its own timer as well would only keep the stream without one. A member that others are
-    /// preferred to waits for its turn all the same, unless it cannot serve and so will transfer leadership anyway.
+    /// A candidate that is refused for its log restarts its wait. This member has what it lacks and no leader either; waiting for its own
+    /// timer as well would only keep the stream without one. A member that others are preferred to still waits for its turn, unless it
+    /// cannot serve and so will transfer leadership anyway.
     /// </summary>
     private bool MayStandInstead =>
         _state.Role == Role.Follower && MayStand && !_state.Options.ManualElection && !_state.IsImpaired
@@ -384,7 +385,7 @@ internal sealed class ElectionLogic
             last = _state.Quiescence.EndedAt > last ? _state.Quiescence.EndedAt : last;
             return (_state.IsLogOnlyVoter || (MayStand && !CanServe))
                 && _state is { WasRemoved: false, IsJoining: false, Options.ManualElection: false }
-                && _state.Now - last >= CaretakerPatience * _state.Options.ElectionTimeoutMax;
+                && _state.Now - last >= CaretakerTimeouts * _state.Options.ElectionTimeoutMax;
         }
     }
 
@@ -418,7 +419,7 @@ internal sealed class ElectionLogic
     /// </remarks>
     private bool IsMyTurn() =>
         _turnsWaited++ >= Math.Min(
-            _state.HasBacklog || _state.IsImpaired || _state.IsShuttingDown ? PrioritiesAbove(int.MinValue) : Preferred(), MostTurnsWaited);
+            _state.HasBacklog || _state.IsImpaired || _state.IsShuttingDown ? PrioritiesAbove(int.MinValue) : Preferred(), MaxTurnsWaited);
 
     /// <summary>How many priorities there are above this member's.</summary>
     private int Preferred()
@@ -426,7 +427,7 @@ internal sealed class ElectionLogic
         NodeId first = _state.Options.FirstLeader;
         if (IsFirstStart && !first.IsNone && _state.Membership.IsVoter(first))
         {
-            return first == _state.Self ? 0 : MostTurnsWaited;
+            return first == _state.Self ? 0 : MaxTurnsWaited;
         }
 
         return PrioritiesAbove(_state.Membership.Find(_state.Self)?.Priority ?? 0);

@@ -2,7 +2,7 @@ using System.ComponentModel;
 
 namespace RaftActors.Protocol;
 
-/// <summary>A member whose journal named no incarnation has taken this one. Written before it says anything to anybody.</summary>
+/// <summary>A member whose journal named no incarnation has taken this one. Written before it sends any message.</summary>
 /// <param name="Incarnation">Above 0; see <see cref="RaftOptions.Incarnation"/>.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record IncarnationTaken(ulong Incarnation) : RaftEvent
@@ -16,8 +16,9 @@ public sealed record IncarnationTaken(ulong Incarnation) : RaftEvent
 /// tenure. Written before it counts a promise of that incarnation.
 /// </summary>
 /// <param name="Member">The other one.</param>
-/// <param name="Joined">When its tenure began (<see cref="StreamMembership.JoinedAt"/>): who is removed and added again begins
-/// another.</param>
+/// <param name="Joined">
+/// When its tenure began (<see cref="StreamMembership.JoinedAt"/>): a member that is removed and added again begins another.
+/// </param>
 /// <param name="Incarnation">Above 0.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MemberMet(NodeId Member, EntryId Joined, ulong Incarnation) : RaftEvent;

@@ -4,15 +4,15 @@ using System.ComponentModel;
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// A snapshot is on disk, and the log begins behind <paramref name="Base"/>: what stood before it may be deleted from the journal. Also written when a
-/// leader's snapshot has replaced the whole log; then <paramref name="Base"/> is the snapshot's last entry.
+/// A snapshot is on disk, and the log starts after <paramref name="Base"/>: earlier entries may be deleted from the journal. Also written
+/// when a leader's snapshot has replaced the whole log; then <paramref name="Base"/> is the snapshot's last entry.
 /// </summary>
 /// <remarks>
-/// A journal can only delete a prefix, so this event repeats what the deleted part may have said: the term state, and where the log stood. Recovery begins
-/// with the newest of these events; entries in front of it are taken as far as they lie behind the base.
+/// A journal can only delete a prefix, so this event repeats what the deleted part may have said: the term state, and where the log ended.
+/// Recovery begins with the newest of these events; entries written before it are kept if their index is above the base.
 /// </remarks>
-/// <param name="Snapshot">The snapshot that stands for what is gone.</param>
-/// <param name="Base">The last entry that the log no longer holds; not behind the snapshot.</param>
+/// <param name="Snapshot">The snapshot that covers the deleted entries.</param>
+/// <param name="Base">The last entry that the log no longer holds; not after the snapshot.</param>
 /// <param name="Last">The last entry of the log when this was written; recovery checks it.</param>
 /// <param name="State">Term and vote when this was written.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]

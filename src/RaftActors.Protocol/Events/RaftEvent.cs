@@ -22,15 +22,17 @@ public sealed record TermState(Term Term, NodeId VotedFor) : RaftEvent
     public Generation Generation { get; init; }
 
     /// <summary>
-    /// The term in which that history began. Until its log holds an entry of at least that term, the member neither votes nor stands for election: it does not know yet what the survivor knew.
+    /// The term in which that history began. Until its log holds an entry of at least that term, the member neither votes nor campaigns: it
+    /// does not know yet what the survivor knew.
     /// </summary>
     public Term Since { get; init; }
 
-    /// <summary>Which stream this member belongs to; said when it has become certain, and repeated by compactions.</summary>
+    /// <summary>Which stream this member belongs to; recorded when it has become certain, and repeated by compactions.</summary>
     public StreamIdentity Identity { get; init; }
 
     /// <summary>
-    /// Entries up to here are known to be committed. Written before a member stops because somebody would take one of them back: after its next start it must still know.
+    /// Entries up to here are known to be committed. Written before a member stops because a peer would overwrite one of them: after its
+    /// next start it must still know.
     /// </summary>
     public LogIndex Committed { get; init; }
 }

@@ -7,12 +7,12 @@ namespace RaftActors.Protocol;
 /// there is no generation without its membership.
 /// </summary>
 /// <param name="State">The new generation, its first term, and this member's own vote.</param>
-/// <param name="Batch">The membership, behind the last entry that this member had.</param>
+/// <param name="Batch">The membership, after the last entry that this member had.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RecoveryForced(TermState State, EntryBatch Batch) : RaftEvent;
 
-/// <summary>A forced recovery has gone on without this member. It never takes part again.</summary>
-/// <param name="Generation">What the others went on to.</param>
-/// <param name="By">Who said so.</param>
+/// <summary>A forced recovery has excluded this member. It never takes part again.</summary>
+/// <param name="Generation">The generation of the others.</param>
+/// <param name="By">The member that reported it.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MemberFenced(Generation Generation, NodeId By) : RaftEvent;

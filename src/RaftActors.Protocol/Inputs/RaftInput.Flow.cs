@@ -19,20 +19,22 @@ public abstract partial record RaftInput
     public sealed record EntriesUnreadable(long Ticket) : RaftInput;
 
     /// <summary>
-    /// A leader sends a peer heartbeats, but no entries and no snapshot, for a while (DCF: dcf_pause_rep). Answered by <see cref="Effect.PauseAnswered"/>. The peer is not taken for
-    /// unhealthy, but it acknowledges nothing: when the others are not a quorum, nothing is committed meanwhile. Ends by itself, and with
-    /// the leader's leadership.
+    /// A leader sends a peer heartbeats, but no entries and no snapshot, for a while (DCF: dcf_pause_rep). Answered by
+    /// <see cref="Effect.PauseAnswered"/>. The peer is not considered unhealthy, but it acknowledges nothing: when the others are not a
+    /// quorum, nothing is committed meanwhile. Ends after its duration, or when the leader steps down.
     /// </summary>
     /// <param name="Ticket">The shell's own number for this request.</param>
     /// <param name="Peer">The peer.</param>
-    /// <param name="Duration">For how long from now on; zero: go on at once. At most <see cref="RaftOptions.MaxReplicationPause"/>.</param>
+    /// <param name="Duration">
+    /// For how long from now on; zero resumes replication at once. At most <see cref="RaftOptions.MaxReplicationPause"/>.
+    /// </param>
     public sealed record PauseReplication(long Ticket, NodeId Peer, TimeSpan Duration) : RaftInput;
 
-    /// <summary>Options change that may change while the member runs.</summary>
+    /// <summary>Changes the options that may change while the member runs.</summary>
     /// <param name="Tuning">What changes.</param>
     public sealed record Tune(RaftTuning Tuning) : RaftInput;
 
-    /// <summary>The state machine has failed and applies nothing any more. The member goes on to keep the log and to vote.</summary>
+    /// <summary>The state machine has failed and applies nothing any more. The member still stores the log and votes.</summary>
     public sealed record StateMachineFailed : RaftInput
     {
         /// <summary>It still gets the committed entries, but its state must not be served, so the member avoids leading.</summary>

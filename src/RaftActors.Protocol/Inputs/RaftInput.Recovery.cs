@@ -6,16 +6,16 @@ namespace RaftActors.Protocol;
 public abstract partial record RaftInput
 {
     /// <summary>
-    /// The majority is gone for good: go on with what this member has. Answered by <see cref="Effect.RecoveryDone"/> when it is on disk, or <see cref="Effect.RecoveryRefused"/>. Writes that were
-    /// acknowledged and are not in this member's log are lost.
+    /// The majority is permanently lost: continue from this member's log. Answered by <see cref="Effect.RecoveryDone"/> when it is on disk,
+    /// or <see cref="Effect.RecoveryRefused"/>. Writes that were acknowledged and are not in this member's log are lost.
     /// </summary>
     /// <param name="Ticket">The shell's own number for this request.</param>
-    /// <param name="Survivors">Everybody who shall go on, this member among them; all of the present membership.</param>
-    /// <param name="Reports">How far the other survivors are, as far as they could be asked.</param>
-    /// <param name="AcceptShorterLog">True to go on although a survivor has more; what only that one has is lost.</param>
+    /// <param name="Survivors">Every member that is to remain, including this one; all must be in the current membership.</param>
+    /// <param name="Reports">The log positions of the other survivors, as far as they could be asked.</param>
+    /// <param name="AcceptShorterLog">True to proceed although a survivor has more; what only that one has is lost.</param>
     public sealed record ForceRecovery(long Ticket, ImmutableArray<NodeId> Survivors, ImmutableArray<SurvivorReport> Reports, bool AcceptShorterLog = false) : RaftInput
     {
-        /// <summary>Where members are now; the first for each counts, and who is not named keeps its address.</summary>
+        /// <summary>Where members are now; the first for each counts, and a member that is not named keeps its address.</summary>
         public ImmutableArray<(NodeId Id, string Address)> Places { get; init; } = [];
 
         /// <summary>The date of the new epoch (<see cref="Epochs"/>); null to continue with the next term and index.</summary>

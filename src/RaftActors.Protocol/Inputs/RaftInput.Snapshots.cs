@@ -3,10 +3,10 @@ namespace RaftActors.Protocol;
 public abstract partial record RaftInput
 {
     /// <summary>
-    /// A snapshot of the state machine is on disk, described by <see cref="RaftCore.DescribeSnapshot"/>. The log may forget what it covers, up to a reserve.
-    /// One that is older than what is known is ignored.
+    /// A snapshot of the state machine is on disk, described by <see cref="RaftCore.DescribeSnapshot"/>. The log that it covers may be
+    /// compacted, except for a reserve. One that is older than what is known is ignored.
     /// </summary>
-    /// <param name="Snapshot">What it stands for.</param>
+    /// <param name="Snapshot">What it covers.</param>
     public sealed record SnapshotTaken(SnapshotInfo Snapshot) : RaftInput
     {
         /// <summary>Its size; 0 when that is not known.</summary>
@@ -20,14 +20,14 @@ public abstract partial record RaftInput
     }
 
     /// <summary>
-    /// The log forgets entries now, without a reserve (DCF: dcf_truncate). Ignored when the newest snapshot does not cover what goes, or the state machine has not applied it; entries of a batch that is
-    /// kept stay.
+    /// Deletes old entries from the log now, without a reserve (DCF: dcf_truncate). Ignored when the newest snapshot does not cover them,
+    /// or the state machine has not applied them; entries of a batch that is kept stay.
     /// </summary>
     /// <param name="FirstKept">The first entry that is kept.</param>
     public sealed record TruncateLog(LogIndex FirstKept) : RaftInput;
 
     /// <summary>The next block for a peer has been read (<see cref="Effect.SendSnapshot"/>).</summary>
-    /// <param name="Peer">Who needs it.</param>
+    /// <param name="Peer">The peer that needs it.</param>
     /// <param name="Snapshot">The snapshot.</param>
     /// <param name="Id">The content's id.</param>
     /// <param name="Offset">Where the block begins.</param>
@@ -48,7 +48,7 @@ public abstract partial record RaftInput
     }
 
     /// <summary>A snapshot could not be read or was not answered for too long. The peer is asked again with the next heartbeat.</summary>
-    /// <param name="Peer">Who needs it.</param>
+    /// <param name="Peer">The peer that needs it.</param>
     public sealed record SnapshotSendFailed(NodeId Peer) : RaftInput
     {
         /// <summary>This member's storage is at fault. The core asks for a new snapshot (<see cref="Effect.SnapshotNeeded"/>).</summary>
@@ -58,7 +58,7 @@ public abstract partial record RaftInput
     /// <summary>A block is stored, or was of no use (<see cref="Effect.StoreSnapshotBlock"/>).</summary>
     /// <param name="From">Who sent it.</param>
     /// <param name="Block">The block.</param>
-    /// <param name="Accepted">False when it does not join what is there.</param>
+    /// <param name="Accepted">False when it does not continue the stored content.</param>
     /// <param name="Offset">How much of the content is stored.</param>
     public sealed record SnapshotBlockStored(NodeId From, InstallSnapshot Block, bool Accepted, long Offset) : RaftInput;
 

@@ -14,7 +14,7 @@ public abstract partial record RaftInput
     /// <param name="Message">What it says.</param>
     public sealed record Received(NodeId From, PeerMessage Message) : RaftInput
     {
-        /// <summary>Which incarnation of the sender speaks (<see cref="RaftOptions.Incarnation"/>); 0: unknown.</summary>
+        /// <summary>The sender's incarnation (<see cref="RaftOptions.Incarnation"/>); 0: unknown.</summary>
         public ulong Incarnation { get; init; }
 
         /// <summary>Which history the sender belonged to when it sent this.</summary>
@@ -56,14 +56,14 @@ public abstract partial record RaftInput
     public sealed record Applied(LogIndex Index) : RaftInput;
 
     /// <summary>
-    /// Anyone who was answered has had the time to propose anew: what is applied may be told to peers that nothing else is sent to. Only
-    /// for <see cref="RaftOptions.CommitNoticesAfterApply"/>.
+    /// Clients that were answered have had time to propose again, so the commit index may now be sent to idle peers. Only for
+    /// <see cref="RaftOptions.CommitNoticesAfterApply"/>.
     /// </summary>
     public sealed record TellCommits : RaftInput;
 
     /// <summary>
-    /// A leader steps down at once and becomes a follower of the same term (shutdown, operator). The voter that is furthest is asked to
-    /// stand for election.
+    /// A leader steps down at once and becomes a follower of the same term (shutdown, operator). The most up-to-date voter is asked to
+    /// campaign.
     /// </summary>
     public sealed record StepDown : RaftInput
     {
@@ -71,14 +71,14 @@ public abstract partial record RaftInput
         public string Reason { get; init; } = "asked to step down";
     }
 
-    /// <summary>Stand for election now, without waiting for a timeout. Does nothing at a leader or a member that may not lead.</summary>
+    /// <summary>Start an election now, without waiting for a timeout. Does nothing at a leader or a member that may not lead.</summary>
     public sealed record Campaign : RaftInput;
 
     /// <summary>
     /// Change who belongs to the stream. Answered by <see cref="Effect.ChangeAccepted"/>, when the change is complete and committed, or <see cref="Effect.ChangeRefused"/>.
     /// </summary>
     /// <param name="Ticket">The shell's own number for this request.</param>
-    /// <param name="Change">What is wanted.</param>
+    /// <param name="Change">The change.</param>
     public sealed record ChangeMembership(long Ticket, MembershipChange Change) : RaftInput;
 
     /// <summary>
@@ -86,8 +86,8 @@ public abstract partial record RaftInput
     /// at which the target can serve.
     /// </summary>
     /// <param name="Ticket">The shell's own number for this request.</param>
-    /// <param name="Target">The voter that is to lead; <see cref="NodeId.None"/> for the furthest.</param>
-    /// <param name="Timeout">After this the leader serves on.</param>
+    /// <param name="Target">The voter that is to lead; <see cref="NodeId.None"/> for the most up-to-date one.</param>
+    /// <param name="Timeout">After this the leader abandons the transfer.</param>
     public sealed record TransferLeadership(long Ticket, NodeId Target, TimeSpan Timeout) : RaftInput
     {
         /// <summary>The transfer takes place only if clients will not notice it, as balancing requires.</summary>
@@ -105,7 +105,9 @@ public abstract partial record RaftInput
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum RaftTimer : byte
 {
-    /// <summary>No leader heard of for long enough: ask for a pre-vote (Raft paper section 5.2, randomized).</summary>
+    /// <summary>
+    /// The election timeout has passed without contact with a leader: ask for a pre-vote (Raft paper section 5.2, randomized).
+    /// </summary>
     Election = 0,
 
     /// <summary>A round of votes or pre-votes has taken too long.</summary>
@@ -114,12 +116,12 @@ public enum RaftTimer : byte
     /// <summary>Time for the leader's heartbeats.</summary>
     Heartbeat = 2,
 
-    /// <summary>Time for a leader to check that it still hears a quorum (thesis section 6.2).</summary>
+    /// <summary>Time for a leader to check that it can still reach a quorum (thesis section 6.2).</summary>
     StepDown = 3,
 
     /// <summary>Time for a follower to repeat the read requests that its leader has not answered.</summary>
     ReadRetry = 4,
 
-    /// <summary>Time for a leader to send what it has kept back from members that a quorum can do without.</summary>
+    /// <summary>Time for a leader to send its deferred batches to the members that the quorum does not need.</summary>
     Spared = 5,
 }

@@ -21,7 +21,7 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
     /// <summary>Bytes before the first entry.</summary>
     public const int HeaderSize = 32;
 
-    /// <summary>Bytes of an entry besides its data, at the most.</summary>
+    /// <summary>The maximum size of an entry without its data.</summary>
     public const int MaxEntryOverhead = EntryHeaderSize + 24;
 
     private const byte FormatVersion = 1;
@@ -59,10 +59,13 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
     /// <summary>Term and index of the last entry.</summary>
     public EntryId LastId => new(Term, LastIndex);
 
-    /// <summary>True for a membership: it stands alone in its batch.</summary>
+    /// <summary>True for a membership: it is alone in its batch.</summary>
     public bool IsMembership => Count == 1 && MembershipCodec.IsMembership(FirstKind);
 
-    /// <summary>The identity that the first leader of a stream has given it: the data of a no-op, which stands alone in its batch. Older versions skip that data.</summary>
+    /// <summary>
+    /// The identity that the first leader of a stream has given it: the data of a no-op, which is alone in its batch. Older versions skip
+    /// that data.
+    /// </summary>
     public StreamIdentity Identity => Count == 1 && FirstKind == EntryKind.NoOp && this[LastIndex].Data is { Length: >= sizeof(uint) } data
         ? new StreamIdentity(BinaryPrimitives.ReadUInt32LittleEndian(data.Span) & StreamIdentity.Highest)
         : default;
@@ -71,16 +74,16 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
     public ReadOnlyMemory<byte> Encoded { get; }
 
     /// <summary>
-    /// A shorter form of the batch, for journals and for peers that can read it; null while nobody has tried. Whoever drives the core may
-    /// set it, before anybody else gets the batch. A batch that is cut or joined has none.
+    /// A compressed form of the batch, for journals and for peers that can read it; null while nobody has tried. Whoever drives the core
+    /// may set it, before anybody else gets the batch. A batch that is cut or joined has none.
     /// </summary>
     public PackedBatch? Packed { get; set; }
 
-    /// <summary>Encodes entries that take the places from <paramref name="firstIndex"/> on.</summary>
+    /// <summary>Encodes entries with the indexes from <paramref name="firstIndex"/> on.</summary>
     /// <param name="term">The leader's term, greater than 0.</param>
-    /// <param name="firstIndex">The place of the first entry, greater than 0.</param>
+    /// <param name="firstIndex">The index of the first entry, greater than 0.</param>
     /// <param name="entries">At least one entry.</param>
-    /// <param name="room">Bytes to leave free in front of the batch, for <see cref="TryTakeRoom"/>.</param>
+    /// <param name="room">Bytes to leave free before the batch, for <see cref="TryTakeRoom"/>.</param>
     /// <exception cref="ArgumentException">No entries, or a term or index that no entry can have.</exception>
     /// <exception cref="OverflowException">The encoded batch would exceed 2 GiB.</exception>
     public static EntryBatch Create(Term term, LogIndex firstIndex, ReadOnlySpan<ProposedEntry> entries, int room = 0)
@@ -112,7 +115,7 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
         return new EntryBatch(term, firstIndex, entries.Length, bytes.AsMemory(room)) { _withRoom = room == 0 ? null : bytes };
     }
 
-    /// <summary>Encodes one entry of the protocol that stands after a gap (<see cref="Epochs"/>).</summary>
+    /// <summary>Encodes one entry of the protocol that follows a gap (<see cref="Epochs"/>).</summary>
     /// <param name="term">The leader's term, greater than 0.</param>
     /// <param name="firstIndex">The index that follows the log.</param>
     /// <param name="index">The index of the entry; <paramref name="firstIndex"/> for no gap.</param>
@@ -138,13 +141,13 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
     }
 
     /// <summary>
-    /// The array that this batch is the end of, with the room that <see cref="Create"/> has left in front: its sender need not copy it.
-    /// Given away once only, because what is written there must not change any more once it is sent. A batch that was read, cut or joined
-    /// has no room. Not for several threads: only the thread that drives the core that made the batch may ask.
+    /// The array that ends with this batch, including the headroom that <see cref="Create"/> has left before it, so that the sender need
+    /// not copy the batch. It is given out only once, because what is written there must not change after it is sent. A batch that was
+    /// read, cut or joined has no headroom. Not thread-safe: only the thread that drives the core that created the batch may call it.
     /// </summary>
-    /// <param name="room">How much is needed, exactly.</param>
-    /// <param name="bytes">The array. Behind the room stands the batch, which must not be touched.</param>
-    /// <returns>False when there is no such room, or somebody has it already.</returns>
+    /// <param name="room">The exact headroom that is needed.</param>
+    /// <param name="bytes">The array. The batch follows the headroom, and must not be modified.</param>
+    /// <returns>False if there is no such headroom, or it was already taken.</returns>
     public bool TryTakeRoom(int room, [System.Diagnostics.CodeAnalysis.NotNullWhen(true)] out byte[]? bytes)
     {
         bytes = _withRoom?.Length == room + Encoded.Length ? _withRoom : null;
@@ -157,8 +160,8 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
         checked(EntryHeaderSize + (entry.Key != 0 ? 8 : 0) + (entry.SessionId != 0 ? 16 : 0) + entry.Data.Length);
 
     /// <summary>
-    /// Reads a batch that came from a journal or a peer. Every length, kind and the checksum is verified before
-    /// anything is believed; the bytes are kept, not copied.
+    /// Reads a batch that came from a journal or a peer. Every length, kind and the checksum is verified before anything is used; the bytes
+    /// are kept, not copied.
     /// </summary>
     /// <param name="encoded">Exactly one batch.</param>
     /// <param name="batch">The batch, when the bytes are one.</param>
@@ -262,7 +265,7 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
 
     /// <summary>
     /// The same entries from <paramref name="first"/> on, as a batch of its own. Costs a copy; only needed when
-    /// batches of two logs do not begin at the same places.
+    /// batches of two logs do not begin at the same indexes.
     /// </summary>
     /// <exception cref="ArgumentOutOfRangeException">The batch has no such index.</exception>
     public EntryBatch From(LogIndex first) => Slice(first, LastIndex);
@@ -308,9 +311,10 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
     }
 
     /// <summary>
-    /// Whether <paramref name="next"/> may become one batch with this one: it goes on in the same term, and both hold data of clients. What the protocol itself wrote stands alone.
+    /// Whether <paramref name="next"/> may become one batch with this one: it continues in the same term, and both hold data of clients.
+    /// What the protocol itself wrote is never joined.
     /// </summary>
-    /// <param name="next">The batch behind this one.</param>
+    /// <param name="next">The batch after this one.</param>
     public bool Joins(EntryBatch next) =>
         next.Term == Term && next.FirstIndex == LastIndex.Next && FirstKind == EntryKind.Normal && next.FirstKind == EntryKind.Normal;
 
@@ -449,7 +453,7 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
 
         readonly object IEnumerator.Current => Current;
 
-        /// <summary>Goes to the next entry; false behind the last.</summary>
+        /// <summary>Advances to the next entry; false after the last.</summary>
         public bool MoveNext()
         {
             if (_seen == _batch.Count)

@@ -6,7 +6,7 @@ namespace RaftActors.Protocol;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum EntryKind : byte
 {
-    /// <summary>User data, handed to the state machine.</summary>
+    /// <summary>User data, passed to the state machine.</summary>
     Normal = 0,
 
     /// <summary>Adds a learner (ERaftKV: JOIN_NO_VOTE_NODE).</summary>
@@ -24,6 +24,6 @@ public enum EntryKind : byte
     /// <summary>A whole membership, simple or joint (thesis section 4.3).</summary>
     Membership = 5,
 
-    /// <summary>Opens, keeps or closes a client session, or tells what time it is in the log (thesis section 6.3).</summary>
+    /// <summary>Opens, keeps alive or closes a client session, or advances the log's time (thesis section 6.3).</summary>
     Session = 6,
 }

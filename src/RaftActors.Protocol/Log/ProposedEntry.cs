@@ -2,7 +2,7 @@ using System.ComponentModel;
 
 namespace RaftActors.Protocol;
 
-/// <summary>What a client wants to have in the log, before it has a place there.</summary>
+/// <summary>An entry that a client proposes, before it has a log index.</summary>
 /// <param name="Kind">What the entry is for; clients send <see cref="EntryKind.Normal"/>.</param>
 /// <param name="Data">The user's bytes; copied into the batch.</param>
 /// <param name="Key">Carried along, see <see cref="LogEntry.Key"/>.</param>

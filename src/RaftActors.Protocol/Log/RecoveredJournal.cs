@@ -16,7 +16,7 @@ public sealed class RecoveredJournal
     private long _bytes;
     private long _entries;
 
-    /// <summary>Makes an empty one.</summary>
+    /// <summary>Creates an empty one.</summary>
     /// <param name="maxBytes">Bytes of entries that stay in memory, as <see cref="RaftOptions.MaxLogBytesInMemory"/>.</param>
     /// <param name="maxEntries">Entries that stay in memory, as <see cref="RaftOptions.MaxLogEntriesInMemory"/>.</param>
     public RecoveredJournal(long maxBytes, long maxEntries)

@@ -3,7 +3,7 @@ using System.ComponentModel;
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// How a member's history began. It is durable before the member votes or acknowledges anything, and from then on takes the place of the
+/// How a member's history began. It is durable before the member votes or acknowledges anything, and from then on replaces the
 /// configured membership (<see cref="RaftOptions.StoresFounding"/>).
 /// </summary>
 /// <param name="Node">The node that owns the journal.</param>

@@ -14,7 +14,7 @@ namespace RaftActors.Protocol;
 /// </remarks>
 internal sealed class Introductions
 {
-    private const int MostHeld = 64;
+    private const int MaxHeld = 64;
 
     private readonly RaftState _state;
     private readonly LeaderReplication _leader;
@@ -68,7 +68,7 @@ internal sealed class Introductions
     public bool Admits(RaftInput.Received received)
     {
         Verdict verdict = Judge(received);
-        if (verdict == Verdict.Held && _held.Count < MostHeld)
+        if (verdict == Verdict.Held && _held.Count < MaxHeld)
         {
             _held.Enqueue(received);
         }
@@ -292,7 +292,7 @@ internal sealed class Introductions
     /// <summary>Asks a node to introduce itself, at most once in a heartbeat interval.</summary>
     public void Ask(NodeId peer)
     {
-        if (_asked.Count >= MostHeld + _state.Membership.Members.Length)
+        if (_asked.Count >= MaxHeld + _state.Membership.Members.Length)
         {
             // Nodes that are no members are asked too, and nothing else removes them.
             _asked.Clear();

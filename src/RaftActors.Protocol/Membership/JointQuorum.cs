@@ -67,7 +67,7 @@ internal static class JointQuorum
         return Math.Min(groupsReached, MajorityQuorum.HighestReached(values, size));
     }
 
-    /// <summary>The highest value that every required group has reached: in each, its furthest voter counts.</summary>
+    /// <summary>The highest value that every required group has reached: in each, the highest of its voters counts.</summary>
     private static long ReachedByGroups(ReadOnlySpan<long> values, ImmutableArray<int> groups, QuorumRule rule)
     {
 #if RAFT_MUTANTS
@@ -80,13 +80,13 @@ internal static class JointQuorum
         long all = long.MaxValue;
         foreach (int group in rule.RequiredGroups)
         {
-            long furthest = 0;
+            long highest = 0;
             for (int i = 0; i < values.Length; i++)
             {
-                furthest = groups[i] == group ? Math.Max(furthest, values[i]) : furthest;
+                highest = groups[i] == group ? Math.Max(highest, values[i]) : highest;
             }
 
-            all = Math.Min(all, furthest);
+            all = Math.Min(all, highest);
         }
 
         return all;

@@ -7,13 +7,14 @@ namespace RaftActors.Protocol;
 public sealed record Member(NodeId Id, MemberKind Kind, string Address)
 {
     /// <summary>
-    /// How much the member is wanted as leader (DCF: election priority). The others let a voter with a higher number try first; equal numbers are equal chances.
+    /// The member's election priority, as in DCF. The others let a voter with a higher number campaign first; voters with equal numbers are
+    /// equally likely to be elected.
     /// </summary>
     public int Priority { get; init; }
 
     /// <summary>
-    /// The group of the member, such as its zone or site; 0 for none, never negative. A membership may require that each of some groups has what is committed
-    /// (<see cref="QuorumRule.RequiredGroups"/>; DCF: group).
+    /// The group of the member, such as its zone or site; 0 for none, never negative. A membership may require that every commit includes
+    /// certain groups (<see cref="QuorumRule.RequiredGroups"/>; DCF: group).
     /// </summary>
     public int Group { get; init; }
 }

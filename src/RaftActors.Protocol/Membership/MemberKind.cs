@@ -9,6 +9,9 @@ public enum MemberKind : byte
     /// <summary>Receives and applies the log; has no vote (DCF: PASSIVE).</summary>
     Learner = 1,
 
-    /// <summary>Votes and stores the log; serves nobody (DCF: LOGGER; braft: witness). Leads only when nobody else can be elected, until somebody else is up to date.</summary>
+    /// <summary>
+    /// Votes and stores the log, but serves no clients (DCF: LOGGER; braft: witness). Leads only if no other voter can be elected, and only
+    /// until one has caught up.
+    /// </summary>
     LogOnly = 2,
 }

@@ -11,8 +11,9 @@ namespace RaftActors.Protocol;
 /// <see cref="EntryKind.Membership"/> all carry the whole membership that they lead to) and in snapshots. Part of the journal and wire formats: extend-only.
 /// </summary>
 /// <remarks>
-/// Little-endian: version 1 (1 or 2), then twice (members, outgoing members) a count 2 and for each member id 4, kind 1, priority 4, address
-/// length 2, address in UTF-8. Version 2 adds sections behind that (see <c>MembershipSections</c>) and is written only when there is something to put into one.
+/// Little-endian: version 1 (1 or 2), then twice (members, outgoing members) a count 2 and for each member id 4, kind 1, priority 4,
+/// address length 2, address in UTF-8. Version 2 adds sections after that (see <c>MembershipSections</c>) and is written only when there is
+/// something to put into one.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class MembershipCodec
@@ -38,7 +39,7 @@ public static class MembershipCodec
         return bytes;
     }
 
-    /// <summary>Reads a membership. Nothing is believed before it is checked.</summary>
+    /// <summary>Reads a membership. Every field is validated.</summary>
     /// <param name="bytes">What <see cref="Encode"/> wrote.</param>
     /// <param name="membership">The membership.</param>
     public static bool TryDecode(ReadOnlySpan<byte> bytes, [NotNullWhen(true)] out StreamMembership? membership)

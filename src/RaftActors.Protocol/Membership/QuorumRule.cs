@@ -3,8 +3,8 @@ using System.Collections.Immutable;
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// How many voters decide, and which groups have to be among those that commit. Part of the membership and replicated with it, so that every member counts by the same
-/// rule in each membership. Immutable, compared by value.
+/// The quorum sizes, and the groups that every commit must include. Part of the membership and replicated with it, so that every member
+/// counts by the same rule in each membership. Immutable, compared by value.
 /// </summary>
 /// <remarks>
 /// Sources: NuRaft's <c>custom_commit_quorum_size</c> and <c>custom_election_quorum_size</c>, DCF's <c>MAJORITY_GROUPS</c>. A smaller commit quorum is paid for with a larger election
@@ -39,16 +39,21 @@ public sealed record QuorumRule
     /// <param name="voters">The number of voters.</param>
     public int ElectionSize(int voters) => Election == 0 ? MajorityQuorum.SizeOf(voters) : Election;
 
-    /// <summary>How many of <paramref name="voters"/> voters, the leader among them, prove by their answer that no other leader has been elected: what reads, leases and the leader's own check rest on.</summary>
+    /// <summary>
+    /// How many of <paramref name="voters"/> voters, the leader among them, prove by their answer that no other leader has been elected:
+    /// what reads, leases and the leader's own check rely on.
+    /// </summary>
     /// <param name="voters">The number of voters.</param>
     /// <remarks>
-    /// It has to share a voter with every election quorum of this membership and of the one before or behind it, by which others may still (or already) count. A majority does: every election
-    /// quorum holds a majority, and majorities of neighbouring memberships meet. So does a commit quorum, which is checked against both election quorums before a change (<see cref="MayFollow"/>).
-    /// The smaller of the two is enough. <c>voters - election + 1</c> would be enough within one membership, but not while a change of the membership is on its way.
+    /// It has to share a voter with every election quorum of this membership and of the one before or after it, by which others may still
+    /// (or already) count. A majority does: every election quorum holds a majority, and majorities of neighbouring memberships intersect.
+    /// So does a commit quorum, which is checked against both election quorums before a change (<see cref="MayFollow"/>). The smaller of
+    /// the two is enough. <c>voters - election + 1</c> would be enough within one membership, but not while a membership change is in
+    /// progress.
     /// </remarks>
     public int ReadSize(int voters) => Math.Min(CommitSize(voters), MajorityQuorum.SizeOf(voters));
 
-    /// <summary>Why these members cannot decide by this rule; null when they can.</summary>
+    /// <summary>Why this rule does not fit these members; null if it does.</summary>
     /// <param name="members">All members.</param>
     public string? WhyImpossible(ImmutableArray<Member> members)
     {

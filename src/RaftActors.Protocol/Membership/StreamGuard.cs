@@ -6,7 +6,7 @@ namespace RaftActors.Protocol;
 /// </summary>
 internal sealed class StreamGuard(RaftState state, LeaderReplication leader)
 {
-    private const int MostTold = 64;
+    private const int MaxTold = 64;
 
     private readonly HashSet<(NodeId From, StreamIdentity Met)> _told = [];
 
@@ -86,7 +86,7 @@ internal sealed class StreamGuard(RaftState state, LeaderReplication leader)
 
     private void Refuse(NodeId from, StreamIdentity met)
     {
-        if (_told.Count >= MostTold || !_told.Add((from, met)))
+        if (_told.Count >= MaxTold || !_told.Add((from, met)))
         {
             return;
         }

@@ -3,19 +3,19 @@ using System.Collections.Immutable;
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// Who belongs to a stream, and how many of them decide. While a change is under way (<see cref="IsJoint"/>) decisions need a quorum of the
+/// The members of a stream and their quorum rule. While a change is in progress (<see cref="IsJoint"/>) decisions need a quorum of the
 /// old voters and one of the new (joint consensus, thesis section 4.3). Immutable.
 /// </summary>
 public sealed class StreamMembership
 {
-    /// <summary>Nobody.</summary>
+    /// <summary>A membership without members.</summary>
     public static StreamMembership Empty { get; } = new([]);
 
     /// <summary>Makes a membership.</summary>
     /// <param name="members">The members, each id once.</param>
-    /// <param name="outgoing">The voters before the change that is under way; empty when there is none.</param>
-    /// <param name="quorum">How many decide; null for majorities.</param>
-    /// <param name="outgoingQuorum">How many of the outgoing voters decide; null for majorities.</param>
+    /// <param name="outgoing">The voters before the change that is in progress; empty when there is none.</param>
+    /// <param name="quorum">The quorum rule; null for majorities.</param>
+    /// <param name="outgoingQuorum">The quorum rule of the outgoing voters; null for majorities.</param>
     /// <exception cref="ArgumentException">An id is 0 or appears twice.</exception>
     public StreamMembership(ImmutableArray<Member> members, ImmutableArray<Member> outgoing = default, QuorumRule? quorum = null, QuorumRule? outgoingQuorum = null)
     {
@@ -42,19 +42,19 @@ public sealed class StreamMembership
     /// <summary>All members: voters, log-only voters and learners.</summary>
     public ImmutableArray<Member> Members { get; }
 
-    /// <summary>The members before the change that is under way.</summary>
+    /// <summary>The members before the change that is in progress.</summary>
     public ImmutableArray<Member> Outgoing { get; }
 
-    /// <summary>How many of <see cref="Voters"/> decide.</summary>
+    /// <summary>The quorum rule of <see cref="Voters"/>.</summary>
     public QuorumRule Quorum { get; }
 
-    /// <summary>How many of <see cref="OutgoingVoters"/> decide.</summary>
+    /// <summary>The quorum rule of <see cref="OutgoingVoters"/>.</summary>
     public QuorumRule OutgoingQuorum { get; }
 
     /// <summary>Ids of those with a vote (voters and log-only members).</summary>
     public ImmutableArray<NodeId> Voters { get; }
 
-    /// <summary>Ids of those who had a vote before the change that is under way.</summary>
+    /// <summary>Ids of those who had a vote before the change that is in progress.</summary>
     public ImmutableArray<NodeId> OutgoingVoters { get; }
 
     /// <summary>Ids of the learners.</summary>
@@ -63,10 +63,12 @@ public sealed class StreamMembership
     /// <summary>Ids of the log-only members (they vote too).</summary>
     public ImmutableArray<NodeId> Loggers { get; }
 
-    /// <summary>The forced recovery that led here, and whom it left out; null when there was none.</summary>
+    /// <summary>The forced recovery that led here, and the members that it excluded; null when there was none.</summary>
     public RecoveryInfo? Recovery { get; init; }
 
-    /// <summary>Which stream this is the membership of; nothing in those that older versions wrote, or that were written before it was certain.</summary>
+    /// <summary>
+    /// The identity of the stream. It is absent in memberships that older versions wrote, or that were written before it was certain.
+    /// </summary>
     public StreamIdentity Identity { get; init; }
 
     /// <summary>The entries that took in those members that have not been there from the beginning.</summary>
@@ -110,8 +112,8 @@ public sealed class StreamMembership
     public Member? Find(NodeId id) => Find(Members, id) ?? Find(Outgoing, id);
 
     /// <summary>
-    /// The entry that took this member in: who is removed and added again begins another tenure. Zero for the members of the beginning, and
-    /// for strangers.
+    /// The entry that added this member; a member that is removed and added again gets a new one. Zero for founding members and for
+    /// non-members.
     /// </summary>
     /// <param name="id">The member.</param>
     public EntryId JoinedAt(NodeId id) => TenureOf(id).Joined;

@@ -8,7 +8,7 @@ namespace RaftActors.Protocol;
 /// read arrived prove that the leader still led then (read index, thesis section 6.4).</param>
 /// <param name="Previous">The entry before the first batch.</param>
 /// <param name="Commit">The leader's commit index.</param>
-/// <param name="Batches">Consecutive batches behind <paramref name="Previous"/>; empty in a heartbeat or a probe.</param>
+/// <param name="Batches">Consecutive batches after <paramref name="Previous"/>; empty in a heartbeat or a probe.</param>
 public sealed record AppendEntries(
     Term Term,
     ulong Token,
@@ -16,7 +16,9 @@ public sealed record AppendEntries(
     LogIndex Commit,
     IReadOnlyList<EntryBatch> Batches) : PeerMessage(Term), IMayLeaveAtOnce
 {
-    /// <summary>The stream is to rest: nothing follows until something happens. Only to members that have said that they know how.</summary>
+    /// <summary>
+    /// The stream quiesces: no heartbeats follow until there is activity. Sent only to members that have announced support for it.
+    /// </summary>
     public bool Quiesces { get; init; }
 
     /// <summary>The index of the last entry that it carries; that of <see cref="Previous"/> when it carries none.</summary>

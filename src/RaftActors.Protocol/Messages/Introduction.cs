@@ -4,7 +4,8 @@ using System.ComponentModel;
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// Tells which incarnations of the members its sender knows, so that everybody knows everybody's before it matters, and a member that lost its journal hears of it. The sender's own stands in the frame.
+/// Tells which incarnations of the members its sender knows, so that everybody knows everybody's before it matters, and a member that lost
+/// its journal learns of it. The sender's own is in the frame.
 /// </summary>
 /// <param name="Term">The sender's term.</param>
 /// <param name="Context">A question's number, or the number of the question that is answered; 0 for what nobody asked.</param>

@@ -18,7 +18,7 @@ internal static class MessageRules
     /// member falls that far behind; but one that believed it would write it down, and one wrong message would use up the terms of the
     /// stream for good.
     /// </summary>
-    public const long FurthestTerm = 1L << 38;
+    public const long MaxTermJump = 1L << 38;
 
     /// <summary>Why this message is impossible, in words; null when it is not.</summary>
     public static string? WhyImpossible(StreamMembership membership, Term term, NodeId self, NodeId from, PeerMessage message)
@@ -39,7 +39,7 @@ internal static class MessageRules
         }
 
         // A negative term is for the rules below; so the difference does not overflow.
-        if (message.Term.Value - term.Value > FurthestTerm || message.Term.Value > HighestPosition)
+        if (message.Term.Value - term.Value > MaxTermJump || message.Term.Value > HighestPosition)
         {
             return $"term {message.Term} is too far from term {term}";
         }

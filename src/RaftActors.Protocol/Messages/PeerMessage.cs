@@ -3,8 +3,8 @@ using System.ComponentModel;
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// What the members of a stream say to each other about consensus. Immutable. The sender and the stream stand in
-/// the frame around it (see docs/FORMATS.md), the term in the message itself.
+/// What the members of a stream say to each other about consensus. Immutable. The sender and the stream are in the frame around it (see
+/// docs/FORMATS.md), the term in the message itself.
 /// </summary>
 /// <param name="Term">The sender's term when it sent the message.</param>
 public abstract record PeerMessage(Term Term);

@@ -1,11 +1,11 @@
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// Names an entry for all time: two logs that hold an entry with the same id hold the same entries up to it
+/// Identifies an entry uniquely: two logs that hold an entry with the same id hold the same entries up to it
 /// (Log Matching, Raft paper section 5.3).
 /// </summary>
 /// <param name="Term">The term in which a leader created the entry.</param>
-/// <param name="Index">Where it stands in the log.</param>
+/// <param name="Index">Its log index.</param>
 public readonly record struct EntryId(Term Term, LogIndex Index)
 {
     /// <summary>The position before the first entry.</summary>

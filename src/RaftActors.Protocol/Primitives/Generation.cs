@@ -3,8 +3,9 @@ using System.Globalization;
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// Which history of a stream a member belongs to: the first one (0), or one that a forced recovery began. Members of different generations do not hear each other; the older one has to
-/// give way. The member that began it is part of it, so that two recoveries that do not know of each other are not taken for one.
+/// Which history of a stream a member belongs to: the first one (0), or one that a forced recovery began. Members of different generations
+/// ignore each other; the older generation yields. The member that began it is part of it, so that two recoveries that do not know of each
+/// other are not mistaken for one.
 /// </summary>
 /// <param name="Number">How many forced recoveries led here.</param>
 /// <param name="Origin">Where the last of them was forced; none in the first generation.</param>
@@ -23,10 +24,10 @@ public readonly record struct Generation(uint Number, NodeId Origin) : IComparab
     /// <inheritdoc/>
     public int CompareTo(Generation other) => Value.CompareTo(other.Value);
 
-    /// <summary>Whether the left one has to give way.</summary>
+    /// <summary>True when <paramref name="left"/> is older.</summary>
     public static bool operator <(Generation left, Generation right) => left.Value < right.Value;
 
-    /// <summary>Whether the right one has to give way.</summary>
+    /// <summary>True when <paramref name="left"/> is newer.</summary>
     public static bool operator >(Generation left, Generation right) => left.Value > right.Value;
 
     /// <summary>Not above.</summary>

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 namespace RaftActors.Protocol;
 
 /// <summary>Names one member of a stream. Values are 1 to 4,294,967,295; 0 means "no node".</summary>
-/// <param name="Value">The id as it stands in configuration and on the wire (4 bytes).</param>
+/// <param name="Value">The id as it appears in configuration and on the wire (4 bytes).</param>
 [JsonConverter(typeof(NodeIdJsonConverter))]
 public readonly record struct NodeId(uint Value) : IComparable<NodeId>
 {

@@ -6,8 +6,8 @@ using System.Text.Json.Serialization;
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// Writes a value type that wraps a number as that number. Without it System.Text.Json follows properties such as <see cref="Term.Next"/> for ever.
-/// An object with <c>Value</c>, as it wrote those types that have no such property, is read too.
+/// Writes a value type that wraps a number as that number. Without it System.Text.Json follows properties such as <see cref="Term.Next"/>
+/// forever. An object with <c>Value</c>, as it wrote those types that have no such property, is read too.
 /// </summary>
 /// <typeparam name="T">The value type.</typeparam>
 [EditorBrowsable(EditorBrowsableState.Never)]

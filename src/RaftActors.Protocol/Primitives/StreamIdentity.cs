@@ -3,19 +3,19 @@ using System.Globalization;
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// Which stream this is, among all that carry the same number somewhere: drawn when a stream is first formed, and the same on all of its
-/// members for good. 24 bits, because that is the room that frames and journal records of the first version have left, and their readers
-/// skip.
+/// Distinguishes a stream from all others with the same ID. It is generated at random when the stream is founded, and stays the same on all
+/// of its members. It has 24 bits, because that is the reserved space in frames and journal records of the first version, which their
+/// readers skip.
 /// </summary>
 /// <param name="Value">
-/// 0: anyone who speaks does not know of identities; 1: the stream has none yet, as far as the speaker knows; above: the identity.
+/// 0: the sender does not support identities; 1: the stream has none yet, as far as the sender knows; above that: the identity.
 /// </param>
 public readonly record struct StreamIdentity(uint Value)
 {
-    /// <summary>The highest that there is room for.</summary>
+    /// <summary>The highest value that fits.</summary>
     public const uint Highest = 0xFFFFFF;
 
-    /// <summary>Nothing is said: an older version.</summary>
+    /// <summary>The sender is an older version without identities.</summary>
     public static StreamIdentity Unknown => default;
 
     /// <summary>The stream has none yet.</summary>
@@ -27,8 +27,8 @@ public readonly record struct StreamIdentity(uint Value)
     /// <summary>Both are real, and they are not the same: two streams.</summary>
     public bool IsAnotherThan(StreamIdentity other) => IsGiven && other.IsGiven && Value != other.Value;
 
-    /// <summary>An identity out of random bits.</summary>
-    /// <param name="random">64 of them.</param>
+    /// <summary>Generates an identity from random bits.</summary>
+    /// <param name="random">64 random bits.</param>
     public static StreamIdentity Draw(ulong random) => new(Math.Max(2, (uint)(random >> 40)));
 
     /// <inheritdoc/>

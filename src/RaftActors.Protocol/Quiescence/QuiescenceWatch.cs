@@ -3,8 +3,9 @@ using System.ComponentModel;
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// Stands in for the heartbeats of a member that rests (<see cref="Effect.Quiesced"/>). The shell of each such member says
-/// <see cref="StillQuiescent"/> to those that it watches, for all its streams at once, and hears the same from them. Not thread-safe.
+/// Replaces the heartbeats of a quiesced member (<see cref="Effect.Quiesced"/>). The shell of each such member sends
+/// <see cref="StillQuiescent"/> to the peers that it watches, for all its streams at once, and receives the same from them. Not
+/// thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class QuiescenceWatch
@@ -24,13 +25,15 @@ public sealed class QuiescenceWatch
         Array.Fill(_heardAt, now);
     }
 
-    /// <summary>The term in which the member rests. Who rests in another one does not follow the same leader.</summary>
+    /// <summary>
+    /// The term in which the member has quiesced. A peer that has quiesced in another term does not follow the same leader.
+    /// </summary>
     public Term Term { get; }
 
-    /// <summary>Who is watched, and has to hear of this member.</summary>
+    /// <summary>The watched peers, which in turn must hear from this member.</summary>
     public IReadOnlyList<NodeId> Peers => _peers;
 
-    /// <summary>A member has said that it rests.</summary>
+    /// <summary>Records that a member has reported that it is still quiesced.</summary>
     /// <returns>True when it is one of those that are watched, and follows the same leader.</returns>
     public bool Heard(NodeId from, Term term, TimeSpan now)
     {
@@ -44,7 +47,9 @@ public sealed class QuiescenceWatch
         return true;
     }
 
-    /// <summary>Somebody who has not been heard for so long; none while all are there. The core learns it by <see cref="RaftInput.PeerSilent"/>.</summary>
+    /// <summary>
+    /// A peer that has been silent for the given time; none if all are reachable. The core learns it by <see cref="RaftInput.PeerSilent"/>.
+    /// </summary>
     public NodeId FindSilent(TimeSpan now, TimeSpan patience)
     {
         for (int i = 0; i < _peers.Length; i++)
@@ -58,7 +63,7 @@ public sealed class QuiescenceWatch
         return NodeId.None;
     }
 
-    /// <summary>This process stood still for so long, and could hear nobody.</summary>
+    /// <summary>Discounts a pause of this process, during which it could not receive anything.</summary>
     public void Forgive(TimeSpan pause)
     {
         for (int i = 0; i < _heardAt.Length; i++)

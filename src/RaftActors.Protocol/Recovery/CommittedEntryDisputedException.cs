@@ -4,7 +4,7 @@ namespace RaftActors.Protocol;
 
 /// <summary>
 /// A leader has another entry where this member knows one to be committed. The member has changed nothing and has stopped; an operator has
-/// to find out which of the two runs on the wrong disk.
+/// to determine which of the two runs on the wrong disk.
 /// </summary>
 /// <param name="message">What happened, and what to do.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]

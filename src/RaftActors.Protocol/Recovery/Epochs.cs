@@ -4,7 +4,7 @@ namespace RaftActors.Protocol;
 
 /// <summary>
 /// Keeps the terms and indexes that follow a restore or a forced recovery above all those of the history that was lost. Nothing that
-/// survives knows how far that history went, so the date stands in for it: the term leaps to a number that counts time, and the log
+/// survives knows how far that history went, so the date is used instead: the term leaps to a number that counts time, and the log
 /// continues after a gap, at an index that follows from the term.
 /// </summary>
 /// <remarks>

@@ -3,10 +3,12 @@ using System.ComponentModel;
 
 namespace RaftActors.Protocol;
 
-/// <summary>What a membership remembers of the last forced recovery, so that every member can tell those that it left out.</summary>
-/// <param name="Generation">What it began.</param>
-/// <param name="Since">The term of its first entry. An older history may have entries of that term too; who has one does not follow.</param>
-/// <param name="Base">The last entry that it took over; what others have behind it does not count.</param>
+/// <summary>What a membership remembers of the last forced recovery, so that every member can inform those that it excluded.</summary>
+/// <param name="Generation">The generation that it began.</param>
+/// <param name="Since">
+/// The term of its first entry. An older history may have entries of that term too; a member that has one does not follow.
+/// </param>
+/// <param name="Base">The last entry that it kept; what others have after it does not count.</param>
 /// <param name="Excluded">The members that did not survive. They may come back as new ones only, with empty disks.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RecoveryInfo(Generation Generation, Term Since, EntryId Base, ImmutableArray<Member> Excluded)

@@ -5,7 +5,7 @@ namespace RaftActors.Protocol;
 /// </summary>
 internal sealed class LeaderQuiescence(RaftState state, AppendSender sender)
 {
-    private const int MostDoublings = 4;
+    private const int MaxDoublings = 4;
 
     /// <summary>Somebody wants something of this leader, or a follower says what it did not say while all rested.</summary>
     public void OnActivity(Leadership leadership)
@@ -47,7 +47,7 @@ internal sealed class LeaderQuiescence(RaftState state, AppendSender sender)
             }
         }
 
-        leadership.AbsentAsked = standByThemselves ? Math.Min(leadership.AbsentAsked + 1, MostDoublings) : 0;
+        leadership.AbsentAsked = standByThemselves ? Math.Min(leadership.AbsentAsked + 1, MaxDoublings) : 0;
         state.Timers.Start(RaftTimer.Heartbeat, state.Options.ElectionTimeoutMax * (1 << leadership.AbsentAsked));
     }
 

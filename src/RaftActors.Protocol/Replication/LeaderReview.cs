@@ -70,13 +70,13 @@ internal sealed class LeaderReview(RaftState state, Succession succession, Leade
 #endif
         if (_outrun is not { } outrun || state.AppliedIndex >= outrun.Index)
         {
-            LogIndex furthest = LogIndex.Zero;
+            LogIndex highestApplied = LogIndex.Zero;
             foreach (PeerProgress peer in leadership.Peers)
             {
-                furthest = succession.MayLead(peer) ? LogIndex.Max(furthest, peer.Flow.LastApplied) : furthest;
+                highestApplied = succession.MayLead(peer) ? LogIndex.Max(highestApplied, peer.Flow.LastApplied) : highestApplied;
             }
 
-            _outrun = (furthest, state.Now);
+            _outrun = (highestApplied, state.Now);
             return false;
         }
 

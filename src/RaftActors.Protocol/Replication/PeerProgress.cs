@@ -210,8 +210,8 @@ internal sealed class PeerProgress
     /// <summary>What was sent lets the peer know this commit index.</summary>
     public void SentCommit(LogIndex commit) => CommitSent = LogIndex.Max(CommitSent, commit);
 
-    /// <summary>True when nothing under way was acknowledged for <paramref name="patience"/>: an append or its answers are lost.</summary>
-    public bool IsStalled(TimeSpan now, TimeSpan patience) => InFlight.Count > 0 && now - _progressAt >= patience;
+    /// <summary>True when nothing under way was acknowledged for <paramref name="timeout"/>: an append or its answers are lost.</summary>
+    public bool IsStalled(TimeSpan now, TimeSpan timeout) => InFlight.Count > 0 && now - _progressAt >= timeout;
 
     public PeerStatus ToStatus() => new(Id, IsAnotherIncarnation ? PeerState.AnotherIncarnation : State, Match, Next, InFlight.Count, InFlight.Bytes, LastHeard, Flow.Applied, Flow.IsBusy, Flow.IsPaused, Flow.IsWaitedFor && MayBeWaitedFor);
 }

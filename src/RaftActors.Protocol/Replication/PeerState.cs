@@ -1,12 +1,14 @@
 namespace RaftActors.Protocol;
 
-/// <summary>How a leader feeds one peer.</summary>
+/// <summary>The state of a leader's replication to one peer.</summary>
 public enum PeerState : byte
 {
-    /// <summary>The place where the logs meet is not known yet, or the peer is silent: one append at a time, repeated with the heartbeat.</summary>
+    /// <summary>
+    /// The index up to which the logs match is not known yet, or the peer is silent: one append at a time, repeated with the heartbeat.
+    /// </summary>
     Probing = 0,
 
-    /// <summary>The logs meet: appends are sent without waiting for the answers, up to the window.</summary>
+    /// <summary>The logs match: appends are sent without waiting for the answers, up to the window.</summary>
     Replicating = 1,
 
     /// <summary>It needs entries that the log no longer holds, and gets the snapshot.</summary>

@@ -4,7 +4,7 @@ namespace RaftActors.Protocol;
 
 /// <summary>What a leader knows about one peer, for status reports.</summary>
 /// <param name="Id">The peer.</param>
-/// <param name="State">How it is fed.</param>
+/// <param name="State">Its replication state.</param>
 /// <param name="Match">The last index that it is known to have on disk as the leader has it.</param>
 /// <param name="Next">The next index to send.</param>
 /// <param name="InFlight">Append messages without an answer.</param>

@@ -11,10 +11,10 @@ namespace RaftActors.Protocol;
 internal sealed class SendPolicy(RaftState state)
 {
     /// <summary>A deferred append must hold this many batches, or copying them costs more than it saves.</summary>
-    private const int LeastBatches = 6;
+    private const int MinBatches = 6;
 
     /// <summary>How long anything is kept back, and how long a prompt peer may take for its answer.</summary>
-    private TimeSpan SparePatience =>
+    private TimeSpan MaxDeferral =>
         TimeSpan.FromTicks(Math.Min(state.Options.SpareAppendsFor.Ticks, state.Options.HeartbeatInterval.Ticks));
 
     /// <summary>
@@ -93,7 +93,7 @@ internal sealed class SendPolicy(RaftState state)
             && IsNear(peer)
             && state.Log.BytesBehind(peer.Next.Previous) < state.Options.SpareAppendsBelow
             && state.Log.BatchAt(state.Log.Last.Index) is { } newest
-            && newest.Encoded.Length * (long)LeastBatches <= state.Options.SpareAppendsBelow
+            && newest.Encoded.Length * (long)MinBatches <= state.Options.SpareAppendsBelow
             && MaySpare(leadership)
             && IsQuorumPrompt(leadership);
         if (!isSpared)
@@ -102,7 +102,7 @@ internal sealed class SendPolicy(RaftState state)
         }
         else if (!state.Timers.IsRunning(RaftTimer.Spared))
         {
-            state.Timers.Start(RaftTimer.Spared, SparePatience);
+            state.Timers.Start(RaftTimer.Spared, MaxDeferral);
         }
 
         return isSpared;
@@ -129,7 +129,7 @@ internal sealed class SendPolicy(RaftState state)
         && IsNear(peer)
         && (peer.InFlight.HasRoom || peer.Next > state.Log.Last.Index)
         && peer.Next >= state.Log.FirstInMemory
-        && !(peer.InFlight.OldestAt is { } sent && state.Now - sent >= SparePatience);
+        && !(peer.InFlight.OldestAt is { } sent && state.Now - sent >= MaxDeferral);
 
     private bool IsNear(PeerProgress peer) => peer.RoundTrip.Estimate <= state.Options.CoalesceAppendsRoundTrip;
 }

@@ -2,7 +2,7 @@ using System.ComponentModel;
 
 namespace RaftActors.Protocol;
 
-/// <summary>A command of a session that was applied, and what came of it.</summary>
+/// <summary>A command of a session that was applied, and its result.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RememberedResult
 {
@@ -22,7 +22,7 @@ public sealed class RememberedResult
     /// <summary>What the state machine replied; empty when nothing, or when that is forgotten.</summary>
     public ReadOnlyMemory<byte> Result { get; internal set; }
 
-    /// <summary>True when it was applied but its reply took up too much room to be kept.</summary>
+    /// <summary>True when it was applied but its reply was too large to be kept.</summary>
     public bool IsForgotten { get; internal set; }
 
     internal ClientSession Session { get; }

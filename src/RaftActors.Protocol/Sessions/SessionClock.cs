@@ -3,8 +3,9 @@ using System.ComponentModel;
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// The time of a log as one member reads it (thesis section 6.3, LogCabin's cluster time): what the log says, and while this member leads, what has passed by its own monotonic clock since.
-/// No calendar is asked, and between two leaders no time passes. So a session can only live longer than its timeout.
+/// The time of a log as one member reads it (thesis section 6.3, LogCabin's cluster time): what the log says, and while this member leads,
+/// what has passed by its own monotonic clock since. No wall clock is read, and between two leaders no time passes. So a session can only
+/// live longer than its timeout.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SessionClock
@@ -21,7 +22,7 @@ public sealed class SessionClock
         return TimeSpan.FromTicks(ticks - (ticks % TimeSpan.TicksPerMillisecond));
     }
 
-    /// <summary>The log says that it is so late.</summary>
+    /// <summary>Records a time that the log contains.</summary>
     public void Learn(TimeSpan logTime, TimeSpan now)
     {
         if (logTime > Read(now))
@@ -31,7 +32,7 @@ public sealed class SessionClock
         }
     }
 
-    /// <summary>This member leads from now on: time goes on from what it knows.</summary>
+    /// <summary>This member leads from now on: time advances from the last value that it knows.</summary>
     public void Lead(TimeSpan now)
     {
         if (!_leads)

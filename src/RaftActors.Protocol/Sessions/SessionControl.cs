@@ -14,7 +14,7 @@ public enum SessionOperation : byte
     /// <summary>Ends a session: nothing more is accepted from it.</summary>
     Close = 2,
 
-    /// <summary>Only tells the time.</summary>
+    /// <summary>Only advances the log's time.</summary>
     Clock = 3,
 
     /// <summary>Counts as a use of the session.</summary>
@@ -22,8 +22,9 @@ public enum SessionOperation : byte
 }
 
 /// <summary>
-/// The data of an entry of kind <see cref="EntryKind.Session"/>. Little-endian: version 1, operation 1, reserved 2, log time in milliseconds 8; then for open: timeout in milliseconds 8,
-/// sessions at the most 4, results 4, bytes of results 4; for close and keep-alive: session id 8. Extend-only: later versions add behind that, and readers ignore what they do not know.
+/// The data of an entry of kind <see cref="EntryKind.Session"/>. Little-endian: version 1, operation 1, reserved 2, log time in
+/// milliseconds 8; then for open: timeout in milliseconds 8, maximum sessions 4, results 4, bytes of results 4; for close and keep-alive:
+/// session id 8. Extend-only: later versions append fields, and readers ignore what they do not know.
 /// </summary>
 /// <param name="Operation">What it does.</param>
 /// <param name="LogTime">The leader's reading of the log's time; whole milliseconds.</param>
@@ -41,10 +42,10 @@ public sealed record SessionControl(SessionOperation Operation, TimeSpan LogTime
     /// <summary>Ends a session.</summary>
     public static SessionControl Close(ulong sessionId, TimeSpan logTime = default) => new(SessionOperation.Close, logTime, sessionId, null);
 
-    /// <summary>Keeps a session that has nothing to say.</summary>
+    /// <summary>Keeps an idle session alive.</summary>
     public static SessionControl KeepAlive(ulong sessionId, TimeSpan logTime = default) => new(SessionOperation.KeepAlive, logTime, sessionId, null);
 
-    /// <summary>Tells the time.</summary>
+    /// <summary>Advances the log's time.</summary>
     public static SessionControl Clock(TimeSpan logTime) => new(SessionOperation.Clock, logTime, 0, null);
 
     /// <summary>The bytes.</summary>

@@ -3,10 +3,13 @@ using System.ComponentModel;
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// What one session may take up. It is written into the entry that opens the session, so that every member goes by the same, whatever its own settings say.
+/// The limits of one session. They are written into the entry that opens the session, so that every member uses the same, whatever its own
+/// settings say.
 /// </summary>
-/// <param name="Timeout">How long a session lives without being used, in log time; whole milliseconds, above 0.</param>
-/// <param name="MaxSessions">Sessions of the stream, this one included, above 0. While there are more, the one that was not used for longest goes.</param>
+/// <param name="Timeout">How long a session may stay unused, in log time; whole milliseconds, above 0.</param>
+/// <param name="MaxSessions">
+/// Sessions of the stream, this one included, above 0. While there are more, the least recently used one is evicted.
+/// </param>
 /// <param name="MaxResults">Commands that the session remembers, above 0: the highest serials. What is below and not among them is refused.</param>
 /// <param name="MaxResultBytes">Bytes of their results, together, 0 or above. Beyond that the results of the lowest serials are forgotten; that they were applied is not.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]

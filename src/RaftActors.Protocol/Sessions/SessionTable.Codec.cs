@@ -15,7 +15,9 @@ public sealed partial class SessionTable
     private const byte FlagFresh = 1;
     private const byte FlagForgotten = 1;
 
-    /// <summary>The bytes that stand for this table in a snapshot. No command may be between <see cref="Begin"/> and <see cref="Complete"/>.</summary>
+    /// <summary>
+    /// The bytes that represent this table in a snapshot. No command may be between <see cref="Begin"/> and <see cref="Complete"/>.
+    /// </summary>
     public byte[] Encode()
     {
 #if RAFT_MUTANTS

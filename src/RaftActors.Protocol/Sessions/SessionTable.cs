@@ -7,9 +7,10 @@ namespace RaftActors.Protocol;
 /// every member, it is in every snapshot, and nothing but entries changes it. Not thread-safe.
 /// </summary>
 /// <remarks>
-/// A session is opened by an entry, whose index is its id. It remembers the commands with its highest serials; a command with a lower serial that it does not remember is refused, because it may have
-/// been applied before. So a client must not have more commands in the air, counted from the lowest whose answer it still wants, than the session remembers. Commands of one session may
-/// arrive in any order. Time is what leaders have written into the log; a session that was not used for its timeout is gone.
+/// A session is opened by an entry, whose index is its id. It remembers the commands with its highest serials; a command with a lower
+/// serial that it does not remember is refused, because it may have been applied before. So a client must not have more commands in flight,
+/// counted from the lowest whose answer it still wants, than the session remembers. Commands of one session may arrive in any order. Time
+/// is what leaders have written into the log; a session that was not used for its timeout is gone.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class SessionTable
@@ -22,10 +23,13 @@ public sealed partial class SessionTable
     /// <summary>How many sessions are open.</summary>
     public int Count => _sessions.Count;
 
-    /// <summary>The time that the log has told last.</summary>
+    /// <summary>The latest time in the log.</summary>
     public TimeSpan LogTime { get; private set; }
 
-    /// <summary>When the leader should tell the time next, so that sessions are seen to be used or expire; null when there is no need. Not earlier than a quarter of a timeout after the last.</summary>
+    /// <summary>
+    /// When the leader should next write the time into the log, so that sessions are seen to be used or expire; null when there is no need.
+    /// Not earlier than a quarter of a timeout after the last.
+    /// </summary>
     public TimeSpan? NextClock
     {
         get
@@ -73,7 +77,7 @@ public sealed partial class SessionTable
     }
 
     /// <summary>A command has been applied. In the order of the log; later commands may have begun meanwhile.</summary>
-    /// <param name="command">What <see cref="Begin"/> gave.</param>
+    /// <param name="command">What <see cref="Begin"/> returned.</param>
     /// <param name="result">What the state machine replied; copied.</param>
     public void Complete(RememberedResult command, ReadOnlyMemory<byte> result)
     {
@@ -82,7 +86,7 @@ public sealed partial class SessionTable
     }
 
     /// <summary>Carries out a committed entry about sessions.</summary>
-    /// <param name="index">Its place in the log.</param>
+    /// <param name="index">Its log index.</param>
     /// <param name="control">What it says.</param>
     public SessionVerdict Control(LogIndex index, SessionControl control)
     {

@@ -6,7 +6,7 @@ namespace RaftActors.Protocol;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum SessionDecision : byte
 {
-    /// <summary>Apply it, and give what comes of it to <see cref="SessionTable.Complete"/>.</summary>
+    /// <summary>Apply it, and pass its result to <see cref="SessionTable.Complete"/>.</summary>
     Apply = 0,
 
     /// <summary>It was applied before: answer what was answered then.</summary>

@@ -2,7 +2,9 @@ using System.ComponentModel;
 
 namespace RaftActors.Protocol;
 
-/// <summary>What a snapshot stands for: everything up to and including one committed entry (Raft paper section 7). The state itself is the shell's.</summary>
+/// <summary>
+/// What a snapshot covers: everything up to and including one committed entry (Raft paper section 7). The state itself is the shell's.
+/// </summary>
 /// <param name="Last">The last entry whose effect the snapshot holds.</param>
 /// <param name="Membership">Who belonged to the stream at that entry.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]

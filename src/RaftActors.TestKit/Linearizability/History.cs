@@ -11,20 +11,20 @@ namespace RaftActors.TestKit.Linearizability;
 /// </code>
 /// <list type="bullet">
 /// <item><c>client</c> (text or number), <c>op</c> and <c>call_ns</c> must be there.</item>
-/// <item><c>key</c>, <c>value</c>, <c>expected</c> and <c>result</c> are a text, a whole number or a truth value (the same as their text; true is 1), null, or an
-/// array of those. Left out is the same as null.</item>
+/// <item><c>key</c>, <c>value</c>, <c>expected</c> and <c>result</c> are a string, an integer or a Boolean (the same as their text; true is
+/// 1), null, or an array of those. Left out is the same as null.</item>
 /// <item><c>return_ns</c> is null or left out when no answer came.</item>
 /// <item><c>outcome</c> is <c>completed</c>, <c>failed</c> (certainly not executed) or <c>unknown</c>. Left out, an operation with <c>return_ns</c> is completed and
 /// one without is unknown.</item>
-/// <item><c>note</c> is for people.</item>
+/// <item><c>note</c> is free text.</item>
 /// </list>
-/// Any other name, a name that stands twice, and a value of another kind are errors. Empty lines are skipped.
+/// Any other name, a duplicate name, and a value of another kind are errors. Empty lines are skipped.
 /// </remarks>
 public sealed class History
 {
     private readonly HistoryOperation[] _operations;
 
-    /// <summary>Makes a history.</summary>
+    /// <summary>Creates a history.</summary>
     /// <param name="operations">Its operations in any order.</param>
     /// <exception cref="HistoryException">An operation contradicts itself, such as a return before the call.</exception>
     public History(IEnumerable<HistoryOperation> operations)

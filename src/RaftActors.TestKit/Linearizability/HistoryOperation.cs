@@ -2,10 +2,10 @@ using System.Text;
 
 namespace RaftActors.TestKit.Linearizability;
 
-/// <summary>One operation of one client: what was asked, when, and what came of it.</summary>
+/// <summary>One operation of one client: what was asked, when, and its outcome.</summary>
 public sealed record HistoryOperation
 {
-    /// <summary>Who asked. One client may have several operations under way at a time.</summary>
+    /// <summary>Who asked. One client may have several operations in progress at a time.</summary>
     public required string Client { get; init; }
 
     /// <summary>What was asked: <c>get</c>, <c>set</c>, ... The models say which names they know; upper case becomes lower case.</summary>
@@ -36,7 +36,7 @@ public sealed record HistoryOperation
     /// <summary>The answer, for a completed operation. What nothing means, the model says; usually "no such key", or "not recorded" for a write.</summary>
     public HistoryValue Result { get; init; }
 
-    /// <summary>For people: the text of an error, the node that was asked. Without meaning for the checker.</summary>
+    /// <summary>Free text, such as an error message or the node that was asked. The checker ignores it.</summary>
     public string? Note { get; init; }
 
     /// <summary>

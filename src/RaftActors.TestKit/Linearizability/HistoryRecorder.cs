@@ -14,7 +14,7 @@ public sealed class HistoryRecorder
     private readonly Func<long> _nanoseconds;
 
     /// <summary>Records with a monotonic clock.</summary>
-    /// <param name="time">Whose timestamps; null for the system's.</param>
+    /// <param name="time">The time source; null for the system's.</param>
     public HistoryRecorder(TimeProvider? time = null)
     {
         TimeProvider provider = time ?? TimeProvider.System;
@@ -43,13 +43,13 @@ public sealed class HistoryRecorder
         }
     }
 
-    /// <summary>Notes that a client is about to ask for something. Call it before the request leaves.</summary>
+    /// <summary>Records that a client is about to send a request. Call it before the request leaves.</summary>
     /// <param name="client">Who.</param>
     /// <param name="name">What: <c>get</c>, <c>set</c>, ...</param>
     /// <param name="key">About what.</param>
     /// <param name="value">The argument.</param>
     /// <param name="expected">What a compare-and-set compares with.</param>
-    /// <returns>What to tell the outcome to, once. As long as it is not told, the outcome is unknown.</returns>
+    /// <returns>The operation, on which to report the outcome once. Until then its outcome is unknown.</returns>
     public PendingOperation Begin(string client, string name, HistoryValue key = default, HistoryValue value = default, HistoryValue expected = default)
     {
         ArgumentNullException.ThrowIfNull(client);
@@ -71,7 +71,7 @@ public sealed class HistoryRecorder
         return pending;
     }
 
-    /// <summary>What has been recorded so far. Operations that are still under way are in it with an unknown outcome.</summary>
+    /// <summary>What has been recorded so far. Operations that are still in progress are in it with an unknown outcome.</summary>
     public History ToHistory()
     {
         lock (_gate)

@@ -3,8 +3,8 @@ using System.Globalization;
 namespace RaftActors.TestKit.Linearizability;
 
 /// <summary>
-/// A key, an argument or a result in a history: nothing, a text, or a list of texts (operations on several keys). Numbers are texts
-/// in invariant form, truth values are <c>1</c> and <c>0</c>; two values are equal when their texts are.
+/// A key, argument or result in a history: null, a string, or a list of strings (for operations on several keys). Numbers are strings in
+/// invariant form, and Booleans are <c>1</c> and <c>0</c>; two values are equal when their strings are.
 /// </summary>
 public readonly struct HistoryValue : IEquatable<HistoryValue>
 {
@@ -42,16 +42,16 @@ public readonly struct HistoryValue : IEquatable<HistoryValue>
         _ => [],
     };
 
-    /// <summary>Makes a value of a text.</summary>
+    /// <summary>Converts a string.</summary>
     /// <param name="text">The text; null for no value.</param>
     public static implicit operator HistoryValue(string? text) => new(text);
 
-    /// <summary>Makes a value of a number.</summary>
+    /// <summary>Converts a number.</summary>
     /// <param name="number">The number.</param>
     public static implicit operator HistoryValue(long number) => new(number.ToString(CultureInfo.InvariantCulture));
 
-    /// <summary>Makes a value of a truth value: 1 or 0.</summary>
-    /// <param name="truth">The truth value.</param>
+    /// <summary>Converts a Boolean to 1 or 0.</summary>
+    /// <param name="truth">The Boolean.</param>
     public static implicit operator HistoryValue(bool truth) => new(truth ? "1" : "0");
 
     /// <summary>True when both are the same.</summary>
@@ -80,7 +80,7 @@ public readonly struct HistoryValue : IEquatable<HistoryValue>
         return isCanonical && long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out number);
     }
 
-    /// <summary>Reads a truth value: <c>1</c>, <c>true</c> or <c>OK</c>; <c>0</c> or <c>false</c>.</summary>
+    /// <summary>Reads a Boolean: <c>1</c>, <c>true</c> or <c>OK</c>; <c>0</c> or <c>false</c>.</summary>
     /// <returns>Null when the value is none of them.</returns>
     public bool? AsTruth() => _value switch
     {
@@ -118,7 +118,9 @@ public readonly struct HistoryValue : IEquatable<HistoryValue>
         return hash.ToHashCode();
     }
 
-    /// <summary>For people: <c>nil</c>, the text (in quotes when it holds anything but letters, digits and a few signs), or the list in brackets.</summary>
+    /// <summary>
+    /// For display: <c>nil</c>, the text (in quotes when it holds anything but letters, digits and a few symbols), or the list in brackets.
+    /// </summary>
     public override string ToString() => _value switch
     {
         string text => Show(text),

@@ -1,6 +1,6 @@
 namespace RaftActors.TestKit.Linearizability;
 
-/// <summary>An operation under way. Its outcome is told once.</summary>
+/// <summary>An operation in progress. Its outcome is reported once.</summary>
 public sealed class PendingOperation
 {
     private readonly Func<long> _nanoseconds;
@@ -18,18 +18,18 @@ public sealed class PendingOperation
 
     /// <summary>The answer has come.</summary>
     /// <param name="result">What was answered.</param>
-    /// <param name="note">For people.</param>
-    /// <exception cref="InvalidOperationException">The outcome has been told already.</exception>
+    /// <param name="note">Free text.</param>
+    /// <exception cref="InvalidOperationException">The outcome has already been reported.</exception>
     public void Complete(HistoryValue result = default, string? note = null) => End(OperationOutcome.Completed, result, note);
 
     /// <summary>The operation was certainly not executed and never will be.</summary>
-    /// <param name="note">For people: why.</param>
-    /// <exception cref="InvalidOperationException">The outcome has been told already.</exception>
+    /// <param name="note">The reason, as text.</param>
+    /// <exception cref="InvalidOperationException">The outcome has already been reported.</exception>
     public void Fail(string? note = null) => End(OperationOutcome.Failed, default, note);
 
     /// <summary>Nobody knows whether it was or will be executed: a timeout, a broken connection.</summary>
-    /// <param name="note">For people: why.</param>
-    /// <exception cref="InvalidOperationException">The outcome has been told already.</exception>
+    /// <param name="note">The reason, as text.</param>
+    /// <exception cref="InvalidOperationException">The outcome has already been reported.</exception>
     public void LeaveUnknown(string? note = null) => End(OperationOutcome.Unknown, default, note);
 
     private void End(OperationOutcome outcome, HistoryValue result, string? note)

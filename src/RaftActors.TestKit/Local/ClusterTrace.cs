@@ -2,7 +2,10 @@ using System.Globalization;
 
 namespace RaftActors.TestKit;
 
-/// <summary>What happened in a <see cref="LocalCluster"/>, in order: one line an event, each with the virtual time, the number of actor turns so far and the member.</summary>
+/// <summary>
+/// What happened in a <see cref="LocalCluster"/>, in order: one line per event, each with the virtual time, the number of actor turns so
+/// far and the member.
+/// </summary>
 public sealed class ClusterTrace
 {
     private const int Capacity = 200_000;
@@ -16,7 +19,7 @@ public sealed class ClusterTrace
     /// <summary>How many events there were.</summary>
     public long Count { get; private set; }
 
-    /// <summary>A digest of all events since the start. Two runs with the same digest did the same.</summary>
+    /// <summary>A digest of all events since the start. Two runs with the same digest behaved identically.</summary>
     public ulong Hash => _hash;
 
     /// <summary>The newest 200,000 events.</summary>

@@ -14,10 +14,11 @@ public sealed partial class LocalCluster
     public int AcknowledgedWrites => _acknowledged.Count;
 
     /// <summary>
-    /// Lets time pass until all members that run have applied the same entries, and compares their states by <see cref="IStateMachine.StateHash"/>. Call it when faults are healed.
+    /// Advances time until all running members have applied the same entries, and compares their states by
+    /// <see cref="IStateMachine.StateHash"/>. Call it when faults are healed.
     /// </summary>
     /// <param name="limit">How much virtual time may pass; null for a minute.</param>
-    /// <exception cref="LocalClusterException">They do not come to the same index, or their states differ.</exception>
+    /// <exception cref="LocalClusterException">They do not reach the same index, or their states differ.</exception>
     public void AssertAllAppliedEqual(TimeSpan? limit = null)
     {
         TimeSpan until = Now + (limit ?? DefaultLimit);
@@ -47,8 +48,8 @@ public sealed partial class LocalCluster
     }
 
     /// <summary>
-    /// Every proposal that was answered with <see cref="ProposalCommitted"/> is in the log at the place that the answer names, and every member that runs has applied it or
-    /// does so within the limit.
+    /// Asserts that every proposal that was answered with <see cref="ProposalCommitted"/> is in the log at the index that the answer names,
+    /// and that every running member has applied it or does so within the limit.
     /// </summary>
     /// <param name="limit">How much virtual time may pass; null for a minute.</param>
     /// <exception cref="LocalClusterException">One is lost.</exception>

@@ -11,11 +11,11 @@ public sealed partial class LocalCluster
     private static readonly TimeSpan AnswerLimit = TimeSpan.FromMinutes(2);
     private readonly List<IClusterCall> _calls = [];
 
-    /// <summary>The member that leads in the highest term of all, runs and reaches a majority; null when there is none.</summary>
+    /// <summary>The running leader with the highest term, if it reaches a majority; otherwise null.</summary>
     public NodeId? Leader =>
         _members.Values.Where(m => m is { IsRunning: true, Paused: false, Role: Role.Leader, Failure: null } && ReachesMajority(m)).MaxBy(m => m.Term)?.Id;
 
-    /// <summary>Lets time pass until a member leads that runs and reaches a majority.</summary>
+    /// <summary>Advances time until a running member leads and reaches a majority.</summary>
     /// <param name="limit">How much virtual time may pass; null for a minute.</param>
     /// <returns>The leader.</returns>
     public NodeId WaitForLeader(TimeSpan? limit = null)
@@ -25,7 +25,7 @@ public sealed partial class LocalCluster
     }
 
     /// <summary>
-    /// Proposes at a member and lets time pass until there is an answer. A paused member does not answer: use <c>BeginPropose</c>.
+    /// Proposes at a member and advances time until there is an answer. A paused member does not answer: use <c>BeginPropose</c>.
     /// </summary>
     /// <param name="member">The member; it forwards to the leader.</param>
     /// <param name="data">What to replicate.</param>
@@ -37,7 +37,10 @@ public sealed partial class LocalCluster
     /// <param name="text">What to replicate.</param>
     public ProposalAnswer Propose(NodeId member, string text) => Propose(member, Encoding.UTF8.GetBytes(text));
 
-    /// <summary>Proposes at a member; the answer comes while time passes. Committed answers are remembered for <see cref="AssertNoAcknowledgedWriteLost"/>.</summary>
+    /// <summary>
+    /// Proposes at a member; the answer arrives as time advances. Committed answers are remembered for
+    /// <see cref="AssertNoAcknowledgedWriteLost"/>.
+    /// </summary>
     /// <param name="member">The member.</param>
     /// <param name="data">What to replicate.</param>
     /// <param name="options">Key, expected term, timeout; null for the defaults.</param>
@@ -60,17 +63,17 @@ public sealed partial class LocalCluster
             });
     }
 
-    /// <summary>Queries the state machine at a member and lets time pass until there is an answer.</summary>
+    /// <summary>Queries the state machine at a member and advances time until there is an answer.</summary>
     /// <param name="member">The member.</param>
     /// <param name="query">What <see cref="IStateMachine.Query"/> gets.</param>
-    /// <param name="consistency">How fresh the state has to be.</param>
+    /// <param name="consistency">The read consistency.</param>
     public ReadAnswer Query(NodeId member, ReadOnlyMemory<byte> query, ReadConsistency consistency = ReadConsistency.Linearizable) =>
         Wait(BeginQuery(member, query, consistency));
 
-    /// <summary>Queries the state machine at a member; the answer comes while time passes.</summary>
+    /// <summary>Queries the state machine at a member; the answer arrives as time advances.</summary>
     /// <param name="member">The member.</param>
     /// <param name="query">What <see cref="IStateMachine.Query"/> gets.</param>
-    /// <param name="consistency">How fresh the state has to be.</param>
+    /// <param name="consistency">The read consistency.</param>
     public ClusterCall<ReadAnswer> BeginQuery(NodeId member, ReadOnlyMemory<byte> query, ReadConsistency consistency = ReadConsistency.Linearizable) =>
         Begin<ReadAnswer>(
             member,
@@ -79,7 +82,7 @@ public sealed partial class LocalCluster
             reason => new ReadFailed(reason, NodeId.None, true),
             _ => { });
 
-    /// <summary>Lets time pass until a request is answered.</summary>
+    /// <summary>Advances time until a request is answered.</summary>
     /// <typeparam name="TAnswer">The answer.</typeparam>
     /// <param name="call">The request.</param>
     public TAnswer Wait<TAnswer>(ClusterCall<TAnswer> call)
@@ -90,7 +93,7 @@ public sealed partial class LocalCluster
         return call.Answer!;
     }
 
-    /// <summary>How the stream is at a member that runs; lets a moment pass.</summary>
+    /// <summary>The stream's status on a running member. This advances time slightly.</summary>
     /// <param name="member">The member.</param>
     public StreamStatus Status(NodeId member) => Status(member, needsHash: false);
 
@@ -112,11 +115,11 @@ public sealed partial class LocalCluster
         return needsHash && request?.HashFailure is { } e ? throw Error($"StateHash() of member {member} failed: {e}") : status;
     }
 
-    /// <summary>Anything else that a <see cref="RaftStream"/> can be asked; the answer comes while time passes.</summary>
+    /// <summary>Begins any other call on a member's <see cref="RaftStream"/>; the answer arrives as time advances.</summary>
     /// <typeparam name="TAnswer">The answer.</typeparam>
     /// <param name="member">The member.</param>
     /// <param name="what">What is asked, for the trace.</param>
-    /// <param name="call">One call of the stream's method. It must not await anything: no thread lets time pass meanwhile.</param>
+    /// <param name="call">One call of the stream's method. It must not await anything: no other thread advances time meanwhile.</param>
     /// <param name="whenLost">The answer when the member crashes or the call fails; gets the reason.</param>
     public ClusterCall<TAnswer> Begin<TAnswer>(NodeId member, string what, Func<RaftStream, Task<TAnswer>> call, Func<string, TAnswer> whenLost)
         where TAnswer : class

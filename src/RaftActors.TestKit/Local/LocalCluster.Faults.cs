@@ -60,8 +60,8 @@ public sealed partial class LocalCluster
     }
 
     /// <summary>
-    /// The member's process dies. Its memory is gone, its journal stays; of the writes that were not confirmed, the seed says how many
-    /// survive. Anyone who waited for an answer of it is told that the outcome is unknown.
+    /// Kills the member's process. Its memory is lost and its journal is kept; the seed decides how many unconfirmed writes survive.
+    /// Clients that were waiting for it are told that the outcome is unknown.
     /// </summary>
     /// <param name="member">The member.</param>
     /// <param name="loseUnconfirmed">True to lose all unconfirmed writes.</param>
@@ -79,7 +79,8 @@ public sealed partial class LocalCluster
     }
 
     /// <summary>
-    /// The member's process dies, and will come back at another address: what is sent to the old one is lost. It is started with the present addresses of all; the others are not told of its own.
+    /// Kills the member's process and gives it a new address; whatever is sent to the old one is lost. When restarted, it knows the current
+    /// addresses of all members, but the others are not told its new one.
     /// </summary>
     /// <param name="member">The member.</param>
     public void Move(NodeId member)
@@ -110,7 +111,10 @@ public sealed partial class LocalCluster
         Start(restarted);
     }
 
-    /// <summary>The member's process stands still, as in a long collection of garbage or a suspended machine: no turns, no timers, and what arrives waits. Time goes on for it.</summary>
+    /// <summary>
+    /// Pauses the member's process, like a long garbage collection or a suspended machine: no actor or timer runs, and incoming messages
+    /// wait. Its clock keeps advancing.
+    /// </summary>
     /// <param name="member">The member.</param>
     public void Pause(NodeId member)
     {
@@ -118,7 +122,7 @@ public sealed partial class LocalCluster
         MemberOf(member).Paused = true;
     }
 
-    /// <summary>A paused member goes on, with everything that came due meanwhile.</summary>
+    /// <summary>Resumes a paused member, which then processes everything that became due meanwhile.</summary>
     /// <param name="member">The member.</param>
     public void Resume(NodeId member)
     {
@@ -138,7 +142,10 @@ public sealed partial class LocalCluster
         resumed.Held.Clear();
     }
 
-    /// <summary>Lets a member's journal writes fail, be rejected or hang from now on. A member whose write failed or was rejected has stopped for good and needs a restart.</summary>
+    /// <summary>
+    /// Makes a member's journal writes fail, be rejected or hang from now on. A member whose write failed or was rejected stays stopped
+    /// until it is restarted.
+    /// </summary>
     /// <param name="member">The member.</param>
     /// <param name="fault">How.</param>
     public void FailJournal(NodeId member, JournalFault fault = JournalFault.Fail)
@@ -157,7 +164,7 @@ public sealed partial class LocalCluster
         MemberOf(member).Store.ExtraDelay = delay;
     }
 
-    /// <summary>A member's journal writes succeed again, and those that hung go on.</summary>
+    /// <summary>A member's journal writes succeed again, and those that hung complete.</summary>
     /// <param name="member">The member.</param>
     public void HealJournal(NodeId member)
     {
@@ -181,13 +188,15 @@ public sealed partial class LocalCluster
     }
 
     /// <summary>
-    /// Flips a bit in a member's snapshots. Anyone who reads it must notice: the member uses an older one or the log, or refuses to start.
+    /// Flips a bit in a member's snapshots. The member must notice that when it reads one: it uses an older one or the log, or refuses to
+    /// start.
     /// </summary>
     /// <param name="member">The member.</param>
     public void RotSnapshot(NodeId member) => Note(member, MemberOf(member).Store.RotSnapshot() ? "a snapshot rots" : "snapshots rot, but there are none");
 
     /// <summary>
-    /// Ends every fault: network as in the options, journals work, paused members go on, members that are down or whose journal has failed are started.
+    /// Ends every fault: resets the network to its options, heals the journals, resumes paused members, and restarts members that are down
+    /// or whose journal has failed.
     /// </summary>
     public void Heal()
     {

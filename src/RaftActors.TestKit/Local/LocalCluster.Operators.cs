@@ -19,8 +19,8 @@ public sealed partial class LocalCluster
     }
 
     /// <summary>
-    /// A member's disk is replaced by an empty one, the member stopped if it runs. When it is started again it waits to be added: as in production it must have been removed
-    /// before, or it may vote a second time.
+    /// Replaces a member's disk with an empty one, stopping the member if it runs. When restarted, it waits to be added. As in production,
+    /// it must have been removed first, or it may vote twice in a term.
     /// </summary>
     /// <param name="member">The member.</param>
     public void Wipe(NodeId member)
@@ -42,8 +42,8 @@ public sealed partial class LocalCluster
     }
 
     /// <summary>
-    /// A member's disk is replaced by an old copy of it, the member stopped if it runs. Nobody should do that under a member that belongs
-    /// to the stream: it has forgotten votes and entries that it acknowledged.
+    /// Replaces a member's disk with an old copy, stopping the member if it runs. Never do this in production to a member that belongs to
+    /// the stream: it has lost votes and entries that it acknowledged.
     /// </summary>
     /// <param name="copy">The copy.</param>
     public void PutBackDisk(DiskCopy copy)
@@ -55,36 +55,38 @@ public sealed partial class LocalCluster
         Mirror.PutBack(copy.Member, copy.Image);
     }
 
-    /// <summary>Makes a node a member and lets time pass until that is committed or refused.</summary>
+    /// <summary>Makes a node a member and advances time until that is committed or refused.</summary>
     /// <param name="node">A node of <see cref="StartNode"/>, or one that was removed.</param>
-    /// <param name="kind">What it shall be.</param>
-    /// <param name="at">Who is asked; null for the leader, which is waited for.</param>
+    /// <param name="kind">Its kind.</param>
+    /// <param name="at">The member to ask; null for the leader, which is waited for.</param>
     public MembershipAnswer AddMember(NodeId node, MemberKind kind = MemberKind.Voter, NodeId? at = null) =>
         Wait(BeginChangeMembership(at ?? WaitForLeader(), new MembershipChange.Add(AsMember(node, kind))));
 
-    /// <summary>Removes a member, also one that is down, and lets time pass until that is committed or refused. Its process goes on.</summary>
+    /// <summary>
+    /// Removes a member, also one that is down, and advances time until that is committed or refused. Its process keeps running.
+    /// </summary>
     /// <param name="member">The member.</param>
-    /// <param name="at">Who is asked; null for the leader, which is waited for.</param>
+    /// <param name="at">The member to ask; null for the leader, which is waited for.</param>
     public MembershipAnswer RemoveMember(NodeId member, NodeId? at = null) => Wait(BeginChangeMembership(at ?? WaitForLeader(), new MembershipChange.Remove(member)));
 
-    /// <summary>Gives a member another kind, and lets time pass until that is committed or refused.</summary>
+    /// <summary>Gives a member another kind, and advances time until that is committed or refused.</summary>
     /// <param name="member">The member.</param>
-    /// <param name="kind">What it shall be.</param>
-    /// <param name="at">Who is asked; null for the leader, which is waited for.</param>
+    /// <param name="kind">Its kind.</param>
+    /// <param name="at">The member to ask; null for the leader, which is waited for.</param>
     public MembershipAnswer ChangeMember(NodeId member, MemberKind kind, NodeId? at = null) =>
         Wait(BeginChangeMembership(at ?? WaitForLeader(), new MembershipChange.ChangeKind(member, kind)));
 
-    /// <summary>Gives the stream these voters in place of those that it has, by joint consensus, and lets time pass until that is committed or refused.</summary>
-    /// <param name="voters">Everybody who shall belong to the stream.</param>
-    /// <param name="at">Who is asked; null for the leader, which is waited for.</param>
+    /// <summary>Replaces the stream's voters, by joint consensus, and advances time until that is committed or refused.</summary>
+    /// <param name="voters">All members of the new membership.</param>
+    /// <param name="at">The member to ask; null for the leader, which is waited for.</param>
     public MembershipAnswer ReplaceMembers(IEnumerable<NodeId> voters, NodeId? at = null)
     {
         ImmutableArray<Member> members = [.. voters.Select(id => AsMember(id))];
         return Wait(BeginChangeMembership(at ?? WaitForLeader(), new MembershipChange.Replace(members)));
     }
 
-    /// <summary>Asks for a change of the membership; the answer comes while time passes.</summary>
-    /// <param name="at">Who is asked; only a leader can do it.</param>
+    /// <summary>Asks for a membership change; the answer arrives as time advances.</summary>
+    /// <param name="at">The member to ask; only a leader can do it.</param>
     /// <param name="change">The change.</param>
     public ClusterCall<MembershipAnswer> BeginChangeMembership(NodeId at, MembershipChange change)
     {
@@ -97,14 +99,14 @@ public sealed partial class LocalCluster
             _ => { });
     }
 
-    /// <summary>Lets the leader hand over leadership, and time pass until that has come about or not.</summary>
-    /// <param name="target">Who shall lead; none for the furthest.</param>
-    /// <param name="at">Who is asked; null for the leader, which is waited for.</param>
+    /// <summary>Makes the leader transfer leadership, and advances time until that has succeeded or failed.</summary>
+    /// <param name="target">The member that is to lead; none for the most up-to-date one.</param>
+    /// <param name="at">The member to ask; null for the leader, which is waited for.</param>
     public TransferAnswer TransferLeadership(NodeId target = default, NodeId? at = null) => Wait(BeginTransferLeadership(at ?? WaitForLeader(), target));
 
-    /// <summary>Asks a leader to hand over leadership; the answer comes while time passes.</summary>
+    /// <summary>Asks a leader to transfer leadership; the answer arrives as time advances.</summary>
     /// <param name="at">The leader.</param>
-    /// <param name="target">Who shall lead; none for the furthest.</param>
+    /// <param name="target">The member that is to lead; none for the most up-to-date one.</param>
     public ClusterCall<TransferAnswer> BeginTransferLeadership(NodeId at, NodeId target = default) => Begin<TransferAnswer>(
         at,
         $"transfer leadership to {target}",
@@ -112,7 +114,7 @@ public sealed partial class LocalCluster
         reason => new LeadershipNotTransferred(TransferOutcome.TimedOut, reason, NodeId.None, null),
         _ => { });
 
-    /// <summary>Lets a leader step down; does nothing at other members.</summary>
+    /// <summary>Makes a leader step down; does nothing at other members.</summary>
     /// <param name="member">The member.</param>
     public void StepDown(NodeId member) => Wait(BeginStepDown(member));
 
@@ -129,23 +131,22 @@ public sealed partial class LocalCluster
     /// <param name="tuning">What to change.</param>
     public void Tune(NodeId member, RaftTuning tuning) => Wait(BeginOrder(member, "change settings", stream => stream.TuneAsync(tuning)));
 
-    /// <summary>Lets a member stand for election now.</summary>
+    /// <summary>Makes a member start an election now.</summary>
     /// <param name="member">The member.</param>
     public void TriggerElection(NodeId member) => Wait(BeginTriggerElection(member));
 
-    /// <summary>Lets a member take a snapshot of its state machine, and time pass until it is on disk.</summary>
+    /// <summary>Makes a member take a snapshot of its state machine, and advances time until that is on disk.</summary>
     /// <param name="member">The member.</param>
     public SnapshotAnswer TakeSnapshot(NodeId member) => Wait(BeginTakeSnapshot(member));
 
-    /// <summary>Lets a member take a snapshot of its state machine; the answer comes while time passes.</summary>
+    /// <summary>Makes a member take a snapshot of its state machine; the answer arrives as time advances.</summary>
     /// <param name="member">The member.</param>
     public ClusterCall<SnapshotAnswer> BeginTakeSnapshot(NodeId member) =>
         Begin<SnapshotAnswer>(member, "take a snapshot", stream => stream.TakeSnapshotAsync(), reason => new SnapshotFailed(reason), _ => { });
 
     /// <summary>
-    /// Stops a member as an operator does: it hands over what it is doing, steps down, runs <see cref="IStateMachine.OnShutdown"/>, and
-    /// then its process ends.
-    /// <see cref="Restart"/> starts it again.
+    /// Stops a member gracefully, as an operator would: it finishes its open requests, gives up leadership, runs
+    /// <see cref="IStateMachine.OnShutdown"/>, and then its process ends. <see cref="Restart"/> starts it again.
     /// </summary>
     /// <param name="member">The member.</param>
     public void Stop(NodeId member)
@@ -154,7 +155,7 @@ public sealed partial class LocalCluster
         RunUntil(() => !MemberOf(member).IsRunning, what: $"the end of member {member}");
     }
 
-    /// <summary>Begins to stop a member; its process ends while time passes, when everything is written.</summary>
+    /// <summary>Begins to stop a member; its process ends as time advances, once everything is written.</summary>
     /// <param name="member">The member.</param>
     public ClusterCall<string> BeginStop(NodeId member)
     {
@@ -190,17 +191,17 @@ public sealed partial class LocalCluster
         }
     }
 
-    /// <summary>Asks a member to stand for election; the answer comes while time passes.</summary>
+    /// <summary>Asks a member to campaign; the answer arrives as time advances.</summary>
     /// <param name="member">The member.</param>
     public ClusterCall<string> BeginTriggerElection(NodeId member) => BeginOrder(member, "campaign", stream => stream.TriggerElectionAsync());
 
-    /// <summary>Asks a leader to step down; the answer comes while time passes.</summary>
+    /// <summary>Asks a leader to step down; the answer arrives as time advances.</summary>
     /// <param name="member">The member.</param>
     public ClusterCall<string> BeginStepDown(NodeId member) => BeginOrder(member, "step down", stream => stream.StepDownAsync());
 
     /// <summary>A node as a member of the stream, for <see cref="MembershipChange"/>.</summary>
     /// <param name="node">The node.</param>
-    /// <param name="kind">What it shall be.</param>
+    /// <param name="kind">Its kind.</param>
     public Member AsMember(NodeId node, MemberKind kind = MemberKind.Voter) => NewMember(node) with { Kind = kind };
 
     internal bool HasFailed(NodeId member) => WhyFailed(member) is not null;

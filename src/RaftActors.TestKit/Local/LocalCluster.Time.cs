@@ -11,20 +11,20 @@ public sealed partial class LocalCluster
     private bool _turning;
     private string? _violation;
 
-    /// <summary>How many turns of actors there were.</summary>
+    /// <summary>The number of actor turns so far.</summary>
     public long Steps => _steps;
 
     /// <summary>
-    /// How often something outside the loop (a thread or task that user code started, or the platform) set actors going. While it is 0, the
-    /// run is repeatable, with the same build. After a failed journal or a crashed actor, the order in which Akka stops actors may differ
-    /// between processes.
+    /// How often something outside the loop (a thread or task that user code started, or the platform) activated an actor. While it is 0,
+    /// the run is repeatable, with the same build. After a failed journal or a crashed actor, the order in which Akka stops actors may
+    /// differ between processes.
     /// </summary>
     public long ForeignWork => Volatile.Read(ref _foreign);
 
     /// <summary>The date on a correct clock: the start of the year 2000 in UTC, plus <see cref="Now"/>.</summary>
     public DateTimeOffset Date => new DateTimeOffset(2000, 1, 1, 0, 0, 0, TimeSpan.Zero) + Now;
 
-    /// <summary>Sets a member's clock wrong, or right again, also for its later starts. Its timeouts are not affected.</summary>
+    /// <summary>Skews a member's wall clock, or resets it; the offset survives restarts. Its timeouts are not affected.</summary>
     /// <param name="member">The member.</param>
     /// <param name="offset">How far its date is ahead of <see cref="Date"/> from now on; negative for behind.</param>
     public void SetClockOffset(NodeId member, TimeSpan offset)
@@ -33,7 +33,7 @@ public sealed partial class LocalCluster
         Note(member, $"clock offset {offset}");
     }
 
-    /// <summary>Lets time pass.</summary>
+    /// <summary>Advances time.</summary>
     /// <param name="time">How much.</param>
     public void Advance(TimeSpan time)
     {
@@ -47,7 +47,7 @@ public sealed partial class LocalCluster
         Timeline.MoveTo(until);
     }
 
-    /// <summary>Lets time pass until something holds; looked at after each turn of an actor.</summary>
+    /// <summary>Advances time until a condition holds. The condition is checked after each actor turn.</summary>
     /// <param name="condition">What has to hold. It may look at anything, and must not change the cluster.</param>
     /// <param name="limit">How much virtual time may pass; null for a minute.</param>
     /// <param name="what">What is waited for, for the message of a failure.</param>
@@ -62,7 +62,7 @@ public sealed partial class LocalCluster
         }
     }
 
-    /// <summary>The same, telling whether it came true.</summary>
+    /// <summary>Like <see cref="RunUntil"/>, but returns whether the condition came true instead of throwing.</summary>
     /// <param name="condition">What has to hold.</param>
     /// <param name="limit">How much virtual time may pass.</param>
     public bool TryRunUntil(Func<bool> condition, TimeSpan limit)

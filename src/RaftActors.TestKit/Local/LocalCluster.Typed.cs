@@ -8,35 +8,37 @@ namespace RaftActors.TestKit;
 // Typed state machines: commands, results and queries as objects.
 public sealed partial class LocalCluster
 {
-    /// <summary>Makes and starts a cluster of typed state machines.</summary>
+    /// <summary>Creates and starts a cluster of typed state machines.</summary>
     /// <param name="members">How many members.</param>
-    /// <param name="stateMachine">Makes an <see cref="IStateMachine{TCommand, TResult}"/> for each start of a member.</param>
-    /// <param name="seed">Decides everything that chance decides; null for <c>RAFT_SEED</c> or a fresh one.</param>
+    /// <param name="stateMachine">Creates an <see cref="IStateMachine{TCommand, TResult}"/> for each start of a member.</param>
+    /// <param name="seed">The seed of all random choices; null for <c>RAFT_SEED</c> or a fresh one.</param>
     public LocalCluster(int members, Func<object> stateMachine, ulong? seed = null)
         : this(new LocalClusterOptions { Members = members, TypedStateMachine = _ => stateMachine(), Seed = seed })
     {
     }
 
-    /// <summary>Proposes a command at a member, lets time pass until there is an answer, and gives its result.</summary>
+    /// <summary>Proposes a command at a member, advances time until there is an answer, and returns its result.</summary>
     /// <typeparam name="TResult">What the state machine answers.</typeparam>
     /// <param name="member">The member; it forwards to the leader.</param>
     /// <param name="command">The command.</param>
     /// <exception cref="CommandRejectedException">The state machine refused it.</exception>
-    /// <exception cref="ProposalFailedException">There is no result; the exception says whether the command may be applied.</exception>
+    /// <exception cref="ProposalFailedException">
+    /// There is no result; the exception says whether the command may have been applied.
+    /// </exception>
     public TResult Propose<TResult>(NodeId member, object command) =>
         TypedAnswers.ResultOf<TResult>(CodecOf(member), Wait(BeginPropose(member, command)));
 
     /// <inheritdoc cref="Propose{TResult}(NodeId, object)"/>
     public TResult Propose<TResult>(NodeId member, ICommand<TResult> command) => Propose<TResult>(member, (object)command);
 
-    /// <summary>Proposes a command at a member; the answer comes while time passes.</summary>
+    /// <summary>Proposes a command at a member; the answer arrives as time advances.</summary>
     /// <param name="member">The member.</param>
     /// <param name="command">The command.</param>
     public ClusterCall<ProposalAnswer> BeginPropose(NodeId member, object command) =>
         BeginPropose(member, CodecOf(member).EncodeCommand(command, CommandsOf(member)));
 
-    /// <summary>Asks the state machine at a member and lets time pass until there is an answer.</summary>
-    /// <typeparam name="TAnswer">What the state machine answers to such a query.</typeparam>
+    /// <summary>Asks the state machine at a member and advances time until there is an answer.</summary>
+    /// <typeparam name="TAnswer">The answer type of the query.</typeparam>
     /// <param name="member">The member.</param>
     /// <param name="query">The query.</param>
     /// <exception cref="CommandRejectedException">The state machine refused it.</exception>
@@ -50,7 +52,7 @@ public sealed partial class LocalCluster
     /// <inheritdoc cref="Query{TAnswer}(NodeId, object)"/>
     public TAnswer Query<TAnswer>(NodeId member, IQuery<TAnswer> query) => Query<TAnswer>(member, (object)query);
 
-    /// <summary>The typed state machine of a member's current life, or of its last one.</summary>
+    /// <summary>The typed state machine of a member's current run, or of its last one if it is down.</summary>
     /// <typeparam name="T">Its type.</typeparam>
     /// <param name="member">The member.</param>
     public T TypedStateMachine<T>(NodeId member)

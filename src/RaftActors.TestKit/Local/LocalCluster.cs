@@ -26,8 +26,8 @@ public sealed partial class LocalCluster : IDisposable
     private readonly ClusterRandom _starts;
     private bool _disposed;
 
-    /// <summary>Makes and starts the members. No time passes: nobody leads yet, see <see cref="WaitForLeader"/>.</summary>
-    /// <param name="options">What it is made of.</param>
+    /// <summary>Creates and starts the members. No time passes: nobody leads yet, see <see cref="WaitForLeader"/>.</summary>
+    /// <param name="options">The options.</param>
     public LocalCluster(LocalClusterOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);
@@ -59,10 +59,10 @@ public sealed partial class LocalCluster : IDisposable
         }
     }
 
-    /// <summary>Makes and starts a cluster.</summary>
+    /// <summary>Creates and starts a cluster.</summary>
     /// <param name="members">How many members.</param>
-    /// <param name="stateMachine">Makes a state machine for each start of a member.</param>
-    /// <param name="seed">Decides everything that chance decides; null for <c>RAFT_SEED</c> or a fresh one.</param>
+    /// <param name="stateMachine">Creates a state machine for each start of a member.</param>
+    /// <param name="seed">The seed of all random choices; null for <c>RAFT_SEED</c> or a fresh one.</param>
     public LocalCluster(int members, Func<IStateMachine> stateMachine, ulong? seed = null)
         : this(new LocalClusterOptions { Members = members, StateMachine = _ => stateMachine(), Seed = seed })
     {
@@ -74,10 +74,10 @@ public sealed partial class LocalCluster : IDisposable
     /// <summary>Virtual time since the start.</summary>
     public TimeSpan Now => Timeline.Now;
 
-    /// <summary>The members, crashed ones among them.</summary>
+    /// <summary>All members, including crashed ones.</summary>
     public IReadOnlyList<NodeId> Members => [.. _members.Keys];
 
-    /// <summary>The members that run, paused ones among them.</summary>
+    /// <summary>The running members, including paused ones.</summary>
     public IReadOnlyList<NodeId> Running => [.. _members.Values.Where(m => m.IsRunning).Select(m => m.Id)];
 
     /// <summary>What happened so far.</summary>
@@ -96,13 +96,13 @@ public sealed partial class LocalCluster : IDisposable
 
     internal string? BrokenInvariant => Mirror.Broken;
 
-    /// <summary>The state machine of a member's current life, or of its last one.</summary>
+    /// <summary>The state machine of a member's current run, or of its last one if it is down.</summary>
     /// <typeparam name="T">Its type.</typeparam>
     /// <param name="member">The member.</param>
     public T StateMachine<T>(NodeId member)
         where T : IStateMachine => MemberOf(member).StateMachine is T machine ? machine : throw Error($"member {member} has no state machine of type {typeof(T).Name} yet");
 
-    /// <summary>Ends all members.</summary>
+    /// <summary>Stops all members.</summary>
     public void Dispose()
     {
         if (_disposed)
@@ -187,7 +187,7 @@ public sealed partial class LocalCluster : IDisposable
                     : [.. _definition.Select(m => m with { Address = NewMember(m.Id).Address })],
                 StateMachine = () =>
                 {
-                    // A node that is made anew within the same process applies again from the beginning.
+                    // A node that is restarted within the same process applies again from the beginning.
                     member.LastApplied = LogIndex.Zero;
                     return member.StateMachine = MakeStateMachine(member, system);
                 },

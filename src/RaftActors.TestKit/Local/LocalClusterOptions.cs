@@ -3,10 +3,10 @@ using RaftActors.TestKit.Simulation;
 
 namespace RaftActors.TestKit;
 
-/// <summary>What a <see cref="LocalCluster"/> is made of.</summary>
+/// <summary>The options of a <see cref="LocalCluster"/>.</summary>
 public sealed record LocalClusterOptions
 {
-    /// <summary>Makes an empty state machine for a member; called at each start of that member. Null for a typed one.</summary>
+    /// <summary>Creates an empty state machine for a member; called at each start of that member. Null for a typed one.</summary>
     public Func<NodeId, IStateMachine>? StateMachine { get; init; }
 
     /// <summary>The same for an <see cref="IStateMachine{TCommand, TResult}"/>; the member's serializers carry its commands.</summary>
@@ -18,10 +18,10 @@ public sealed record LocalClusterOptions
     /// <summary>What each member is at the start; null: all are voters. At least one must be.</summary>
     public Func<NodeId, MemberKind>? Kind { get; init; }
 
-    /// <summary>How much each member is wanted as leader; null: all alike.</summary>
+    /// <summary>The election priority of each member; null for equal priorities.</summary>
     public Func<NodeId, int>? Priority { get; init; }
 
-    /// <summary>Decides everything that chance decides. Null: the number in the environment variable RAFT_SEED, or a fresh one.</summary>
+    /// <summary>The seed of all random choices. Null: the number in the environment variable RAFT_SEED, or a fresh one.</summary>
     public ulong? Seed { get; init; }
 
     /// <summary>How the network behaves until told otherwise.</summary>
@@ -36,7 +36,7 @@ public sealed record LocalClusterOptions
     /// <summary>Records what happens as values, for <see cref="SpaceTimeDiagram"/>; null for the text in <see cref="LocalCluster.Trace"/> alone.</summary>
     public SimulationTrace? Recorder { get; init; }
 
-    /// <summary>How many turns of actors may pass without time moving on before the run counts as caught in a loop.</summary>
+    /// <summary>How many actor turns may run without time advancing before the run counts as a livelock.</summary>
     public int MaxStepsPerInstant { get; init; } = 1_000_000;
 
     /// <summary>Overrides the configuration of each member's actor system.</summary>
@@ -46,13 +46,16 @@ public sealed record LocalClusterOptions
     internal Func<NodeId, IStreamObserver>? Observer { get; init; }
 }
 
-/// <summary>How the network between members behaves. Each frame draws its own delay, so frames overtake each other unless both delays are equal.</summary>
+/// <summary>
+/// How the network between members behaves. Each frame gets its own random delay, so frames overtake each other unless both delays are
+/// equal.
+/// </summary>
 public sealed record LocalNetworkOptions
 {
-    /// <summary>The shortest time a frame is under way.</summary>
+    /// <summary>The minimum delay of a frame.</summary>
     public TimeSpan MinDelay { get; init; } = TimeSpan.FromMilliseconds(0.2);
 
-    /// <summary>The longest time a frame is under way.</summary>
+    /// <summary>The maximum delay of a frame.</summary>
     public TimeSpan MaxDelay { get; init; } = TimeSpan.FromMilliseconds(2);
 
     /// <summary>The share of frames that is lost, from 0 to 1.</summary>
@@ -62,7 +65,7 @@ public sealed record LocalNetworkOptions
     public double Duplication { get; init; }
 }
 
-/// <summary>How long the journals need.</summary>
+/// <summary>The latency of the journals.</summary>
 public sealed record LocalJournalOptions
 {
     /// <summary>The shortest time until a write is on disk.</summary>

@@ -11,7 +11,7 @@ internal sealed class Dialer(TransportSettings settings, Func<string, Cancellati
 {
     private readonly Func<string, CancellationToken, Task<IPAddress[]>> _lookUp = lookUp ?? Dns.GetHostAddressesAsync;
 
-    /// <summary>In the order in which to try them, looked up anew each time: nodes move.</summary>
+    /// <summary>In the order in which to try them, resolved again each time: nodes move.</summary>
     /// <exception cref="SocketException">The host has none.</exception>
     public async Task<IPAddress[]> ResolveAsync(string host, CancellationToken cancellationToken)
     {

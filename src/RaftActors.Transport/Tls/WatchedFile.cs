@@ -19,7 +19,7 @@ internal sealed class WatchedFile<T>(string key, string path, Func<byte[], T> pa
     private T? _value;
 
     /// <summary>
-    /// Reads the file anew. Comparing the content costs less than the handshake it is for, and sees every way to replace a file.
+    /// Rereads the file. Comparing the content costs less than the handshake it is for, and sees every way to replace a file.
     /// </summary>
     /// <exception cref="ConfigurationException">There has not been a usable one yet.</exception>
     public T Current()

@@ -6,7 +6,7 @@ namespace RaftActors;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NodeUnreachableException : RaftActorsException
 {
-    /// <summary>Makes an exception.</summary>
+    /// <summary>Creates the exception.</summary>
     /// <param name="message">Which node, and what happened.</param>
     /// <param name="innerException">What caused it.</param>
     public NodeUnreachableException(string message, Exception? innerException = null)
@@ -14,6 +14,8 @@ public sealed class NodeUnreachableException : RaftActorsException
     {
     }
 
-    /// <summary>True when the node answered, and refused: it does not know the stream or the request, or does not take any.</summary>
+    /// <summary>
+    /// True if the node answered but refused: it does not know the stream or the request, or accepts no administrative requests.
+    /// </summary>
     public bool HasAnswered { get; init; }
 }

@@ -13,13 +13,13 @@ public sealed partial class RaftAdmin
     /// Backs up a running cluster through any of its nodes, to a file on this host. The file holds every write that was acknowledged
     /// before the call. <see cref="RaftBackup"/> verifies and restores it.
     /// </summary>
-    /// <param name="nodeAddress">Where the node listens: <c>host:port</c>, or a whole address with protocol and system name.</param>
+    /// <param name="nodeAddress">Where the node listens: <c>host:port</c>, or a full address with protocol and system name.</param>
     /// <param name="systemName">The name of the node's ActorSystem, when the address does not say.</param>
     /// <param name="path">The file, as for <see cref="RaftBackup.WriteAsync"/>.</param>
     /// <param name="streams">Streams that the node runs; null for all streams of the cluster, wherever they run.</param>
     /// <param name="timeout">How long the node may be silent; null for 30 seconds. The backup as a whole may take any time.</param>
     /// <param name="progress">Called after each megabyte or less.</param>
-    /// <param name="cancellationToken">Gives up and removes what was written.</param>
+    /// <param name="cancellationToken">Cancels the backup and deletes what was written.</param>
     /// <exception cref="NodeUnreachableException">The node did not answer, or does not allow backups.</exception>
     /// <exception cref="BackupException">As for <see cref="RaftBackup.WriteAsync"/>.</exception>
     public Task<IReadOnlyList<StreamBackup>> BackupAsync(

@@ -4,15 +4,15 @@ using RaftActors.Administration;
 
 namespace RaftActors;
 
-// Forced recovery: ask everybody first, then force it on the furthest.
+// Forced recovery: ask everybody first, then force it on the most up-to-date survivor.
 public sealed partial class RaftAdmin
 {
-    /// <summary>Asks the survivors of a stream how far they are. Changes nothing.</summary>
-    /// <param name="survivors">Every member that shall go on, and where it listens.</param>
+    /// <summary>Asks the survivors of a stream how up to date their logs are. Changes nothing.</summary>
+    /// <param name="survivors">Every member that is to remain in the stream, with its address.</param>
     /// <param name="systemName">The name of the nodes' ActorSystem, when an address does not say.</param>
     /// <param name="stream">The stream.</param>
     /// <param name="timeout">How long to wait for each answer.</param>
-    /// <param name="cancellationToken">Gives up earlier.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
     public async Task<RecoveryPlan> PlanRecoveryAsync(
         IReadOnlyDictionary<NodeId, string> survivors, string systemName, StreamId stream, TimeSpan timeout, CancellationToken cancellationToken = default)
     {
@@ -61,23 +61,23 @@ public sealed partial class RaftAdmin
         voters.ExceptWith(notApplying);
 
         // Anyone who knows most to be committed first: a longer log beside it may hold what was never committed.
-        NodeId furthest = reports.Where(r => voters.Contains(r.Id)).OrderByDescending(r => r.Last.Term).ThenByDescending(r => r.Last.Index).Select(r => r.Id).FirstOrDefault();
-        return new RecoveryPlan(stream, [.. survivors.Keys.Order()], [.. reports.OrderBy(r => r.Id)], [.. silent.Order()], furthest, [.. members.Except(survivors.Keys).Order()], leader);
+        NodeId mostUpToDate = reports.Where(r => voters.Contains(r.Id)).OrderByDescending(r => r.Last.Term).ThenByDescending(r => r.Last.Index).Select(r => r.Id).FirstOrDefault();
+        return new RecoveryPlan(stream, [.. survivors.Keys.Order()], [.. reports.OrderBy(r => r.Id)], [.. silent.Order()], mostUpToDate, [.. members.Except(survivors.Keys).Order()], leader);
     }
 
     /// <summary>
-    /// Forces a recovery on the survivor that is furthest, see <see cref="RaftStream.ForceRecoveryAsync"/>: acknowledged writes may be lost
-    /// for good. All survivors are asked first; those that do not answer are named all the same, and are stopped when they turn up with
-    /// more.
+    /// Forces a recovery on the most up-to-date survivor; see <see cref="RaftStream.ForceRecoveryAsync"/>. Acknowledged writes may be lost
+    /// permanently. All survivors are asked first. One that does not answer is included anyway, and is stopped if it returns with more of
+    /// the log.
     /// </summary>
-    /// <param name="survivors">Every member that shall go on, and where it listens.</param>
+    /// <param name="survivors">Every member that is to remain in the stream, with its address.</param>
     /// <param name="systemName">The name of the nodes' ActorSystem, when an address does not say.</param>
     /// <param name="stream">The stream.</param>
     /// <param name="timeout">How long to wait for each answer.</param>
-    /// <param name="on">The survivor to force it on; null for the furthest of those that answer.</param>
-    /// <param name="acceptShorterLog">True to go on although another survivor has more, or knows more to be committed.</param>
-    /// <param name="cancellationToken">Gives up earlier.</param>
-    /// <exception cref="NodeUnreachableException">Nobody answered, or the node does not take such requests.</exception>
+    /// <param name="on">The survivor to force it on; null for the most up-to-date one that answers.</param>
+    /// <param name="acceptShorterLog">True to proceed although another survivor has a more up-to-date log or a higher commit index.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <exception cref="NodeUnreachableException">Nobody answered, or the node does not accept such requests.</exception>
     public async Task<RecoveryAnswer> RecoverAsync(
         IReadOnlyDictionary<NodeId, string> survivors,
         string systemName,

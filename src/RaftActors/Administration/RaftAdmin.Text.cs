@@ -6,14 +6,14 @@ public sealed partial class RaftAdmin
     private const string Typed = "Use OperatorAt(...), whose answers have types; OperatorAnswerJson writes them as this text.";
 
     /// <summary>Adds a member to a stream.</summary>
-    /// <param name="nodeAddress">Any node of the stream: <c>host:port</c>, or a whole address with protocol and system name.</param>
+    /// <param name="nodeAddress">Any node of the stream: <c>host:port</c>, or a full address with protocol and system name.</param>
     /// <param name="systemName">The name of the nodes' ActorSystem, when an address does not say.</param>
     /// <param name="stream">The stream.</param>
     /// <param name="member">The member.</param>
     /// <param name="timeout">How long to wait for the outcome.</param>
-    /// <param name="cancellationToken">Gives up earlier.</param>
-    /// <returns>A JSON object: <c>outcome</c> is done, refused or unknown; the rest says more.</returns>
-    /// <exception cref="NodeUnreachableException">A node did not answer, or does not take such requests.</exception>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>A JSON object: <c>outcome</c> is done, refused or unknown; the other keys give details.</returns>
+    /// <exception cref="NodeUnreachableException">A node did not answer, or does not accept such requests.</exception>
     [Obsolete(Typed)]
     public Task<string> AddMemberAsync(
         string nodeAddress,
@@ -39,7 +39,7 @@ public sealed partial class RaftAdmin
         CancellationToken cancellationToken = default) =>
         ChangeAsync(OperatorAt(nodeAddress, systemName, stream, timeout), new MembershipChange.Remove(member), cancellationToken);
 
-    /// <summary>Changes kind and priority of a member.</summary>
+    /// <summary>Changes the kind and priority of a member.</summary>
     /// <inheritdoc cref="AddMemberAsync"/>
     [Obsolete(Typed)]
     public Task<string> ChangeMemberAsync(
@@ -53,7 +53,7 @@ public sealed partial class RaftAdmin
         CancellationToken cancellationToken = default) =>
         ChangeMemberAsync(nodeAddress, systemName, stream, member, kind, priority, null, timeout, cancellationToken);
 
-    /// <summary>Changes kind, priority and group of a member.</summary>
+    /// <summary>Changes the kind, priority and group of a member.</summary>
     /// <inheritdoc cref="AddMemberAsync"/>
     [Obsolete(Typed)]
     public Task<string> ChangeMemberAsync(
@@ -71,7 +71,7 @@ public sealed partial class RaftAdmin
         return ChangeAsync(OperatorAt(nodeAddress, systemName, stream, timeout), change, cancellationToken);
     }
 
-    /// <summary>Changes how many members decide.</summary>
+    /// <summary>Changes the quorum rule.</summary>
     /// <inheritdoc cref="AddMemberAsync"/>
     [Obsolete(Typed)]
     public Task<string> ChangeQuorumAsync(
@@ -83,7 +83,7 @@ public sealed partial class RaftAdmin
         CancellationToken cancellationToken = default) =>
         ChangeAsync(OperatorAt(nodeAddress, systemName, stream, timeout), new MembershipChange.ChangeQuorum(rule), cancellationToken);
 
-    /// <summary>Lets another member lead.</summary>
+    /// <summary>Transfers leadership to another member.</summary>
     /// <inheritdoc cref="AddMemberAsync"/>
     [Obsolete(Typed)]
     public async Task<string> TransferLeadershipAsync(
@@ -98,14 +98,14 @@ public sealed partial class RaftAdmin
         return OperatorAnswerJson.Write(await node.TransferLeadershipAsync(target, timeout, cancellationToken).ConfigureAwait(false));
     }
 
-    /// <summary>Stops the replication of a member for a while.</summary>
-    /// <param name="nodeAddress">Any node of the stream: <c>host:port</c>, or a whole address with protocol and system name.</param>
+    /// <summary>Pauses replication to a member.</summary>
+    /// <param name="nodeAddress">Any node of the stream: <c>host:port</c>, or a full address with protocol and system name.</param>
     /// <param name="systemName">The name of the nodes' ActorSystem, when an address does not say.</param>
     /// <param name="stream">The stream.</param>
     /// <param name="member">The member.</param>
-    /// <param name="duration">How long it gets no entries; zero: go on at once.</param>
+    /// <param name="duration">How long it gets no entries; zero resumes replication at once.</param>
     /// <param name="timeout">How long to wait for the answer.</param>
-    /// <param name="cancellationToken">Gives up earlier.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
     /// <inheritdoc cref="AddMemberAsync"/>
     [Obsolete(Typed)]
     public async Task<string> PauseReplicationAsync(
@@ -121,35 +121,35 @@ public sealed partial class RaftAdmin
         return OperatorAnswerJson.Write(await node.PauseReplicationAsync(member, duration, cancellationToken).ConfigureAwait(false));
     }
 
-    /// <summary>Lets this very node refuse writes while it leads.</summary>
+    /// <summary>Makes the addressed node refuse writes while it leads.</summary>
     /// <inheritdoc cref="AddMemberAsync"/>
     [Obsolete(Typed)]
     public Task<string> EnterReadOnlyModeAsync(
         string nodeAddress, string systemName, StreamId stream, TimeSpan timeout, CancellationToken cancellationToken = default) =>
         DoneAsync(OperatorAt(nodeAddress, systemName, stream, timeout).EnterReadOnlyModeAsync(cancellationToken));
 
-    /// <summary>Ends the read-only mode of this very node.</summary>
+    /// <summary>Ends the read-only mode of the addressed node.</summary>
     /// <inheritdoc cref="AddMemberAsync"/>
     [Obsolete(Typed)]
     public Task<string> LeaveReadOnlyModeAsync(
         string nodeAddress, string systemName, StreamId stream, TimeSpan timeout, CancellationToken cancellationToken = default) =>
         DoneAsync(OperatorAt(nodeAddress, systemName, stream, timeout).LeaveReadOnlyModeAsync(cancellationToken));
 
-    /// <summary>Lets this very node give up leading.</summary>
+    /// <summary>Makes the addressed node step down.</summary>
     /// <inheritdoc cref="AddMemberAsync"/>
     [Obsolete(Typed)]
     public Task<string> StepDownAsync(
         string nodeAddress, string systemName, StreamId stream, TimeSpan timeout, CancellationToken cancellationToken = default) =>
         DoneAsync(OperatorAt(nodeAddress, systemName, stream, timeout).StepDownAsync(cancellationToken));
 
-    /// <summary>Lets this very node stand for election.</summary>
+    /// <summary>Makes the addressed node start an election.</summary>
     /// <inheritdoc cref="AddMemberAsync"/>
     [Obsolete(Typed)]
     public Task<string> TriggerElectionAsync(
         string nodeAddress, string systemName, StreamId stream, TimeSpan timeout, CancellationToken cancellationToken = default) =>
         DoneAsync(OperatorAt(nodeAddress, systemName, stream, timeout).TriggerElectionAsync(cancellationToken));
 
-    /// <summary>Lets this very node take a snapshot.</summary>
+    /// <summary>Makes the addressed node take a snapshot.</summary>
     /// <inheritdoc cref="AddMemberAsync"/>
     [Obsolete(Typed)]
     public async Task<string> TakeSnapshotAsync(
@@ -159,14 +159,14 @@ public sealed partial class RaftAdmin
         return OperatorAnswerJson.Write(await node.TakeSnapshotAsync(cancellationToken).ConfigureAwait(false));
     }
 
-    /// <summary>Forces a recovery on the survivor that is furthest; acknowledged writes may be lost for good.</summary>
-    /// <param name="survivors">Every member that shall go on, and where it listens.</param>
+    /// <summary>Forces a recovery on the most up-to-date survivor. Acknowledged writes may be lost permanently.</summary>
+    /// <param name="survivors">Every member that is to remain in the stream, with its address.</param>
     /// <param name="systemName">The name of the nodes' ActorSystem, when an address does not say.</param>
     /// <param name="stream">The stream.</param>
     /// <param name="timeout">How long to wait for each answer.</param>
-    /// <param name="on">The survivor to force it on; null for the furthest of those that answer.</param>
-    /// <param name="acceptShorterLog">True to go on although another survivor has more, or knows more to be committed.</param>
-    /// <param name="cancellationToken">Gives up earlier.</param>
+    /// <param name="on">The survivor to force it on; null for the most up-to-date one that answers.</param>
+    /// <param name="acceptShorterLog">True to proceed although another survivor has a more up-to-date log or a higher commit index.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
     /// <inheritdoc cref="AddMemberAsync"/>
     [Obsolete("Use RecoverAsync, whose answer has a type; OperatorAnswerJson writes it as this text.")]
     public async Task<string> ForceRecoveryAsync(

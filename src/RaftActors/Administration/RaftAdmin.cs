@@ -5,17 +5,17 @@ using RaftActors.Internal.Common;
 
 namespace RaftActors;
 
-/// <summary>Asks the nodes of a cluster from outside, over Akka.Remote. Thread-safe.</summary>
+/// <summary>Sends administrative requests to the nodes of a cluster, over Akka.Remote. Thread-safe.</summary>
 public sealed partial class RaftAdmin
 {
-    private const int MostHops = 3;
+    private const int MaxHops = 3;
 
     // The node waits as long as it was told; its answer needs a moment more.
     private static readonly TimeSpan AnswerMargin = TimeSpan.FromSeconds(5);
 
     private readonly ActorSystem _system;
 
-    /// <summary>Makes an administrator.</summary>
+    /// <summary>Creates an administration client.</summary>
     /// <param name="system">Any ActorSystem with Akka.Remote; it needs no streams.</param>
     public RaftAdmin(ActorSystem system)
     {
@@ -27,21 +27,21 @@ public sealed partial class RaftAdmin
     internal string SystemName => _system.Name;
 
     /// <summary>
-    /// A stream through any of its nodes. What only the leader can do is asked of the leader, when that node names it; everything else is
-    /// done by the node itself.
+    /// Operates a stream through any of its nodes. Requests that only the leader can serve go to the leader, if that node knows it; the
+    /// node serves all others itself.
     /// </summary>
-    /// <param name="nodeAddress">Where the node listens: <c>host:port</c>, or a whole address with protocol and system name.</param>
+    /// <param name="nodeAddress">Where the node listens: <c>host:port</c>, or a full address with protocol and system name.</param>
     /// <param name="systemName">The name of the nodes' ActorSystem, when an address does not say.</param>
     /// <param name="stream">The stream.</param>
-    /// <param name="timeout">How long to wait for an answer where a call does not say; null for what is usual.</param>
+    /// <param name="timeout">How long to wait for an answer in calls without a timeout of their own; null for the default.</param>
     /// <returns>
-    /// Its calls throw <see cref="NodeUnreachableException"/> when the node does not answer in time or does not take such requests, and
-    /// when it or the connection to it is gone before there is an answer: then the outcome is unknown.
+    /// Its calls throw <see cref="NodeUnreachableException"/> if the node does not answer in time or does not accept such requests, or if
+    /// the node or the connection is lost before the answer arrives. Without an answer, the outcome is unknown.
     /// </returns>
     public IStreamOperator OperatorAt(string nodeAddress, string systemName, StreamId stream, TimeSpan? timeout = null) =>
         new RemoteStreamOperator(this, nodeAddress, systemName, stream, timeout);
 
-    /// <summary>A stream through its member on this node. What only the leader can do is asked of the leader, wherever it is.</summary>
+    /// <summary>Operates a stream through its member on this node. Requests that only the leader can serve go to the leader.</summary>
     /// <param name="member">The member.</param>
     /// <returns>Its calls throw <see cref="NodeUnreachableException"/> when the leader does not answer.</returns>
     public IStreamOperator OperatorOf(RaftStream member)
@@ -51,10 +51,10 @@ public sealed partial class RaftAdmin
     }
 
     /// <summary>One JSON object per stream of a node, see <see cref="StreamStatusJson"/>.</summary>
-    /// <param name="nodeAddress">Where the node listens: <c>host:port</c>, or a whole address with protocol and system name.</param>
+    /// <param name="nodeAddress">Where the node listens: <c>host:port</c>, or a full address with protocol and system name.</param>
     /// <param name="systemName">The name of the node's ActorSystem, when the address does not say.</param>
-    /// <param name="timeout">How long to wait for an answer. A node with many streams gives several.</param>
-    /// <param name="cancellationToken">Gives up earlier.</param>
+    /// <param name="timeout">How long to wait for an answer. A node with many streams answers in several pages.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
     /// <exception cref="NodeUnreachableException">The node did not answer in time, or refused.</exception>
     public async Task<IReadOnlyList<string>> GetStatusAsync(
         string nodeAddress,
@@ -66,8 +66,8 @@ public sealed partial class RaftAdmin
         return await ReadPagesAsync(nodeAddress, systemName, AdminRequest.Status, timeout, cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Lets any node of the cluster run <see cref="RaftStreams.FinalizeDeploymentAsync"/>.</summary>
-    /// <param name="nodeAddress">Where the node listens: <c>host:port</c>, or a whole address with protocol and system name.</param>
+    /// <summary>Makes any node of the cluster run <see cref="RaftStreams.FinalizeDeploymentAsync"/>.</summary>
+    /// <param name="nodeAddress">Where the node listens: <c>host:port</c>, or a full address with protocol and system name.</param>
     /// <param name="systemName">The name of the node's ActorSystem, when the address does not say.</param>
     /// <param name="timeout">How long that node waits for others that are silent or catching up.</param>
     /// <param name="cancellationToken">Stops waiting, not the attempt.</param>
@@ -122,7 +122,7 @@ public sealed partial class RaftAdmin
         for (int hop = 0; ; hop++)
         {
             string answer = await AskOnceAsync(address, systemName, verb, timeout + AnswerMargin, cancellationToken).ConfigureAwait(false);
-            if (LeaderNamedIn(answer) is not { } leader || leader == address || hop == MostHops)
+            if (LeaderNamedIn(answer) is not { } leader || leader == address || hop == MaxHops)
             {
                 return answer;
             }

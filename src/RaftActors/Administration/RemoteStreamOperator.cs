@@ -9,9 +9,9 @@ namespace RaftActors.Administration;
 /// <param name="node">Where the node listens.</param>
 /// <param name="system">The name of its ActorSystem.</param>
 /// <param name="stream">The stream.</param>
-/// <param name="patience">How long to wait for an answer where the call does not say; null for what is usual.</param>
+/// <param name="defaultTimeout">How long to wait for an answer in calls without a timeout of their own; null for the default.</param>
 internal sealed class RemoteStreamOperator(
-    RaftAdmin admin, string node, string system, StreamId stream, TimeSpan? patience) : IStreamOperator
+    RaftAdmin admin, string node, string system, StreamId stream, TimeSpan? defaultTimeout) : IStreamOperator
 {
     // A new member has to catch up first.
     private static readonly TimeSpan ForMembers = TimeSpan.FromMinutes(1);
@@ -22,13 +22,13 @@ internal sealed class RemoteStreamOperator(
     public Task<MembershipAnswer> ChangeMembershipAsync(MembershipChange change, TimeSpan? timeout, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(change);
-        TimeSpan wait = timeout ?? patience ?? ForMembers;
+        TimeSpan wait = timeout ?? defaultTimeout ?? ForMembers;
         return AskAsync(MembershipWords.Write(stream, change, wait), static a => a.Membership(), cancellationToken, wait);
     }
 
     public Task<TransferAnswer> TransferLeadershipAsync(NodeId target, TimeSpan? timeout, CancellationToken cancellationToken)
     {
-        TimeSpan wait = timeout ?? patience ?? Usual;
+        TimeSpan wait = timeout ?? defaultTimeout ?? Usual;
         string words = $"{AdminCommands.Transfer} {stream} {target.Value} {MembershipWords.Milliseconds(wait)}";
         return AskAsync(words, static a => a.Transfer(), cancellationToken, wait);
     }
@@ -77,7 +77,7 @@ internal sealed class RemoteStreamOperator(
         string words, Func<OperatorAnswerReader, T> read, CancellationToken cancellationToken, TimeSpan? wait = null)
     {
         using OperatorAnswerReader answer = await admin.AskAsync(
-            node, system, words, wait ?? patience ?? Usual, cancellationToken).ConfigureAwait(false);
+            node, system, words, wait ?? defaultTimeout ?? Usual, cancellationToken).ConfigureAwait(false);
         return read(answer);
     }
 }

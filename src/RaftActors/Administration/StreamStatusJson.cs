@@ -12,8 +12,8 @@ namespace RaftActors;
 public static class StreamStatusJson
 {
     /// <summary>Writes <paramref name="status"/> with the memory of this process.</summary>
-    /// <param name="status">What a member knows about a stream.</param>
-    /// <returns>One line without its end.</returns>
+    /// <param name="status">The status of a stream on one member.</param>
+    /// <returns>One line, without a line terminator.</returns>
     public static string Write(StreamStatus status)
     {
         ArgumentNullException.ThrowIfNull(status);

@@ -3,17 +3,18 @@ using System.ComponentModel;
 namespace RaftActors.Configuration;
 
 /// <summary>
-/// How entries, snapshots and messages between members are compressed. The numbers stand in journals and on the wire, and never change.
+/// How entries, snapshots and messages between members are compressed. The numeric values appear in journals and on the wire, and never
+/// change.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum CompressionAlgorithm : byte
 {
-    /// <summary>Not at all.</summary>
+    /// <summary>No compression.</summary>
     Off = 0,
 
-    /// <summary>Zstandard: smaller, and takes longer.</summary>
+    /// <summary>Zstandard: smaller output, but slower.</summary>
     Zstd = 1,
 
-    /// <summary>LZ4: quick.</summary>
+    /// <summary>LZ4: faster.</summary>
     Lz4 = 2,
 }

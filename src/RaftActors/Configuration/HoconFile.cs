@@ -4,33 +4,29 @@ using RaftActors.Configuration.Hocon;
 namespace RaftActors.Configuration;
 
 /// <summary>
-/// Reads HOCON files for an actor system. Akka's own parser passes over mistakes: a surplus brace ends the file, a forgotten bracket
-/// never ends. This reader refuses them, and knows includes,
-/// substitutions, <c>+=</c> and environment variables. Keys of settings that are known may be written with other upper and lower case.
+/// Reads HOCON files for an actor system. Akka's own parser ignores mistakes: a surplus brace ends the file, and a missing bracket is never
+/// closed. This reader rejects them, and supports includes, substitutions, <c>+=</c> and environment variables. The keys of known settings
+/// are case-insensitive.
 /// </summary>
 /// <remarks>
-/// Included files must be there. <c>${a.b}</c> is a key, else an environment variable; <c>${?a.b}</c> may be missing. Files are UTF-8 or
-/// UTF-16, with any line ends. Blanks at the ends of a text are dropped, also in quotes. Bounds: 4 MiB in 200 included files, 16 includes
-/// deep, 100 levels, 200 substitutions that lead to each other.
+/// Included files must exist. <c>${a.b}</c> is a key, else an environment variable; <c>${?a.b}</c> may be missing. Files are UTF-8 or
+/// UTF-16, with any line endings. Leading and trailing spaces of a string are trimmed, also in quotes. Limits: 4 MiB in 200 included files,
+/// 16 includes deep, 100 levels, 200 chained substitutions.
 /// </remarks>
 public static class HoconFile
 {
-    /// <summary>
-    /// Reads a file with everything that it includes; names of included files are looked up beside the file that names them.
-    /// </summary>
+    /// <summary>Reads a file and everything that it includes. Includes are resolved relative to the including file.</summary>
     /// <param name="path">The file.</param>
-    /// <param name="cancellationToken">Gives up.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
     /// <exception cref="HoconFileException">A file cannot be read or is not HOCON; the message says where and why.</exception>
     public static Task<Config> LoadAsync(string path, CancellationToken cancellationToken = default) =>
         LoadAsync(path, null, cancellationToken);
 
-    /// <summary>
-    /// Reads a file with everything that it includes; names of included files are looked up beside the file that names them.
-    /// </summary>
+    /// <summary>Reads a file and everything that it includes. Includes are resolved relative to the including file.</summary>
     /// <param name="path">The file.</param>
     /// <param name="defaults">Defaults of the application's own settings, whose keys are known then too. They are not part of the
     /// result.</param>
-    /// <param name="cancellationToken">Gives up.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
     /// <exception cref="HoconFileException">A file cannot be read or is not HOCON; the message says where and why.</exception>
     public static async Task<Config> LoadAsync(string path, Config? defaults, CancellationToken cancellationToken = default)
     {

@@ -5,7 +5,7 @@ namespace RaftActors.Configuration;
 /// </summary>
 public sealed class HoconFileException : RaftActorsException
 {
-    /// <summary>Makes an exception about a place in a file.</summary>
+    /// <summary>Creates an exception about a position in a file.</summary>
     /// <param name="file">The file.</param>
     /// <param name="line">The line, from 1.</param>
     /// <param name="column">The column, from 1.</param>
@@ -19,7 +19,7 @@ public sealed class HoconFileException : RaftActorsException
         Column = column;
     }
 
-    /// <summary>Makes an exception about a whole file.</summary>
+    /// <summary>Creates an exception about a whole file.</summary>
     /// <param name="file">The file.</param>
     /// <param name="problem">What is wrong with it.</param>
     /// <param name="innerException">What caused it.</param>

@@ -9,7 +9,9 @@ using RaftActors.Remoting;
 
 namespace RaftActors.Configuration;
 
-/// <summary>The section <c>raft-actors</c> of an actor system's configuration, checked. The text of reference.conf says what each setting trades.</summary>
+/// <summary>
+/// The validated section <c>raft-actors</c> of an actor system's configuration. reference.conf explains each setting and its trade-off.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RaftSettings
 {
@@ -21,7 +23,7 @@ public sealed class RaftSettings
 
     /// <summary>Reads and checks the settings.</summary>
     /// <param name="config">An actor system's configuration; what it does not set comes from <see cref="Reference"/>.</param>
-    /// <exception cref="RaftConfigurationException">A key is unknown or a value impossible.</exception>
+    /// <exception cref="RaftConfigurationException">A key is unknown or a value invalid.</exception>
     public RaftSettings(Config config)
     {
         Config reference = Reference().GetConfig(Root);
@@ -67,9 +69,9 @@ public sealed class RaftSettings
 
         // Here too: from the making of a dispatcher the reason would come wrapped up in others.
         SettingsReader consensus = new(merged.GetConfig("dispatchers.consensus"), $"{Root}.dispatchers.consensus");
-        if (consensus.Count("max-threads", least: 0) > ConsensusExecutor.MostThreads)
+        if (consensus.Count("max-threads", min: 0) > ConsensusExecutor.MaxThreads)
         {
-            throw consensus.Bad("max-threads", $"must be from 0 (as many as there are processors) to {ConsensusExecutor.MostThreads}");
+            throw consensus.Bad("max-threads", $"must be from 0 (as many as there are processors) to {ConsensusExecutor.MaxThreads}");
         }
 
         SettingsReader journal = new(merged.GetConfig("journal"), $"{Root}.journal");
@@ -88,7 +90,7 @@ public sealed class RaftSettings
     /// <summary><c>node-id</c>; none when not set.</summary>
     public NodeId NodeId { get; }
 
-    /// <summary><c>random-seed</c>; 0 for the system's randomness.</summary>
+    /// <summary><c>random-seed</c>; 0 for a random seed.</summary>
     public ulong RandomSeed { get; }
 
     /// <summary><c>nodes</c>.</summary>
@@ -132,17 +134,19 @@ public sealed class RaftSettings
         ConfigurationFactory.FromResource("RaftActors.reference.conf", typeof(RaftSettings).Assembly);
 
     /// <summary>
-    /// The serializers of RaftActors, for an actor system to be created with: <c>ActorSystem.Create(name, config.WithFallback(RaftSettings.Serializers()))</c>. A node that comes back while its peers talk to it
-    /// understands them at once then. Without it the extension adds the serializers, and frames that arrive between the opening of the port and that moment are logged as errors, and lost.
-    /// Akka.Remote's actors run on the threads of consensus then, which saves most of the wake-ups of a write. What the port needs is in it too: it belongs to one process, and a peer with a bad certificate does not end the node. <see cref="RaftActors.Remoting.MemberSystem.Setup"/> has all of it and a calmer log.
+    /// The serializers of RaftActors, as configuration for a new actor system: <c>ActorSystem.Create(name,
+    /// config.WithFallback(RaftSettings.Serializers()))</c>. With it, a restarting node can read its peers' frames immediately. Without it
+    /// the extension adds the serializers later, and frames that arrive between the opening of the port and that moment are logged as
+    /// errors and lost. It also configures the port: only one process can bind it, and a peer with a bad certificate does not shut the node
+    /// down. <see cref="RaftActors.Remoting.MemberSystem.Setup"/> includes all of this, and filters repeated log lines.
     /// </summary>
     public static Config Serializers() =>
         ConfigurationFactory.FromResource("RaftActors.serializers.conf", typeof(RaftSettings).Assembly);
 
     /// <summary>The settings of a stream: its own overrides over <c>stream-defaults</c>.</summary>
     /// <param name="overrides">The overrides; null for none.</param>
-    /// <param name="section">Where they stand, for messages.</param>
-    /// <exception cref="RaftConfigurationException">A key is unknown or a value impossible.</exception>
+    /// <param name="section">Their configuration path, for error messages.</param>
+    /// <exception cref="RaftConfigurationException">A key is unknown or a value invalid.</exception>
     public StreamSettings ForStream(Config? overrides, string section)
     {
         if (overrides is null || overrides.IsEmpty)
@@ -267,6 +271,6 @@ public sealed class RaftSettings
 /// <param name="StateMachine">The class of its state machine, or of an <see cref="IStateMachineFactory"/>.</param>
 /// <param name="Settings">Its overrides of <c>stream-defaults</c>; null for none.</param>
 /// <param name="Section">The whole element.</param>
-/// <param name="Path">Where it stands, for messages.</param>
+/// <param name="Path">Its configuration path, for error messages.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ConfiguredStream(StreamId Id, string? Name, string StateMachine, Config? Settings, Config Section, string Path);

@@ -6,18 +6,18 @@ using Akka.Configuration;
 namespace RaftActors.Configuration;
 
 /// <summary>
-/// Looks at the settings of Akka.Remote before an actor system is made with them. What is wrong there would otherwise be an exception
-/// from deep inside, or a node that waits for its peers for ever.
+/// Validates the settings of Akka.Remote before an actor system is created with them. A mistake there would otherwise cause an obscure
+/// exception, or a node that waits for its peers forever.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class RemotingCheck
 {
     private const string Section = "akka.remote.dot-netty.tcp";
-    private const int LeastFrame = 32_000;
+    private const int MinFrame = 32_000;
 
     /// <summary>Checks ports, the host's name, the frame size and the spelling of TLS keys.</summary>
     /// <param name="config">The configuration of an actor system.</param>
-    /// <exception cref="RaftConfigurationException">One of them is impossible.</exception>
+    /// <exception cref="RaftConfigurationException">One of them is invalid.</exception>
     public static void Check(Config config)
     {
         ArgumentNullException.ThrowIfNull(config);
@@ -34,10 +34,10 @@ public static class RemotingCheck
         }
 
         string frame = Text(config, "maximum-frame-size");
-        if (frame.Length > 0 && (!ScalarText.TryReadSize(frame, out long bytes) || bytes is < LeastFrame or > int.MaxValue))
+        if (frame.Length > 0 && (!ScalarText.TryReadSize(frame, out long bytes) || bytes is < MinFrame or > int.MaxValue))
         {
             throw new RaftConfigurationException(
-                $"{Section}.maximum-frame-size", frame, $"must be a size from {LeastFrame} to {int.MaxValue} bytes, such as 1MiB; Akka.Remote refuses smaller frames");
+                $"{Section}.maximum-frame-size", frame, $"must be a size from {MinFrame} to {int.MaxValue} bytes, such as 1MiB; Akka.Remote refuses smaller frames");
         }
     }
 

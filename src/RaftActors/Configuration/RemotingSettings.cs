@@ -3,12 +3,12 @@ using Akka.Configuration;
 
 namespace RaftActors.Configuration;
 
-/// <summary>The section <c>raft-actors.remoting</c>, checked. The text of reference.conf says what each setting trades.</summary>
+/// <summary>The validated section <c>raft-actors.remoting</c>. reference.conf explains each setting and its trade-off.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RemotingSettings
 {
     // A fragment must carry something besides its headers.
-    private const int LeastFrame = 1024;
+    private const int MinFrame = 1024;
 
     private readonly string _section;
 
@@ -18,12 +18,12 @@ public sealed class RemotingSettings
         SettingsReader read = new(config, section);
         Transport = read.Text("transport");
         MaxFrameBytes = (int)read.Size("max-frame-bytes", 0, int.MaxValue);
-        if (MaxFrameBytes is > 0 and < LeastFrame)
+        if (MaxFrameBytes is > 0 and < MinFrame)
         {
-            throw read.Bad("max-frame-bytes", $"must be 0 (derived from Akka.Remote) or at least {LeastFrame} bytes");
+            throw read.Bad("max-frame-bytes", $"must be 0 (derived from Akka.Remote) or at least {MinFrame} bytes");
         }
 
-        MaxMessageBytes = (int)read.Size("max-message-bytes", LeastFrame, int.MaxValue);
+        MaxMessageBytes = (int)read.Size("max-message-bytes", MinFrame, int.MaxValue);
         MaxUnfinishedMessages = read.Count("max-unfinished-messages");
         FragmentsInFlight = read.Count("fragments-in-flight");
         UnreachablePause = read.Duration("unreachable-pause");
@@ -33,7 +33,7 @@ public sealed class RemotingSettings
     /// <summary><c>transport</c>.</summary>
     public string Transport { get; }
 
-    /// <summary><c>max-frame-bytes</c>; 0 to let the transport say.</summary>
+    /// <summary><c>max-frame-bytes</c>; 0 to use the transport's limit.</summary>
     public int MaxFrameBytes { get; }
 
     /// <summary><c>max-message-bytes</c>.</summary>

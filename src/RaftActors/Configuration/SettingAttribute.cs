@@ -7,11 +7,11 @@ internal sealed class SettingAttribute(string? key = null) : Attribute
 {
     public string? Key { get; } = key;
 
-    /// <summary>The least that is allowed; 0 lets a duration be none.</summary>
-    public long Least { get; init; } = 1;
+    /// <summary>The minimum; 0 lets a duration be none.</summary>
+    public long Min { get; init; } = 1;
 
-    /// <summary>The most that is allowed of a size.</summary>
-    public long Most { get; init; } = long.MaxValue;
+    /// <summary>The maximum of a size.</summary>
+    public long Max { get; init; } = long.MaxValue;
 
     /// <summary>A number of bytes, such as 1MiB.</summary>
     public bool IsSize { get; init; }

@@ -37,19 +37,19 @@ internal sealed class SettingsReader(Config config, string section)
         return value >= TimeSpan.Zero && value.TotalMilliseconds < int.MaxValue ? value : throw Bad(key, Allowed);
     }
 
-    public long Size(string key, long least, long most)
+    public long Size(string key, long min, long max)
     {
-        string allowed = most == long.MaxValue
-            ? $"must be a size of at least {least} bytes, such as 1MiB"
-            : $"must be a size from {least} to {most} bytes, such as 1MiB";
-        return ScalarText.TryReadSize(Text(key), out long value) && value >= least && value <= most ? value : throw Bad(key, allowed);
+        string allowed = max == long.MaxValue
+            ? $"must be a size of at least {min} bytes, such as 1MiB"
+            : $"must be a size from {min} to {max} bytes, such as 1MiB";
+        return ScalarText.TryReadSize(Text(key), out long value) && value >= min && value <= max ? value : throw Bad(key, allowed);
     }
 
-    public int Count(string key, int least = 1)
+    public int Count(string key, int min = 1)
     {
-        string allowed = $"must be a whole number of at least {least.ToString(CultureInfo.InvariantCulture)}";
+        string allowed = $"must be a whole number of at least {min.ToString(CultureInfo.InvariantCulture)}";
         int value = Read(key, allowed, () => config.GetInt(key));
-        return value >= least ? value : throw Bad(key, allowed);
+        return value >= min ? value : throw Bad(key, allowed);
     }
 
     public double Fraction(string key)
@@ -75,13 +75,13 @@ internal sealed class SettingsReader(Config config, string section)
     }
 
     private object Read(Type type, SettingAttribute setting, string key) =>
-        type == typeof(TimeSpan) ? (setting.Least == 0 ? DurationOrNone(key) : Duration(key))
+        type == typeof(TimeSpan) ? (setting.Min == 0 ? DurationOrNone(key) : Duration(key))
         : type == typeof(bool) ? Switch(key)
         : type == typeof(double) ? Fraction(key)
         : type == typeof(string) ? Text(key)
         : type.IsEnum ? Choice(type, key)
-        : setting.IsSize ? Convert.ChangeType(Size(key, setting.Least, setting.Most), type, CultureInfo.InvariantCulture)
-        : Count(key, (int)setting.Least);
+        : setting.IsSize ? Convert.ChangeType(Size(key, setting.Min, setting.Max), type, CultureInfo.InvariantCulture)
+        : Count(key, (int)setting.Min);
 
     private T Read<T>(string key, string allowed, Func<T> get)
     {

@@ -4,13 +4,13 @@ using Akka.Configuration;
 namespace RaftActors.Configuration;
 
 /// <summary>
-/// The settings of one stream: <c>raft-actors.stream-defaults</c> and the definition's overrides, checked. What each trades is said in
-/// reference.conf.
+/// The validated settings of one stream: <c>raft-actors.stream-defaults</c> and the definition's overrides. reference.conf explains each
+/// setting and its trade-off.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamSettings
 {
-    private const int MostCompressionLevel = 22;
+    private const int MaxCompressionLevel = 22;
 
     /// <summary><c>election-timeout-min</c>.</summary>
     [Setting]
@@ -25,7 +25,7 @@ public sealed record StreamSettings
     public required TimeSpan HeartbeatInterval { get; init; }
 
     /// <summary><c>quiesce-after</c>; zero for never.</summary>
-    [Setting(Least = 0)]
+    [Setting(Min = 0)]
     public TimeSpan QuiesceAfter { get; init; }
 
     /// <summary><c>vote-retry-interval</c>.</summary>
@@ -65,11 +65,11 @@ public sealed record StreamSettings
     public required double MaxClockDrift { get; init; }
 
     /// <summary><c>priority-switch-after</c>.</summary>
-    [Setting(Least = 0)]
+    [Setting(Min = 0)]
     public required TimeSpan PrioritySwitchAfter { get; init; }
 
     /// <summary><c>catch-up-margin</c>.</summary>
-    [Setting(Least = 0)]
+    [Setting(Min = 0)]
     public required int CatchUpMargin { get; init; }
 
     /// <summary><c>catch-up-rounds</c>.</summary>
@@ -85,7 +85,7 @@ public sealed record StreamSettings
     public required TimeSpan ClientTimeout { get; init; }
 
     /// <summary><c>max-entry-size</c>.</summary>
-    [Setting(IsSize = true, Most = 1 << 30)]
+    [Setting(IsSize = true, Max = 1 << 30)]
     public required int MaxEntrySize { get; init; }
 
     /// <summary><c>max-batch-entries</c>.</summary>
@@ -93,11 +93,11 @@ public sealed record StreamSettings
     public required int MaxBatchEntries { get; init; }
 
     /// <summary><c>max-batch-bytes</c>.</summary>
-    [Setting(IsSize = true, Most = 1 << 30)]
+    [Setting(IsSize = true, Max = 1 << 30)]
     public required int MaxBatchBytes { get; init; }
 
     /// <summary><c>max-append-bytes</c>.</summary>
-    [Setting(IsSize = true, Most = 1 << 30)]
+    [Setting(IsSize = true, Max = 1 << 30)]
     public required int MaxAppendBytes { get; init; }
 
     /// <summary><c>max-in-flight-appends</c>.</summary>
@@ -109,15 +109,15 @@ public sealed record StreamSettings
     public required long MaxInFlightBytes { get; init; }
 
     /// <summary><c>coalesce-appends-below</c>; 0: never.</summary>
-    [Setting(IsSize = true, Least = 0, Most = 1 << 30)]
+    [Setting(IsSize = true, Min = 0, Max = 1 << 30)]
     public required int CoalesceAppendsBelow { get; init; }
 
     /// <summary><c>coalesce-appends-round-trip</c>.</summary>
     [Setting]
     public required TimeSpan CoalesceAppendsRoundTrip { get; init; }
 
-    /// <summary><c>spare-appends-below</c>; 0: nobody is spared.</summary>
-    [Setting(IsSize = true, Least = 0, Most = 1 << 30)]
+    /// <summary><c>spare-appends-below</c>; 0 disables deferred batches.</summary>
+    [Setting(IsSize = true, Min = 0, Max = 1 << 30)]
     public required int SpareAppendsBelow { get; init; }
 
     /// <summary><c>spare-appends-for</c>.</summary>
@@ -125,7 +125,7 @@ public sealed record StreamSettings
     public required TimeSpan SpareAppendsFor { get; init; }
 
     /// <summary><c>spare-appends-from-rate</c>, in batches a second; 0: at any load.</summary>
-    [Setting(Least = 0)]
+    [Setting(Min = 0)]
     public int SpareAppendsFromRate { get; init; }
 
     /// <summary><c>max-uncommitted-entries</c>.</summary>
@@ -141,7 +141,7 @@ public sealed record StreamSettings
     public required int MaxOpenRequests { get; init; }
 
     /// <summary><c>max-waiting-for-leader</c>.</summary>
-    [Setting(Least = 0)]
+    [Setting(Min = 0)]
     public required int MaxWaitingForLeader { get; init; }
 
     /// <summary><c>max-unapplied-entries</c>.</summary>
@@ -161,7 +161,7 @@ public sealed record StreamSettings
     public required long InMemoryTailBytes { get; init; }
 
     /// <summary><c>in-memory-tail-spare</c>.</summary>
-    [Setting(IsSize = true, Least = 0)]
+    [Setting(IsSize = true, Min = 0)]
     public required long InMemoryTailSpare { get; init; }
 
     /// <summary><c>compression</c>.</summary>
@@ -169,7 +169,7 @@ public sealed record StreamSettings
     public required CompressionAlgorithm Compression { get; init; }
 
     /// <summary><c>compression-threshold</c>.</summary>
-    [Setting(IsSize = true, Least = 64, Most = 1 << 30)]
+    [Setting(IsSize = true, Min = 64, Max = 1 << 30)]
     public required int CompressionThreshold { get; init; }
 
     /// <summary><c>compression-level</c>.</summary>
@@ -185,15 +185,15 @@ public sealed record StreamSettings
     public required TimeSpan MaxReplicationPause { get; init; }
 
     /// <summary><c>pace-lag-entries</c>; 0 for no bound.</summary>
-    [Setting(Least = 0)]
+    [Setting(Min = 0)]
     public required int PaceLagEntries { get; init; }
 
     /// <summary><c>pace-lag-bytes</c>; 0 for no bound.</summary>
-    [Setting(IsSize = true, Least = 0)]
+    [Setting(IsSize = true, Min = 0)]
     public required long PaceLagBytes { get; init; }
 
     /// <summary><c>pace-lag-time</c>; zero for no bound.</summary>
-    [Setting(Least = 0)]
+    [Setting(Min = 0)]
     public required TimeSpan PaceLagTime { get; init; }
 
     /// <summary><c>snapshot-spread</c>.</summary>
@@ -201,7 +201,7 @@ public sealed record StreamSettings
     public required double SnapshotSpread { get; init; }
 
     /// <summary><c>pace-apply-time</c>; zero for no bound.</summary>
-    [Setting(Least = 0)]
+    [Setting(Min = 0)]
     public required TimeSpan PaceApplyTime { get; init; }
 
     /// <summary><c>state-machine-dispatcher</c>.</summary>
@@ -213,15 +213,15 @@ public sealed record StreamSettings
     public required int ApplyWindowEntries { get; init; }
 
     /// <summary><c>max-journal-write-bytes</c>.</summary>
-    [Setting(IsSize = true, Most = 1 << 30)]
+    [Setting(IsSize = true, Max = 1 << 30)]
     public required int MaxJournalWriteBytes { get; init; }
 
     /// <summary><c>max-user-message-size</c>.</summary>
-    [Setting(IsSize = true, Most = 1 << 30)]
+    [Setting(IsSize = true, Max = 1 << 30)]
     public required int MaxUserMessageSize { get; init; }
 
     /// <summary><c>user-message-queue-bytes</c>.</summary>
-    [Setting(IsSize = true, Least = 1024)]
+    [Setting(IsSize = true, Min = 1024)]
     public required long UserMessageQueueBytes { get; init; }
 
     /// <summary><c>restart-backoff-min</c>.</summary>
@@ -237,34 +237,34 @@ public sealed record StreamSettings
     public required TimeSpan StopTimeout { get; init; }
 
     /// <summary><c>snapshot-every-entries</c>; 0 for never.</summary>
-    [Setting(Least = 0)]
+    [Setting(Min = 0)]
     public required int SnapshotEveryEntries { get; init; }
 
     /// <summary><c>snapshot-every-bytes</c>; 0 for never.</summary>
-    [Setting(IsSize = true, Least = 0)]
+    [Setting(IsSize = true, Min = 0)]
     public required long SnapshotEveryBytes { get; init; }
 
     /// <summary><c>snapshot-small-after</c>; 0 for never.</summary>
-    [Setting(IsSize = true, Least = 0)]
+    [Setting(IsSize = true, Min = 0)]
     public required long SnapshotSmallAfter { get; init; }
 
     /// <summary><c>snapshot-interval</c>; zero for never.</summary>
     public required TimeSpan SnapshotInterval { get; init; }
 
     /// <summary><c>snapshot-reserved-entries</c>.</summary>
-    [Setting(Least = 0)]
+    [Setting(Min = 0)]
     public required int SnapshotReservedEntries { get; init; }
 
     /// <summary><c>snapshot-reserved-bytes</c>.</summary>
-    [Setting(IsSize = true, Least = 0)]
+    [Setting(IsSize = true, Min = 0)]
     public required long SnapshotReservedBytes { get; init; }
 
     /// <summary><c>snapshot-reserved-for-peers</c>.</summary>
-    [Setting(IsSize = true, Least = 0)]
+    [Setting(IsSize = true, Min = 0)]
     public required long SnapshotReservedForPeers { get; init; }
 
     /// <summary><c>snapshot-block-bytes</c>.</summary>
-    [Setting(IsSize = true, Least = 1024, Most = 1 << 28)]
+    [Setting(IsSize = true, Min = 1024, Max = 1 << 28)]
     public required int SnapshotBlockBytes { get; init; }
 
     /// <summary><c>snapshot-timeout</c>.</summary>
@@ -276,7 +276,7 @@ public sealed record StreamSettings
     public required TimeSpan SnapshotRetryInterval { get; init; }
 
     /// <summary><c>state-check-interval</c>; zero for never.</summary>
-    [Setting(Least = 0)]
+    [Setting(Min = 0)]
     public TimeSpan StateCheckInterval { get; init; }
 
     /// <summary><c>max-snapshot-transfers</c>.</summary>
@@ -284,7 +284,7 @@ public sealed record StreamSettings
     public required int MaxSnapshotTransfers { get; init; }
 
     /// <summary><c>snapshot-bytes-per-second</c>; 0 for no limit.</summary>
-    [Setting(IsSize = true, Least = 0)]
+    [Setting(IsSize = true, Min = 0)]
     public required long SnapshotBytesPerSecond { get; init; }
 
     /// <summary><c>session-timeout</c>.</summary>
@@ -300,7 +300,7 @@ public sealed record StreamSettings
     public required int MaxSessionResults { get; init; }
 
     /// <summary><c>max-session-result-bytes</c>.</summary>
-    [Setting(IsSize = true, Least = 0, Most = 1 << 30)]
+    [Setting(IsSize = true, Min = 0, Max = 1 << 30)]
     public required int MaxSessionResultBytes { get; init; }
 
     /// <summary><c>idempotency-key-retention</c>.</summary>
@@ -308,15 +308,15 @@ public sealed record StreamSettings
     public TimeSpan IdempotencyKeyRetention { get; init; }
 
     /// <summary><c>max-idempotency-bytes</c>.</summary>
-    [Setting(IsSize = true, Most = 1 << 29)]
+    [Setting(IsSize = true, Max = 1 << 29)]
     public long MaxIdempotencyBytes { get; init; }
 
     /// <summary><c>max-timer-bytes</c>.</summary>
-    [Setting(IsSize = true, Most = 1 << 29)]
+    [Setting(IsSize = true, Max = 1 << 29)]
     public long MaxTimerBytes { get; init; }
 
     /// <summary><c>snapshot-reserved-for-readers</c>.</summary>
-    [Setting(IsSize = true, Least = 0)]
+    [Setting(IsSize = true, Min = 0)]
     public long SnapshotReservedForReaders { get; init; }
 
     /// <summary>
@@ -326,8 +326,8 @@ public sealed record StreamSettings
 
     /// <summary>Reads and checks one stream's settings.</summary>
     /// <param name="config">The merged section.</param>
-    /// <param name="section">Where it stands, for messages.</param>
-    /// <exception cref="RaftConfigurationException">A value is impossible.</exception>
+    /// <param name="section">Its configuration path, for error messages.</param>
+    /// <exception cref="RaftConfigurationException">A value is invalid.</exception>
     public static StreamSettings Parse(Config config, string section)
     {
         SettingsReader read = new(config, section);
@@ -404,9 +404,9 @@ public sealed record StreamSettings
 
     private void Check(SettingsReader read)
     {
-        if (CompressionLevel > MostCompressionLevel)
+        if (CompressionLevel > MaxCompressionLevel)
         {
-            throw read.Bad("compression-level", $"must be from 1 to {MostCompressionLevel}");
+            throw read.Bad("compression-level", $"must be from 1 to {MaxCompressionLevel}");
         }
 
         if (ElectionTimeoutMax < ElectionTimeoutMin)

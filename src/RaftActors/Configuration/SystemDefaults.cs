@@ -4,8 +4,8 @@ using Akka.Configuration;
 namespace RaftActors.Configuration;
 
 /// <summary>
-/// Puts the defaults and the serializers of RaftActors below the configuration of an actor system. Akka makes all serializers anew from the configuration whenever something is put there, as
-/// Akka.Persistence does when it is loaded; a serializer that was added by code is gone then.
+/// Puts the defaults and the serializers of RaftActors below the configuration of an actor system. Akka recreates all serializers from the
+/// configuration whenever something is put there, as Akka.Persistence does when it is loaded; one that was added by code is then lost.
 /// </summary>
 internal static class SystemDefaults
 {

@@ -13,11 +13,11 @@ internal static class TextFile
 
     /// <summary>The text of a file with <c>\n</c> as line ends.</summary>
     /// <param name="path">The file; a pipe will do.</param>
-    /// <param name="mostBytes">More are refused without being read.</param>
+    /// <param name="maxBytes">More are refused without being read.</param>
     /// <param name="cancellationToken">Gives up.</param>
     /// <exception cref="IOException">It cannot be read, or is too large.</exception>
     /// <exception cref="UnauthorizedAccessException">This process may not read it.</exception>
-    public static async Task<string> ReadAsync(string path, int mostBytes, CancellationToken cancellationToken)
+    public static async Task<string> ReadAsync(string path, int maxBytes, CancellationToken cancellationToken)
     {
         // The length of a pipe is not known, and a file may grow while it is read.
         FileStream file = new(path, new FileStreamOptions { Options = FileOptions.Asynchronous | FileOptions.SequentialScan });
@@ -27,9 +27,9 @@ internal static class TextFile
             while (await file.ReadAsync(bytes.GetMemory(16 * 1024), cancellationToken).ConfigureAwait(false) is > 0 and int read)
             {
                 bytes.Advance(read);
-                if (bytes.WrittenCount > mostBytes)
+                if (bytes.WrittenCount > maxBytes)
                 {
-                    throw new IOException($"It has more than {mostBytes} bytes, the limit for a configuration file.");
+                    throw new IOException($"It has more than {maxBytes} bytes, the limit for a configuration file.");
                 }
             }
 

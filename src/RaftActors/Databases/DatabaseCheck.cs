@@ -6,14 +6,17 @@ using RaftActors.Internal.Databases;
 namespace RaftActors.Databases;
 
 /// <summary>
-/// Looks at the databases in which streams will keep journal and snapshots, for a program that wants to say what is wrong before it starts an actor system. Streams look by themselves too, when the first one starts.
+/// Checks the databases that will hold journal and snapshots, so that a program can report problems before it starts an actor system. The
+/// same check runs automatically when the first stream starts.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class DatabaseCheck
 {
-    /// <summary>Changes nothing. Does nothing where journal and snapshots are in no SQLite or PostgreSQL database.</summary>
+    /// <summary>
+    /// Runs the check, which changes nothing. It is skipped unless journal or snapshots are in a SQLite or PostgreSQL database.
+    /// </summary>
     /// <param name="config">The actor system's configuration.</param>
-    /// <param name="cancellationToken">Gives up.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
     /// <exception cref="DatabaseInUseException">A SQLite file belongs to another process.</exception>
     /// <exception cref="DatabaseUnusableException">A server cannot be reached, or would lose acknowledged writes in a crash.</exception>
     public static async Task RunAsync(Config config, CancellationToken cancellationToken = default)

@@ -3,7 +3,7 @@ namespace RaftActors.Databases;
 /// <summary>The database of a journal or snapshot store cannot be used; the message names it and says why.</summary>
 public class DatabaseUnusableException : RaftActorsException
 {
-    /// <summary>Makes an exception.</summary>
+    /// <summary>Creates the exception.</summary>
     /// <param name="message">What is wrong, and where.</param>
     /// <param name="innerException">What caused it.</param>
     public DatabaseUnusableException(string message, Exception? innerException = null)
@@ -12,10 +12,10 @@ public class DatabaseUnusableException : RaftActorsException
     }
 }
 
-/// <summary>Another process has the database.</summary>
+/// <summary>Another process is using the database.</summary>
 public sealed class DatabaseInUseException : DatabaseUnusableException
 {
-    /// <summary>Makes an exception.</summary>
+    /// <summary>Creates the exception.</summary>
     /// <param name="message">What is wrong, and where.</param>
     /// <param name="innerException">What caused it.</param>
     public DatabaseInUseException(string message, Exception? innerException = null)

@@ -4,8 +4,9 @@ using RaftActors.Internal.Databases;
 namespace RaftActors.Databases;
 
 /// <summary>
-/// Says that a SQLite journal belongs to this process: a lock on a file beside it, <c>journal.db.lock</c>. The operating system releases it when the process ends, however it ends. Streams take it by
-/// themselves; an application that looks at the file before may take it too. Within one process it is shared.
+/// Claims a SQLite journal for this process by locking a file next to it, <c>journal.db.lock</c>. The operating system releases the lock
+/// when the process ends, however it ends. Streams take it automatically; an application that inspects the file earlier may take it too.
+/// Within one process it is shared.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SqliteFileLock : IDisposable

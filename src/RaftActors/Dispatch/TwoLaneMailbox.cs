@@ -10,13 +10,13 @@ using RaftActors.Internal.Dispatch;
 namespace RaftActors.Dispatch;
 
 /// <summary>
-/// A mailbox with two lanes, each in order of arrival: everything else overtakes clients' requests, so votes, acknowledgements, timers and journal confirmations never
-/// wait behind data. Requests that are still in it when the actor ends are answered.
+/// A mailbox with two FIFO lanes. All other messages overtake client requests, so votes, acknowledgements, timers and journal confirmations
+/// never queue behind data. Requests that are still in it when the actor stops are answered.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TwoLaneMailbox : MailboxType, IProducesMessageQueue<TwoLaneMailbox.TwoLaneQueue>
 {
-    /// <summary>Made by the actor system from <c>raft-actors.mailboxes.two-lanes</c>.</summary>
+    /// <summary>Created by the actor system from <c>raft-actors.mailboxes.two-lanes</c>.</summary>
     /// <param name="settings">The actor system's settings.</param>
     /// <param name="config">The mailbox's section.</param>
     public TwoLaneMailbox(Settings settings, Config config)

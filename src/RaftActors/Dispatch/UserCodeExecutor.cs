@@ -6,8 +6,8 @@ using RaftActors.Internal.Dispatch;
 namespace RaftActors.Dispatch;
 
 /// <summary>
-/// Runs state machines and observers (<c>raft-actors.dispatchers.user-code</c>): quick ones where consensus has work for them, so that no thread is woken; those that are slow or block on threads of their own.
-/// What each of them takes is measured all the time.
+/// Runs state machines and observers (<c>raft-actors.dispatchers.user-code</c>). Fast ones run inline on the consensus thread, which saves
+/// a wake-up; slow or blocking ones run on dedicated threads. Their run times are measured continuously.
 /// </summary>
 /// <remarks>A dispatcher names it by <c>executor = "RaftActors.Dispatch.UserCodeExecutor, RaftActors"</c>.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -17,7 +17,7 @@ public sealed class UserCodeExecutor : ExecutorServiceConfigurator
 
     private readonly int _threads;
 
-    /// <summary>Made by the actor system.</summary>
+    /// <summary>Created by the actor system.</summary>
     /// <param name="config">The dispatcher's section.</param>
     /// <param name="prerequisites">What the actor system gives to dispatchers.</param>
     /// <exception cref="ConfigurationException"><c>dedicated-thread-pool.thread-count</c> is below 1.</exception>

@@ -2,7 +2,7 @@ using System.ComponentModel;
 
 namespace RaftActors.Persistence;
 
-/// <summary>What stands in a journal: one event of the protocol. Its byte form is <see cref="JournalSerializer"/>'s.</summary>
+/// <summary>One protocol event, as it is stored in a journal. <see cref="JournalSerializer"/> defines its encoding.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract class JournaledEvent
 {
@@ -37,7 +37,7 @@ public sealed class JournaledTermState : JournaledEvent
     public override string ToString() => State.ToString();
 }
 
-/// <summary>A batch of entries; what the log held from its first index on is gone.</summary>
+/// <summary>A batch of entries. It replaces whatever the log held from its first index on.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class JournaledEntries : JournaledEvent
 {
@@ -52,7 +52,7 @@ public sealed class JournaledEntries : JournaledEvent
     public override string ToString() => $"Entries {Entries.Batch}";
 }
 
-/// <summary>A forced recovery: begun by this member, or gone on without it.</summary>
+/// <summary>A forced recovery that this member began, or that excluded it.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class JournaledRecovery : JournaledEvent
 {
@@ -81,8 +81,8 @@ public sealed class JournaledIncarnation : JournaledEvent
 }
 
 /// <summary>
-/// What the serializer makes of bytes that are no event of this version. Recovery meets it at its place and so can say where; a serializer that
-/// throws cannot.
+/// What the serializer makes of bytes that are no event of this version. Recovery gets it with its sequence number and so can
+/// report where it is; a serializer that throws cannot.
 /// </summary>
 internal sealed class UnreadableEvent(string error)
 {

@@ -9,10 +9,11 @@ using RaftActors.Remoting;
 namespace RaftActors.Persistence;
 
 /// <summary>
-/// The byte form of journal events: public, versioned, extend-only. Manifest E1: an <see cref="EntryBatch"/> exactly as it stands in the log and
-/// on the wire; E2: the same, compressed. Manifest T1:
-/// version 1, identity of the stream 3 (0: not said), term 8, voted for 4, CRC32C 4 over the bytes before it; little-endian. T2, written once a recovery was forced or a committed entry was
-/// disputed, has generation 8, its first term 8 and what is committed 8 in front of the CRC. S1 to S3 belong to snapshots and are described at <c>SnapshotRecords</c>, R1 and R2 to recoveries, see <c>RecoveryRecords</c>.
+/// The encoding of journal events: public, versioned, extend-only. Manifest E1: an <see cref="EntryBatch"/> exactly as it is in the log and
+/// on the wire; E2: the same, compressed. Manifest T1: version 1, identity of the stream 3 (0: unknown), term 8, voted for 4, CRC32C 4 over
+/// the bytes before it; little-endian. T2, written once a recovery was forced or a committed entry was disputed, has generation 8, its
+/// first term 8 and the commit index 8 before the CRC. S1 to S3 belong to snapshots and are described at <c>SnapshotRecords</c>, R1 and R2
+/// to recoveries, see <c>RecoveryRecords</c>.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class JournalSerializer : SerializerWithStringManifest, IMemorySerializer
@@ -25,9 +26,9 @@ public sealed class JournalSerializer : SerializerWithStringManifest, IMemorySer
     private const int TermSize = 20;
 
     // Above the largest entry and batch that settings allow.
-    private const int MostBatchBytes = (1 << 30) + (1 << 24);
+    private const int MaxBatchBytes = (1 << 30) + (1 << 24);
 
-    /// <summary>Made by the extension, or by Akka when bound in HOCON.</summary>
+    /// <summary>Created by the extension, or by Akka when bound in HOCON.</summary>
     /// <param name="system">The actor system.</param>
     public JournalSerializer(ExtendedActorSystem system)
         : base(system)
@@ -52,7 +53,8 @@ public sealed class JournalSerializer : SerializerWithStringManifest, IMemorySer
     };
 
     /// <summary>
-    /// The same bytes as <see cref="ToBinary"/>, without a copy where they are a part of something larger: a batch stands in the frame that it is sent in, or came in.
+    /// The same bytes as <see cref="ToBinary"/>, without a copy if they are a slice of a larger buffer, such as a batch within the frame
+    /// that carries it.
     /// </summary>
     /// <param name="obj">A journal event.</param>
     public ReadOnlyMemory<byte> ToMemory(object obj) =>
@@ -75,7 +77,7 @@ public sealed class JournalSerializer : SerializerWithStringManifest, IMemorySer
     public override object FromBinary(byte[] bytes, string manifest) => manifest switch
     {
         EntriesManifest or CompressedEntriesManifest =>
-            BatchPacking.TryDecode(bytes, MostBatchBytes, out EntryBatch? batch, out string? error)
+            BatchPacking.TryDecode(bytes, MaxBatchBytes, out EntryBatch? batch, out string? error)
                 ? new JournaledEntries(new EntriesAppended(batch))
                 : new UnreadableEvent(error),
         TermManifest => ReadTerm(bytes),

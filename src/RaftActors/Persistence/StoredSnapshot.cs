@@ -2,7 +2,7 @@ using System.ComponentModel;
 
 namespace RaftActors.Persistence;
 
-/// <summary>A block of a snapshot's content, as it stands in the snapshot store.</summary>
+/// <summary>A block of a snapshot's content, as it is stored in the snapshot store.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class StoredSnapshotBlock
 {
@@ -22,7 +22,7 @@ public sealed class StoredSnapshotBlock
     internal byte[]? Compressed { get; init; }
 }
 
-/// <summary>What a snapshot stands for and of which blocks it is made. Written last: a snapshot without it does not exist.</summary>
+/// <summary>What a snapshot covers, and which blocks it consists of. Written last: a snapshot without it does not exist.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class StoredSnapshotHeader
 {
@@ -34,7 +34,7 @@ public sealed class StoredSnapshotHeader
         TotalSize = blocks.Sum(b => (long)b);
     }
 
-    /// <summary>What the snapshot stands for.</summary>
+    /// <summary>What the snapshot covers.</summary>
     public SnapshotInfo Info { get; }
 
     /// <summary>CRC32C of the whole content.</summary>
@@ -50,7 +50,7 @@ public sealed class StoredSnapshotHeader
     internal ulong Id => ((ulong)Checksum << 32) | (uint)TotalSize;
 }
 
-/// <summary>The log forgets what a snapshot covers, see <see cref="LogCompacted"/>.</summary>
+/// <summary>The log is compacted up to a snapshot; see <see cref="LogCompacted"/>.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class JournaledCompaction : JournaledEvent
 {

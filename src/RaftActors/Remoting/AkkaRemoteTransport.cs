@@ -28,7 +28,7 @@ public sealed class AkkaRemoteTransport : IPeerTransport
     private IActorRef _receiver = ActorRefs.Nobody;
     private IActorRef _reachability = ActorRefs.Nobody;
 
-    /// <summary>Made by the extension.</summary>
+    /// <summary>Created by the extension.</summary>
     /// <param name="system">The actor system.</param>
     public AkkaRemoteTransport(ExtendedActorSystem system)
     {

@@ -10,10 +10,13 @@ using RaftActors.Internal.Wire;
 namespace RaftActors.Remoting;
 
 /// <summary>
-/// The byte form of what remote actors say to <see cref="RaftStream.Ref"/> and hear from it. Little-endian, extend-only. P1: key 8, expected term 8, flags 1 (1 forward),
-/// timeout milliseconds 8 (-1 for none), data. P2, for those that can be cancelled: cancellation id 8, then as P1. P3, for commands of sessions: session 8, serial 8, then as P2. S1, opens a session: timeout
-/// milliseconds 8 (-1 for none), wait milliseconds 8 (-1 for none). S2 and S3, keep and close one: session 8, wait milliseconds 8. C1, a cancellation: cancellation id 8.
-/// T1, the span that a command of a session belongs to: session 8, serial 8, trace id 16, span id 8, as W3C's Trace Context has them. Q1: consistency 1, timeout 8, request. A1: a proposal's answer (kind 1 and its fields). R1: applied index 8, result. R2: leader 4, can retry 1, reason.
+/// The encoding of the messages that remote actors exchange with <see cref="RaftStream.Ref"/>. Little-endian, extend-only. P1: key 8,
+/// expected term 8, flags 1 (1 forward), timeout milliseconds 8 (-1 for none), data. P2, for those that can be cancelled: cancellation id
+/// 8, then as P1. P3, for commands of sessions: session 8, serial 8, then as P2. S1, opens a session: timeout milliseconds 8 (-1 for none),
+/// wait milliseconds 8 (-1 for none). S2 and S3, keep and close one: session 8, wait milliseconds 8. C1, a cancellation: cancellation id 8.
+/// T1, the span that a command of a session belongs to: session 8, serial 8, trace id 16, span id 8, as W3C's Trace Context has them. Q1:
+/// consistency 1, timeout 8, request. A1: a proposal's answer (kind 1 and its fields). R1: applied index 8, result. R2: leader 4, can retry
+/// 1, reason.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ClientMessageSerializer : SerializerWithStringManifest
@@ -23,7 +26,7 @@ public sealed class ClientMessageSerializer : SerializerWithStringManifest
     private const byte FlagForward = 1;
     private const int TraceSize = 40;
 
-    /// <summary>Made by the extension, or by Akka when bound in HOCON.</summary>
+    /// <summary>Created by the extension, or by Akka when bound in HOCON.</summary>
     /// <param name="system">The actor system.</param>
     public ClientMessageSerializer(ExtendedActorSystem system)
         : base(system)

@@ -10,9 +10,10 @@ using Akka.Remote.Transport.DotNetty;
 namespace RaftActors.Remoting;
 
 /// <summary>
-/// Akka.Remote's own TCP transport, kept from ending the node. With TLS, that transport runs the coordinated shutdown of its actor system as soon as one peer that it connects to fails the
-/// handshake, and no setting turns this off: one bad certificate would stop every healthy member. So it gets a small actor system of its own, whose coordinated shutdown does nothing; the failed
-/// connection is reported as any other, and tried again. Without TLS the transport is used as it is.
+/// Akka.Remote's own TCP transport, prevented from shutting the node down. With TLS, that transport runs the coordinated shutdown of its
+/// actor system as soon as one peer that it connects to fails the handshake, and no setting turns this off: one bad certificate would stop
+/// every healthy member. So it gets a small actor system of its own, whose coordinated shutdown does nothing; the failed connection is
+/// reported as any other, and tried again. Without TLS the transport is used as it is.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class GuardedTcpTransport : Transport
@@ -23,7 +24,7 @@ public sealed class GuardedTcpTransport : Transport
     private readonly Transport _inner;
     private readonly TimeSpan _timeout;
 
-    /// <summary>Made by Akka.Remote, which finds the class in <c>akka.remote.dot-netty.tcp.transport-class</c>.</summary>
+    /// <summary>Created by Akka.Remote, which finds the class in <c>akka.remote.dot-netty.tcp.transport-class</c>.</summary>
     /// <param name="system">The node's actor system.</param>
     /// <param name="config">The section <c>akka.remote.dot-netty.tcp</c>.</param>
     public GuardedTcpTransport(ActorSystem system, Config config)

@@ -4,8 +4,9 @@ using Akka.Actor;
 namespace RaftActors.Remoting;
 
 /// <summary>
-/// How the members of streams talk. Named by <c>raft-actors.remoting.transport</c>; made once per actor system, with a constructor that takes
-/// an <see cref="ExtendedActorSystem"/>. A transport may lose, repeat and reorder frames; it must not change them and need not report anything.
+/// The transport between the members of streams. Named by <c>raft-actors.remoting.transport</c>; created once per actor system, with a
+/// constructor that takes an <see cref="ExtendedActorSystem"/>. A transport may lose, duplicate and reorder frames; it must not change them
+/// and need not report anything.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface IPeerTransport
@@ -17,23 +18,24 @@ public interface IPeerTransport
     /// <param name="receiver">The supervisor, <c>/user/raft</c>. The sender of a frame should be the actor that takes an answer.</param>
     void Start(IActorRef receiver);
 
-    /// <summary>Why members at these addresses cannot be reached by this transport at all; null when they can.</summary>
+    /// <summary>Why this transport can never reach a member at this address; null if it can.</summary>
     /// <param name="address">A member's address, as configured.</param>
     string? WhyNot(string address);
 
-    /// <summary>Opens the way to one peer. Does not block and does not fail when the peer is down.</summary>
+    /// <summary>Opens a connection to one peer. Does not block and does not fail when the peer is down.</summary>
     /// <param name="address">The peer's address, as configured.</param>
     IPeerConnection Connect(string address);
 
     /// <summary>
-    /// Where the sender of a frame can be reached, in a form that <see cref="Connect"/> takes: how a member that knows nobody yet answers the leader that adds it.
+    /// Where the sender of a frame can be reached, in a form that <see cref="Connect"/> takes. A member that knows no peers yet uses it to
+    /// answer the leader that adds it.
     /// </summary>
     /// <param name="sender">Who sent a frame.</param>
-    /// <returns>The address; null when it cannot be told.</returns>
+    /// <returns>The address; null when it cannot be determined.</returns>
     string? AddressOf(IActorRef sender) => sender.Path.Address.HasGlobalScope ? sender.Path.Address.ToString() : null;
 }
 
-/// <summary>The way to one peer. Used by one actor.</summary>
+/// <summary>The connection to one peer. Used by one actor.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface IPeerConnection
 {
@@ -42,13 +44,13 @@ public interface IPeerConnection
     void Send(PeerFrame frame);
 
     /// <summary>
-    /// Whether a frame that names this peer as its source can have come from it. Node and stream ids are small numbers that other clusters use
-    /// too: what merely carries the same ones, from somewhere else, must not be taken for a member's word.
+    /// Whether a frame that names this peer as its source can have come from it. Node and stream ids are small numbers that other clusters
+    /// use too: a frame from elsewhere that merely carries the same ids must not be trusted.
     /// </summary>
     /// <param name="sender">The sender of the frame.</param>
     bool IsPeer(IActorRef sender);
 
-    /// <summary>Lets an actor hear of the connection's ups and downs, as messages that <see cref="Interpret"/> understands.</summary>
+    /// <summary>Subscribes an actor to the connection's state changes, as messages that <see cref="Interpret"/> understands.</summary>
     /// <param name="subscriber">The actor.</param>
     void Subscribe(IActorRef subscriber);
 
@@ -61,7 +63,7 @@ public interface IPeerConnection
     PeerConnectionChange Interpret(object message);
 }
 
-/// <summary>What happened to the way to a peer.</summary>
+/// <summary>What happened to the connection to a peer.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum PeerConnectionChange
 {
@@ -71,6 +73,6 @@ public enum PeerConnectionChange
     /// <summary>It is open.</summary>
     Open = 1,
 
-    /// <summary>It broke: what was on its way is lost.</summary>
+    /// <summary>It broke; frames in flight are lost.</summary>
     Lost = 2,
 }

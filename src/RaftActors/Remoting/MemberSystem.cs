@@ -6,14 +6,15 @@ using RaftActors.Configuration;
 
 namespace RaftActors.Remoting;
 
-/// <summary>What an actor system has to be created with to be a good home for members; most of it cannot be added later.</summary>
+/// <summary>The setup for an actor system that hosts members. Most of it cannot be added after the system is created.</summary>
 public static class MemberSystem
 {
     /// <summary>
-    /// The setup of such a system: <c>ActorSystem.Create(name, MemberSystem.Setup(config))</c>. It has the serializers from the first moment on, its port belongs to one process, a peer
-    /// with a bad certificate does not end it, and a dead peer is not logged anew with each attempt to reach it.
+    /// The setup of such a system: <c>ActorSystem.Create(name, MemberSystem.Setup(config))</c>. It has the serializers from the start, only
+    /// one process can bind its port, a peer with a bad certificate does not shut it down, and a dead peer is not logged again at each
+    /// attempt to reach it.
     /// </summary>
-    /// <param name="config">The application's configuration; it stands before what is added here.</param>
+    /// <param name="config">The application's configuration; it takes precedence over what is added here.</param>
     public static ActorSystemSetup Setup(Config config)
     {
         ArgumentNullException.ThrowIfNull(config);

@@ -3,7 +3,10 @@ using Akka.Event;
 
 namespace RaftActors.Remoting;
 
-/// <summary>One frame between members, encoded. What travels over Akka.Remote, with a serializer of its own. Frames to a member that is away are no news to the dead letters' log.</summary>
+/// <summary>
+/// One frame between members, encoded. What travels over Akka.Remote, with a serializer of its own. Frames to an unreachable member are not
+/// logged as dead letters.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PeerFrame : IDeadLetterSuppression
 {

@@ -5,10 +5,12 @@ using System.Diagnostics.CodeAnalysis;
 namespace RaftActors.Remoting;
 
 /// <summary>
-/// The header of every peer frame, 39 bytes, little-endian: marker 1, type 1, source node 4, destination node 4, term 8, index 8, accepted 1, body length 4, flags 1,
-/// identity of the stream 3 (<see cref="StreamIdentity"/>; older versions write 0 and do not look), CRC32C 4 (over the header with this field zero, then everything behind it). Flag 0x80 adds the stream's id, 4 bytes, behind the header; a frame without it means stream 0. Flag 0x40
-/// adds the sender's identity behind that, 16 bytes: incarnation 8, generation 8 (<see cref="Generation.Value"/>); without it both are 0, which means unknown.
-/// Entries may have destination 0: they are for whichever member of the stream the receiving node runs, so that the same frame may go to several.
+/// The header of every peer frame, 39 bytes, little-endian: marker 1, type 1, source node 4, destination node 4, term 8, index 8, accepted
+/// 1, body length 4, flags 1, identity of the stream 3 (<see cref="StreamIdentity"/>; older versions write 0 and ignore it), CRC32C 4 (over
+/// the header with this field zero, then everything after it). Flag 0x80 adds the stream's id, 4 bytes, after the header; a frame without
+/// it means stream 0. Flag 0x40 adds the sender's identity after that, 16 bytes: incarnation 8, generation 8
+/// (<see cref="Generation.Value"/>); without it both are 0, which means unknown. Entries may have destination 0: they are for whichever
+/// member of the stream the receiving node runs, so that the same frame may go to several.
 /// </summary>
 /// <param name="Type">What the body is.</param>
 /// <param name="Source">Who sent it.</param>
@@ -17,7 +19,7 @@ namespace RaftActors.Remoting;
 /// <param name="Index">An index; which one depends on the type.</param>
 /// <param name="Accepted">For replies: yes or no.</param>
 /// <param name="Stream">Which stream.</param>
-/// <param name="Identity">Which incarnation of the source speaks; all 0 when the frame does not say.</param>
+/// <param name="Identity">The incarnation of the sender; all 0 when the frame does not say.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct PeerFrameHeader(
     PeerFrameType Type,

@@ -14,7 +14,7 @@ public sealed class PeerFrameSerializer : SerializerWithStringManifest
 
     private const string FrameManifest = "F1";
 
-    /// <summary>Made by the extension, or by Akka when bound in HOCON.</summary>
+    /// <summary>Created by the extension, or by Akka when bound in HOCON.</summary>
     /// <param name="system">The actor system.</param>
     public PeerFrameSerializer(ExtendedActorSystem system)
         : base(system)

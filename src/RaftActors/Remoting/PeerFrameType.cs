@@ -24,7 +24,7 @@ public enum PeerFrameType : byte
     /// <summary>Answers it.</summary>
     ReadIndexReply = 6,
 
-    /// <summary>Proposals that a member sends on to its leader.</summary>
+    /// <summary>Proposals that a member forwards to its leader.</summary>
     ForwardPropose = 7,
 
     /// <summary>Their outcomes.</summary>
@@ -45,7 +45,7 @@ public enum PeerFrameType : byte
     /// <summary>Answers it.</summary>
     SnapshotBlockReply = 13,
 
-    /// <summary>Asks a voter to stand for election at once; no body.</summary>
+    /// <summary>Asks a voter to campaign at once; no body.</summary>
     TimeoutNow = 14,
 
     /// <summary>A fragment has arrived: the next may be sent.</summary>
@@ -54,10 +54,10 @@ public enum PeerFrameType : byte
     /// <summary>Tells which incarnations of the members its sender knows, and may ask the same.</summary>
     Introduction = 20,
 
-    /// <summary>A node says for all its members that rest that they are there; takes the place of their heartbeats.</summary>
+    /// <summary>A node reports that all its quiesced members are alive. Replaces their heartbeats.</summary>
     Quiescent = 21,
 
-    /// <summary>Proposals that a member sends on to its leader, of client sessions or about them.</summary>
+    /// <summary>Forwarded proposals that are commands of client sessions, or that manage sessions.</summary>
     ForwardSessionPropose = 16,
 
     /// <summary>Asks a leader whether it knows proposals that were forwarded to it; it answers with <see cref="ForwardReply"/>.</summary>
@@ -66,7 +66,7 @@ public enum PeerFrameType : byte
     /// <summary>Tells which traces proposals or entries belong to.</summary>
     Traces = 19,
 
-    /// <summary>A forced recovery has taken place: the receiver has to follow it, or is left out.</summary>
+    /// <summary>A forced recovery has taken place: the receiver has to follow it, or is excluded.</summary>
     RecoveryNotice = 17,
 
     /// <summary>Another frame, compressed; only for peers that have said that they read it.</summary>

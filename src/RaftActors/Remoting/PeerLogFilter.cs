@@ -7,8 +7,9 @@ using RaftActors.Internal.Wire;
 namespace RaftActors.Remoting;
 
 /// <summary>
-/// Takes out of the log what Akka.Remote writes at every failed attempt to reach a member, several lines each: <see cref="MemberWatch"/> writes one when a member goes and one when it
-/// returns. Lines about other addresses, and other lines about members, stay. Part of <see cref="MemberSystem.Setup"/>; for systems made otherwise, put it into a <see cref="LogFilterSetup"/>.
+/// Filters out the several log lines that Akka.Remote writes at every failed attempt to reach a member; <see cref="MemberWatch"/> logs once
+/// when a member becomes unreachable and once when it returns. Lines about other addresses, and other lines about members, are kept. Part
+/// of <see cref="MemberSystem.Setup"/>; for a system that is created otherwise, put it into a <see cref="LogFilterSetup"/>.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PeerLogFilter : LogFilterBase

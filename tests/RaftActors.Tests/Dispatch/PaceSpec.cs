@@ -38,7 +38,7 @@ public sealed class PaceSpec
     {
         BecomeSlow();
         RestFor(TimeSpan.FromSeconds(1));
-        _clock.Now += Pace.Forgiven + TimeSpan.FromSeconds(1);
+        _clock.Now += Pace.BackoffResetAfter + TimeSpan.FromSeconds(1);
 
         BecomeSlow();
 
@@ -61,7 +61,7 @@ public sealed class PaceSpec
 
     private void BecomeSlow()
     {
-        for (int i = 0; i < Pace.MostLong; i++)
+        for (int i = 0; i < Pace.MaxLongRuns; i++)
         {
             Assert.True(_pace.IsQuick);
             Run(2 * Pace.Long);

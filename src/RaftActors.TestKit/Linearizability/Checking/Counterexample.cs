@@ -14,7 +14,8 @@ public sealed record Counterexample
     public required string Partition { get; init; }
 
     /// <summary>
-    /// The shortest beginning of the part's history that is impossible, in the order of calls. What had not returned by its end has an unknown outcome in it.
+    /// The shortest prefix of the partition's history that is not linearizable, in the order of calls. What had not returned by its end has
+    /// an unknown outcome in it.
     /// </summary>
     public required IReadOnlyList<HistoryOperation> Operations { get; init; }
 
@@ -35,7 +36,7 @@ public sealed record Counterexample
     /// </summary>
     public required IReadOnlyList<HistoryOperation> Conflict { get; init; }
 
-    /// <summary>False when the time for making it smaller was not enough.</summary>
+    /// <summary>False if the time for minimizing it ran out.</summary>
     public required bool IsMinimal { get; init; }
 
     /// <summary>A report for a terminal.</summary>
@@ -53,5 +54,5 @@ public sealed record Counterexample
 
 /// <summary>An operation and the state after it.</summary>
 /// <param name="Operation">The operation.</param>
-/// <param name="State">The state, for people.</param>
+/// <param name="State">The state, as text.</param>
 public sealed record PlacedOperation(HistoryOperation Operation, string State);

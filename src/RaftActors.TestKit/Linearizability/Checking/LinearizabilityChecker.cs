@@ -13,8 +13,8 @@ public static class LinearizabilityChecker
     /// <summary>Checks a history.</summary>
     /// <typeparam name="TState">The model's state.</typeparam>
     /// <param name="history">What clients did.</param>
-    /// <param name="model">What the object does when operations come one after the other.</param>
-    /// <param name="options">Bounds; null for the usual ones.</param>
+    /// <param name="model">The sequential specification of the object.</param>
+    /// <param name="options">Limits; null for the defaults.</param>
     /// <param name="cancellationToken">Ends the check.</param>
     /// <exception cref="HistoryException">The model does not know an operation.</exception>
     /// <exception cref="OperationCanceledException">It was cancelled.</exception>

@@ -1,6 +1,6 @@
 namespace RaftActors.TestKit.Linearizability;
 
-/// <summary>How much a check may cost.</summary>
+/// <summary>The resource limits of a check.</summary>
 public sealed record LinearizabilityOptions
 {
     /// <summary>How long the check may take before it answers <see cref="Undecided"/>.</summary>
@@ -19,7 +19,9 @@ public sealed record LinearizabilityOptions
     }
     = 20_000_000;
 
-    /// <summary>How long may be spent on making a counterexample small, beyond the time limit. Without success a larger one is shown.</summary>
+    /// <summary>
+    /// How long may be spent on minimizing a counterexample, beyond the time limit. Without success a larger one is shown.
+    /// </summary>
     public TimeSpan MinimizationTime
     {
         get;

@@ -18,7 +18,7 @@ public abstract record LinearizabilityResult
     /// <summary>How many of them have an unknown outcome.</summary>
     public required int UnknownOperations { get; init; }
 
-    /// <summary>How many parts (keys) were checked on their own.</summary>
+    /// <summary>How many partitions (keys) were checked independently.</summary>
     public required int Partitions { get; init; }
 
     /// <summary>How many configurations were looked at.</summary>
@@ -32,7 +32,7 @@ public abstract record LinearizabilityResult
 
     /// <summary>For tests: returns when the history is linearizable.</summary>
     /// <param name="reportFile">Where a counterexample goes as an HTML page; null for nowhere.</param>
-    /// <exception cref="LinearizabilityException">It is not, or the check did not come to an end; the message holds the report.</exception>
+    /// <exception cref="LinearizabilityException">It is not, or the check did not finish; the message holds the report.</exception>
     public void EnsureLinearizable(string? reportFile = null)
     {
         if (this is Linearizable)
@@ -56,7 +56,9 @@ public abstract record LinearizabilityResult
 }
 
 /// <summary>There is an order of the operations that explains every result.</summary>
-/// <param name="Orders">Such an order for each part; operations without effect on it (failed, or unknown and not needed) are not in it.</param>
+/// <param name="Orders">
+/// Such an order for each partition; operations without effect on it (failed, or unknown and not needed) are not in it.
+/// </param>
 public sealed record Linearizable(IReadOnlyList<PartitionOrder> Orders) : LinearizabilityResult
 {
     /// <inheritdoc/>
@@ -64,17 +66,17 @@ public sealed record Linearizable(IReadOnlyList<PartitionOrder> Orders) : Linear
 }
 
 /// <summary>No order of the operations explains every result.</summary>
-/// <param name="Counterexample">What contradicts itself first.</param>
-/// <param name="FailedPartitions">Every part for which there is no order.</param>
+/// <param name="Counterexample">The first contradiction.</param>
+/// <param name="FailedPartitions">Every partition for which there is no order.</param>
 public sealed record NotLinearizable(Counterexample Counterexample, IReadOnlyList<string> FailedPartitions) : LinearizabilityResult
 {
     /// <inheritdoc/>
     public override string ToString() => $"NOT linearizable: {Summary()}. Impossible: {string.Join(", ", FailedPartitions.Select(p => new HistoryValue(p)))}.\n{Counterexample.ToText()}";
 }
 
-/// <summary>The check ended at a bound without an answer: the history may be linearizable or not.</summary>
-/// <param name="Bound">Which bound.</param>
-/// <param name="UndecidedPartitions">The parts that are open; all others are linearizable.</param>
+/// <summary>The check reached a limit without an answer: the history may be linearizable or not.</summary>
+/// <param name="Bound">Which limit.</param>
+/// <param name="UndecidedPartitions">The partitions that are undecided; all others are linearizable.</param>
 public sealed record Undecided(SearchBound Bound, IReadOnlyList<string> UndecidedPartitions) : LinearizabilityResult
 {
     /// <inheritdoc/>
@@ -82,7 +84,7 @@ public sealed record Undecided(SearchBound Bound, IReadOnlyList<string> Undecide
         $"UNDECIDED, the bound on {(Bound == SearchBound.Time ? "time" : "configurations")} was reached: {Summary()}. Open: {string.Join(", ", UndecidedPartitions.Select(p => new HistoryValue(p)))}.";
 }
 
-/// <summary>Which bound ended a check.</summary>
+/// <summary>Which limit ended a check.</summary>
 public enum SearchBound
 {
     /// <summary><see cref="LinearizabilityOptions.TimeLimit"/>.</summary>
@@ -92,15 +94,15 @@ public enum SearchBound
     Configurations,
 }
 
-/// <summary>An order that explains the results of one part.</summary>
-/// <param name="Partition">The part: the key, or nothing for the whole.</param>
+/// <summary>An order that explains the results of one partition.</summary>
+/// <param name="Partition">The key, or empty for the whole history.</param>
 /// <param name="Operations">The operations, in that order.</param>
 public sealed record PartitionOrder(string Partition, IReadOnlyList<HistoryOperation> Operations);
 
 /// <summary>A history was expected to be linearizable and is not, or could not be checked to the end.</summary>
 public sealed class LinearizabilityException : RaftActorsException
 {
-    /// <summary>Makes the exception.</summary>
+    /// <summary>Creates the exception.</summary>
     /// <param name="message">The report.</param>
     public LinearizabilityException(string message)
         : base(message)

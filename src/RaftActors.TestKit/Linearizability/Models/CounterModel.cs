@@ -1,20 +1,20 @@
 namespace RaftActors.TestKit.Linearizability;
 
 /// <summary>
-/// Counters, one per key (or one at all when operations have no key).
+/// Counters, one per key (or a single one when operations have no key).
 /// <list type="table">
 /// <item><term><c>get</c>, <c>read</c></term><description>The result is the count; nothing is read as the initial count, as a key-value store answers before the
 /// first increment.</description></item>
 /// <item><term><c>inc</c>, <c>incr</c>, <c>add</c></term><description>Adds <c>value</c>, or 1 without a value. The result is the new count, or nothing when it was
 /// not recorded.</description></item>
-/// <item><term><c>dec</c>, <c>decr</c></term><description>Takes <c>value</c> away, or 1.</description></item>
+/// <item><term><c>dec</c>, <c>decr</c></term><description>Subtracts <c>value</c>, or 1.</description></item>
 /// </list>
 /// </summary>
 public sealed class CounterModel : ISequentialModel<long>
 {
     private const string Known = "get, read, inc, incr, add, dec, decr";
 
-    /// <summary>Makes the model.</summary>
+    /// <summary>Creates the model.</summary>
     /// <param name="initial">The count before the first operation.</param>
     public CounterModel(long initial = 0) => InitialState = initial;
 

@@ -3,13 +3,13 @@ using System.Diagnostics.CodeAnalysis;
 namespace RaftActors.TestKit.Linearizability;
 
 /// <summary>
-/// What an object does when operations come one after the other. Stateless and thread-safe; <typeparamref name="TState"/> is
+/// The sequential specification of an object. Stateless and thread-safe; <typeparamref name="TState"/> is
 /// immutable and compares by value.
 /// </summary>
 /// <typeparam name="TState">All that later results depend on.</typeparam>
 /// <remarks>
-/// Only <see cref="Name"/>, <see cref="InitialState"/> and <see cref="Step"/> are needed. The others make the check faster: they say of
-/// an operation what holds in every state.
+/// Only <see cref="Name"/>, <see cref="InitialState"/> and <see cref="Step"/> are needed. The others make the check faster: they describe
+/// properties of an operation that hold in every state.
 /// </remarks>
 public interface ISequentialModel<TState>
 {
@@ -24,7 +24,7 @@ public interface ISequentialModel<TState>
     /// (<see cref="HistoryOperation.MayHaveAnswered"/>) any result does, and the step is what it does if it takes effect.
     /// </summary>
     /// <param name="state">The state before.</param>
-    /// <param name="operation">The operation; <see cref="WhyRefused"/> had nothing against it.</param>
+    /// <param name="operation">The operation; <see cref="WhyRefused"/> has accepted it.</param>
     ModelStep<TState> Step(TState state, HistoryOperation operation);
 
     /// <summary>Null when the model knows the operation; otherwise the reason why it does not.</summary>
@@ -63,7 +63,7 @@ public interface ISequentialModel<TState>
         return false;
     }
 
-    /// <summary>A state for people.</summary>
+    /// <summary>Formats a state for display.</summary>
     /// <param name="state">The state.</param>
     string Describe(TState state) => state?.ToString() ?? "nil";
 }

@@ -1,7 +1,7 @@
 namespace RaftActors.TestKit.Linearizability;
 
 /// <summary>
-/// Registers, one per key (or one at all when operations have no key).
+/// Registers, one per key (or a single one when operations have no key).
 /// <list type="table">
 /// <item><term><c>read</c>, <c>get</c></term><description>The result is the value; nothing while the register is empty.</description></item>
 /// <item><term><c>write</c>, <c>set</c></term><description>Writes <c>value</c>. The result has no meaning.</description></item>
@@ -11,7 +11,7 @@ namespace RaftActors.TestKit.Linearizability;
 /// </summary>
 public sealed class RegisterModel : ISequentialModel<HistoryValue>
 {
-    /// <summary>Makes the model.</summary>
+    /// <summary>Creates the model.</summary>
     /// <param name="initial">What a register holds before the first write.</param>
     public RegisterModel(HistoryValue initial = default) => InitialState = initial;
 

@@ -10,7 +10,7 @@ namespace RaftActors.TestKit.Linearizability;
 /// </summary>
 internal static class CounterexampleHtml
 {
-    private const int MostBars = 160;
+    private const int MaxBars = 160;
     private const int LaneHeight = 34;
     private const int BarHeight = 22;
     private const int Top = 46;
@@ -41,7 +41,7 @@ internal static class CounterexampleHtml
             <h1>{{title}}</h1>
             <p class="key"><span><i style="background:#f6b3b3;border-color:#c00"></i>cannot be placed</span>
             <span><i style="background:#ffd9c7;border-color:#d2551a"></i>contradicts it</span>
-            <span><i style="background:#cfe8cf;border-color:#5a9a5a"></i>explained; the number is its place in the order</span>
+            <span><i style="background:#cfe8cf;border-color:#5a9a5a"></i>explained; the number is its position in the order</span>
             <span><i style="background:#fff0c2;border:2px dashed #b8901e"></i>outcome unknown, its effect is needed</span>
             <span><i style="background:#eee;border:2px dashed #999"></i>outcome unknown</span></p>
             <div class="scroll">
@@ -143,7 +143,7 @@ internal static class CounterexampleHtml
     /// <summary>The conflict, and around it as much as can be looked at.</summary>
     private static HistoryOperation[] Choose(Counterexample example)
     {
-        HashSet<HistoryOperation> chosen = new(example.Conflict.TakeLast(MostBars), ReferenceEqualityComparer.Instance) { example.Culprit };
+        HashSet<HistoryOperation> chosen = new(example.Conflict.TakeLast(MaxBars), ReferenceEqualityComparer.Instance) { example.Culprit };
         HashSet<HistoryOperation> needed = new(example.Prefix.Select(p => p.Operation), ReferenceEqualityComparer.Instance);
         HistoryOperation[] anchors = [.. chosen];
 
@@ -152,7 +152,7 @@ internal static class CounterexampleHtml
             .OrderBy(o => o.Outcome == OperationOutcome.Completed || needed.Contains(o) ? 0 : 1)
             .ThenBy(o => anchors.Min(a => Distance(a, o))))
         {
-            if (chosen.Count >= MostBars / 2 + anchors.Length || chosen.Count >= MostBars)
+            if (chosen.Count >= MaxBars / 2 + anchors.Length || chosen.Count >= MaxBars)
             {
                 break;
             }

@@ -6,7 +6,7 @@ public enum JournalFault
     /// <summary>They succeed.</summary>
     None = 0,
 
-    /// <summary>They fail; whether the data reached the disk all the same, the seed decides.</summary>
+    /// <summary>They fail; the seed decides whether the data reached the disk anyway.</summary>
     Fail = 1,
 
     /// <summary>They are rejected: certainly not written.</summary>

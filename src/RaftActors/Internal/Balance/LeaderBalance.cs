@@ -13,7 +13,7 @@ internal static class LeaderBalance
     public const int FewestStreams = 10;
 
     /// <summary>Hand-overs at a time: each keeps the clients of a stream waiting for a moment.</summary>
-    public const int MostAtOnce = 50;
+    public const int MaxAtOnce = 50;
 
     /// <summary>A leader is left alone for so long: it may have been put there by an operator, or by a node that is shutting down.</summary>
     public static readonly TimeSpan Settled = TimeSpan.FromSeconds(15);
@@ -72,7 +72,7 @@ internal static class LeaderBalance
                 surplus--;
             }
 
-            if (surplus == 0 || plan.Count >= MostAtOnce)
+            if (surplus == 0 || plan.Count >= MaxAtOnce)
             {
                 return;
             }

@@ -82,7 +82,7 @@ internal sealed class LeaderBalanceActor(RaftStreams streams, NodeEnvironment en
         }
 
         LogLines.LeadersHandedOver(_log, _moved);
-        if (_planned >= LeaderBalance.MostAtOnce)
+        if (_planned >= LeaderBalance.MaxAtOnce)
         {
             // There is more: the node that was up first may have won nearly all elections.
             Timers.StartPeriodicTimer(Look, Look, NextPortion, Interval);

@@ -79,17 +79,17 @@ internal sealed class ClientAnswers : IGuest
     public void Run() => GiveRest();
 
     /// <inheritdoc/>
-    public void GoHome() => ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+    public void Offload() => ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
 
     /// <inheritdoc/>
-    public void LeaveBehind() => GoHome();
+    public void OffloadRemaining() => Offload();
 
     /// <summary>On the thread pool.</summary>
     public void Execute()
     {
         if (Volatile.Read(ref _next) + 1 < _end)
         {
-            GoHome();
+            Offload();
         }
 
         GiveRest();
@@ -99,7 +99,7 @@ internal sealed class ClientAnswers : IGuest
     {
         if (!here || !Scheduling.TryRunHere(this))
         {
-            GoHome();
+            Offload();
         }
     }
 

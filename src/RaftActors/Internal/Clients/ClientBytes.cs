@@ -3,7 +3,8 @@ using System.Buffers;
 namespace RaftActors.Internal.Clients;
 
 /// <summary>
-/// Memory for the copies of clients' bytes. They are taken on many threads and given back on one, hundreds at a time: .NET's shared pool keeps some dozens of each size and would make the rest anew.
+/// Memory for the copies of clients' bytes. They are taken on many threads and given back on one, hundreds at a time: .NET's shared pool
+/// keeps some dozens of each size and would allocate the rest.
 /// </summary>
 internal static class ClientBytes
 {

@@ -14,7 +14,7 @@ internal static class PackedBytes
     public const int HeaderSize = 8;
 
     /// <summary>What is saved must be worth the work of those who read it.</summary>
-    private const int LeastGain = 8;
+    private const int MinGain = 8;
 
     /// <summary>Compresses, as the settings say.</summary>
     /// <param name="settings">Algorithm, level, and from which size on.</param>
@@ -28,7 +28,7 @@ internal static class PackedBytes
             return null;
         }
 
-        int most = plain.Length - (plain.Length / LeastGain);
+        int most = plain.Length - (plain.Length / MinGain);
         byte[] room = ArrayPool<byte>.Shared.Rent(most);
         try
         {

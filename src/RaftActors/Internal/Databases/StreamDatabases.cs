@@ -12,7 +12,7 @@ namespace RaftActors.Internal.Databases;
 internal sealed class StreamDatabases(ActorSystem system, RaftSettings settings)
 {
     /// <summary>A node that has just stopped may still be closing its files.</summary>
-    private static readonly TimeSpan LockPatience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan LockTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan LockRetry = TimeSpan.FromMilliseconds(100);
 
     private readonly SemaphoreSlim _one = new(1, 1);
@@ -99,7 +99,7 @@ internal sealed class StreamDatabases(ActorSystem system, RaftSettings settings)
             {
                 return SqliteFileLock.Take(file);
             }
-            catch (DatabaseInUseException) when (waited < LockPatience)
+            catch (DatabaseInUseException) when (waited < LockTimeout)
             {
                 await Task.Delay(LockRetry, cancellationToken).ConfigureAwait(false);
             }

@@ -4,7 +4,7 @@ namespace RaftActors.Internal.Dispatch;
 
 /// <summary>
 /// Makes actors with a delegate. <see cref="Props.Create{TActor}(System.Linq.Expressions.Expression{Func{TActor}}, SupervisorStrategy)"/>
-/// takes an expression instead and compiles it anew at each call, which took most of the time that a stream needs to start.
+/// takes an expression instead and compiles it again at each call, which took most of the time that a stream needs to start.
 /// </summary>
 internal static class ActorProps
 {

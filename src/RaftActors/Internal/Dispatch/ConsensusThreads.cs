@@ -12,7 +12,7 @@ namespace RaftActors.Internal.Dispatch;
 /// Quick user code is a link of a chain like others (<see cref="UserCodeThreads"/>). When it takes its time, the rest of the chain goes
 /// to other threads, and while it runs there may be one thread more.
 /// </remarks>
-internal sealed class ConsensusThreads(string id, int most, TimeSpan turn) : WorkerThreads(id)
+internal sealed class ConsensusThreads(string id, int maxThreads, TimeSpan turn) : WorkerThreads(id)
 {
     /// <summary>How long a chain goes on usually before what is left of it gets in line behind other work.</summary>
     public static readonly TimeSpan UsualTurn = TimeSpan.FromMicroseconds(250);
@@ -23,7 +23,7 @@ internal sealed class ConsensusThreads(string id, int most, TimeSpan turn) : Wor
     private readonly long _turnTicks = (long)(turn.TotalSeconds * Stopwatch.Frequency);
     private int _inUserCode;
 
-    protected override int Most => most + Volatile.Read(ref _inUserCode);
+    protected override int ThreadLimit => maxThreads + Volatile.Read(ref _inUserCode);
 
     /// <summary>The chain of the calling thread; null if that is no consensus thread.</summary>
     public static WorkChain? Current => _here;
@@ -91,10 +91,10 @@ internal sealed class ConsensusThreads(string id, int most, TimeSpan turn) : Wor
 
     private void RunUserCode(IGuest userCode, WorkChain chain)
     {
-        if (Interlocked.Increment(ref _inUserCode) > most)
+        if (Interlocked.Increment(ref _inUserCode) > maxThreads)
         {
             Interlocked.Decrement(ref _inUserCode);
-            userCode.GoHome();
+            userCode.Offload();
             return;
         }
 

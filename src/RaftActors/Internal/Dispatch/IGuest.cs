@@ -12,10 +12,10 @@ internal interface IGuest : IRunnable
     TimeSpan Allowance => TimeSpan.Zero;
 
     /// <summary>Runs it on its own threads instead.</summary>
-    void GoHome();
+    void Offload();
 
     /// <summary>The run takes long: whatever need not wait for it continues elsewhere. Called on the watchdog's thread.</summary>
-    void LeaveBehind()
+    void OffloadRemaining()
     {
     }
 }

@@ -3,11 +3,11 @@ using Akka.Dispatch;
 namespace RaftActors.Internal.Dispatch;
 
 /// <summary>The mailbox of an actor that calls user code, and how fast that code is.</summary>
-internal sealed class MeasuredWork(IRunnable work, Action<IRunnable> home, TimeProvider time) : IGuest
+internal sealed class MeasuredWork(IRunnable work, Action<IRunnable> offload, TimeProvider time) : IGuest
 {
     public Pace Pace { get; } = new(time);
 
-    public void GoHome() => home(work);
+    public void Offload() => offload(work);
 
     public void Execute() => Run();
 

@@ -16,7 +16,7 @@ internal sealed class RemotingExecutor(Config config, IDispatcherPrerequisites p
 
     private sealed class RemotingThreads(string id) : WorkerThreads(id)
     {
-        protected override int Most => MaxThreads;
+        protected override int ThreadLimit => MaxThreads;
 
         public override void Execute(IRunnable run) => Queue(run);
 

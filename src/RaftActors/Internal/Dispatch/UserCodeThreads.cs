@@ -8,11 +8,11 @@ namespace RaftActors.Internal.Dispatch;
 /// The threads of a <see cref="UserCodeExecutor"/>. An actor whose user code is quick runs on the thread of consensus that has work for it, as the last thing there, so that no thread is woken for it; one that is
 /// slow or blocks runs here.
 /// </summary>
-internal sealed class UserCodeThreads(string id, int most, TimeProvider time) : WorkerThreads(id)
+internal sealed class UserCodeThreads(string id, int maxThreads, TimeProvider time) : WorkerThreads(id)
 {
     private readonly ConditionalWeakTable<IRunnable, MeasuredWork> _measured = new();
 
-    protected override int Most => most;
+    protected override int ThreadLimit => maxThreads;
 
     public override void Execute(IRunnable run)
     {

@@ -129,11 +129,11 @@ internal sealed class WorkChain(ConsensusThreads owner, Action<IRunnable> elsewh
         {
             GiveAway();
             owner.ReplaceThread();
-            guest.LeaveBehind();
+            guest.OffloadRemaining();
         }
         else if (looks == LooksUntilBlocked)
         {
-            guest.Pace.Rest();
+            guest.Pace.BackOff();
         }
 
         return looks <= LooksUntilBlocked;

@@ -13,7 +13,7 @@ internal static class WorkChainWatch
     public static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(5);
 
     // Somebody who writes now and then must not start and stop the watch each time.
-    private const int MostIdleLooks = 20;
+    private const int MaxIdleChecks = 20;
 
     private static readonly ConcurrentQueue<WorkChain> New = new();
     private static readonly IdleThreads Idle = new();
@@ -48,7 +48,7 @@ internal static class WorkChainWatch
                 (WorkChain chain, int idle) = chains[i];
                 idle = chain.Look() ? 0 : idle + 1;
                 chains[i] = (chain, idle);
-                if (idle > MostIdleLooks && chain.TryForget())
+                if (idle > MaxIdleChecks && chain.TryForget())
                 {
                     chains.RemoveAt(i);
                 }

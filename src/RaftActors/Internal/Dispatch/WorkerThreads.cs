@@ -20,7 +20,7 @@ internal abstract class WorkerThreads(string id) : ExecutorService(id)
     public static bool IsCurrent => _isCurrent;
 
     /// <summary>How many threads there may be at the moment.</summary>
-    protected abstract int Most { get; }
+    protected abstract int ThreadLimit { get; }
 
     public override void Shutdown()
     {
@@ -64,13 +64,13 @@ internal abstract class WorkerThreads(string id) : ExecutorService(id)
 
     private void StartOne()
     {
-        if (Volatile.Read(ref _started) >= Most)
+        if (Volatile.Read(ref _started) >= ThreadLimit)
         {
             return;
         }
 
         int number = Interlocked.Increment(ref _started);
-        if (number > Most)
+        if (number > ThreadLimit)
         {
             Interlocked.Decrement(ref _started);
             return;

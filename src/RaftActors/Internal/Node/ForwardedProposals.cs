@@ -109,10 +109,10 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
     public void OnNewLeader(NodeId leader)
     {
         TimeSpan now = node.Now;
-        TimeSpan patient = now + node.Link.Settings.ElectionTimeoutMax;
+        TimeSpan afterElection = now + node.Link.Settings.ElectionTimeoutMax;
         foreach (ForwardedToLeader forwarded in open.Forwarded.Values.Where(f => f.To != leader))
         {
-            forwarded.Proposal.ShortenDeadline(!leader.IsNone && !channels.IsReachable(forwarded.To) ? now : patient);
+            forwarded.Proposal.ShortenDeadline(!leader.IsNone && !channels.IsReachable(forwarded.To) ? now : afterElection);
         }
     }
 

@@ -46,6 +46,6 @@ internal sealed class DiskWatch(INode node, JournalWrites writes)
         _expected = append.Previous.Index;
     }
 
-    /// <summary>Another member leads: it begins anew, and may send what is missing here.</summary>
+    /// <summary>Another member leads: it starts over, and may send what is missing here.</summary>
     public void OnNewLeader() => _lacksSince = null;
 }

@@ -16,7 +16,7 @@ namespace RaftActors.Internal.Quiescence;
 internal sealed class QuiescenceActor(NodeEnvironment environment) : UntypedActor, IWithTimers
 {
     /// <summary>So many frames may be lost before a node counts as silent.</summary>
-    private const int BeatsInPatience = 4;
+    private const int BeatsPerTimeout = 4;
 
     private static readonly object BeatKey = new();
     private static readonly object Beat = new();
@@ -79,7 +79,7 @@ internal sealed class QuiescenceActor(NodeEnvironment environment) : UntypedActo
         StreamLink link = rests.Link;
         Neighbour[] neighbours = [.. rests.Addresses.Select(NeighbourAt)];
         _resting[(link.Id, link.Self)] = new Resting(link, rests.Node, new QuiescenceWatch(rests.Quiesced, Now), neighbours);
-        TimeSpan interval = link.Settings.ElectionTimeoutMin / BeatsInPatience;
+        TimeSpan interval = link.Settings.ElectionTimeoutMin / BeatsPerTimeout;
         if (interval < _interval)
         {
             _interval = interval;
@@ -117,7 +117,7 @@ internal sealed class QuiescenceActor(NodeEnvironment environment) : UntypedActo
 
     private void OnBeat()
     {
-        ForgivePause();
+        DiscountPause();
         TimeSpan now = Now;
         foreach (Resting resting in _resting.Values)
         {
@@ -148,7 +148,7 @@ internal sealed class QuiescenceActor(NodeEnvironment environment) : UntypedActo
     }
 
     /// <summary>A process that stood still, for the garbage collector or a debugger, has heard nobody: that is not the others' fault.</summary>
-    private void ForgivePause()
+    private void DiscountPause()
     {
         TimeSpan pause = Now - _lastBeat - _interval;
         _lastBeat = Now;

@@ -14,9 +14,9 @@ namespace RaftActors.Internal.Wire;
 internal sealed class FrameBundler(int maxFrameBytes, Action<PeerFrame> transmit, Func<IRunnable, bool> tryDefer) : IRunnable
 {
     /// <summary>The largest bundle: larger ones would save next to nothing more.</summary>
-    public const int MostBytes = 32 * 1024;
+    public const int MaxBytes = 32 * 1024;
 
-    private readonly int _room = Math.Min(maxFrameBytes, MostBytes) - PeerFrameHeader.Size;
+    private readonly int _room = Math.Min(maxFrameBytes, MaxBytes) - PeerFrameHeader.Size;
     private readonly Lock _guard = new();
     private readonly List<PeerFrame> _waiting = [];
     private int _bytes;

@@ -47,20 +47,20 @@ internal static class PeerBody
     /// <param name="body">The frame's body.</param>
     /// <param name="message">The message.</param>
     /// <param name="error">What is wrong with it.</param>
-    /// <param name="mostBytes">The most that compressed entries may become.</param>
+    /// <param name="maxBytes">The maximum size of the entries after decompression.</param>
     public static bool TryDecode(
         in PeerFrameHeader header,
         ReadOnlyMemory<byte> body,
         [NotNullWhen(true)] out PeerMessage? message,
         [NotNullWhen(false)] out string? error,
-        int mostBytes = int.MaxValue)
+        int maxBytes = int.MaxValue)
     {
         message = null;
         error = null;
         switch (header.Type)
         {
             case PeerFrameType.AppendEntries:
-                return TryDecodeAppend(header, body, mostBytes, out message, out error);
+                return TryDecodeAppend(header, body, maxBytes, out message, out error);
             case PeerFrameType.AppendEntriesReply:
                 return TryDecodeAppendReply(header, body.Span, out message, out error);
             case PeerFrameType.RequestVote:
@@ -193,7 +193,7 @@ internal static class PeerBody
     private static bool TryDecodeAppend(
         in PeerFrameHeader header,
         ReadOnlyMemory<byte> body,
-        int mostBytes,
+        int maxBytes,
         [NotNullWhen(true)] out PeerMessage? message,
         [NotNullWhen(false)] out string? error)
     {
@@ -233,12 +233,12 @@ internal static class PeerBody
                 return false;
             }
 
-            if (!BatchPacking.TryDecode(body.Slice(at + 4, (int)length), mostBytes, out EntryBatch? batch, out error))
+            if (!BatchPacking.TryDecode(body.Slice(at + 4, (int)length), maxBytes, out EntryBatch? batch, out error))
             {
                 return false;
             }
 
-            mostBytes -= BatchPacking.IsPacked(batch) ? batch.Encoded.Length : 0;
+            maxBytes -= BatchPacking.IsPacked(batch) ? batch.Encoded.Length : 0;
 
             if (batch.FirstIndex != last.Index.Next || batch.Term < last.Term || batch.Term > header.Term)
             {
