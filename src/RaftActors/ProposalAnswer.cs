@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Text.Json.Serialization;
 
 namespace RaftActors;
@@ -10,7 +9,6 @@ namespace RaftActors;
 [JsonDerivedType(typeof(Overloaded), nameof(Overloaded))]
 [JsonDerivedType(typeof(OutcomeUnknown), nameof(OutcomeUnknown))]
 [JsonDerivedType(typeof(ProposalRefused), nameof(ProposalRefused))]
-[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record ProposalAnswer
 {
     private protected ProposalAnswer()
@@ -25,7 +23,6 @@ public abstract record ProposalAnswer
 /// <param name="Index">Its log index.</param>
 /// <param name="Term">Its term.</param>
 /// <param name="Result">What the state machine replied; empty when it did not.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ProposalCommitted(LogIndex Index, Term Term, ReadOnlyMemory<byte> Result) : ProposalAnswer;
 
 /// <summary>
@@ -36,13 +33,11 @@ public sealed record ProposalCommitted(LogIndex Index, Term Term, ReadOnlyMemory
 /// <param name="Index">Its log index.</param>
 /// <param name="Term">Its term.</param>
 /// <param name="Reason">Why it is not applied there.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CommittedNotApplied(LogIndex Index, Term Term, string Reason) : ProposalAnswer;
 
 /// <summary>Certainly not accepted: this member does not lead (and was not allowed to forward, or knew no leader in time).</summary>
 /// <param name="Leader">The leader, if known; <see cref="NodeId.None"/> otherwise.</param>
 /// <param name="LeaderAddress">Where the leader is, as configured; null when unknown.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record NotLeader(NodeId Leader, string? LeaderAddress) : ProposalAnswer
 {
     /// <summary>Why this member cannot help: it takes no part in the stream. Null otherwise, and in answers of another node.</summary>
@@ -51,14 +46,12 @@ public sealed record NotLeader(NodeId Leader, string? LeaderAddress) : ProposalA
 
 /// <summary>Certainly not accepted: a limit is reached. Back off and retry.</summary>
 /// <param name="Reason">Which limit.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Overloaded(string Reason) : ProposalAnswer;
 
 /// <summary>
 /// The entry may have been committed, may be committed later, or may be lost. Do not repeat it unless repeating does no harm.
 /// </summary>
 /// <param name="Reason">What happened.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record OutcomeUnknown(string Reason) : ProposalAnswer;
 
 /// <summary>
@@ -68,11 +61,9 @@ public sealed record OutcomeUnknown(string Reason) : ProposalAnswer;
 /// </summary>
 /// <param name="Code">The reason, as a code.</param>
 /// <param name="Reason">The reason, as text.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ProposalRefused(RefusalCode Code, string Reason) : ProposalAnswer;
 
 /// <summary>Why a proposal was refused. The numbers are part of the wire format.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public enum RefusalCode : byte
 {
     /// <summary>The data is larger than <c>max-entry-size</c>.</summary>

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Text.Json.Serialization;
 
 namespace RaftActors;
@@ -6,7 +5,6 @@ namespace RaftActors;
 /// <summary>The answer to a read. Exactly one of the two sealed records below.</summary>
 [JsonDerivedType(typeof(ReadCompleted), nameof(ReadCompleted))]
 [JsonDerivedType(typeof(ReadFailed), nameof(ReadFailed))]
-[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record ReadAnswer
 {
     private protected ReadAnswer()
@@ -17,14 +15,12 @@ public abstract record ReadAnswer
 /// <summary>The read was done with the consistency asked for.</summary>
 /// <param name="Result">What <see cref="IStateMachine.Query"/> returned; empty for a barrier.</param>
 /// <param name="AppliedIndex">The state machine's applied index when it answered.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReadCompleted(ReadOnlyMemory<byte> Result, LogIndex AppliedIndex) : ReadAnswer;
 
 /// <summary>The read was not done.</summary>
 /// <param name="Reason">The reason, as text.</param>
 /// <param name="Leader">The leader, if known.</param>
 /// <param name="CanRetry">True when asking again may help.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReadFailed(string Reason, NodeId Leader, bool CanRetry) : ReadAnswer;
 
 /// <summary>The consistency of a read.</summary>
