@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics;
 using RaftActors.Configuration;
 using RaftActors.Internal.Clients;
@@ -20,7 +19,6 @@ namespace RaftActors;
 /// for its timeout, or when it is evicted for others (<c>max-sessions</c>). Then open another; a command that was answered with
 /// <see cref="OutcomeUnknown"/> may have been applied.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RaftSession : IAsyncDisposable
 {
     private readonly StreamLink _link;
