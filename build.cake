@@ -173,6 +173,11 @@ Task("Rules").Does(() =>
     var unfinished = new Regex("NotImplemented" + "Exception|\\b(TO" + "DO|FIX" + "ME|HACK)\\b|[(,]\\s*Skip\\s*=\\s*\"");
     var longLines = new List<string>();
 
+    // One harness starts the processes of all tests. Benchmarks are programs, and start their own.
+    var startsProcess = new Regex(@"\bProcess(\.Start\b|StartInfo\b)|\bnew Process\b");
+    bool mayStartProcess(string file) =>
+        !file.StartsWith("tests/") || file.StartsWith("tests/Benchmarks/") || file == "tests/Shared/Processes/TestProcess.cs";
+
     // Lines of the log have numbers, which alerts go by, and stand together, so that no number is given twice.
     var logCall = new Regex(@"(\b_?log|GetLogger\(.*\))\.(Debug|Info|Warning|Error|Log)\(", RegexOptions.IgnoreCase);
     var numbers = new HashSet<string>();
@@ -185,6 +190,7 @@ Task("Rules").Does(() =>
             if (unfinished.IsMatch(lines[i])) wrong.Add($"{file}:{i + 1}: {lines[i].Trim()}");
             if (file.StartsWith("src/") && logCall.IsMatch(lines[i])) wrong.Add($"{file}:{i + 1}: lines of the log stand in LogLines.cs, each with its .Event(number)");
             if (file.EndsWith("LogLines.cs") && Regex.Match(lines[i], @"\.Event\((\d+)\)") is { Success: true } number && !numbers.Add(number.Value)) wrong.Add($"{file}:{i + 1}: {number.Value} is another line's number");
+            if (!mayStartProcess(file) && startsProcess.IsMatch(lines[i])) wrong.Add($"{file}:{i + 1}: start processes with TestProgram");
             if (lines[i].Length > 140) longLines.Add($"{file}:{i + 1}");
         }
     }

@@ -1,7 +1,7 @@
 namespace RaftActors;
 
 /// <summary>
-/// Declares that a type no longer has a property or field, so that its stored values are discarded. Without this, a node takes the
+/// Declares that a type no longer has a property or field, so that its stored values are discarded. Without this, a node mistakes the
 /// member for one that a newer version has added, and pauses.
 /// </summary>
 /// <param name="name">The name of the removed member.</param>

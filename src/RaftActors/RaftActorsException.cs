@@ -2,11 +2,11 @@ using System.ComponentModel;
 
 namespace RaftActors;
 
-/// <summary>A setting is unknown, impossible or contradicts another.</summary>
+/// <summary>A setting is unknown, invalid or contradicts another.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RaftConfigurationException : RaftActorsException
 {
-    /// <summary>Makes an exception.</summary>
+    /// <summary>Creates the exception.</summary>
     /// <param name="key">The setting.</param>
     /// <param name="value">Its value, as written.</param>
     /// <param name="allowed">What would be allowed.</param>
@@ -33,7 +33,7 @@ public sealed class RaftConfigurationException : RaftActorsException
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class StreamNotFoundException : RaftActorsException
 {
-    /// <summary>Makes an exception.</summary>
+    /// <summary>Creates the exception.</summary>
     /// <param name="stream">The stream.</param>
     public StreamNotFoundException(StreamId stream)
         : base($"Stream {stream} does not run on this node.") => Stream = stream;
@@ -49,7 +49,7 @@ public sealed class StreamNotFoundException : RaftActorsException
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class StreamStartException : RaftActorsException
 {
-    /// <summary>Makes an exception.</summary>
+    /// <summary>Creates the exception.</summary>
     /// <param name="stream">The stream.</param>
     /// <param name="reason">Why.</param>
     /// <param name="innerException">What caused it.</param>
@@ -67,9 +67,9 @@ public sealed class StreamStartException : RaftActorsException
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class JournalCorruptException : RaftActorsException
 {
-    /// <summary>Makes an exception.</summary>
-    /// <param name="persistenceId">Whose journal.</param>
-    /// <param name="sequenceNr">At which sequence number.</param>
+    /// <summary>Creates the exception.</summary>
+    /// <param name="persistenceId">The persistence ID.</param>
+    /// <param name="sequenceNr">The sequence number of the event.</param>
     /// <param name="what">What is wrong there.</param>
     /// <param name="innerException">What caused it.</param>
     public JournalCorruptException(string persistenceId, long sequenceNr, string what, Exception? innerException = null)
@@ -79,9 +79,9 @@ public sealed class JournalCorruptException : RaftActorsException
         SequenceNr = sequenceNr;
     }
 
-    /// <summary>Whose journal.</summary>
+    /// <summary>The persistence ID.</summary>
     public string PersistenceId { get; }
 
-    /// <summary>At which sequence number.</summary>
+    /// <summary>The sequence number of the event.</summary>
     public long SequenceNr { get; }
 }

@@ -8,7 +8,8 @@ using RaftActors.Internal.Diagnostics;
 namespace RaftActors;
 
 /// <summary>
-/// One stream on this node, for clients: propose, read, look. Thread-safe and cheap; it stays valid when the actors below it are restarted.
+/// The client handle of one stream on this node, for proposals, reads and status. Thread-safe and cheap; it stays valid when the stream's
+/// actors restart.
 /// </summary>
 public sealed partial class RaftStream : IStreamOperator
 {
@@ -32,7 +33,7 @@ public sealed partial class RaftStream : IStreamOperator
     /// <summary>What the stream was started with.</summary>
     public StreamDefinition Definition => _link.Definition;
 
-    /// <summary>Takes <see cref="Propose"/> and <see cref="Query"/> from any actor, also a remote one, and answers to the sender.</summary>
+    /// <summary>Accepts <see cref="Propose"/> and <see cref="Query"/> from any actor, local or remote, and replies to the sender.</summary>
     public IActorRef Ref => _link.Gate.Stream;
 
     internal StreamLink Link => _link;
@@ -43,12 +44,13 @@ public sealed partial class RaftStream : IStreamOperator
     internal RaftClock Clock => _clock;
 
     /// <summary>
-    /// Asks to replicate and apply <paramref name="data"/>. The answer says what may be concluded; the task fails only with
-    /// <see cref="ProposalCanceledException"/>, which says whether the proposal was still in a queue (then it is certainly not proposed) or may be in a log.
+    /// Replicates and applies <paramref name="data"/>. The type of the answer tells the outcome. The task fails only with
+    /// <see cref="ProposalCanceledException"/>, which says whether the proposal was still queued, and so certainly not proposed, or may be
+    /// in a log.
     /// </summary>
     /// <param name="data">The bytes; copied before this method returns.</param>
     /// <param name="options">Key, expected term, forwarding, timeout; null for the defaults.</param>
-    /// <param name="cancellationToken">Takes the proposal back while it waits in a queue; stops waiting when it has gone further.</param>
+    /// <param name="cancellationToken">Withdraws the proposal while it is queued; after that, only stops waiting.</param>
     public Task<ProposalAnswer> ProposeAsync(ReadOnlyMemory<byte> data, ProposeOptions? options = null, CancellationToken cancellationToken = default)
     {
         if (cancellationToken.IsCancellationRequested)
@@ -64,8 +66,8 @@ public sealed partial class RaftStream : IStreamOperator
 
     /// <summary>
     /// The same as <see cref="ProposeAsync"/> for many small proposals: it allocates nothing but the answer. It cannot be cancelled, and
-    /// what it returns must be awaited exactly once, at once, or turned into a task at once (<see cref="ValueTask{TResult}.AsTask"/>);
-    /// awaited again it throws <see cref="InvalidOperationException"/>.
+    /// its result must immediately be either awaited, exactly once, or converted to a task (<see cref="ValueTask{TResult}.AsTask"/>);
+    /// awaiting it again throws <see cref="InvalidOperationException"/>.
     /// </summary>
     /// <param name="data">The bytes; copied before this method returns.</param>
     /// <param name="options">Key, expected term, forwarding, timeout; null for the defaults.</param>
@@ -77,8 +79,8 @@ public sealed partial class RaftStream : IStreamOperator
     }
 
     /// <summary>
-    /// The same as <see cref="ProposeValueAsync"/> without an object for the answer: an entry that is committed and applied costs nothing on the heap but its place in the log. Under the same
-    /// conditions: it cannot be cancelled, and what it returns must be awaited exactly once, at once.
+    /// Like <see cref="ProposeValueAsync"/>, without allocating an answer: a committed and applied entry needs no heap memory except in the
+    /// log. The same conditions hold: it cannot be cancelled, and its result must be awaited immediately and exactly once.
     /// </summary>
     /// <param name="data">The bytes; copied before this method returns.</param>
     /// <param name="options">Key, expected term, forwarding, timeout; null for the defaults.</param>
@@ -86,23 +88,24 @@ public sealed partial class RaftStream : IStreamOperator
     public ValueTask<ProposalOutcome> ProposeOutcomeAsync(ReadOnlyMemory<byte> data, ProposeOptions? options = null) =>
         ProposePooledAsync(data, options, CancellationToken.None);
 
-    /// <summary>Runs <see cref="IStateMachine.Query"/> here, when the state is as fresh as asked for.</summary>
+    /// <summary>Runs <see cref="IStateMachine.Query"/> on this member, with the requested consistency.</summary>
     /// <param name="query">What the state machine gets; must not be changed while the task runs.</param>
-    /// <param name="consistency">How fresh the state has to be.</param>
+    /// <param name="consistency">The read consistency.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
     public Task<ReadAnswer> QueryAsync(ReadOnlyMemory<byte> query, ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellationToken = default) =>
         ReadAsync(new LocalRead(query, isBarrier: false, consistency, _link.Gate.Clients.AreOfConsensus), cancellationToken);
 
     /// <summary>
-    /// Waits until the state machine here is as fresh as asked for; then the application may read its own state.
+    /// Waits until this member's state machine is up to date for the requested consistency. The application may then read its state
+    /// directly.
     /// </summary>
-    /// <param name="consistency">How fresh the state has to be.</param>
+    /// <param name="consistency">The read consistency.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
     public Task<ReadAnswer> ReadBarrierAsync(ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellationToken = default) =>
         ReadAsync(new LocalRead(default, isBarrier: true, consistency, _link.Gate.Clients.AreOfConsensus), cancellationToken);
 
     /// <summary>
-    /// How the stream is here. Answered also when it has failed or been stopped. It calls <see cref="IStateMachine.StateHash"/>.
+    /// The stream's status on this member, also when it has failed or stopped. This calls <see cref="IStateMachine.StateHash"/>.
     /// </summary>
     /// <param name="cancellationToken">Stops waiting.</param>
     public Task<StreamStatus> GetStatusAsync(CancellationToken cancellationToken = default) =>
@@ -122,7 +125,7 @@ public sealed partial class RaftStream : IStreamOperator
     }
 
     /// <summary>Reads one entry that is known to be committed, from this member's log.</summary>
-    /// <param name="index">Its place.</param>
+    /// <param name="index">Its log index.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
     public Task<CommittedEntryAnswer> ReadCommittedAsync(LogIndex index, CancellationToken cancellationToken = default)
     {
@@ -135,9 +138,12 @@ public sealed partial class RaftStream : IStreamOperator
     }
 
     /// <summary>
-    /// Adds a member, or changes the kind, address or priority of a present one. A new voter first catches up as a learner. Only the leader can; others name it.
+    /// Adds a member, or changes the kind, address or priority of an existing one. A new voter first catches up as a learner. Only the
+    /// leader can do this; other members refuse and name the leader.
     /// </summary>
-    /// <param name="member">The member as it shall be. Its node is started with <see cref="StreamDefinition.Join"/>, before or after this call.</param>
+    /// <param name="member">
+    /// The member with its new properties. Its node is started with <see cref="StreamDefinition.Join"/>, before or after this call.
+    /// </param>
     /// <param name="timeout">How long to wait for the outcome; null for twice <c>catch-up-timeout</c>.</param>
     /// <param name="cancellationToken">Stops waiting, not the change.</param>
     public Task<MembershipAnswer> AddMemberAsync(Member member, TimeSpan? timeout = null, CancellationToken cancellationToken = default)
@@ -146,21 +152,21 @@ public sealed partial class RaftStream : IStreamOperator
         return ChangeAsync(new MembershipChange.Add(member), timeout, cancellationToken);
     }
 
-    /// <summary>Removes a member, also this one, also a dead one; or withdraws one that is being added.</summary>
+    /// <summary>Removes a member, which may be this one or a dead one, or withdraws one that is being added.</summary>
     /// <param name="id">The member.</param>
     /// <param name="timeout">How long to wait for the outcome; null for twice <c>catch-up-timeout</c>.</param>
     /// <param name="cancellationToken">Stops waiting, not the change.</param>
     public Task<MembershipAnswer> RemoveMemberAsync(NodeId id, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
         ChangeAsync(new MembershipChange.Remove(id), timeout, cancellationToken);
 
-    /// <summary>Gives the stream these members in place of those it has, by joint consensus where more than one vote changes.</summary>
-    /// <param name="members">Everybody who shall belong to the stream.</param>
+    /// <summary>Replaces the stream's members, by joint consensus if more than one vote changes.</summary>
+    /// <param name="members">All members of the new membership.</param>
     /// <param name="timeout">How long to wait for the outcome; null for twice <c>catch-up-timeout</c>.</param>
     /// <param name="cancellationToken">Stops waiting, not the change.</param>
     public Task<MembershipAnswer> ChangeMembersAsync(ImmutableArray<Member> members, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
         ChangeAsync(new MembershipChange.Replace(members), timeout, cancellationToken);
 
-    /// <summary>Gives a learner or log-only member a voter's rights, once it has caught up.</summary>
+    /// <summary>Promotes a learner or log-only member to a voter, once it has caught up.</summary>
     /// <param name="id">The member.</param>
     /// <param name="timeout">How long to wait for the outcome; null for twice <c>catch-up-timeout</c>.</param>
     /// <param name="cancellationToken">Stops waiting, not the change.</param>
@@ -169,22 +175,24 @@ public sealed partial class RaftStream : IStreamOperator
 
     /// <summary>Changes the kind of a member, and its priority.</summary>
     /// <param name="id">The member.</param>
-    /// <param name="kind">Its kind from then on.</param>
-    /// <param name="priority">How much it is wanted as leader from then on; null to keep that.</param>
+    /// <param name="kind">Its new kind.</param>
+    /// <param name="priority">Its new election priority; null to keep the current one.</param>
     /// <param name="timeout">How long to wait for the outcome; null for twice <c>catch-up-timeout</c>.</param>
     /// <param name="cancellationToken">Stops waiting, not the change.</param>
     public Task<MembershipAnswer> ChangeMemberAsync(NodeId id, MemberKind kind, int? priority = null, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
         ChangeAsync(new MembershipChange.ChangeKind(id, kind, priority), timeout, cancellationToken);
 
-    /// <summary>Changes how many members decide, and which groups have to be among those that commit (NuRaft: custom quorum sizes; DCF: MAJORITY_GROUPS).</summary>
-    /// <param name="rule">The rule from then on. Refused, with the numbers, when it does not fit the voters.</param>
+    /// <summary>
+    /// Changes the quorum sizes, and the groups that every commit must include (NuRaft: custom quorum sizes; DCF: MAJORITY_GROUPS).
+    /// </summary>
+    /// <param name="rule">The new rule. If it does not fit the voters, the refusal gives the numbers.</param>
     /// <param name="timeout">How long to wait for the outcome; null for twice <c>catch-up-timeout</c>.</param>
     /// <param name="cancellationToken">Stops waiting, not the change.</param>
     public Task<MembershipAnswer> ChangeQuorumAsync(QuorumRule rule, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
         ChangeAsync(new MembershipChange.ChangeQuorum(rule), timeout, cancellationToken);
 
-    /// <summary>Changes the membership in any way there is, with or without another rule of decision.</summary>
-    /// <param name="change">What is wanted.</param>
+    /// <summary>Makes any membership change, optionally together with a new quorum rule.</summary>
+    /// <param name="change">The change.</param>
     /// <param name="timeout">How long to wait for the outcome; null for twice <c>catch-up-timeout</c>.</param>
     /// <param name="cancellationToken">Stops waiting, not the change.</param>
     public Task<MembershipAnswer> ChangeMembershipAsync(MembershipChange change, TimeSpan? timeout = null, CancellationToken cancellationToken = default)
@@ -194,15 +202,15 @@ public sealed partial class RaftStream : IStreamOperator
     }
 
     /// <summary>
-    /// Goes on without a majority, with what this member has. For the day on which a majority is lost for good; acknowledged writes that this member does not have are lost. This member begins a new
-    /// history of the stream (a <em>generation</em>), leads it alone, and takes the other survivors in as soon as they answer. Anyone who
-    /// is not named is fenced: it stops for good when it hears of the new history, and may come back with an empty disk only. See
-    /// PROTOCOL.md, "Forced recovery" (braft: reset_peers; DCF: dcf_set_work_mode). Rather use <see cref="RaftAdmin.RecoverAsync"/>, which
-    /// asks all survivors and picks the furthest.
+    /// Continues the stream without a majority, from this member's log. Use it only when a majority is permanently lost: acknowledged
+    /// writes that this member does not have are lost. This member begins a new history of the stream (a <em>generation</em>), leads it
+    /// alone, and adds the other survivors as soon as they answer. Any member that is not named is fenced: it stops permanently when it
+    /// learns of the new history, and may return only with an empty disk. See PROTOCOL.md, "Forced recovery" (braft: reset_peers; DCF:
+    /// dcf_set_work_mode). Prefer <see cref="RaftAdmin.RecoverAsync"/>, which asks all survivors and picks the most up-to-date one.
     /// </summary>
-    /// <param name="survivors">Every member that shall go on, this one among them.</param>
-    /// <param name="reports">How far the others are; refused when one has more than this member.</param>
-    /// <param name="acceptShorterLog">True to go on although another survivor has more.</param>
+    /// <param name="survivors">Every member that is to remain in the stream, including this one.</param>
+    /// <param name="reports">The log positions of the others. The recovery is refused if one is more up to date than this member.</param>
+    /// <param name="acceptShorterLog">True to proceed although another survivor is more up to date.</param>
     /// <param name="cancellationToken">Stops waiting, not the recovery.</param>
     public Task<RecoveryAnswer> ForceRecoveryAsync(
         IEnumerable<NodeId> survivors, IEnumerable<SurvivorReport>? reports = null, bool acceptShorterLog = false, CancellationToken cancellationToken = default)
@@ -224,30 +232,34 @@ public sealed partial class RaftStream : IStreamOperator
     }
 
     /// <summary>
-    /// Hands leadership over. The leader takes in nothing new meanwhile (proposals wait for the next leader), brings the target up to date
-    /// and asks it to stand for election; when that does not come about in time it serves on.
+    /// Transfers leadership. The leader stops accepting proposals, which wait for the next leader, brings the target up to date and asks it
+    /// to start an election. If that does not succeed in time, the leader resumes serving.
     /// </summary>
-    /// <param name="target">The voter that shall lead; <see cref="NodeId.None"/> for the furthest.</param>
-    /// <param name="timeout">When the leader serves on; null for <c>election-timeout-max</c>.</param>
+    /// <param name="target">The voter that is to lead; <see cref="NodeId.None"/> for the most up-to-date one.</param>
+    /// <param name="timeout">How long until the leader abandons the transfer; null for <c>election-timeout-max</c>.</param>
     /// <param name="cancellationToken">Stops waiting, not the transfer.</param>
     public Task<TransferAnswer> TransferLeadershipAsync(NodeId target = default, TimeSpan? timeout = null, CancellationToken cancellationToken = default)
     {
-        TimeSpan patience = timeout ?? _link.Settings.ElectionTimeoutMax;
-        return AskAsync(new PendingTransferRequest(target, patience), patience + _link.Settings.ElectionTimeoutMax, cancellationToken);
+        TimeSpan limit = timeout ?? _link.Settings.ElectionTimeoutMax;
+        return AskAsync(new PendingTransferRequest(target, limit), limit + _link.Settings.ElectionTimeoutMax, cancellationToken);
     }
 
     /// <summary>
-    /// Stops the replication of a member for a while (DCF: <c>dcf_pause_rep</c>): the leader sends it heartbeats, but neither entries nor snapshots. It is not taken for unhealthy and does not
-    /// stand for election, but it acknowledges nothing: if the other voters are not a quorum, nothing is committed until the pause ends. The pause ends by itself, when the leader
-    /// changes, and when the member is removed. Must be asked of the leader.
+    /// Pauses replication to a member (DCF: <c>dcf_pause_rep</c>): the leader sends it heartbeats, but neither entries nor snapshots. It is
+    /// not considered unhealthy and does not campaign, but it acknowledges nothing: if the other voters are not a quorum, nothing is
+    /// committed until the pause ends. The pause ends after its duration, when the leader changes, and when the member is removed. Call it
+    /// on the leader.
     /// </summary>
     /// <param name="peer">The member.</param>
-    /// <param name="duration">How long from now on, at most <c>max-replication-pause</c>; zero: go on at once.</param>
+    /// <param name="duration">How long from now on, at most <c>max-replication-pause</c>; zero resumes replication at once.</param>
     /// <param name="cancellationToken">Stops waiting for the answer.</param>
     public Task<PauseAnswer> PauseReplicationAsync(NodeId peer, TimeSpan duration, CancellationToken cancellationToken = default) =>
         AskAsync(new PendingPause(peer, duration), _link.Settings.ClientTimeout, cancellationToken);
 
-    /// <summary>Lets this member stand for election now, without waiting for a timeout; does nothing at a leader, and at members that may not lead.</summary>
+    /// <summary>
+    /// Makes this member start an election now, without waiting for a timeout. Does nothing on the leader, or on a member that may not
+    /// lead.
+    /// </summary>
     /// <param name="cancellationToken">Stops waiting.</param>
     public Task TriggerElectionAsync(CancellationToken cancellationToken = default)
     {
@@ -257,8 +269,8 @@ public sealed partial class RaftStream : IStreamOperator
     }
 
     /// <summary>
-    /// Lets a leader step down at once, and asks the furthest voter to follow; does nothing on other members. Clients that wait for an
-    /// uncommitted entry are told that the outcome is unknown.
+    /// Makes the leader step down at once, and asks the most up-to-date voter to take over; does nothing on other members. Clients that
+    /// wait for an uncommitted entry are told that the outcome is unknown.
     /// </summary>
     /// <param name="cancellationToken">Stops waiting.</param>
     public Task StepDownAsync(CancellationToken cancellationToken = default)
@@ -269,7 +281,8 @@ public sealed partial class RaftStream : IStreamOperator
     }
 
     /// <summary>
-    /// Takes a snapshot of this member's state machine now, and lets the log forget what it covers. Other members take their own. One at a time: who asks while one is being taken waits for that.
+    /// Takes a snapshot of this member's state machine now, and compacts the log that it covers. Other members take their own. A call that
+    /// arrives while a snapshot is being taken waits for that one.
     /// </summary>
     /// <param name="cancellationToken">Stops waiting, not the snapshot.</param>
     public Task<SnapshotAnswer> TakeSnapshotAsync(CancellationToken cancellationToken = default) =>
@@ -343,9 +356,9 @@ public sealed partial class RaftStream : IStreamOperator
         AskAsync(new PendingMembershipChange(change), timeout ?? _link.Settings.CatchUpTimeout * 2, cancellationToken);
 
     /// <summary>Has a request answered by the stream's actors, within this time.</summary>
-    private Task<TAnswer> AskAsync<TAnswer>(PendingRequest<TAnswer> request, TimeSpan patience, CancellationToken cancellationToken)
+    private Task<TAnswer> AskAsync<TAnswer>(PendingRequest<TAnswer> request, TimeSpan limit, CancellationToken cancellationToken)
     {
-        request.Deadline = _clock.Now + patience;
+        request.Deadline = _clock.Now + limit;
         _link.Gate.Submit(request);
         return request.Task.WaitAsync(cancellationToken);
     }

@@ -21,7 +21,7 @@ public partial class RaftStream<TCommand, TResult>
     /// <exception cref="LogCompactedException">The log no longer has the next command, or a restore has lost the index.</exception>
     /// <exception cref="ArgumentOutOfRangeException">The index is beyond the end of the stream.</exception>
     /// <exception cref="RaftActorsException">
-    /// The journal cannot be read, or this member has no typed state machine, has failed for good or was removed.
+    /// The journal cannot be read, or this member has no typed state machine, has failed permanently or was removed.
     /// </exception>
     public async IAsyncEnumerable<AppliedCommand<TCommand>> SubscribeAsync(
         LogIndex after = default, [EnumeratorCancellation] CancellationToken cancellationToken = default)
@@ -48,7 +48,7 @@ public partial class RaftStream<TCommand, TResult>
     /// Runs a linearizable query, and also returns the index of the state that answered it. A subscription after that index delivers
     /// exactly the commands that the answer does not reflect.
     /// </summary>
-    /// <typeparam name="TAnswer">What the state machine answers to such a query.</typeparam>
+    /// <typeparam name="TAnswer">The answer type of the query.</typeparam>
     /// <param name="query">The query.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
     /// <exception cref="CommandRejectedException">The state machine refused it.</exception>
@@ -75,7 +75,7 @@ public partial class RaftStream<TCommand, TResult>
     /// <param name="reader">The reader's name: 1 to 256 bytes in UTF-8. A stream has at most 256 readers.</param>
     /// <param name="after">The position that the reader has saved.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
-    /// <exception cref="ProposalFailedException">It may not have been recorded. Repeating it does no harm.</exception>
+    /// <exception cref="ProposalFailedException">It may not have been recorded. It is safe to repeat.</exception>
     /// <exception cref="LogCompactedException">A member no longer has the commands after that index, or a restore has lost it.</exception>
     public Task HoldLogAsync(string reader, LogIndex after, CancellationToken cancellationToken = default)
     {
@@ -86,7 +86,7 @@ public partial class RaftStream<TCommand, TResult>
     /// <summary>Forgets a reader of <see cref="HoldLogAsync"/>, if there is one. The next snapshot compacts the log as usual.</summary>
     /// <param name="reader">The reader's name.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
-    /// <exception cref="ProposalFailedException">It may not have been recorded. Repeating it does no harm.</exception>
+    /// <exception cref="ProposalFailedException">It may not have been recorded. It is safe to repeat.</exception>
     public Task ReleaseLogAsync(string reader, CancellationToken cancellationToken = default) =>
         RecordReaderAsync(reader, CommandEnvelope.Released, cancellationToken);
 

@@ -9,14 +9,13 @@ namespace RaftActors;
 public sealed partial class RaftStreams
 {
     /// <summary>
-    /// Deletes the log and the snapshots of a member that was removed from its stream and does not run here any more. Only then: a member
-    /// forgets its votes with its log, and one that still belongs to the stream
-    /// takes no part until it is removed and added again.
+    /// Deletes the log and the snapshots of a member that was removed from its stream and does not run here any more. Use it only then: a
+    /// member loses its votes with its log, and one that still belongs to the stream takes no part until it is removed and added again.
     /// </summary>
     /// <param name="id">The stream.</param>
     /// <param name="node">The member.</param>
     /// <param name="cancellationToken">Stops waiting, not the deletion.</param>
-    /// <exception cref="InvalidOperationException">It runs.</exception>
+    /// <exception cref="InvalidOperationException">The member is still running.</exception>
     /// <exception cref="RaftActorsException">The journal or the snapshot store failed; what is left can be deleted by another
     /// call.</exception>
     public async Task DeleteDataAsync(StreamId id, NodeId node, CancellationToken cancellationToken = default)

@@ -19,7 +19,7 @@ public sealed partial class RaftStreams
     /// <param name="cancellationToken">Stops waiting, not the attempt.</param>
     /// <returns>
     /// <see cref="RepairOutcome.Done"/> if the cluster is finalized or has nothing to finalize. Otherwise, the reason names the nodes and
-    /// streams that are in the way.
+    /// streams that block it.
     /// </returns>
     /// <exception cref="RaftActorsException">This node has shut down.</exception>
     public async Task<RepairAnswer> FinalizeDeploymentAsync(TimeSpan? timeout = null, CancellationToken cancellationToken = default)

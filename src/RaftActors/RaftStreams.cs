@@ -97,22 +97,25 @@ public sealed partial class RaftStreams : IExtension
     /// <summary>This node: <c>raft-actors.node-id</c>, or the member of the first stream that was started; none before.</summary>
     public NodeId NodeId => new(Volatile.Read(ref _nodeId));
 
-    /// <summary>The streams that have been started and not stopped, failed ones among them.</summary>
+    /// <summary>The streams that have been started and not stopped, including failed ones.</summary>
     public IReadOnlyList<StreamId> Streams => [.. _streams.Keys.Order()];
 
-    /// <summary>What went between this node and its peers.</summary>
+    /// <summary>Counters of the traffic between this node and its peers.</summary>
     public PeerTrafficCounts Traffic => _traffic.Read();
 
-    /// <summary>The extension of an actor system; made when it is asked for the first time.</summary>
+    /// <summary>The extension of an actor system; created on first use.</summary>
     /// <param name="system">The actor system.</param>
-    /// <exception cref="RaftConfigurationException">A setting is unknown or impossible.</exception>
+    /// <exception cref="RaftConfigurationException">A setting is unknown or invalid.</exception>
     public static RaftStreams Get(ActorSystem system) => system.WithExtension<RaftStreams, RaftStreamsExtension>();
 
     /// <summary>
-    /// Starts a stream here, or one more member of a stream that runs here (braft: a PeerId with an index): for tests and demonstrations, because members that share a process share its fate. The task completes when the journal is recovered and this member takes part; a leader need not be known yet.</summary>
+    /// Starts a stream on this node. It can also start a further member of a stream that already runs here (braft: a PeerId with an index);
+    /// do that only in tests and demonstrations, because members in one process fail together. The task completes when the journal is
+    /// recovered and this member participates; a leader need not be known yet.
+    /// </summary>
     /// <param name="definition">The stream.</param>
     /// <param name="cancellationToken">Stops waiting, not the stream.</param>
-    /// <exception cref="RaftConfigurationException">The definition contradicts itself or a setting is impossible.</exception>
+    /// <exception cref="RaftConfigurationException">The definition contradicts itself or a setting is invalid.</exception>
     /// <exception cref="StreamStartException">It runs already, or the journal or the state machine failed.</exception>
     public async Task<RaftStream> StartStreamAsync(StreamDefinition definition, CancellationToken cancellationToken = default)
     {
@@ -142,7 +145,8 @@ public sealed partial class RaftStreams : IExtension
     }
 
     /// <summary>
-    /// Stops a stream here: takes nothing new, waits for what is open (at most <c>stop-timeout</c>), gives up leadership, answers the rest, ends its actors.
+    /// Stops a stream on this node: refuses new requests, waits for open ones (at most <c>stop-timeout</c>), gives up leadership, answers
+    /// the remaining requests and stops its actors.
     /// </summary>
     /// <param name="id">The stream.</param>
     /// <param name="cancellationToken">Stops waiting, not the stop.</param>
@@ -166,7 +170,7 @@ public sealed partial class RaftStreams : IExtension
         return EndedOr(stopped.Task, cancellationToken);
     }
 
-    /// <summary>Stops all streams here, side by side.</summary>
+    /// <summary>Stops all streams on this node, concurrently.</summary>
     /// <param name="cancellationToken">Stops waiting, not the stop.</param>
     public Task StopAllAsync(CancellationToken cancellationToken = default) => Task.WhenAll(_members.Keys.Select(m => StopIfRunning(m.Stream, m.Member, cancellationToken)));
 
@@ -186,7 +190,7 @@ public sealed partial class RaftStreams : IExtension
     /// <param name="stream">Its handle.</param>
     public bool TryGetStream(StreamId id, [NotNullWhen(true)] out RaftStream? stream) => _streams.TryGetValue(id, out stream);
 
-    /// <summary>How every stream is here, in order of ids.</summary>
+    /// <summary>The status of every stream on this node, ordered by ID.</summary>
     /// <param name="cancellationToken">Stops waiting.</param>
     public async Task<IReadOnlyList<StreamStatus>> GetStatusAsync(CancellationToken cancellationToken = default) =>
         await Task.WhenAll(_members.Values.OrderBy(s => s.Id).ThenBy(s => s.NodeId).Select(s => s.GetStatusAsync(cancellationToken))).ConfigureAwait(false);

@@ -1,13 +1,13 @@
 namespace RaftActors;
 
 /// <summary>
-/// The time that a state machine's commands should carry, when the state machine keeps a clock of its own from what they carry (for
-/// expiries, leases, schedules). One node with a wrong clock can neither push that clock ahead nor stop it: between commands it goes on
-/// with this node's monotonic clock, and the node's date counts only where it is near. Thread-safe.
+/// The time to put into commands, for a state machine that keeps its own clock from their timestamps (for expiries, leases, schedules). One
+/// node with a wrong clock can neither push that clock ahead nor stop it: between commands it advances with this node's monotonic clock,
+/// and the node's date is used only while it is close. Thread-safe.
 /// </summary>
 /// <remarks>
-/// A date that is far ahead is right after an outage of all nodes. So it is followed in the end, but only by a leader, and only when it has
-/// stayed for <see cref="StepAfter"/>.
+/// After an outage of all nodes, a date that is far ahead is correct. So it is followed eventually, but only by a leader, and only once it
+/// has been ahead for <see cref="StepAfter"/>.
 /// </remarks>
 public sealed class ReplicatedClock
 {
@@ -19,9 +19,9 @@ public sealed class ReplicatedClock
     private long? _aheadSince;
     private int _told;
 
-    /// <summary>Makes a clock that knows nothing yet.</summary>
+    /// <summary>Creates a clock that has seen no command yet.</summary>
     /// <param name="time">This node's date and monotonic clock.</param>
-    /// <param name="warn">Gets a line when this node's date and the replicated clock part, once each time.</param>
+    /// <param name="warn">Gets one warning each time this node's date and the replicated clock diverge.</param>
     public ReplicatedClock(TimeProvider time, Action<string>? warn = null)
     {
         ArgumentNullException.ThrowIfNull(time);
@@ -32,7 +32,7 @@ public sealed class ReplicatedClock
     /// <summary>How far a node's date may be from the replicated clock and still be followed at once; 5 s.</summary>
     public TimeSpan LargestStep { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long a leader's date must have been further ahead before it is followed all the same; 10 s.</summary>
+    /// <summary>How long a leader's date must have been further ahead before it is followed anyway; 10 s.</summary>
     public TimeSpan StepAfter { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>How far the replicated clock is ahead of this node's date; negative when it is behind.</summary>
@@ -48,8 +48,8 @@ public sealed class ReplicatedClock
     }
 
     /// <summary>
-    /// The state machine's clock stands here now: to be called whenever it has moved, after commands and after a snapshot. It may have gone
-    /// back, when an operator has set it.
+    /// Reports the state machine's clock. Call it whenever that has changed, after commands and after a snapshot. It may have moved
+    /// backwards if an operator has set it.
     /// </summary>
     /// <param name="clock">The state machine's clock.</param>
     public void Applied(DateTimeOffset clock)
@@ -61,7 +61,7 @@ public sealed class ReplicatedClock
         }
     }
 
-    /// <summary>What a command should carry that is proposed now.</summary>
+    /// <summary>The timestamp for a command that is proposed now.</summary>
     /// <param name="leads">Whether this member leads the stream.</param>
     public DateTimeOffset Now(bool leads)
     {

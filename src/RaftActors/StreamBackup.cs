@@ -1,10 +1,8 @@
-using System.ComponentModel;
 using RaftActors.Internal.Backup;
 
 namespace RaftActors;
 
 /// <summary>What a backup holds of one stream.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamBackup
 {
     internal StreamBackup()

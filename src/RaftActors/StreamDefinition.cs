@@ -3,7 +3,7 @@ using Akka.Configuration;
 
 namespace RaftActors;
 
-/// <summary>What a member needs to know to take part in a stream.</summary>
+/// <summary>The definition of one member of a stream.</summary>
 public sealed record StreamDefinition
 {
     /// <summary>The stream.</summary>
@@ -13,9 +13,9 @@ public sealed record StreamDefinition
     public required NodeId NodeId { get; init; }
 
     /// <summary>
-    /// True for a member that is added to a stream that exists: it waits until the leader tells it of its membership, and neither votes nor stands for election before.
-    /// <see cref="Members"/> may then be empty, or name members that exist. Also how a member comes back that was removed because its journal was lost.
-    /// Once the journal says more, this no longer matters.
+    /// True for a member that is added to an existing stream. It waits until the leader sends it the membership, and neither votes nor
+    /// campaigns before that. <see cref="Members"/> may then be empty, or name existing members. Also set it for a member that returns
+    /// after it was removed for a lost journal. Ignored once the journal holds a membership.
     /// </summary>
     public bool Join { get; init; }
 
@@ -26,25 +26,25 @@ public sealed record StreamDefinition
     public required ImmutableArray<Member> Members { get; init; }
 
     /// <summary>
-    /// How many members decide at the first start of the stream, the same on all members; later the membership says it (<see cref="RaftStream.ChangeQuorumAsync"/>). Sizes have to fit the voters, see
-    /// <see cref="QuorumRule"/>.
+    /// The quorum rule at the first start of the stream, the same on all members; later it is part of the membership
+    /// (<see cref="RaftStream.ChangeQuorumAsync"/>). Sizes have to fit the voters, see <see cref="QuorumRule"/>.
     /// </summary>
     public QuorumRule Quorum { get; init; } = QuorumRule.Majority;
 
     /// <summary>
-    /// The voter that is to lead when the stream starts for the first time, the same on all members; none: the first that is elected.
-    /// Others leave it some election timeouts. With <c>manual-election</c> the voter that led last stands for election at its later starts,
-    /// until it hears a leader.
+    /// The voter that should lead when the stream first starts, the same on all members; none for whichever is elected first. The others
+    /// wait a few election timeouts for it. With <c>manual-election</c>, the voter that led last campaigns at its later starts until it
+    /// hears from a leader.
     /// </summary>
     public NodeId FirstLeader { get; init; }
 
     /// <summary>What the stream begins with.</summary>
     internal StreamMembership InitialMembership => new(Members, default, Quorum);
 
-    /// <summary>Makes an empty state machine; called at each start of the stream's node.</summary>
+    /// <summary>Creates an empty state machine; called each time the member starts.</summary>
     public required Func<IStateMachine> StateMachine { get; init; }
 
-    /// <summary>A name for people; null for none.</summary>
+    /// <summary>A display name; null for none.</summary>
     public string? Name { get; init; }
 
     /// <summary>What messages call the stream.</summary>
@@ -71,6 +71,6 @@ public sealed record StreamDefinition
     /// <summary>Overrides of <c>raft-actors.stream-defaults</c> for this stream; null for none.</summary>
     public Config? Settings { get; init; }
 
-    /// <summary>Hears what happens to the stream here; null for nobody.</summary>
+    /// <summary>Receives the stream's events on this node; null for none.</summary>
     public IStreamObserver? Observer { get; init; }
 }

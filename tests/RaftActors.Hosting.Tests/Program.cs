@@ -1,4 +1,3 @@
-using RaftActors.Hosting.Tests.Catalog;
 using RaftActors.Hosting.Tests.Health;
 using RaftActors.Hosting.Tests.Operations;
 using RaftActors.Hosting.Tests.Stopping;
@@ -13,8 +12,6 @@ internal static class Program
         [nameof(ShopProgram)] => ShopProgram.RunAsync(),
         [nameof(StalledApplication), .. var rest] => StalledApplication.RunAsync(rest),
         [nameof(StockApplication), .. var rest] => StockApplication.RunAsync(rest),
-        [nameof(CatalogBenchmark), var streams] => CatalogBenchmark.MainAsync(int.Parse(streams)),
-        [nameof(BenchmarkNode), .. var rest] => BenchmarkNode.RunAsync(rest),
-        _ => throw new ArgumentException($"Name a program, such as {nameof(CatalogBenchmark)}.", nameof(args)),
+        _ => throw new ArgumentException($"Name a program, such as {nameof(ShopProgram)}.", nameof(args)),
     };
 }

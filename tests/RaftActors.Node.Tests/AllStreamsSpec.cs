@@ -3,6 +3,7 @@ using Akka.Configuration;
 using RaftActors.Protocol;
 using RaftActors.Remoting;
 using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
 using RaftActors.Transport;
 using Xunit;
 
@@ -41,9 +42,9 @@ public sealed class AllStreamsSpec : IAsyncLifetime
 
     private async Task MembersAsync(int node, string command, int code, string text)
     {
-        using Run run = Run.In(Repository.Root, ["members", .. command.Split(' '), "--node", _cluster.Address(node)]);
-        Assert.True(await run.WaitAsync() == code, run.Output + run.Errors);
-        Assert.Equal(code == ExitCode.Ok ? Streams : 1, (run.Output + run.Errors).Split(text).Length - 1);
+        TestProgram members = Tool.Program(["members", .. command.Split(' '), "--node", _cluster.Address(node)]);
+        ProcessResult run = (await members.In(Repository.Root).RunAsync()).MustBe(code);
+        Assert.Equal(code == ExitCode.Ok ? Streams : 1, run.Text.Split(text).Length - 1);
     }
 
     private ActorSystem Start(int node)

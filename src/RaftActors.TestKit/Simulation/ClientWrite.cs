@@ -36,7 +36,7 @@ public sealed class ClientWrite(long ticket, ulong firstValue, int count)
     /// <summary>How many entries it has.</summary>
     public int Count { get; } = count;
 
-    /// <summary>Where its first entry stands, once accepted.</summary>
+    /// <summary>The ID of its first entry, once accepted.</summary>
     public EntryId First { get; set; }
 
     /// <summary>The index of its last entry, once accepted.</summary>
@@ -67,7 +67,7 @@ public sealed class ClientWrite(long ticket, ulong firstValue, int count)
     public bool ConcernsSession => Session != 0 || Control is not null;
 }
 
-/// <summary>An operator's request: a change of the membership, or a transfer.</summary>
+/// <summary>An operator's request: a membership change, or a transfer.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class OperatorRequest(long ticket)
 {
@@ -93,7 +93,7 @@ public sealed class ClientRead(long ticket, SimulatedMember member, LogIndex mus
     /// <summary>When it was asked for.</summary>
     public TimeSpan At { get; } = member.Cluster.Time.Now;
 
-    /// <summary>How long the request has waited, times left out in which the member that was asked stood still.</summary>
+    /// <summary>How long the request has waited, not counting the time in which its member was paused.</summary>
     public TimeSpan Waited => member.Cluster.Time.Now - At - (member.StoodStill - _stoodStill);
 
     /// <summary>The highest index that was committed anywhere when the read was asked for.</summary>

@@ -14,9 +14,9 @@ public sealed class CoreCluster
     private ulong _value;
     private long _ticket;
 
-    /// <summary>Makes a cluster whose members are still down.</summary>
-    /// <param name="profile">Its size and its world.</param>
-    /// <param name="seed">Decides chance.</param>
+    /// <summary>Creates a cluster whose members are still down.</summary>
+    /// <param name="profile">Its size and its faults.</param>
+    /// <param name="seed">The seed of all random choices.</param>
     /// <param name="invariants">What to check; null for everything there is.</param>
     /// <param name="trace">Records what happens, when given.</param>
     public CoreCluster(SimulationProfile profile, ulong seed, IEnumerable<IClusterInvariant>? invariants = null, SimulationTrace? trace = null)
@@ -42,10 +42,10 @@ public sealed class CoreCluster
         ];
     }
 
-    /// <summary>How unfriendly the world is now.</summary>
+    /// <summary>The current fault profile.</summary>
     public SimulationProfile Profile { get; private set; }
 
-    /// <summary>Chance of the whole cluster; members and links have their own.</summary>
+    /// <summary>The cluster's source of randomness; members and links have their own.</summary>
     public SimulationRandom Random { get; }
 
     /// <summary>The time.</summary>
@@ -123,10 +123,10 @@ public sealed class CoreCluster
         }
     }
 
-    /// <summary>Lets time pass.</summary>
+    /// <summary>Advances time.</summary>
     public void RunFor(TimeSpan duration) => Time.RunUntil(Time.Now + duration, static () => false);
 
-    /// <summary>Lets time pass until something is so.</summary>
+    /// <summary>Advances time until something is so.</summary>
     /// <returns>False when it was not so within the limit.</returns>
     public bool RunUntil(Func<bool> enough, TimeSpan limit) => Time.RunUntil(Time.Now + limit, enough);
 
@@ -150,14 +150,14 @@ public sealed class CoreCluster
         }
     }
 
-    /// <summary>Nothing gets through from one to the other; the other direction works on.</summary>
+    /// <summary>Nothing gets through from one to the other; the other direction keeps working.</summary>
     public void Cut(SimulatedMember from, SimulatedMember to)
     {
         Record($"link {from.Id} > {to.Id} is cut");
         Network.Cut(from.Id, to.Id);
     }
 
-    /// <summary>A member hears nobody, but is heard.</summary>
+    /// <summary>A member can send, but receives nothing.</summary>
     public void Deafen(SimulatedMember member)
     {
         Record($"{member.Id} hears nobody");
@@ -167,7 +167,7 @@ public sealed class CoreCluster
         }
     }
 
-    /// <summary>A member is heard by nobody, but hears.</summary>
+    /// <summary>A member can receive, but nothing that it sends arrives.</summary>
     public void Mute(SimulatedMember member)
     {
         Record($"{member.Id} is heard by nobody");
@@ -258,7 +258,7 @@ public sealed class CoreCluster
         return read;
     }
 
-    /// <summary>An operator asks for a change of the membership.</summary>
+    /// <summary>An operator asks for a membership change.</summary>
     public OperatorRequest Change(SimulatedMember at, MembershipChange change)
     {
         OperatorRequest request = new(++_ticket);
@@ -285,7 +285,7 @@ public sealed class CoreCluster
         at.Submit(request, transfer);
     }
 
-    /// <summary>An operator forces a recovery on a survivor, and has asked all of them how far they are.</summary>
+    /// <summary>An operator forces a recovery on a survivor, and has asked all of them for their log positions.</summary>
     public OperatorRequest ForceRecovery(SimulatedMember at, IReadOnlyCollection<SimulatedMember> survivors) =>
         ForceRecovery(at, survivors, beginsEpoch: true);
 
@@ -309,7 +309,7 @@ public sealed class CoreCluster
     /// <summary>How often a member that was fenced had to be replaced.</summary>
     public int Replaced { get; private set; }
 
-    /// <summary>Those that were fenced get empty disks and come back to join anew.</summary>
+    /// <summary>Those that were fenced get empty disks and come back to join again.</summary>
     public void ReplaceFenced()
     {
         foreach (SimulatedMember member in Members.Where(m => m.IsFenced))
@@ -329,7 +329,7 @@ public sealed class CoreCluster
         return request;
     }
 
-    /// <summary>Tells the invariants that the run has come to rest.</summary>
+    /// <summary>Tells the invariants that the run has ended.</summary>
     public void End()
     {
         NobodyActs();

@@ -33,7 +33,7 @@ public sealed class FailureReport
         return new FailureReport(failed, Simulator.Run(minimal.Schedule, trace), trace);
     }
 
-    /// <summary>What can have led to the failure, in words, without the timers that were only started.</summary>
+    /// <summary>What can have led to the failure, as text, without the timers that were only started.</summary>
     public IReadOnlyList<string> MinimalTrace() => [.. Trace.Explanation().Select(e => e.ToString())];
 
     /// <summary>Writes <c>seed-N.txt</c> and <c>seed-N.html</c>.</summary>

@@ -34,7 +34,7 @@ public enum FaultKinds
     /// <summary>The disk is full: every write fails until the fault ends, restarts included.</summary>
     FullDisk = 1 << 7,
 
-    /// <summary>A process stands still (collection, suspended machine) and does not know it.</summary>
+    /// <summary>The process pauses (garbage collection, suspended machine) without noticing.</summary>
     Pause = 1 << 8,
 
     /// <summary>A connection breaks; the member hears of it.</summary>

@@ -40,7 +40,7 @@ public interface IClusterInvariant
     {
     }
 
-    /// <summary>The run has healed and come to rest.</summary>
+    /// <summary>The run has healed and settled.</summary>
     void OnEnd(CoreCluster cluster)
     {
     }

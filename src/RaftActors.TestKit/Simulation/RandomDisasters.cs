@@ -4,9 +4,9 @@ using RaftActors.Protocol;
 namespace RaftActors.TestKit.Simulation;
 
 /// <summary>
-/// The worst day of an operator: a majority is gone, some for good, some only cut off and alive; what is left is brought back by force, with the survivor that is furthest; and in the end those
-/// that were gone come back with their old disks. Members also leap to a new epoch's term, as in a restore, but one by one and
-/// amid other faults, so that leaders compete with their gaps.
+/// Loses a majority, some members permanently and some only partitioned; forces a recovery on the most up-to-date survivor; and in the end
+/// those that were gone come back with their old disks. Members also leap to a new epoch's term, as in a restore, but one by one and amid
+/// other faults, so that leaders compete with their gaps.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RandomDisasters(CoreCluster cluster, SimulationSchedule schedule)
@@ -17,7 +17,7 @@ public sealed class RandomDisasters(CoreCluster cluster, SimulationSchedule sche
     /// <summary>Recoveries that were forced.</summary>
     public int Recoveries { get; private set; }
 
-    /// <summary>Plans one or two days.</summary>
+    /// <summary>Schedules one or two disasters.</summary>
     public void Begin()
     {
         if (!cluster.Profile.Disasters)

@@ -4,7 +4,7 @@ using RaftActors.Protocol;
 namespace RaftActors.TestKit.Simulation;
 
 /// <summary>
-/// Picks on the cluster with the kinds of faults that the profile allows. Every fault has its own randomness, so that a schedule
+/// Injects the kinds of faults that the profile allows. Every fault has its own randomness, so that a schedule
 /// can leave some out without changing the others.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]

@@ -4,8 +4,8 @@ using RaftActors.Protocol;
 namespace RaftActors.TestKit.Simulation;
 
 /// <summary>
-/// Disks that are replaced by empty ones under members that belong to the stream, and are started as if nothing had happened. Later an operator does what the documents say: removes such a
-/// member and adds it again. Until then the stream has to go on as if it were dead.
+/// Disks that are replaced by empty ones under members that belong to the stream, and are started as if nothing had happened. Later an
+/// operator does what the documents say: removes such a member and adds it again. Until then the stream has to continue as if it were dead.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RandomLosses(CoreCluster cluster, SimulationSchedule schedule)

@@ -4,9 +4,7 @@ using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
 
-/// <summary>
-/// Operators who cannot leave well alone: they change the membership, hand leadership over, ask for elections and replace disks.
-/// </summary>
+/// <summary>Operators who change the membership, transfer leadership, trigger elections and replace disks at random.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RandomOperators(CoreCluster cluster)
 {
@@ -107,14 +105,14 @@ public sealed class RandomOperators(CoreCluster cluster)
     private bool MayBeWiped(SimulatedMember member)
     {
         SimulatedMember[] up = [.. cluster.Members.Where(m => m.IsUp)];
-        RaftCore? furthest = up.MaxBy(m => m.Core!.CommitIndex)?.Core;
+        RaftCore? mostUpToDate = up.MaxBy(m => m.Core!.CommitIndex)?.Core;
 
         // Before the first commit nobody is removed, whatever an edited member list says.
-        return furthest is not null
-            && (furthest.CommitIndex > LogIndex.Zero || cluster.InitialMembership.Find(member.Id) is null)
-            && furthest.CommitIndex == cluster.History.HighestIndex
-            && furthest.MembershipAt(furthest.CommitIndex) is { Members.IsEmpty: false } committed
+        return mostUpToDate is not null
+            && (mostUpToDate.CommitIndex > LogIndex.Zero || cluster.InitialMembership.Find(member.Id) is null)
+            && mostUpToDate.CommitIndex == cluster.History.HighestIndex
+            && mostUpToDate.MembershipAt(mostUpToDate.CommitIndex) is { Members.IsEmpty: false } committed
             && committed.Find(member.Id) is null
-            && up.All(m => m == member || m.Core!.MembershipIndex <= furthest.CommitIndex || m.Core.Membership.Find(member.Id) is null);
+            && up.All(m => m == member || m.Core!.MembershipIndex <= mostUpToDate.CommitIndex || m.Core.Membership.Find(member.Id) is null);
     }
 }

@@ -126,7 +126,7 @@ public sealed class RandomSessions(CoreCluster cluster, SimulationSchedule sched
 
         if (client.Lost)
         {
-            // What was not answered has an unknown outcome for ever; serials begin anew.
+            // What was not answered has an unknown outcome forever; serials restart.
             client.Lost = false;
             client.Session = 0;
             client.NextSerial = 1;

@@ -5,7 +5,7 @@ namespace RaftActors.TestKit.Simulation;
 
 /// <summary>
 /// A disk that confirms late, several writes at once, in order. A crash loses what is not confirmed, except that a part
-/// of it may have reached the disk all the same.
+/// of it may have reached the disk anyway.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SimulatedJournal
@@ -44,7 +44,7 @@ public sealed class SimulatedJournal
     /// <summary>Damages what is on the disk.</summary>
     public void Rot() => IsRotten = true;
 
-    /// <summary>Hands a write to the disk.</summary>
+    /// <summary>Submits a write to the disk.</summary>
     public void Write(JournalMark mark, RaftEvent fact) => _unsynced.Add((mark, fact));
 
     /// <summary>The term of a durable entry; null when the disk does not hold the index.</summary>
@@ -61,7 +61,7 @@ public sealed class SimulatedJournal
     }
 
     /// <summary>
-    /// Power fails. <paramref name="luckyWrites"/> of what was not confirmed reached the disk all the same; of the write after them a
+    /// Power fails. <paramref name="luckyWrites"/> of what was not confirmed reached the disk anyway; of the write after them a
     /// part did, which recovery must recognize as torn.
     /// </summary>
     /// <param name="luckyWrites">Says how many, given how many there are.</param>
@@ -135,7 +135,7 @@ public sealed class SimulatedJournal
         return batches;
     }
 
-    /// <summary>True when the disk holds the entry, or a snapshot that stands for it.</summary>
+    /// <summary>True when the disk holds the entry, or a snapshot that covers it.</summary>
     public bool Holds(LogIndex index, Term term) => index < _base || DurableTermAt(index) == term;
 
     /// <summary>Enters a term while the member is down, as a restore does.</summary>

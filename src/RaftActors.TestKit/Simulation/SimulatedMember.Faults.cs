@@ -12,10 +12,10 @@ public sealed partial class SimulatedMember
     private bool _failNextWrite;
     private int _crashAfter = -1;
 
-    /// <summary>Whether the process stands still.</summary>
+    /// <summary>Whether the process is paused.</summary>
     public bool IsPaused => _pausedUntil > _cluster.Time.Now;
 
-    /// <summary>How long it has stood still in all, up to now.</summary>
+    /// <summary>How long it has been paused in total so far.</summary>
     public TimeSpan StoodStill => IsPaused ? _stoodStill - (_pausedUntil - _cluster.Time.Now) : _stoodStill;
 
     /// <summary>Whether every write fails.</summary>
@@ -28,7 +28,7 @@ public sealed partial class SimulatedMember
         _failNextWrite = true;
     }
 
-    /// <summary>The disk has room no more, or again.</summary>
+    /// <summary>Makes the disk full, or frees it again.</summary>
     public void FillDisk(bool isFull)
     {
         Record(isFull ? "disk is full" : "disk has space again");
@@ -42,7 +42,7 @@ public sealed partial class SimulatedMember
         DiskDelay = by;
     }
 
-    /// <summary>The process stands still; what should have happened meanwhile happens when it goes on.</summary>
+    /// <summary>Pauses the process; whatever becomes due meanwhile happens when it resumes.</summary>
     public void Pause(TimeSpan duration)
     {
         Record($"pauses for {duration.TotalMilliseconds:F0} ms");

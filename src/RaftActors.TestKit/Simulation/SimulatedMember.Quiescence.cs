@@ -7,7 +7,7 @@ public sealed partial class SimulatedMember
 {
     private QuiescenceWatch? _watch;
 
-    /// <summary>How often its core has come to rest.</summary>
+    /// <summary>How often its core has quiesced.</summary>
     public int Rests { get; private set; }
 
     private void Watch(Effect.Quiesced quiesced)

@@ -19,10 +19,10 @@ public sealed partial class SimulatedMember
     /// <summary>Where the state machine began in this run.</summary>
     public LogIndex RestoredAt { get; private set; }
 
-    /// <summary>Snapshots that this member has put in the place of its log.</summary>
+    /// <summary>Snapshots that have replaced this member's log.</summary>
     public int Installed { get; private set; }
 
-    /// <summary>How often the disk had no room for the snapshot that was being written.</summary>
+    /// <summary>How often the disk had no space for the snapshot that was being written.</summary>
     public int FilledBySnapshots { get; private set; }
 
     private void RestoreAfterCrash()

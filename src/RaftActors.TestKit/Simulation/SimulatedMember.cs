@@ -48,7 +48,7 @@ public sealed partial class SimulatedMember
     /// <summary>Its id.</summary>
     public NodeId Id { get; }
 
-    /// <summary>This member's own chance.</summary>
+    /// <summary>This member's own source of randomness.</summary>
     public SimulationRandom Random { get; }
 
     /// <summary>Its disk.</summary>
@@ -66,7 +66,7 @@ public sealed partial class SimulatedMember
     /// <summary>Whether it runs.</summary>
     public bool IsUp => Core is not null;
 
-    /// <summary>Whether a recovery has left it out, for good.</summary>
+    /// <summary>Whether a forced recovery has permanently excluded it.</summary>
     public bool IsFenced { get; private set; }
 
     /// <summary>The generation that the invariants know it to be of.</summary>
@@ -172,7 +172,7 @@ public sealed partial class SimulatedMember
         _requests.Clear();
     }
 
-    /// <summary>The disk is replaced by an empty one: the member comes back to join anew.</summary>
+    /// <summary>The disk is replaced by an empty one: the member comes back to join again.</summary>
     public void Wipe()
     {
         LoseJournal();
@@ -246,7 +246,7 @@ public sealed partial class SimulatedMember
         Take(input);
     }
 
-    /// <summary>Gives the core an input and carries out what it returns; later, when the process stands still.</summary>
+    /// <summary>Gives the core an input and carries out what it returns; deferred while the process is paused.</summary>
     public void Take(RaftInput input) => Take(input, TraceKind.Input, NodeId.None, -1);
 
     internal void Take(RaftInput.Received received, int sent) => Take(received, TraceKind.Delivered, received.From, sent);

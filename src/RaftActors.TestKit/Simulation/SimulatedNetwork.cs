@@ -26,7 +26,9 @@ public sealed class SimulatedNetwork
     /// <summary>How many messages were sent.</summary>
     public long Sent { get; private set; }
 
-    /// <summary>Nothing gets through from one to the other any more; what is under way is lost. The other direction works on.</summary>
+    /// <summary>
+    /// Nothing gets through from one to the other any more; what is in flight is lost. The other direction keeps working.
+    /// </summary>
     public void Cut(NodeId from, NodeId to) => LinkOf(from, to).IsCut = true;
 
     /// <summary>Messages from one to the other take this much longer.</summary>

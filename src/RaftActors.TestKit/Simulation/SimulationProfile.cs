@@ -4,20 +4,20 @@ using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
 
-/// <summary>How large a simulated stream is and how unfriendly its world. Durations are virtual.</summary>
+/// <summary>How large a simulated stream is and which faults occur. Durations are virtual.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SimulationProfile
 {
     /// <summary>The names that <see cref="Named"/> knows.</summary>
     /// <remarks>
     /// all: everything below, each seed a selection of it. calm: nothing. network: loss, duplication, reordering, slow links, one-way cuts,
-    /// partitions. storage: slow, failed, full and torn writes, damaged disks. time: clocks up to 10 % fast or slow, processes that stand
-    /// still. crashes: power failures; what was not on disk is lost, in part or whole. operators: members added, removed and replaced,
-    /// transfers, elections on demand. disasters: lost majorities and forced recoveries. losses: lost journals. restores: old copies of
-    /// disks. strangers: members of another cluster with the same ids. consensus, ahead, leases, sessions and quorums: everything, with
-    /// full consensus, applying before the own disk, lease reads, sessions or other quorums. edits: edited member lists, swapped disks.
-    /// unfit: state machines that stop or hang, storage that a leader cannot read, balancing. defaults: everything, with quiescence,
-    /// coalescing and deferred appends on together, as the runtime's reference.conf has them.
+    /// partitions. storage: slow, failed, full and torn writes, damaged disks. time: clocks up to 10 % fast or slow, paused processes.
+    /// crashes: power failures; what was not on disk is lost, in part or whole. operators: members added, removed and replaced, transfers,
+    /// elections on demand. disasters: lost majorities and forced recoveries. losses: lost journals. restores: old copies of disks.
+    /// strangers: members of another cluster with the same ids. consensus, ahead, leases, sessions and quorums: everything, with full
+    /// consensus, applying before the own disk, lease reads, sessions or other quorums. edits: edited member lists, swapped disks. unfit:
+    /// state machines that stop or hang, storage that a leader cannot read, balancing. defaults: everything, with quiescence, coalescing
+    /// and deferred appends on together, as the runtime's reference.conf has them.
     /// </remarks>
     public static IReadOnlyList<string> Names { get; } =
     [
@@ -37,10 +37,10 @@ public sealed record SimulationProfile
     /// <summary>Nodes that could be added.</summary>
     public int Spares { get; init; }
 
-    /// <summary>How large a part of the faults are changes of the membership, transfers and elections on demand.</summary>
+    /// <summary>How large a part of the faults are membership changes, transfers and elections on demand.</summary>
     public double Operators { get; init; }
 
-    /// <summary>Members differ in how much they are wanted as leaders.</summary>
+    /// <summary>Members have different election priorities.</summary>
     public bool Priorities { get; init; }
 
     /// <summary>Members are in groups, and operators give the stream other quorums, sensible or not.</summary>
@@ -85,16 +85,16 @@ public sealed record SimulationProfile
     /// <summary>The probability that a message arrives twice.</summary>
     public double Duplication { get; init; }
 
-    /// <summary>The shortest way of a message.</summary>
+    /// <summary>The minimum delay of a message.</summary>
     public TimeSpan MinDelay { get; init; } = TimeSpan.FromMilliseconds(0.5);
 
-    /// <summary>The longest usual way of a message. Messages overtake each other as far as these two lie apart.</summary>
+    /// <summary>The maximum usual delay of a message. Messages overtake each other as far as these two lie apart.</summary>
     public TimeSpan MaxDelay { get; init; } = TimeSpan.FromMilliseconds(2);
 
     /// <summary>The probability that a message is a straggler.</summary>
     public double Stragglers { get; init; }
 
-    /// <summary>The longest way of a straggler: by default far beyond an election.</summary>
+    /// <summary>The maximum delay of a straggler: by default far beyond an election.</summary>
     public TimeSpan StragglerDelay { get; init; } = TimeSpan.FromMilliseconds(700);
 
     /// <summary>The fastest write to a disk.</summary>
@@ -106,10 +106,10 @@ public sealed record SimulationProfile
     /// <summary>How much faster or slower than time a member's clock may run: 0.05 for 5 %.</summary>
     public double Drift { get; init; }
 
-    /// <summary>How far apart clocks stand at the beginning.</summary>
+    /// <summary>The initial offset between clocks.</summary>
     public TimeSpan Skew { get; init; }
 
-    /// <summary>How long a member may stand still at the most.</summary>
+    /// <summary>The maximum duration of a process pause.</summary>
     public TimeSpan MaxPause { get; init; }
 
     /// <summary>What may be done to the cluster.</summary>
@@ -124,22 +124,24 @@ public sealed record SimulationProfile
     /// <summary>Disks of a minority lose what was on them already.</summary>
     public bool BitRot { get; init; }
 
-    /// <summary>Whether members ask before they stand for election.</summary>
+    /// <summary>Whether members run a pre-vote before they campaign.</summary>
     public bool PreVote { get; init; } = true;
 
     /// <summary>Whether a leader without a quorum steps down.</summary>
     public bool CheckQuorum { get; init; } = true;
 
-    /// <summary>The size of one append at the most.</summary>
+    /// <summary>The maximum size of one append.</summary>
     public int MaxAppendBytes { get; init; } = 400;
 
-    /// <summary>Appends under way to one peer.</summary>
+    /// <summary>Appends in flight to one peer.</summary>
     public int MaxInFlightAppends { get; init; } = 4;
 
     /// <summary>The same in bytes.</summary>
     public long MaxInFlightBytes { get; init; } = 1500;
 
-    /// <summary>Little that a near peer lacks waits until it has so many bytes; 0 for never. Every peer of the simulation is near.</summary>
+    /// <summary>
+    /// Appends to a near peer are coalesced until they have this many bytes; 0 for never. Every peer of the simulation is near.
+    /// </summary>
     public int CoalesceAppendsBelow { get; init; }
 
     /// <summary>A peer that a quorum can do without waits until it lacks so many bytes; 0 for never.</summary>
@@ -151,10 +153,10 @@ public sealed record SimulationProfile
     /// <summary>From how many batches a second on it waits; 0 for any load.</summary>
     public int SpareAppendsFromRate { get; init; }
 
-    /// <summary>After which time without requests the stream rests; zero for never.</summary>
+    /// <summary>After which time without requests the stream quiesces; zero for never.</summary>
     public TimeSpan QuiesceAfter { get; init; }
 
-    /// <summary>Who stands for election first (<see cref="RaftOptions.ElectionOrder"/>); 0 for chance.</summary>
+    /// <summary>Which member campaigns first (<see cref="RaftOptions.ElectionOrder"/>); 0 for a random order.</summary>
     public ulong ElectionOrder { get; init; }
 
     /// <summary>Entries that wait for a quorum.</summary>
@@ -199,7 +201,9 @@ public sealed record SimulationProfile
     /// <summary>The probability that a read from the disk fails, and that one brings what was replaced.</summary>
     public double ReadFailures { get; init; }
 
-    /// <summary>The mean time between two changes of how fast a state machine is or who is fed; zero for none.</summary>
+    /// <summary>
+    /// The mean time between two changes of how fast a state machine is or to which peers replication is paused; zero for none.
+    /// </summary>
     public TimeSpan FlowFaultEvery { get; init; }
 
     /// <summary>The time between two heartbeats.</summary>

@@ -3,14 +3,14 @@ using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
 
-/// <summary>The one source of chance in a simulation: the same seed gives the same run, on every machine.</summary>
+/// <summary>The one source of randomness in a simulation: the same seed gives the same run, on every machine.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SimulationRandom
 {
     private readonly SeededRandom _random;
     private readonly ulong _seed;
 
-    /// <summary>Makes a source. Seeds that lie close together give unrelated sequences.</summary>
+    /// <summary>Creates a source. Seeds that lie close together give unrelated sequences.</summary>
     public SimulationRandom(ulong seed)
     {
         _seed = seed;
@@ -18,8 +18,8 @@ public sealed class SimulationRandom
     }
 
     /// <summary>
-    /// Another source that depends on the seed and on <paramref name="name"/> only, not on what was drawn here before. Who has
-    /// a source of its own is not disturbed when something else is taken out of a run, which is what shrinking lives on.
+    /// Another source that depends on the seed and on <paramref name="name"/> only, not on what was drawn here before. A component with its
+    /// own source is not disturbed when something else is taken out of a run, which shrinking relies on.
     /// </summary>
     public SimulationRandom Fork(ulong name) => new(new SeededRandom(_seed ^ ((name + 1) * 0xD6E8FEB86659FD93)).Next());
 

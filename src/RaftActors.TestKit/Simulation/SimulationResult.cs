@@ -4,7 +4,7 @@ namespace RaftActors.TestKit.Simulation;
 
 /// <summary>What went wrong in a run.</summary>
 /// <param name="Invariant">The name of the invariant, <c>Liveness</c>, or the type of an exception that a member threw.</param>
-/// <param name="Message">The same in words.</param>
+/// <param name="Message">The failure, as text.</param>
 /// <param name="At">When, in virtual time.</param>
 /// <param name="Cause">What was thrown.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]

@@ -5,12 +5,12 @@ using System.Globalization;
 namespace RaftActors.TestKit.Simulation;
 
 /// <summary>Everything that decides a run: the same schedule gives the same run, event for event.</summary>
-/// <param name="Seed">Decides chance.</param>
-/// <param name="Profile">The size of the cluster and how unfriendly its world is.</param>
+/// <param name="Seed">The seed of all random choices.</param>
+/// <param name="Profile">The size of the cluster and which faults occur.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SimulationSchedule(ulong Seed, SimulationProfile Profile)
 {
-    /// <summary>How long there are faults. What follows is peace, in which the cluster must recover.</summary>
+    /// <summary>How long faults are injected. A fault-free period follows, in which the cluster must recover.</summary>
     public TimeSpan HostileTime { get; init; } = TimeSpan.FromSeconds(4);
 
     /// <summary>Faults to leave out, numbered from 1 in the order in which they come up.</summary>

@@ -3,7 +3,9 @@ using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
 
-/// <summary>Runs schedules: a time of faults, in which nothing may go wrong, then a time of peace, in which everything must go right.</summary>
+/// <summary>
+/// Runs schedules: a period with faults, in which safety must hold, then a fault-free period, in which the cluster must make progress.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class Simulator
 {
@@ -96,9 +98,9 @@ public static class Simulator
         ClientRead[] reads = [.. cluster.Participants.Select(cluster.Read)];
 
         // A leader that waits for others to keep pace may refuse at first, while it has not heard yet that they have caught up.
-        TimeSpan patience = cluster.Time.Now + PeacefulTime;
+        TimeSpan deadline = cluster.Time.Now + PeacefulTime;
         while (cluster.RunUntil(() => write.State == WriteState.Refused, SimulationProfile.HeartbeatInterval)
-            && write.Refusal == ProposalRefusal.Overloaded && cluster.Leader is { } leader && cluster.Time.Now < patience)
+            && write.Refusal == ProposalRefusal.Overloaded && cluster.Leader is { } leader && cluster.Time.Now < deadline)
         {
             cluster.RunFor(SimulationProfile.HeartbeatInterval);
             write = cluster.Write(leader);

@@ -42,7 +42,7 @@ public enum TraceKind
 }
 
 /// <summary>One thing that happened in a run.</summary>
-/// <param name="Number">Its place in the trace, from 0.</param>
+/// <param name="Number">Its position in the trace, from 0.</param>
 /// <param name="At">When, in virtual time.</param>
 /// <param name="Kind">What kind of thing.</param>
 /// <param name="Member">Where; none for what concerns the whole cluster.</param>

@@ -35,8 +35,6 @@ internal sealed class BackupRequests(ActorSystem system, RaftStreams streams)
 
     public SnapshotPins Pins { get; } = new();
 
-    public IReadOnlyList<CatalogKey> Catalogs => [.. streams.Catalogs.Select(c => new CatalogKey(c.Name, c.First, c.Last))];
-
     public static string Begin(StreamId[]? chosen) => $"{Verb} begin {(chosen is null ? Cluster : string.Join(',', chosen))}";
 
     /// <summary>The refusal of release 0.3.0, whose nodes back up only their own streams.</summary>
@@ -54,7 +52,7 @@ internal sealed class BackupRequests(ActorSystem system, RaftStreams streams)
             ? stream
             : throw new BackupException($"Stream {id} does not run on this node."))];
         return found.Length > 0
-            ? new BackupSource(system, streams.Environment, Pins, found, Catalogs)
+            ? new BackupSource(system, streams.Environment, Pins, found, streams.Catalogs)
             : throw new BackupException("There is no stream to back up.");
     }
 

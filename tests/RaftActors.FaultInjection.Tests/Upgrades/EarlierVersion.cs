@@ -53,6 +53,8 @@ internal static class EarlierVersion
             File.Copy(file, Path.Combine(today, Path.GetFileName(file)), overwrite: true);
         }
 
+        // .NET loads only the assemblies that this file lists. A package update would add the new ones to it.
+        File.Delete(Path.Combine(today, "RaftApp.deps.json"));
         return (earlier, Path.Combine(today, "RaftApp.dll"));
     }
 

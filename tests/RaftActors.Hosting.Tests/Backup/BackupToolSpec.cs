@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using RaftActors.Hosting.Tests.Network;
+using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Processes;
 
 namespace RaftActors.Hosting.Tests.Backup;
@@ -26,7 +27,7 @@ public sealed class BackupToolSpec
             },
             akka => akka.WithRaftStream<Tally>(Visits));
         int follower = (await Site.LeaderAsync(nodes) + 1) % 3;
-        await Site.UntilAsync(async () => (await nodes[0].GetRaftStream(Visits).GetStatusAsync()).IsReady);
+        await Poll.UntilAsync(async () => (await nodes[0].GetRaftStream(Visits).GetStatusAsync()).IsReady);
         await AddAsync(nodes[0], Site.Stream, 5);
         await AddAsync(nodes[0], Visits, 7);
 
@@ -71,7 +72,7 @@ public sealed class BackupToolSpec
             akka.WithRaftStream<Tally>(Visits);
         });
         await Site.LeaderAsync(first, second.GetRequiredService<ActorSystem>());
-        await Site.UntilAsync(async () => (await first.GetRaftStream(Visits).GetStatusAsync()).IsReady);
+        await Poll.UntilAsync(async () => (await first.GetRaftStream(Visits).GetStatusAsync()).IsReady);
         Assert.Equal(6, await AddAsync(first, Site.Stream, 1));
         Assert.Equal(8, await AddAsync(second.GetRequiredService<ActorSystem>(), Visits, 1));
 
@@ -87,7 +88,7 @@ public sealed class BackupToolSpec
     // In a session, because a pause can cause an election.
     private static async Task<long> AddAsync(ActorSystem node, string stream, long amount)
     {
-        await using RaftSession<Add, long> session = await node.GetRaftStream<Add, long>(stream).OpenSessionAsync(Sessions.Patient);
+        await using RaftSession<Add, long> session = await node.GetRaftStream<Add, long>(stream).OpenSessionAsync();
         return await session.ProposeAsync(new Add(amount), Site.Long);
     }
 

@@ -4,8 +4,8 @@ using System.Text.Json;
 using Akka.Actor;
 using Akka.Configuration;
 using RaftActors.Hosting.Tests.Catalog;
-using RaftActors.Hosting.Tests.Membership;
 using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
 
 namespace RaftActors.Hosting.Tests.Backup;
 
@@ -101,7 +101,7 @@ public sealed class CatalogBackupSpec : IDisposable
         Expect(1, Lost, await old.ToolAsync($"backup --all-streams --out {File}"));
         Assert.Equal("the previous backup", await System.IO.File.ReadAllTextAsync(File));
         string incomplete = $"{File}.incomplete";
-        Expect(1, Lost, await CounterProcesses.ToolAsync($"backup --verify {incomplete}"));
+        Assert.Matches(Lost, (await Tool.RunAsync("backup", "--verify", incomplete)).MustBe(1).Text);
         Assert.Equal(3, (await RaftBackup.VerifyAllAsync([earlier, incomplete])).Count);
 
         await using HostCluster fresh = Accounts.Cluster(1);
@@ -109,7 +109,7 @@ public sealed class CatalogBackupSpec : IDisposable
         var raft = new { NodeId = 1, OptionsOf(fresh, 1, 1).Nodes };
         await System.IO.File.WriteAllTextAsync(settings, JsonSerializer.Serialize(new { Raft = raft }));
         string restore = $"restore --from {incomplete} --config {settings}";
-        Expect(2, "--confirm \"restore without 1 stream\"", await CounterProcesses.ToolAsync(restore));
+        (await Tool.RunAsync(restore.Split(' '))).MustBe(2, "--confirm \"restore without 1 stream\"");
         await Assert.ThrowsAsync<BackupException>(() => RestoreAsync(fresh, 1, 1, [incomplete]));
         await RestoreAsync(fresh, 1, 1, [incomplete], new RestoreOptions { AllowIncomplete = true });
         await fresh.StartAllAsync();

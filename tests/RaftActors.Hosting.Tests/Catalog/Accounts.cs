@@ -1,7 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using RaftActors.Hosting.Tests.Membership;
 using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
 
 namespace RaftActors.Hosting.Tests.Catalog;
 
@@ -71,6 +71,9 @@ internal static class Accounts
         },
         wrong => wrong.Count == 0);
 
-    public static Task<(int Code, string Output)> ToolAsync(this HostCluster cluster, string arguments) =>
-        CounterProcesses.ToolAsync($"{arguments} --node {cluster.Address(1)} --system {HostCluster.SystemName}");
+    public static async Task<(int Code, string Output)> ToolAsync(this HostCluster cluster, string arguments)
+    {
+        ProcessResult result = await Tool.RunAsync($"{arguments} --node {cluster.Address(1)} --system {HostCluster.SystemName}".Split(' '));
+        return (result.Code, result.Text);
+    }
 }

@@ -1,5 +1,6 @@
 using RaftActors.Hosting.Tests.Membership;
 using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
 
 namespace RaftActors.Hosting.Tests.Catalog;
 
@@ -33,8 +34,8 @@ public sealed class OutageSpec
         Assert.True(code == 1 && output.Contains($"nodes {dead[0]} and {dead[1]}: {names}.", StringComparison.Ordinal), output);
         Assert.Contains($"raftactors {recover}", output);
 
-        (code, output) = await ToolProcess.RunAsync(recover, $"lose data in {stuck.Length} stream{(stuck.Length == 1 ? "" : "s")}");
-        Assert.True(code == 0, output);
+        string words = $"lose data in {stuck.Length} stream{(stuck.Length == 1 ? "" : "s")}";
+        (await Tool.RunAsync([.. recover.Split(' '), "--confirm", words])).MustBe(0);
         (code, output) = await cluster.ToolAsync($"nodes drain --id {dead[0]}");
         Assert.True(code == 0, output);
 

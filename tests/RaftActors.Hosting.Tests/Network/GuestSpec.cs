@@ -157,7 +157,7 @@ public sealed class GuestSpec
             "a, b.*FromKeyedServices", Assert.Throws<InvalidOperationException>(services.GetService<RaftStream<Add, long>>).Message);
     }
 
-    private static Task ConnectAsync(ActorSelection echo) => Site.UntilAsync(async () =>
+    private static Task ConnectAsync(ActorSelection echo) => Poll.UntilAsync(async () =>
         (await Task.WhenAny(echo.Ask<string>("there?", TimeSpan.FromMilliseconds(500)))).IsCompletedSuccessfully);
 
     private sealed record Slow(bool BlocksWriter);

@@ -25,7 +25,7 @@ public sealed class ReachabilitySpec
         Assert.Equal(new Total(2), await Akka.Hosting.ActorRegistry.For(client).Get<Add>().Ask<Total>(new StreamQuery("total"), Site.Long));
         Assert.Single(await admin.GetStatusAsync(port.Address, Site.SystemName, Site.Long));
         IStreamOperator stream = admin.OperatorAt(port.Address, Site.SystemName, Stock);
-        await Site.UntilAsync(async () => await stream.TransferLeadershipAsync(new NodeId((uint)follower + 1)) is LeadershipTransferred);
+        await Poll.UntilAsync(async () => await stream.TransferLeadershipAsync(new NodeId((uint)follower + 1)) is LeadershipTransferred);
         await Assert.ThrowsAsync<NodeUnreachableException>(
             () => admin.GetStatusAsync(site.AddressOf(follower + 1), Site.SystemName, TimeSpan.FromSeconds(1)));
     }

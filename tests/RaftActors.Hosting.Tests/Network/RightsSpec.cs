@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Hosting;
 using Akka.Remote;
+using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests.Network;
 
@@ -26,7 +27,7 @@ public sealed class RightsSpec
         Assert.Equal(1, await Site.AddAsync(web, 1));
         Assert.Equal(2, await Site.AddAsync(app, 1));
         Assert.Equal("hello", await Site.EchoOf(app, nodes[0]).Ask<string>("hello", Site.Long));
-        await Site.UntilAsync(async () => await Operator(ops).TransferLeadershipAsync(new NodeId((uint)follower)) is LeadershipTransferred);
+        await Poll.UntilAsync(async () => await Operator(ops).TransferLeadershipAsync(new NodeId((uint)follower)) is LeadershipTransferred);
         Assert.False(site.HasLogged("Refused"));
 
         await DeniedAsync("[WEB] lacks the role operator", Operator(web).EnterReadOnlyModeAsync());

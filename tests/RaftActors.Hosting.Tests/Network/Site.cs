@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
@@ -26,9 +25,6 @@ internal sealed class Site : HostCluster
     /// <summary>For a system that announces a port where nothing listens, and cannot connect to the nodes' own addresses.</summary>
     public static string BehindNat() =>
         $"akka.remote.dot-netty.tcp {{ public-port = {FreePort.Next()}, dns-use-ipv6 = on, enforce-ip-family = on }}\n";
-
-    public static Task UntilAsync(Func<Task<bool>> condition, [CallerArgumentExpression(nameof(condition))] string what = "") =>
-        Poll.UntilAsync(condition, what: what);
 
     /// <summary>Elects a leader for every stream, and returns the index of the one of <see cref="Stream"/>.</summary>
     public static async Task<int> LeaderAsync(params ActorSystem[] systems)

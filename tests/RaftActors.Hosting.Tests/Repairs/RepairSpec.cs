@@ -5,8 +5,8 @@ using System.Net.ServerSentEvents;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Microsoft.Extensions.DependencyInjection;
-using RaftActors.Hosting.Tests.Operations;
 using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
 
 namespace RaftActors.Hosting.Tests.Repairs;
 
@@ -150,16 +150,15 @@ public sealed class RepairSpec : IAsyncLifetime
     // The tool draws its table only on a terminal, which script provides.
     private async Task<string> StatusTableAsync()
     {
-        string status = $"dotnet '{Child.Tool[1]}' status --system shop --timeout 60 --nodes {AddressOf(3)}";
+        string status = $"dotnet '{Tool.Assembly}' status --system shop --timeout 60 --nodes {AddressOf(3)}";
         string script = $"stty cols 400 rows 40; TERM=dumb {status}";
-        return (await Child.RunAsync(_cluster.Folder.Path, "script", "-qc", script, "/dev/null")).Output;
+        return (await new TestProgram("script", "-qc", script, "/dev/null").RunAsync()).Output;
     }
 
     // As an operator does during an election, it tries again.
-    private Task<Outcome> ToolAsync(string command, int node, params string[] more) => Poll.UntilAsync(
-        () => Child.RunAsync(
-            _cluster.Folder.Path,
-            [.. Child.Tool, .. $"{command} --node {AddressOf(node)} --system shop --stream {Name} --timeout 60".Split(' '), .. more]),
+    private Task<ProcessResult> ToolAsync(string command, int node, params string[] more) => Poll.UntilAsync(
+        () => Tool.RunAsync(
+            [.. $"{command} --node {AddressOf(node)} --system shop --stream {Name} --timeout 60".Split(' '), .. more]),
         result => !result.Output.Contains("no leader is known", StringComparison.Ordinal));
 
     private sealed record Pay(long Amount, int Parts) : ICommand<long>;

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text.RegularExpressions;
 using Akka.Configuration;
 using RaftActors.Configuration;
@@ -6,6 +5,7 @@ using RaftActors.Journal;
 using RaftActors.Protocol;
 using RaftActors.TestKit;
 using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
 using Xunit;
 
 namespace RaftActors.Node.Tests.Documents;
@@ -54,12 +54,8 @@ public sealed partial class DocumentsSpec
             string unquoted = string.Concat(command.Split('"').Where((_, i) => i % 2 == 0));
             string[] words = unquoted.Split(' ', StringSplitOptions.RemoveEmptyEntries);
             string script = Path.Combine(Repository.Root, "build.sh");
-            ProcessStartInfo info = new("bash", [script, words[1], "--help"]) { RedirectStandardOutput = true };
-            using Process build = Process.Start(info)!;
-            string help = await build.StandardOutput.ReadToEndAsync();
-            await build.WaitForExitAsync();
+            string help = (await new TestProgram("bash", script, words[1], "--help").RunAsync()).MustBe(0).Output;
 
-            Assert.True(build.ExitCode == 0, string.Join(' ', words));
             Assert.All(words[2..], option => Assert.Contains(option.Split('=')[0], help, StringComparison.Ordinal));
         }
     }
@@ -73,8 +69,8 @@ public sealed partial class DocumentsSpec
         Assert.Contains(commands, c => c.Key == "dashboard");
         foreach (IGrouping<string, string> command in commands)
         {
-            using Run run = Run.In(Repository.Root, [.. command.Key.Split(' '), "--help"]);
-            Assert.Equal(ExitCode.Ok, await run.WaitAsync());
+            TestProgram help = Tool.Program([.. command.Key.Split(' '), "--help"]).In(Repository.Root);
+            ProcessResult run = (await help.RunAsync()).MustBe(ExitCode.Ok);
             Assert.Contains($"raftactors {command.Key} ", run.Output, StringComparison.Ordinal);
             Assert.All(
                 command.SelectMany(options => Option().Matches(options)),

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
 using Xunit;
 
 namespace RaftActors.Node.Tests.Documents;
@@ -11,11 +12,11 @@ public sealed partial class OperatorsManualSpec : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
     private readonly int[] _ports = [FreePort.Next(), FreePort.Next(), FreePort.Next(), FreePort.Next()];
-    private readonly Dictionary<int, Run> _nodes = [];
+    private readonly Dictionary<int, TestProcess> _nodes = [];
 
     public void Dispose()
     {
-        foreach (Run node in _nodes.Values)
+        foreach (TestProcess node in _nodes.Values)
         {
             node.Dispose();
         }
@@ -28,7 +29,8 @@ public sealed partial class OperatorsManualSpec : IDisposable
     {
         for (int id = 1; id <= 4; id++)
         {
-            _nodes[id] = Run.In(_folder.Path, "node", "--config", Write($"host{id}.conf", id, $"data/{id}", join: id == 4));
+            string config = Write($"host{id}.conf", id, $"data/{id}", join: id == 4);
+            _nodes[id] = Tool.Program("node", "--config", config).In(_folder.Path).Start();
         }
 
         // For `raftactors bootstrap`: a node that has not been started yet, and a state of its state machine.
@@ -47,8 +49,7 @@ public sealed partial class OperatorsManualSpec : IDisposable
             if (command.StartsWith("raftactors members remove", StringComparison.Ordinal) && !command.Contains("--all-streams"))
             {
                 // "Then stop it." Its journal is the one that is looked into later.
-                _nodes[3].Terminate();
-                Assert.Equal(ExitCode.Ok, await _nodes[3].WaitAsync());
+                (await _nodes[3].TerminateAsync()).MustBe(ExitCode.Ok);
             }
         }
     }
@@ -65,23 +66,9 @@ public sealed partial class OperatorsManualSpec : IDisposable
     }
 
     // Nodes may be electing, or still be compiled: as an operator would, it asks again.
-    private async Task UntilAsync(string[] arguments, int expected, string text)
-    {
-        using CancellationTokenSource patience = new(TimeSpan.FromSeconds(120));
-        while (true)
-        {
-            using Run run = Run.In(_folder.Path, arguments);
-            int code = await run.WaitAsync();
-            if (code == expected && (run.Output + run.Errors).Contains(text, StringComparison.Ordinal))
-            {
-                return;
-            }
-
-            string seen = $"raftactors {string.Join(' ', arguments)}: exit code {code}\n{run.Output}{run.Errors}";
-            Assert.False(patience.IsCancellationRequested || code == ExitCode.Usage, seen);
-            await Task.Delay(100);
-        }
-    }
+    private async Task UntilAsync(string[] arguments, int expected, string text) => (await Poll.UntilAsync(
+        Tool.Program(arguments).In(_folder.Path).RunAsync,
+        result => result.Is(expected, text) || result.Code == ExitCode.Usage)).MustBe(expected, text);
 
     private string Write(string name, int id, string data, bool join)
     {

@@ -1,6 +1,6 @@
-using System.Diagnostics;
 using System.Text.RegularExpressions;
 using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
 using Xunit;
 
 namespace RaftActors.Node.Tests.Documents;
@@ -112,19 +112,9 @@ public sealed partial class TutorialSpec
 
     private static async Task<string> RunAsync(string folder, string program, params string[] arguments)
     {
-        using Process process = Process.Start(new ProcessStartInfo(program, arguments)
-        {
-            WorkingDirectory = folder,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        })!;
-        using CancellationTokenSource timeout = new(TimeSpan.FromMinutes(5));
-        await using CancellationTokenRegistration kill = timeout.Token.Register(() => process.Kill(entireProcessTree: true));
-        string output = string.Concat(await Task.WhenAll(process.StandardError.ReadToEndAsync(), process.StandardOutput.ReadToEndAsync()));
-        await process.WaitForExitAsync();
-
-        Assert.True(process.ExitCode == 0, output);
-        return output;
+        TestProgram command = new TestProgram([program, .. arguments]).In(folder).LongRunning(TimeSpan.FromMinutes(5));
+        ProcessResult result = (await command.RunAsync()).MustBe(0);
+        return result.Errors + result.Output;
     }
 
     [GeneratedRegex(@"^Version\d/")]

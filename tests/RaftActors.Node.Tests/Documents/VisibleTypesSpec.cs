@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using System.Reflection;
+using System.Text.RegularExpressions;
 using RaftActors.Hosting;
 using RaftActors.Journal;
 using RaftActors.Protocol;
@@ -36,6 +37,22 @@ public sealed class VisibleTypesSpec
             unlisted.Length == 0,
             $"Add these to {List} if applications use them, or mark them EditorBrowsableState.Never:\n{string.Join('\n', unlisted)}");
         Assert.Empty(listed.Except(visible));
+    }
+
+    [Fact]
+    public void Programs_of_the_manual_must_name_only_visible_types()
+    {
+        IEnumerable<string> hidden =
+            from type in OneOfEachPackage.SelectMany(type => type.Assembly.GetExportedTypes())
+            where !type.IsNested && type.GetCustomAttribute<EditorBrowsableAttribute>(false)?.State == EditorBrowsableState.Never
+            select type.Name.Split('`')[0];
+
+        // After a dot it is a member of the same name, such as the method Propose.
+        Regex named = new($@"(?<![\w.])({string.Join('|', hidden)})\b");
+        Assert.Empty(
+            from program in Manual.Blocks("csharp")
+            from Match match in named.Matches(program.Block)
+            select $"{program.File}: {match.Value}");
     }
 
     [Fact]

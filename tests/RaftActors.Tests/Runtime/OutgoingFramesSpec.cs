@@ -13,7 +13,7 @@ public sealed class OutgoingFramesSpec
     private readonly List<string> _sent = [];
     private readonly OutgoingFrames _frames;
 
-    public OutgoingFramesSpec() => _frames = new OutgoingFrames(MaxBytes, mostInFlight: 2, Split, frame => _sent.Add(Text(frame)));
+    public OutgoingFramesSpec() => _frames = new OutgoingFrames(MaxBytes, maxInFlight: 2, Split, frame => _sent.Add(Text(frame)));
 
     [Fact]
     public void No_more_fragments_must_be_under_way_than_the_window_allows()

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using RaftActors.Internal.Typed;
+using RaftActors.Internal.Values;
 using RaftActors.Tests.Shared;
 using Xunit.Abstractions;
 

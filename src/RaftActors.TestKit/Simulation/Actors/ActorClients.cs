@@ -10,7 +10,7 @@ internal sealed partial class ActorClients
     private static readonly string[] Keys = ["x", "y", "z"];
 
     // The runtime looks for what has waited too long now and then, and a sweep may have to wait for an election.
-    private static readonly TimeSpan Patience = ActorSchedule.ClientTimeout + (2 * SimulationProfile.ElectionTimeoutMax);
+    private static readonly TimeSpan AnswerTimeout = ActorSchedule.ClientTimeout + (2 * SimulationProfile.ElectionTimeoutMax);
     private readonly LocalCluster _cluster;
     private readonly ActorFaults _faults;
     private readonly HistoryRecorder _recorder;
@@ -52,7 +52,7 @@ internal sealed partial class ActorClients
                 client.Due = _cluster.Now + client.Random.Between(TimeSpan.Zero, 2 * _thinkTime);
                 open.Close();
             }
-            else if (client.Open is { } waiting && !_faults.HasStoodStill(waiting.Member, waiting.Since) && _cluster.Now - waiting.Since > Patience)
+            else if (client.Open is { } waiting && !_faults.HasStoodStill(waiting.Member, waiting.Since) && _cluster.Now - waiting.Since > AnswerTimeout)
             {
                 throw new InvariantBrokenException($"client {client.Name} has waited for an answer of member {waiting.Member} since {waiting.Since.TotalMilliseconds} ms") { Invariant = nameof(EveryClientIsAnswered) };
             }

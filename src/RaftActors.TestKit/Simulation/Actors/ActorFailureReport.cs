@@ -18,10 +18,10 @@ public sealed class ActorFailureReport
     /// <summary>The run as the seed gives it.</summary>
     public ActorSimulationResult Original { get; }
 
-    /// <summary>The smallest run found that breaks the same promise.</summary>
+    /// <summary>The smallest run found that violates the same invariant.</summary>
     public ActorSimulationResult Minimal { get; }
 
-    /// <summary>Leaves out faults, and time, as long as the same promise breaks.</summary>
+    /// <summary>Removes faults and shortens the run as long as the same invariant is violated.</summary>
     /// <param name="failed">A run that failed.</param>
     /// <param name="budget">How many runs that may take.</param>
     public static ActorFailureReport Of(ActorSimulationResult failed, int budget = 100)

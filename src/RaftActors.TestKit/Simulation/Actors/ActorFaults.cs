@@ -54,7 +54,7 @@ internal sealed class ActorFaults
 
     public bool StandsStill(NodeId member) => _standing.ContainsKey(member);
 
-    /// <summary>Whether a member has been standing still at any time since then; its clients have to be patient.</summary>
+    /// <summary>Whether a member was paused at any time since then; its clients have to wait longer.</summary>
     public bool HasStoodStill(NodeId member, TimeSpan since) => StandsStill(member) || (_wentOn.TryGetValue(member, out TimeSpan at) && at >= since);
 
     /// <summary>Whether something is due after so many turns.</summary>

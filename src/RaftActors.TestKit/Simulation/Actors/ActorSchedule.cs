@@ -6,16 +6,16 @@ using Akka.Configuration;
 namespace RaftActors.TestKit.Simulation;
 
 /// <summary>Everything that decides a run of the real actors: the same schedule gives the same run, turn for turn.</summary>
-/// <param name="Seed">Decides chance.</param>
+/// <param name="Seed">The seed of all random choices.</param>
 /// <param name="Faults">One of <see cref="SimulationProfile.Names"/>.</param>
-/// <param name="Profile">How large the cluster is and how unfriendly its world. Clocks do not drift: all members see the cluster's.</param>
+/// <param name="Profile">How large the cluster is and which faults occur. Clocks do not drift: all members see the cluster's.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ActorSchedule(ulong Seed, string Faults, SimulationProfile Profile)
 {
     /// <summary>How long a client waits for an answer before the runtime gives one itself.</summary>
     public static TimeSpan ClientTimeout { get; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long there are faults. What follows is peace, in which the cluster must recover.</summary>
+    /// <summary>How long faults are injected. A fault-free period follows, in which the cluster must recover.</summary>
     public TimeSpan HostileTime { get; init; } = TimeSpan.FromSeconds(3);
 
     /// <summary>Faults to leave out, numbered from 1 in the order in which they come up.</summary>

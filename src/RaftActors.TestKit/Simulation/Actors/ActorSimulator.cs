@@ -4,14 +4,15 @@ using RaftActors.TestKit.Linearizability;
 namespace RaftActors.TestKit.Simulation;
 
 /// <summary>
-/// Runs schedules with the real actors (<see cref="LocalCluster"/>): a time of faults, in which nothing may go wrong, then a time of peace, in which everything must go right.
+/// Runs schedules with the real actors (<see cref="LocalCluster"/>): a period with faults, in which safety must hold, then a fault-free
+/// period, in which the cluster must make progress.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class ActorSimulator
 {
     private static readonly TimeSpan PeacefulTime = TimeSpan.FromSeconds(8);
 
-    /// <summary>Runs a schedule to its end or to the first broken promise.</summary>
+    /// <summary>Runs a schedule to its end or to the first violated invariant.</summary>
     /// <param name="schedule">What to run.</param>
     /// <param name="recorder">Records what happens as values, for a picture; null for the text alone.</param>
     public static ActorSimulationResult Run(ActorSchedule schedule, SimulationTrace? recorder = null)

@@ -4,13 +4,13 @@ using RaftActors.Protocol;
 namespace RaftActors.TestKit.Simulation;
 
 /// <summary>
-/// Every write and every read is answered; a read within two election timeouts by the clock of the member that was asked, whatever
-/// happens. A process that stands still answers when it goes on.
+/// A read is answered within two election timeouts by the clock of the member that was asked, whatever happens, and every write is answered
+/// too. A paused process answers when it resumes.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class EveryClientIsAnswered : IClusterInvariant
 {
-    private TimeSpan? _patience;
+    private TimeSpan? _timeout;
     private int _oldest;
 
     /// <inheritdoc/>
@@ -23,8 +23,8 @@ public sealed class EveryClientIsAnswered : IClusterInvariant
             _oldest++;
         }
 
-        _patience ??= 2 * SimulationProfile.ElectionTimeoutMax / (1 - cluster.Profile.Drift);
-        if (_oldest < reads.Count && reads[_oldest].Waited > _patience)
+        _timeout ??= 2 * SimulationProfile.ElectionTimeoutMax / (1 - cluster.Profile.Drift);
+        if (_oldest < reads.Count && reads[_oldest].Waited > _timeout)
         {
             throw new InvariantBrokenException($"read {reads[_oldest].Ticket} has waited since {reads[_oldest].At.TotalMilliseconds} ms");
         }

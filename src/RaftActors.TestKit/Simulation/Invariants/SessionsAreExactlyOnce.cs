@@ -5,8 +5,8 @@ using RaftActors.Protocol;
 namespace RaftActors.TestKit.Simulation;
 
 /// <summary>
-/// A command of a session is applied once at the most, a repetition gets the result of that one time, and all members decide alike about every entry (thesis section 6.3) - over crashes, snapshots and
-/// restarts of every kind.
+/// A command of a session is applied at most once, a repetition gets the result of that one time, and all members decide alike about every
+/// entry (thesis section 6.3) - over crashes, snapshots and restarts of every kind.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SessionsAreExactlyOnce : IClusterInvariant

@@ -20,7 +20,7 @@ internal sealed class ClusterBackup
 
     private readonly ClusterSurvey _survey;
     private readonly RaftClock _clock;
-    private readonly TimeSpan _patience;
+    private readonly TimeSpan _retryTimeout;
     private readonly IReadOnlyList<CatalogKey> _localCatalogs;
     private readonly SortedDictionary<StreamId, Wanted> _wanted = [];
     private readonly Dictionary<CatalogKey, Wanted> _copiedCatalogs = [];
@@ -33,7 +33,7 @@ internal sealed class ClusterBackup
     {
         _survey = new(system, streams, ((ExtendedActorSystem)system).Provider.DefaultAddress, NodeTimeout);
         _clock = streams.Environment.Clock;
-        _patience = 2 * streams.Settings.StreamDefaults.ClientTimeout;
+        _retryTimeout = 2 * streams.Settings.StreamDefaults.ClientTimeout;
         _localCatalogs = streams.Catalogs;
     }
 
@@ -42,7 +42,7 @@ internal sealed class ClusterBackup
     {
         _survey = new(system, null, node, timeout);
         _clock = new RaftClock(system.Scheduler, calendar: false);
-        _patience = NodeTimeout;
+        _retryTimeout = NodeTimeout;
         _localCatalogs = [];
     }
 
@@ -130,7 +130,7 @@ internal sealed class ClusterBackup
                 return;
             }
 
-            deadline ??= _clock.Now + _patience;
+            deadline ??= _clock.Now + _retryTimeout;
             await Task.Delay(pause, _clock.Timers, cancellation).ConfigureAwait(false);
             await _survey.RefreshAsync(cancellation).ConfigureAwait(false);
         }

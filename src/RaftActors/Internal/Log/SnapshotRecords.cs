@@ -28,7 +28,7 @@ internal static class SnapshotRecords
     private const int GenerationSize = 16;
 
     // The largest that settings allow (snapshot-block-bytes).
-    private const int MostBlockBytes = 1 << 28;
+    private const int MaxBlockBytes = 1 << 28;
 
     public static byte[] Write(LogCompacted compaction)
     {
@@ -140,7 +140,7 @@ internal static class SnapshotRecords
         uint checksum = BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(bytes.Length - Crc));
         if (isCompressed)
         {
-            if (!PackedBytes.TryUnpack(data.Span, MostBlockBytes, 0, out byte[]? plain, out string? error))
+            if (!PackedBytes.TryUnpack(data.Span, MaxBlockBytes, 0, out byte[]? plain, out string? error))
             {
                 return new UnreadableEvent($"a snapshot block with {error}");
             }

@@ -137,7 +137,7 @@ internal sealed partial class NodeActor
 
         if (!child.Equals(_stateMachine))
         {
-            // It was restarted too often: let the stream begin anew, with a growing wait.
+            // It was restarted too often: restart the stream, with backoff.
             throw new RaftActorsException($"{child.Path.Name} of stream {_link.Id} was restarted too often.");
         }
 

@@ -14,6 +14,7 @@ using RaftActors.Internal.Quiescence;
 using RaftActors.Internal.Replicas;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.StateMachine;
+using RaftActors.Internal.Subscriptions;
 using RaftActors.Remoting;
 
 namespace RaftActors.Internal.Node;
@@ -102,12 +103,13 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
         _reads = new Reads(this, _health, _applying, _stateMachine);
         _commitNotice = new CommitNotice(this);
         MachineTraits machine = new();
-        _snapshots = new(this, _applying, _stateMachine, _snapshotActor, storage, environment.Randomness, environment.Clock, machine);
-        _pages = new CommandPages(this, _applying, machine, _journalReads, _snapshots.Held);
+        HeldLog held = new(this, _applying, machine, storage, environment.Clock);
+        _snapshots = new(this, _applying, _stateMachine, _snapshotActor, storage, environment.Randomness, held);
+        _pages = new CommandPages(this, _applying, machine, _journalReads, held);
         _unreadable = new UnreadableStorage(this, _snapshots);
-        _operators = new OperatorRequests(this, _channels, _snapshots);
+        _operators = new OperatorRequests(this, _channels, _snapshots, held);
         _replicas = new ReplicaOversight(
-            this, Self, _stateMachine, _channels, _applying, _snapshots, storage, machine, _health, environment);
+            this, Self, _stateMachine, _snapshotActor, _channels, _applying, _snapshots, held, storage, machine, _health, environment);
         _proposals.Gate = _replicas.Gate;
         _sweepEvery = TimeSpan.FromMilliseconds(Math.Clamp(link.Settings.ClientTimeout.TotalMilliseconds / 50, 10, 100));
 
@@ -294,8 +296,8 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
                 _replicas.OnSnapshotReport(report);
                 _snapshots.OnReport(report);
                 break;
-            case IReplicaEvent replicaEvent:
-                _replicas.Handle(replicaEvent);
+            case IReplicaEvent or SnapshotFetched:
+                _replicas.Handle(message);
                 AfterReplicaEvent();
                 break;
             case ApplyFailed failed:
@@ -320,10 +322,8 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
             return;
         }
 
-        if (request is PendingCommandPage page)
+        if (_pages.TryTake(request))
         {
-            // It may wait for days, and must neither keep the sweep running nor delay a stop.
-            _pages.Take(page);
             return;
         }
 

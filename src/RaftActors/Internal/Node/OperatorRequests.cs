@@ -259,7 +259,7 @@ internal sealed class OperatorRequests(INode node, MemberChannels channels, Snap
 
     private string? LeaderAddress() => channels.AddressOf(node.Core.Leader);
 
-    /// <summary>Where the members are now, for a membership that is written anew.</summary>
+    /// <summary>Where the members are now, for a membership that is rewritten.</summary>
     private IEnumerable<(NodeId Id, string Address)> Places() =>
         node.Link.Definition.Members.Where(m => m.Id == Me).Select(m => (m.Id, m.Address))
             .Concat(channels.All.Select(c => (c.Key, c.Value.Address)));

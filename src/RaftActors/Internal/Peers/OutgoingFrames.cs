@@ -7,11 +7,11 @@ namespace RaftActors.Internal.Peers;
 /// a heartbeat. Frames of one lane keep their order, those of different lanes overtake each other.
 /// </summary>
 /// <param name="maxBytes">The largest frame that goes as a whole.</param>
-/// <param name="mostInFlight">How many fragments may be under way.</param>
+/// <param name="maxInFlight">How many fragments may be under way.</param>
 /// <param name="split">Makes fragments of a larger frame.</param>
 /// <param name="transmit">Gives a frame to the transport.</param>
 internal sealed class OutgoingFrames(
-    int maxBytes, int mostInFlight, Func<PeerFrame, IEnumerable<PeerFrame>> split, Action<PeerFrame> transmit)
+    int maxBytes, int maxInFlight, Func<PeerFrame, IEnumerable<PeerFrame>> split, Action<PeerFrame> transmit)
 {
     private readonly Queue<Waiting> _waiting = new();
     private int _inFlight;
@@ -58,7 +58,7 @@ internal sealed class OutgoingFrames(
 
     private void SendWaiting()
     {
-        while (_inFlight < mostInFlight && _waiting.TryPeek(out Waiting? first))
+        while (_inFlight < maxInFlight && _waiting.TryPeek(out Waiting? first))
         {
             if (!first.Frames.MoveNext())
             {

@@ -69,7 +69,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     private TimeSpan Now => _environment.Clock.Now;
 
     /// <summary>What a peer may make this member hold, compressed or not.</summary>
-    private int MostPlainBytes => Math.Max(_settings.MaxMessageBytes, _environment.MaxFrameBytes);
+    private int MaxPlainBytes => Math.Max(_settings.MaxMessageBytes, _environment.MaxFrameBytes);
 
     public static Props Props(StreamLink link, Member peer, NodeEnvironment environment) =>
         ActorProps.Of(() => new ReplicatorActor(link, peer, environment)).WithDispatcher(NodeEnvironment.Consensus);
@@ -309,7 +309,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
 
                 break;
             default:
-                if (PeerBody.TryDecode(header, body, out PeerMessage? message, out error, MostPlainBytes))
+                if (PeerBody.TryDecode(header, body, out PeerMessage? message, out error, MaxPlainBytes))
                 {
                     if (message is ReadIndexReply reply && _forwarder.TakeProbeReply(reply))
                     {
@@ -358,7 +358,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
 
     private void TakeCompressed(ReadOnlyMemory<byte> body)
     {
-        if (FramePacking.TryUnpack(body.Span, MostPlainBytes, out PeerFrame? frame, out string? error))
+        if (FramePacking.TryUnpack(body.Span, MaxPlainBytes, out PeerFrame? frame, out string? error))
         {
             _can.HasCompressed();
             Take(frame, whole: true);

@@ -1,6 +1,7 @@
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.NodeParts;
 using RaftActors.Internal.StateMachine;
+using RaftActors.Internal.Subscriptions;
 using RaftActors.Internal.Wire;
 
 namespace RaftActors.Internal.Replicas;

@@ -1,9 +1,7 @@
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.NodeParts;
-using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.Versions;
 using RaftActors.Internal.Wire;
-using RaftActors.Persistence;
 
 namespace RaftActors.Internal.Replicas;
 
@@ -14,8 +12,7 @@ internal sealed class RebuildSource(
     RuleEntries rules,
     VersionRaising versions,
     Applying applying,
-    SnapshotSchedule snapshots,
-    Lazy<SnapshotStorage> storage)
+    SnapshotSchedule snapshots)
 {
     // A diverged member prevents the finalization that a deferred snapshot waits for.
     private const string DuringDeployment = "Restart the member instead: it replays its log, and serves if its state then matches. "
@@ -52,23 +49,6 @@ internal sealed class RebuildSource(
         }
     }
 
-    public void OnWanted(NodeId member, StateBlockWanted wanted) => peers.Send(member, ReadAsync(wanted));
-
     private string Why(SnapshotFailed failed) =>
         versions.IsRollbackPossible ? $"{failed.Reason.TrimEnd('.')}. {DuringDeployment}" : failed.Reason;
-
-    private async Task<ReplicaMessage> ReadAsync(StateBlockWanted wanted)
-    {
-        try
-        {
-            StoredSnapshotHeader header = await storage.Value.LoadHeaderAsync(wanted.Snapshot).ConfigureAwait(false);
-            StoredSnapshotBlock block = await storage.Value.LoadBlockAsync(header, wanted.Block).ConfigureAwait(false);
-            return new StateBlock(wanted.Snapshot, wanted.Block, header.Blocks.Count, header.Checksum, block.Data);
-        }
-        catch (Exception e)
-        {
-            // Snapshot store plugins may throw anything.
-            return new StateRefused(e.Message);
-        }
-    }
 }

@@ -3,9 +3,6 @@ using RaftActors.Internal.NodeParts;
 
 namespace RaftActors.Internal.Replicas;
 
-/// <summary>A write to the snapshot store has ended.</summary>
-internal sealed record RebuildWritten(Exception? Failure) : IReplicaEvent;
-
 /// <summary>The snapshot store has saved or deleted this member's verdict, or failed to.</summary>
 internal sealed record VerdictWritten(Exception? Failure) : IReplicaEvent;
 

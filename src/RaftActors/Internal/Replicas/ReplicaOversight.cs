@@ -5,6 +5,7 @@ using RaftActors.Internal.NodeParts;
 using RaftActors.Internal.Peers;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.StateMachine;
+using RaftActors.Internal.Subscriptions;
 using RaftActors.Internal.Typed;
 using RaftActors.Internal.Wire;
 
@@ -20,7 +21,7 @@ internal sealed class ReplicaOversight
     private readonly IActorRef _self;
     private readonly IActorRef _stateMachine;
     private readonly Applying _applying;
-    private readonly Lazy<SnapshotStorage> _storage;
+    private readonly IActorRef _snapshotActor;
     private readonly MachineTraits _machine;
     private readonly ReplicaPeers _peers;
     private readonly RuleEntries _rules;
@@ -44,16 +45,18 @@ internal sealed class ReplicaOversight
         INode node,
         IActorRef self,
         IActorRef stateMachine,
+        IActorRef snapshotActor,
         MemberChannels channels,
         Applying applying,
         SnapshotSchedule snapshots,
+        HeldLog held,
         Lazy<SnapshotStorage> storage,
         MachineTraits machine,
         MemberHealth health,
         NodeEnvironment environment)
     {
         _machine = machine;
-        (_node, _self, _stateMachine, _applying, _storage) = (node, self, stateMachine, applying, storage);
+        (_node, _self, _stateMachine, _applying, _snapshotActor) = (node, self, stateMachine, applying, snapshotActor);
         _peers = new ReplicaPeers(node, channels, self);
         _rules = new RuleEntries(node);
         _builds = environment.Builds;
@@ -63,14 +66,14 @@ internal sealed class ReplicaOversight
         _skipped = new SkippedEntries(node, _rules);
         _comparison = new StateComparison(node, _peers, _machine, stateMachine);
         _verdicts = new OwnVerdicts(node, applying, self, stateMachine, storage);
-        _source = new RebuildSource(node, _peers, _rules, _versions, applying, snapshots, storage);
+        _source = new RebuildSource(node, _peers, _rules, _versions, applying, snapshots);
         _date = new ClusterDate(node, _peers, environment.Clock);
         _time = new LeaderTime(node, _date, _machine);
         _firing = new TimerFiring(node, _time, applying, _machine, stateMachine);
         Gate = new CommandGate(node, _rules, _versions, _time, applying, _machine);
         SkipSearch search = new(node, _time, _rules, _machine, stateMachine);
         _skipRequests = new SkipRequests(node, _peers, _rules, applying, _machine, search);
-        Holds = new HoldChecks(node, _peers, _rules, snapshots.Held, _machine);
+        Holds = new HoldChecks(node, _peers, _rules, held, _machine);
         applying.Admit = _skipped.Admit;
     }
 
@@ -206,12 +209,12 @@ internal sealed class ReplicaOversight
         }
         else
         {
-            _rebuild = new StateRebuild((PendingRebuild)request, _node, _peers, _applying, _storage.Value, _self);
+            _rebuild = new StateRebuild((PendingRebuild)request, _node, _peers, _applying, _snapshotActor);
             _rebuild.Start(_stateMachine);
         }
     }
 
-    public void Handle(IReplicaEvent message)
+    public void Handle(object message)
     {
         switch (message)
         {
@@ -249,8 +252,8 @@ internal sealed class ReplicaOversight
             case EntriesTried tried:
                 _skipRequests.OnTried(tried);
                 break;
-            case RebuildWritten written:
-                _rebuild?.OnWritten(written);
+            case SnapshotFetched fetched:
+                _rebuild?.OnFetched(fetched);
                 break;
             case VerdictWritten written:
                 _verdicts.OnWritten(written);
@@ -358,10 +361,7 @@ internal sealed class ReplicaOversight
             case StateWanted wanted when isToLeader:
                 _source.OnWanted(from, wanted);
                 break;
-            case StateBlockWanted wanted when isFromMember:
-                _source.OnWanted(from, wanted);
-                break;
-            case StateOffered or StateRefused or StateBlock:
+            case StateOffered or StateRefused:
                 _rebuild?.OnMessage(from, envelope.Message);
                 break;
         }

@@ -1,5 +1,4 @@
 using Akka.Actor;
-using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.NodeParts;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.StateMachine;
@@ -15,22 +14,16 @@ namespace RaftActors.Internal.Replicas;
 /// Log, term and vote are untouched, so the member counts towards the quorum during the copy, and a crash at any point loses nothing.
 /// </remarks>
 internal sealed class StateRebuild(
-    PendingRebuild request, INode node, ReplicaPeers peers, Applying applying, SnapshotStorage storage, IActorRef self)
+    PendingRebuild request, INode node, ReplicaPeers peers, Applying applying, IActorRef snapshots)
 {
     private readonly NodeId _source = node.Core.Leader;
     private readonly bool _wasApplying = !applying.HasStopped;
-    private readonly RateLimitedLog _progress = new(TimeSpan.FromSeconds(5));
-    private TimeSpan _heardAt = node.Now;
     private LogIndex? _after;
     private LogIndex? _offered;
     private SnapshotInfo? _snapshot;
-    private SnapshotWriteStream? _content;
-    private int _nextBlock;
-    private uint _checksum;
-    private bool _isWriting;
-    private bool _hasAllBlocks;
+    private bool _isFetching;
 
-    public bool HasEnded => request.IsAnswered && !_isWriting;
+    public bool HasEnded => request.IsAnswered && !_isFetching;
 
     public bool IsDone { get; private set; }
 
@@ -47,7 +40,12 @@ internal sealed class StateRebuild(
     public void Continue()
     {
         ReplicaTimer.Rebuild.Start(node, node.Link.Settings.HeartbeatInterval);
-        if (request.IsAnswered || _isWriting || _hasAllBlocks || !applying.HasStopped)
+        if (_isFetching && (request.IsAnswered || node.Core.Snapshot?.Last.Index >= _offered))
+        {
+            snapshots.Tell(new CancelFetch());
+        }
+
+        if (request.IsAnswered || _snapshot is not null || !applying.HasStopped)
         {
             return;
         }
@@ -62,20 +60,16 @@ internal sealed class StateRebuild(
                 request.GiveUp("the leader changed; repeat the request");
             }
         }
-        else if (node.Now - _heardAt > node.Link.Settings.SnapshotTimeout)
+        else if (!(node.Core.Snapshot?.Last.Index >= index) && (_snapshot = node.Core.DescribeSnapshot(index)) is not null)
         {
-            request.GiveUp($"the copy from member {_source} makes no progress; repeat the request");
-        }
-        else if ((_snapshot ??= node.Core.DescribeSnapshot(index)) is not null && !(node.Core.Snapshot?.Last.Index >= index))
-        {
-            peers.Send(_source, new StateBlockWanted(index, _nextBlock));
-            ReplicaTimer.Rebuild.Start(node, node.Link.Settings.SnapshotRetryInterval);
+            _isFetching = true;
+            snapshots.Tell(new FetchSnapshot(_source, _snapshot));
         }
     }
 
     public void OnMessage(NodeId from, ReplicaMessage message)
     {
-        if (from != _source || request.IsAnswered || _isWriting || _hasAllBlocks)
+        if (from != _source || request.IsAnswered)
         {
             return;
         }
@@ -86,25 +80,23 @@ internal sealed class StateRebuild(
                 request.GiveUp($"member {from} cannot provide its state: {refused.Reason}");
                 break;
             case StateOffered offer when _offered is null && offer.Snapshot > _after:
-                (_offered, _heardAt) = (offer.Snapshot, node.Now);
+                _offered = offer.Snapshot;
                 Continue();
-                break;
-            case StateBlock block when block.Snapshot == _snapshot?.Last.Index && block.Block == _nextBlock:
-                Store(block, _snapshot);
                 break;
         }
     }
 
-    public void OnWritten(RebuildWritten written)
+    public void OnFetched(SnapshotFetched fetched)
     {
-        _isWriting = false;
-        if (written.Failure is { } failure)
+        _isFetching = false;
+        if (node.Core.Snapshot?.Last.Index >= fetched.Index)
         {
-            request.GiveUp($"the snapshot could not be stored: {failure.GetBaseException().Message}");
+            return;
         }
-        else if (!_hasAllBlocks)
+
+        if (fetched.Failure is { } failure)
         {
-            Continue();
+            request.GiveUp(failure);
         }
         else if (!request.IsAnswered)
         {
@@ -114,7 +106,7 @@ internal sealed class StateRebuild(
             // The log stays until the next snapshot: only the new state says which part of it readers hold.
             node.Step(new RaftInput.SnapshotTaken(_snapshot)
             {
-                Bytes = _content!.Length,
+                Bytes = fetched.Bytes,
                 Readers = [node.Core.LogBase.Index],
                 MaxReaderLag = long.MaxValue,
             });
@@ -129,36 +121,5 @@ internal sealed class StateRebuild(
             IsDone = true;
             request.Answer(new RepairAnswer(RepairOutcome.Done, $"the member restarts from the leader's state at index {snapshot}"));
         }
-    }
-
-    private static async Task WriteAsync(SnapshotWriteStream content, ReadOnlyMemory<byte> data, SnapshotInfo? completed)
-    {
-        await content.WriteAsync(data).ConfigureAwait(false);
-        if (completed is not null)
-        {
-            await content.CompleteAsync(completed).ConfigureAwait(false);
-        }
-    }
-
-    private void Store(StateBlock block, SnapshotInfo snapshot)
-    {
-        _heardAt = node.Now;
-        _checksum = Crc32C.Compute(block.Data.Span, _checksum);
-        _hasAllBlocks = ++_nextBlock >= block.Blocks;
-        if (_hasAllBlocks && _checksum != block.Checksum)
-        {
-            request.GiveUp($"the snapshot of member {_source} has a wrong checksum");
-            return;
-        }
-
-        if (_progress.MayWrite(node.Now, out _))
-        {
-            ReplicaLogLines.Rebuilding(node.Log, node.Link.Id, node.Link.Self, _source, _nextBlock, block.Blocks);
-        }
-
-        _isWriting = true;
-        _content ??= new SnapshotWriteStream(storage, block.Snapshot, node.Link.Settings.SnapshotBlockBytes);
-        _ = WriteAsync(_content, block.Data, _hasAllBlocks ? snapshot : null)
-            .PipeTo(self, self, () => new RebuildWritten(null), e => new RebuildWritten(e));
     }
 }

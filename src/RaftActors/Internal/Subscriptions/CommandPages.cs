@@ -18,8 +18,8 @@ internal sealed class CommandPages(INode node, Applying applying, MachineTraits 
     private readonly List<PendingCommandPage> _reading = [];
     private int _pruneAt;
 
-    // A catalog stops such a replica by itself, which ends its subscriptions normally.
-    private string? WhyNoMoreEntries => node.Link.Definition.Catalog is null ? MemberHealth.WhyItTakesNoPart(node.Core) : null;
+    // A replica that is not declared is stopped by whoever placed it, which ends its subscriptions normally.
+    private string? WhyNoMoreEntries => node.Link.Definition.IsDeclared ? MemberHealth.WhyItTakesNoPart(node.Core) : null;
 
     /// <summary>
     /// False for a request that does not belong to this folder. Those that do are no open requests: a subscription may wait for days, and

@@ -6,7 +6,7 @@ namespace RaftActors.Internal.Typed;
 /// <summary>Decides whether the command in a <see cref="CommandEnvelope"/> is applied. Never depends on local settings.</summary>
 internal static class EnvelopeRules
 {
-    /// <summary>Null if the command is to be applied; otherwise the reply that takes its place.</summary>
+    /// <summary>Null if the command is to be applied; otherwise the reply to give instead.</summary>
     /// <param name="tables">The stream's tables.</param>
     /// <param name="envelope">The entry.</param>
     /// <param name="codec">Null if nobody wants the reply. It never decides whether the command is applied.</param>

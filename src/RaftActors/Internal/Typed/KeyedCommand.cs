@@ -70,10 +70,6 @@ internal static class KeyedCommand
     /// <summary>The last word of an outline with namesakes.</summary>
     public static string PlacesIn(ReadOnlySpan<byte> command) => $"={ValueDigest.WithFullNames(command):x}";
 
-    /// <summary>The types that the digest counts: the application's own, but not its arrays, which are as good as lists.</summary>
-    public static bool IsOwnType(ReadOnlySpan<char> name) =>
-        !name.EndsWith("[]") && (name.IndexOfAny('[', '@') is >= 0 and int end ? name[..end] : name).Contains('/');
-
     /// <summary>The reply to a command whose key is in use.</summary>
     public static byte[] Answer(IdempotencyTable.Record first, ReadOnlyMemory<byte> command, IdempotencyTable keys, MachineCodec codec)
     {
@@ -108,7 +104,7 @@ internal static class KeyedCommand
     }
 
     private static bool HasNamesakes(ReadOnlySpan<char> outline) => outline.Count('/') > 1
-        && outline.ToString().Split(' ').Where(name => IsOwnType(name))
+        && outline.ToString().Split(' ').Where(name => TypeNames.IsOwnType(name))
             .CountBy(name => Encoding.UTF8.GetString(ValueDigest.SimpleName(Encoding.UTF8.GetBytes(name)))).Any(same => same.Value > 1);
 
     // An operator must be able to skip an entry that nobody can decode.

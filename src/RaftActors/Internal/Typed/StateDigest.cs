@@ -1,5 +1,6 @@
 using System.Reflection;
 using System.Text;
+using RaftActors.Internal.Values;
 
 namespace RaftActors.Internal.Typed;
 
@@ -27,7 +28,7 @@ internal static class StateDigest
     public static uint BuildOf(IStateMachine machine, int version)
     {
         Type type = (machine as ITypedMachine)?.MachineType ?? machine.GetType();
-        HashSet<Type> seen = [typeof(StateDigest)];
+        HashSet<Type> seen = [typeof(StateDigest), typeof(ValueDigest)];
         Visit(type, seen);
         IEnumerable<Guid> modules = seen.Where(t => !IsFramework(t)).Select(t => t.Module.ModuleVersionId).Distinct().Order();
         return Crc32C.Compute(Encoding.UTF8.GetBytes($"{type} {version} {string.Join(' ', modules)}"));
