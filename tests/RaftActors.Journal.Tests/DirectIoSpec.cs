@@ -29,7 +29,7 @@ public sealed class DirectIoSpec(ITestOutputHelper output) : IDisposable
             for (int i = 0; i < 60; i++)
             {
                 // One of them larger than what goes past the cache at all.
-                int bytes = i == 20 + run ? BlockWriter.Most : random.Next(10) switch { 0 => 1_300_000, 1 => random.Next(200_000), 2 => random.Next(12_000), _ => random.Next(600) };
+                int bytes = i == 20 + run ? BlockWriter.MaxBytes : random.Next(10) switch { 0 => 1_300_000, 1 => random.Next(200_000), 2 => random.Next(12_000), _ => random.Next(600) };
                 long number = expected.Count + 1;
                 expected.Add((number, TestFolder.Text(number, bytes)));
                 await TestFolder.WriteAsync(log, "a", number, bytes);
