@@ -26,11 +26,15 @@ internal sealed partial class RaftState
         && !_applyingEnded
         && Membership.Find(Self) is not { Kind: MemberKind.LogOnly };
 
-    /// <summary>So much of it is applied again that a leader which was told to wait may go on.</summary>
+    /// <summary>
+    /// A leader that was told to wait may continue. A state machine that has stopped with a backlog never works it off, and its member
+    /// still has to store the log, which may bring the decision to skip the entry.
+    /// </summary>
     public bool IsApplyQueueHalfEmpty =>
-        !IsApplyQueueFull
-        && Unapplied <= Options.MaxUnappliedEntries / 2
-        && (Applying.Bytes <= Options.MaxUnappliedBytes / 2 || CommitIndex == HandedOver);
+        _applyingEnded
+        || (!IsApplyQueueFull
+            && Unapplied <= Options.MaxUnappliedEntries / 2
+            && (Applying.Bytes <= Options.MaxUnappliedBytes / 2 || CommitIndex == HandedOver));
 
     private long Unapplied => Log.Gaps.Count(LogIndex.Max(IsDoneUpTo, _recoveredLast), CommitIndex);
 
