@@ -151,7 +151,7 @@ const string FormatWhitespace = "format whitespace . --folder --include src/ tes
 Task("Format").Does(() => Dotnet(FormatWhitespace));
 
 // So many lines still have more than 140 characters. Write shorter ones, and lower this number when you have wrapped some.
-const int MaxLongLines = 2700;
+const int MaxLongLines = 2200;
 
 Task("Rules").Does(() =>
 {

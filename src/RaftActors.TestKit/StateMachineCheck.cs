@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Configuration;
-using RaftActors.Internal.Typed;
+using RaftActors.Internal.Codecs;
 using RaftActors.TestKit.Replay;
 
 namespace RaftActors.TestKit;

@@ -1,4 +1,4 @@
-using RaftActors.Internal.Typed;
+using RaftActors.Internal.Codecs;
 
 namespace RaftActors;
 

@@ -1,5 +1,5 @@
 using System.ComponentModel;
-using RaftActors.Internal.Common;
+using RaftActors.Internal.MemberState;
 
 namespace RaftActors;
 

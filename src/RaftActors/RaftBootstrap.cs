@@ -3,9 +3,9 @@ using Akka.Event;
 using RaftActors.Configuration;
 using RaftActors.Databases;
 using RaftActors.Internal.Bootstrap;
-using RaftActors.Internal.Common;
 using RaftActors.Internal.Databases;
 using RaftActors.Internal.Dispatch;
+using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Streams;
 
 namespace RaftActors;

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using RaftActors.Internal.Common;
+using RaftActors.Internal.MemberState;
 using RaftActors.Internal.Peers;
 
 namespace RaftActors;

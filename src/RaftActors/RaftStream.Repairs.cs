@@ -1,4 +1,8 @@
-using RaftActors.Internal.Replicas;
+using RaftActors.Features;
+using RaftActors.Features.Readers;
+using RaftActors.Features.Rebuilds;
+using RaftActors.Features.Skips;
+using RaftActors.Internal.FeatureHosting;
 
 namespace RaftActors;
 
@@ -7,23 +11,27 @@ public sealed partial class RaftStream
 {
     /// <inheritdoc/>
     public Task<RepairAnswer> SkipEntryAsync(LogIndex index, bool confirm, CancellationToken cancellationToken = default) =>
-        AskAsync(new PendingSkip(index, confirm), _link.Settings.ClientTimeout + _link.Settings.ElectionTimeoutMax, cancellationToken);
+        RepairAsync(new SkipRequest(index, confirm), _link.Settings.ClientTimeout + _link.Settings.ElectionTimeoutMax, cancellationToken);
 
     /// <inheritdoc/>
     public Task<RepairAnswer> RebuildAsync(TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        AskAsync(new PendingRebuild(), timeout ?? PendingRebuild.DefaultTimeout, cancellationToken);
+        RepairAsync(new RebuildRequest(), timeout ?? RebuildRequest.DefaultTimeout, cancellationToken);
 
     /// <summary>Skips an entry and the later ones that fail like it. Without the words that it answers with, it only shows them.</summary>
     internal Task<RepairAnswer> SkipAllAsync(LogIndex index, string confirmation) =>
-        AskAsync(new PendingSkip(index, confirmation), _link.Settings.ClientTimeout + (2 * _link.Settings.ElectionTimeoutMax), default);
+        RepairAsync(new SkipRequest(index, confirmation), _link.Settings.ClientTimeout + (2 * _link.Settings.ElectionTimeoutMax), default);
 
     /// <summary>Returns whether all members had to be asked.</summary>
     /// <exception cref="LogCompactedException">A member lacks the commands after the position.</exception>
     internal async Task<bool> CheckHoldAsync(string reader, LogIndex position, LogIndex recorded, CancellationToken cancellationToken)
     {
-        PendingHoldCheck check = new(reader, position) { IsNew = recorded > LogIndex.Zero, Recorded = recorded };
-        return await AskAsync(check, _link.Settings.ElectionTimeoutMin, cancellationToken).ConfigureAwait(false) is { } compacted
-            ? throw compacted
-            : check.IsNew;
+        // Silence is no objection, but then the position has to be checked again when it is recorded.
+        PendingFeatureRequest<HoldAnswer> check =
+            new(new HoldRequest(reader, position, recorded), static (answer, _) => answer as HoldAnswer ?? new HoldAnswer(IsNew: true));
+        HoldAnswer found = await AskAsync(check, _link.Settings.ElectionTimeoutMin, cancellationToken).ConfigureAwait(false);
+        return found.Lacking.IsNone ? found.IsNew : throw new LogCompactedException(reader, position, found.Lacking, found.Earliest);
     }
+
+    private Task<RepairAnswer> RepairAsync(FeatureRequest request, TimeSpan timeout, CancellationToken cancellationToken) =>
+        AskAsync(new PendingFeatureRequest<RepairAnswer>(request, RepairAnswer.Of), timeout, cancellationToken);
 }

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.Typed;
+using RaftActors.Internal.Codecs;
 
 namespace RaftActors;
 

@@ -7,9 +7,9 @@ using RaftActors.Administration;
 using RaftActors.Configuration;
 using RaftActors.Databases;
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.Common;
 using RaftActors.Internal.Databases;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Streams;
 using RaftActors.Remoting;
 

@@ -1,5 +1,7 @@
 using System.ComponentModel;
 using System.Text.Json.Nodes;
+using RaftActors.Features;
+using RaftActors.Features.Skips;
 
 namespace RaftActors;
 
@@ -17,6 +19,13 @@ public sealed record RepairAnswer(RepairOutcome Outcome, string Reason)
 
     /// <summary>The words that confirm a request to skip several entries.</summary>
     internal string? Confirmation { get; init; }
+
+    internal static RepairAnswer Of(FeatureAnswer answer, string? leaderAddress) => new((RepairOutcome)answer.Outcome, answer.Reason)
+    {
+        Entry = (answer as SkipAnswer)?.Entry,
+        Confirmation = (answer as SkipAnswer)?.Confirmation,
+        LeaderAddress = leaderAddress,
+    };
 
     /// <summary>The answer as one line of JSON, as the <c>raftactors</c> tool prints it.</summary>
     public string ToJson()

@@ -1,7 +1,7 @@
 using Akka.Actor;
 using RaftActors.Configuration;
+using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Sessions;
-using RaftActors.Internal.Typed;
 
 namespace RaftActors;
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.ComponentModel;
+using RaftActors.Internal.Journaling;
 
 namespace RaftActors;
 

@@ -5,9 +5,9 @@ using Akka.Event;
 using RaftActors.Configuration;
 using RaftActors.Hosting.Leaders;
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.Common;
 using RaftActors.Internal.Retries;
 using RaftActors.Internal.Sessions;
+using RaftActors.Internal.Timing;
 
 namespace RaftActors.Hosting.Catalog;
 

@@ -1,12 +1,12 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using Akka.Actor;
-using RaftActors.Internal.Common;
+using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
+using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Retries;
 using RaftActors.Internal.Sessions;
-using RaftActors.Internal.Typed;
 using RaftActors.Internal.Values;
 
 namespace RaftActors.Hosting.Catalog;

@@ -1,6 +1,6 @@
-using RaftActors.Internal.Common;
-using RaftActors.Internal.Typed;
-using RaftActors.Internal.Versions;
+using RaftActors.Features.Versions;
+using RaftActors.Internal.NodeServices;
+using RaftActors.Internal.TypedMachines;
 
 namespace RaftActors.Hosting.Catalog;
 

@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Akka.Hosting;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using RaftActors.Internal.Common;
+using RaftActors.Internal.NodeServices;
 
 namespace RaftActors.Hosting.Health;
 

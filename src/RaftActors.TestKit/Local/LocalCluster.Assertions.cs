@@ -1,4 +1,4 @@
-using RaftActors.Internal.Versions;
+using RaftActors.Features.Commands;
 using RaftActors.TestKit.Local;
 
 namespace RaftActors.TestKit;

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using RaftActors.Features.Rebuilds;
 using RaftActors.Internal.Streams;
 using RaftActors.TestKit.Local;
 

@@ -1,5 +1,6 @@
 using Akka.Actor;
-using RaftActors.Internal.Typed;
+using RaftActors.Internal.Codecs;
+using RaftActors.Internal.TypedMachines;
 using RaftActors.Internal.Values;
 using RaftActors.TestKit.Local;
 

@@ -1,6 +1,6 @@
-using RaftActors.Internal.Typed;
+using RaftActors.Features.Commands;
+using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Values;
-using RaftActors.Internal.Versions;
 
 namespace RaftActors.TestKit.Replay;
 

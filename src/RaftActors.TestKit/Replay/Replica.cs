@@ -1,5 +1,6 @@
-using RaftActors.Internal.Tables;
-using RaftActors.Internal.Typed;
+using RaftActors.Features.Timers;
+using RaftActors.Internal.Codecs;
+using RaftActors.Internal.TypedMachines;
 using RaftActors.Internal.Values;
 
 namespace RaftActors.TestKit.Replay;
@@ -25,7 +26,7 @@ internal sealed class Replica<TCommand, TResult>(IStateMachine<TCommand, TResult
     {
         // Stored samples depend on these times. Timers are checked when they are scheduled, but never fire.
         long time = new DateTimeOffset(2000, 1, 1, 0, 0, 0, TimeSpan.Zero).AddSeconds(step).UtcTicks;
-        return new ApplyContext(new StreamTables(), codec, Handlers.IsTimed(machine.GetType()))
+        return new ApplyContext(new TimerTable(), codec, Handlers.IsTimed(machine.GetType()))
             .Apply(machine, command, new EntryId(new Term(1), new LogIndex(step + 1)), version, hasCaller, time);
     });
 

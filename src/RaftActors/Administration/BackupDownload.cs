@@ -3,7 +3,7 @@ using System.IO.Pipelines;
 using System.Text.Json;
 using Akka.Actor;
 using RaftActors.Internal.Backup;
-using RaftActors.Internal.Common;
+using RaftActors.Internal.Timing;
 
 namespace RaftActors.Administration;
 

@@ -1,7 +1,7 @@
 using Akka.Actor;
 using RaftActors.Administration;
 using RaftActors.Configuration;
-using RaftActors.Internal.Common;
+using RaftActors.Internal.Timing;
 
 namespace RaftActors;
 

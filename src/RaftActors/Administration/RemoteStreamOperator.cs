@@ -1,4 +1,5 @@
 using System.Text.Json;
+using RaftActors.Features.Rebuilds;
 
 namespace RaftActors.Administration;
 
@@ -67,7 +68,7 @@ internal sealed class RemoteStreamOperator(
 
     public Task<RepairAnswer> RebuildAsync(TimeSpan? timeout, CancellationToken cancellationToken)
     {
-        TimeSpan wait = timeout ?? Internal.Replicas.PendingRebuild.DefaultTimeout;
+        TimeSpan wait = timeout ?? RebuildRequest.DefaultTimeout;
         return AskAsync($"{AdminCommands.Rebuild} {stream} {MembershipWords.Milliseconds(wait)}", a => a.Repair(), cancellationToken, wait);
     }
 

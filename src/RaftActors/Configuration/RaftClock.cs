@@ -1,5 +1,5 @@
 using Akka.Actor;
-using RaftActors.Internal.Common;
+using RaftActors.Internal.Timing;
 
 namespace RaftActors.Configuration;
 

@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using Akka.Configuration;
+using RaftActors.Features;
 
 namespace RaftActors.Configuration;
 
@@ -464,4 +465,21 @@ public sealed record StreamSettings
             throw read.Bad("max-uncommitted-bytes", $"must not be below max-entry-size ({MaxEntrySize}), or the largest entry can never be accepted");
         }
     }
+
+    internal FeatureOptions ToFeatureOptions() => new()
+    {
+        HeartbeatInterval = HeartbeatInterval,
+        ElectionTimeoutMin = ElectionTimeoutMin,
+        ElectionTimeoutMax = ElectionTimeoutMax,
+        LongestSilence = LongestSilence,
+        StateCheckInterval = StateCheckInterval,
+        SnapshotRetryInterval = SnapshotRetryInterval,
+        SnapshotTimeout = SnapshotTimeout,
+        IdempotencyKeyRetention = IdempotencyKeyRetention,
+        MaxIdempotencyBytes = MaxIdempotencyBytes,
+        MaxTimerBytes = MaxTimerBytes,
+        MaxEntrySize = MaxEntrySize,
+        MaxBatchEntries = MaxBatchEntries,
+        MaxBatchBytes = MaxBatchBytes,
+    };
 }

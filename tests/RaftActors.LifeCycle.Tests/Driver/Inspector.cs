@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using RaftActors.Coordination;
-using RaftActors.Internal.Common;
+using RaftActors.Internal.MemberState;
 using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.LifeCycle.Tests.Model;
 using RaftActors.LifeCycle.Tests.Virtual;

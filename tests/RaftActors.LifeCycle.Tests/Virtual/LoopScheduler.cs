@@ -2,7 +2,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Dispatch;
 using Akka.Event;
-using RaftActors.Internal.Common;
+using RaftActors.Internal.Timing;
 
 namespace RaftActors.LifeCycle.Tests.Virtual;
 

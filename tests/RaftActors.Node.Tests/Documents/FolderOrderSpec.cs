@@ -4,7 +4,7 @@ using Xunit;
 
 namespace RaftActors.Node.Tests.Documents;
 
-/// <summary>The runtime's folders depend on each other only in the order that docs/ARCHITECTURE.md draws.</summary>
+/// <summary>The runtime's folders depend on each other only in the order that docs/ARCHITECTURE.md lists.</summary>
 public sealed class FolderOrderSpec
 {
     private static readonly string Internal = Path.Combine(Repository.Root, "src", "RaftActors", "Internal");
@@ -12,7 +12,7 @@ public sealed class FolderOrderSpec
     private readonly List<string> _order = ReadOrder();
 
     [Fact]
-    public void The_diagram_must_name_every_folder_once() =>
+    public void The_table_must_name_every_folder_once() =>
         Assert.Equal(Directory.GetDirectories(Internal).Select(Path.GetFileName).Order(), _order.Order());
 
     [Fact]
@@ -48,10 +48,19 @@ public sealed class FolderOrderSpec
         Assert.Empty(uses);
     }
 
+    [Theory]
+    [InlineData("Node")]
+    [InlineData("Snapshots")]
+    [InlineData("Compaction")]
+    public void The_node_and_its_snapshots_must_not_know_timers_keys_or_readers(string folder) => Assert.Empty(
+        from file in Directory.GetFiles(Path.Combine(Internal, folder), "*.cs")
+        from use in Regex.Matches(File.ReadAllText(file), @"\bFeatures\.(Time|Timers|Keys|Readers)\b")
+        select $"{Path.GetFileName(file)} uses {use.Value}");
+
     private static List<string> ReadOrder()
     {
         string page = File.ReadAllText(Path.Combine(Repository.Root, "docs", "ARCHITECTURE.md"));
-        string diagram = page.Split("## Folders of the runtime")[1].Split("```")[1];
-        return [.. Regex.Matches(diagram, "\"(.*)\"").SelectMany(layer => layer.Groups[1].Value.Split(", "))];
+        string table = page.Split("## Folders of the runtime")[1].Split("## ")[0].Split("| Object |")[0];
+        return [.. Regex.Matches(table, @"^\| `(\w+)` \|", RegexOptions.Multiline).Select(row => row.Groups[1].Value)];
     }
 }

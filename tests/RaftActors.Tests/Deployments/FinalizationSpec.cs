@@ -1,6 +1,8 @@
 using Akka.Actor;
+using RaftActors.Features.Deployments;
+using RaftActors.Features.Messaging;
+using RaftActors.Features.Versions;
 using RaftActors.Internal.StateMachine;
-using RaftActors.Internal.Versions;
 using RaftActors.Internal.Wire;
 using RaftActors.Remoting;
 using static RaftActors.Tests.Deployments.Fleet;

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Configuration;
-using RaftActors.Internal.Common;
+using RaftActors.Features.Versions;
+using RaftActors.Internal.NodeServices;
 using RaftActors.TestKit;
 
 namespace RaftActors.Tests.Deployments;

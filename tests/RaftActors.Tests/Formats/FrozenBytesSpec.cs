@@ -2,6 +2,8 @@ using System.Diagnostics;
 using Akka.Actor;
 using Akka.Serialization;
 using RaftActors.Administration;
+using RaftActors.Features.Comparison;
+using RaftActors.Features.Messaging;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Wire;
 using RaftActors.Remoting;

@@ -1,3 +1,4 @@
+using RaftActors.Features.Tables;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.Subscriptions;
 

@@ -1,6 +1,14 @@
-using RaftActors.Internal.Common;
+using RaftActors.Features.Commands;
+using RaftActors.Features.Comparison;
+using RaftActors.Features.Deployments;
+using RaftActors.Features.Messaging;
+using RaftActors.Features.Readers;
+using RaftActors.Features.Rebuilds;
+using RaftActors.Features.Skips;
+using RaftActors.Features.Time;
+using RaftActors.Features.Versions;
+using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Snapshots;
-using RaftActors.Internal.Versions;
 using RaftActors.Internal.Wire;
 using RaftActors.Remoting;
 
@@ -27,7 +35,7 @@ public sealed class ReplicaFormatSpec
         (new SkipReport(3, true, "a"), "0402" + N3 + N1 + "61"),
         (new HashPoll(Seven), "0501" + N7),
         (new HashReport(Seven, ulong.MaxValue, 2, TimeSpan.FromTicks(3)), "0604" + N7 + "FFFFFFFFFFFFFFFF" + N2 + N3),
-        (new HashVerdict(Seven, 2, StreamHealth.Diverged, "a"), "0703" + N7 + N2 + "0D00000000000000" + "61"),
+        (new HashVerdict(Seven, 2, Agreement.Diverged, "a"), "0703" + N7 + N2 + "0D00000000000000" + "61"),
         (new StateWanted(Seven), "0801" + N7),
         (new StateOffered(Seven), "0901" + N7),
         (new StateRefused("a"), "0A00" + "61"),
@@ -127,7 +135,7 @@ public sealed class ReplicaFormatSpec
 
     [Fact]
     public void Required_version_must_stay_as_frozen() =>
-        Assert.Equal("1002000000AB", Convert.ToHexString(CommandVersion.Wrap(new Newer(), [0xAB])));
+        Assert.Equal("1002000000AB", Convert.ToHexString(CommandVersion.Wrap(RequiredVersions.Of(new Newer()), [0xAB])));
 
     private static string BodyOf(ReplicaMessage message)
     {

@@ -1,7 +1,12 @@
+using RaftActors.Features.Commands;
+using RaftActors.Features.Keys;
+using RaftActors.Features.Readers;
+using RaftActors.Features.Tables;
+using RaftActors.Features.Time;
+using RaftActors.Features.Timers;
+using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Snapshots;
-using RaftActors.Internal.Tables;
-using RaftActors.Internal.Typed;
-using RaftActors.Internal.Versions;
+using RaftActors.Internal.TypedMachines;
 
 namespace RaftActors.Tests.Formats;
 
@@ -55,7 +60,7 @@ public sealed class TableFormatSpec
         StreamTables tables = new();
         EnvelopeRules.Remember(tables, new CommandEnvelope(7, 0, EnvelopeKind.Idempotent, 9, "k", Convert.FromHexString(command)), []);
 
-        Assert.Equal(frozen, $"{tables.Keys.Find("k")!.Command:X16}");
+        Assert.Equal(frozen, $"{tables.Get<IdempotencyTable>().Find("k")!.Command:X16}");
     }
 
     [Theory]
@@ -76,16 +81,16 @@ public sealed class TableFormatSpec
     public void Outlines_in_a_snapshot_must_stay_as_frozen()
     {
         StreamTables written = new(), read = new();
-        written.Advance(7);
-        written.Keys.Add(new(7, 2, "a", [], "A/B "));
-        written.Keys.Add(new(7, 2, "b", []));
-        written.Keys.Add(new(7, 2, "c", [], "A/B "));
+        written.Get<TimeTable>().Advance(7);
+        written.Get<IdempotencyTable>().Add(new(7, 2, "a", [], "A/B "));
+        written.Get<IdempotencyTable>().Add(new(7, 2, "b", []));
+        written.Get<IdempotencyTable>().Add(new(7, 2, "c", [], "A/B "));
         List<SnapshotSection> sections = written.Save();
         read.Load(sections, new LogIndex(1));
 
         Assert.Equal((6, One + "04412F4220" + "010001"), (sections[^1].Kind, Convert.ToHexString(sections[^1].Bytes.Span)));
         Assert.Equal(Write(written), Write(read));
-        Assert.All(Enumerable.Range(1, sections[^1].Bytes.Length - 1), cut => Assert.Throws<SnapshotUnusableException>(
+        Assert.All(Enumerable.Range(1, sections[^1].Bytes.Length - 1), cut => Assert.Throws<InvalidDataException>(
             () => read.Load([sections[0], sections[^1] with { Bytes = sections[^1].Bytes[..cut] }], new LogIndex(1))));
     }
 
@@ -93,12 +98,12 @@ public sealed class TableFormatSpec
     public async Task Tables_in_a_snapshot_must_stay_as_frozen()
     {
         StreamTables written = new();
-        written.Advance(7);
-        written.Timers.Schedule("t", 9, [0xAB]);
-        written.Keys.Add(new(7, 2, "k", [0xCD]));
-        written.Readers = written.Readers.Add("r", 2);
-        Array.ForEach([303, 1, 3], index => written.Ineffective.Add(new LogIndex(index)));
-        written.Ineffective.ForgetUpTo(new LogIndex(1));
+        written.Get<TimeTable>().Advance(7);
+        written.Get<TimerTable>().Schedule("t", 9, [0xAB]);
+        written.Get<IdempotencyTable>().Add(new(7, 2, "k", [0xCD]));
+        written.Admit(new CommandEnvelope(null, 0, EnvelopeKind.Reader, 2, "r", default));
+        Array.ForEach([303, 1, 3], index => written.Get<ReaderTable>().Ineffective.Add(new LogIndex(index)));
+        written.Get<ReaderTable>().Ineffective.ForgetUpTo(new LogIndex(1));
         StreamTables read = new();
         read.Load(await SectionsAsync(Snapshot), new LogIndex(400));
 
@@ -112,7 +117,7 @@ public sealed class TableFormatSpec
     {
         foreach (SnapshotSection section in await SectionsAsync(Snapshot))
         {
-            Assert.All(Enumerable.Range(1, section.Bytes.Length - 1), cut => Assert.Throws<SnapshotUnusableException>(
+            Assert.All(Enumerable.Range(1, section.Bytes.Length - 1), cut => Assert.Throws<InvalidDataException>(
                 () => new StreamTables().Load([section with { Bytes = section.Bytes[..cut] }], new LogIndex(400))));
         }
     }
@@ -122,7 +127,7 @@ public sealed class TableFormatSpec
     {
         StreamTables tables = new();
         tables.Load(await SectionsAsync("0100000000000000"), new LogIndex(400));
-        tables.Ineffective.Within(new LogIndex(1), new LogIndex(400), out LogIndex knownAfter);
+        LogIndex knownAfter = tables.Get<ReaderTable>().Ineffective.View.KnownAfter;
 
         Assert.Equal((400, 0UL), (knownAfter.Value, tables.Digest));
     }

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Configuration;
+using RaftActors.Features.Comparison;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Tests.Shared;
 
@@ -31,7 +32,7 @@ public sealed class VerdictFormatSpec
             RaftStreams.Get(system);
             IActorRef store = Akka.Persistence.Persistence.Instance.Apply(system).SnapshotStoreFor(string.Empty);
             SnapshotStorage storage = new(store, "raft-stream-0-node-1-snapshots", TimeSpan.FromSeconds(30));
-            StoredVerdict verdict = StoredVerdict.Decode(Frozen);
+            StoredVerdict verdict = StoredVerdict.Decode(Frozen)!;
             await storage.StoreVerdictAsync(verdict with { Incarnation = 1 });
             await storage.StoreVerdictAsync(verdict);
             await storage.DeleteBelowAsync(SnapshotStorage.Highest);
@@ -49,5 +50,5 @@ public sealed class VerdictFormatSpec
     [Fact]
     public void Truncated_verdict_and_unknown_version_must_be_refused() => Assert.All(
         Enumerable.Range(0, Frozen.Length).Select(cut => Frozen[..cut]).Append([2, .. Frozen[1..]]),
-        bytes => Assert.Throws<SnapshotUnusableException>(() => StoredVerdict.Decode(bytes)));
+        bytes => Assert.Null(StoredVerdict.Decode(bytes)));
 }

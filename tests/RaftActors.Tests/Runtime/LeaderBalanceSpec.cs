@@ -2,7 +2,7 @@ using Akka.Configuration;
 using RaftActors.Configuration;
 using RaftActors.Internal.Balance;
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.Common;
+using RaftActors.Internal.MemberState;
 using RaftActors.Tests.Support;
 using Xunit;
 

@@ -1,4 +1,4 @@
-using RaftActors.Internal.Common;
+using RaftActors.Internal.NodeServices;
 using Xunit;
 
 namespace RaftActors.Tests.Runtime;

@@ -1,4 +1,4 @@
-using RaftActors.Internal.Common;
+using RaftActors.Internal.MemberState;
 using RaftActors.Internal.Peers;
 using RaftActors.Remoting;
 using Xunit;

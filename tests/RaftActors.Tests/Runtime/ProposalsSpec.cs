@@ -2,7 +2,6 @@ using System.Collections.Frozen;
 using Akka.Actor;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Node;
-using RaftActors.Internal.NodeParts;
 using RaftActors.Internal.Peers;
 using RaftActors.Internal.StateMachine;
 using RaftActors.Internal.Wire;

@@ -4,7 +4,9 @@ using Akka.Configuration;
 using Akka.Persistence;
 using Akka.TestKit;
 using RaftActors.Configuration;
-using RaftActors.Internal.Common;
+using RaftActors.Features.Messaging;
+using RaftActors.Features.Rebuilds;
+using RaftActors.Internal.MemberState;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.Wire;
 

@@ -2,7 +2,8 @@ using Akka.Actor;
 using Akka.Configuration;
 using RaftActors.Configuration;
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.Common;
+using RaftActors.Internal.Dispatch;
+using RaftActors.Internal.NodeServices;
 using RaftActors.Tests.Support;
 
 namespace RaftActors.Tests.Runtime;

@@ -3,7 +3,6 @@ using Akka.Configuration;
 using Akka.Event;
 using RaftActors.Configuration;
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.NodeParts;
 
 namespace RaftActors.Tests.Support;
 

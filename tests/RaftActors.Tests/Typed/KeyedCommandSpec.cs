@@ -1,6 +1,7 @@
-using RaftActors.Internal.Tables;
-using RaftActors.Internal.Typed;
-using RaftActors.Internal.Versions;
+using RaftActors.Features.Commands;
+using RaftActors.Features.Tables;
+using RaftActors.Internal.Codecs;
+using RaftActors.Internal.TypedMachines;
 using RaftActors.Tests.Values;
 
 namespace RaftActors.Tests.Typed;

@@ -1,7 +1,7 @@
 using System.Text;
 using Akka.Actor;
 using Akka.Actor.Dsl;
-using RaftActors.Internal.Typed;
+using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Values;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Support;

@@ -1,5 +1,5 @@
 using System.Runtime.Serialization;
-using RaftActors.Internal.Typed;
+using RaftActors.Internal.Codecs;
 
 namespace RaftActors.Tests.Values;
 

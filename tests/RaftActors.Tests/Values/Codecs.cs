@@ -1,6 +1,6 @@
 using System.Text;
 using Akka.Actor;
-using RaftActors.Internal.Typed;
+using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Values;
 
 namespace RaftActors.Tests.Values;

@@ -2,7 +2,8 @@ using System.Collections;
 using System.Xml.Linq;
 using Akka.Actor;
 using Akka.Event;
-using RaftActors.Internal.Typed;
+using RaftActors.Internal.Codecs;
+using RaftActors.Internal.TypedMachines;
 using RaftActors.TestKit;
 
 namespace RaftActors.Tests.Values;

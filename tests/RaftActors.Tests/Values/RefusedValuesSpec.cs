@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using RaftActors.Internal.Typed;
+using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Values;
 using RaftActors.Tests.Typed;
 

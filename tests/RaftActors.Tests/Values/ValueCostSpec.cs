@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using RaftActors.Internal.Typed;
+using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Values;
 using RaftActors.Tests.Shared;
 using Xunit.Abstractions;

@@ -1,4 +1,4 @@
-using RaftActors.Internal.Common;
+using RaftActors.Internal.NodeServices;
 using RaftActors.Persistence;
 using RaftActors.TestKit.Simulation;
 

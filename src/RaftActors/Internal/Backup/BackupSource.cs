@@ -1,7 +1,8 @@
 using System.IO.Pipelines;
 using Akka.Actor;
-using RaftActors.Internal.Common;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.MemberState;
+using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.Subscriptions;
 using RaftActors.Persistence;

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Akka.Actor;
-using RaftActors.Internal.Common;
+using RaftActors.Internal.Timing;
 
 namespace RaftActors.Internal.Backup;
 

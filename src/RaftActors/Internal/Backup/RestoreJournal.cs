@@ -1,7 +1,7 @@
 using Akka.Actor;
-using RaftActors.Internal.Common;
 using RaftActors.Internal.Log;
 using RaftActors.Internal.Node;
+using RaftActors.Internal.NodeServices;
 
 namespace RaftActors.Internal.Backup;
 

@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
+using RaftActors.Features.Tables;
+using RaftActors.Features.Versions;
 using RaftActors.Internal.Snapshots;
-using RaftActors.Internal.Versions;
 
 namespace RaftActors.Internal.Backup;
 

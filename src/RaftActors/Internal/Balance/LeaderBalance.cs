@@ -1,5 +1,5 @@
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.Common;
+using RaftActors.Internal.MemberState;
 
 namespace RaftActors.Internal.Balance;
 

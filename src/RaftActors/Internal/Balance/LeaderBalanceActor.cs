@@ -1,9 +1,9 @@
 using Akka.Actor;
 using Akka.Event;
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.Common;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
+using RaftActors.Internal.NodeServices;
 
 namespace RaftActors.Internal.Balance;
 

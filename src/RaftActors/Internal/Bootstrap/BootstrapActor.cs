@@ -1,9 +1,10 @@
 using Akka.Actor;
 using RaftActors.Configuration;
-using RaftActors.Internal.Common;
 using RaftActors.Internal.Databases;
 using RaftActors.Internal.Log;
+using RaftActors.Internal.MemberState;
 using RaftActors.Internal.Node;
+using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Snapshots;
 
 namespace RaftActors.Internal.Bootstrap;

@@ -1,3 +1,5 @@
+using RaftActors.Features;
+
 namespace RaftActors.Internal.Clients;
 
 /// <summary>Committed entries of one batch on their way to the state machine, with the clients that wait for them.</summary>
@@ -11,6 +13,8 @@ internal sealed record ApplyRun(EntryBatch Batch, LogIndex From, LogIndex To, Pe
     public LogIndex[]? Skipped { get; init; }
 
     public int Entries => (int)(To - From) + 1;
+
+    public EntryRun ToEntryRun() => new(Batch, From, To);
 
     /// <summary>
     /// Clients that wait are told that the outcome is unknown: the entries are committed, but their result is not. When the state machine

@@ -1,7 +1,7 @@
 using System.Collections.Frozen;
 using Akka.Actor;
-using RaftActors.Internal.Common;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.MemberState;
 
 namespace RaftActors.Internal.Clients;
 

@@ -1,5 +1,5 @@
 using RaftActors.Configuration;
-using RaftActors.Internal.Common;
+using RaftActors.Internal.MemberState;
 
 namespace RaftActors.Internal.Clients;
 

@@ -3,8 +3,8 @@ using Akka.Actor;
 using Akka.Event;
 using RaftActors.Configuration;
 using RaftActors.Databases;
-using RaftActors.Internal.Common;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.MemberState;
 
 namespace RaftActors.Internal.Databases;
 

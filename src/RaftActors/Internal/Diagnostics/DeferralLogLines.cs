@@ -7,7 +7,4 @@ internal static class DeferralLogLines
 {
     public static void SnapshotDeferred(ILoggingAdapter log, StreamId stream, NodeId node, string reason) =>
         log.Event(740).Info("Stream {Stream} node {Node}: {Reason}", stream, node, reason);
-
-    public static void TimerWithheld(ILoggingAdapter log, StreamId stream, NodeId node, string reason) =>
-        log.Event(741).Warning("Stream {Stream} node {Node}: {Reason}", stream, node, reason);
 }

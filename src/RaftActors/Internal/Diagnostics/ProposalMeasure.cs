@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Text;
-using RaftActors.Internal.Common;
+using RaftActors.Internal.MemberState;
 
 namespace RaftActors.Internal.Diagnostics;
 

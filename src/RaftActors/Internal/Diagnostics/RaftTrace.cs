@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using RaftActors.Internal.Common;
+using RaftActors.Internal.MemberState;
 
 namespace RaftActors.Internal.Diagnostics;
 

@@ -1,8 +1,8 @@
 using System.Collections.Frozen;
 using Akka.Actor;
 using RaftActors.Configuration;
-using RaftActors.Internal.Common;
 using RaftActors.Internal.Dispatch;
+using RaftActors.Internal.NodeServices;
 
 namespace RaftActors.Internal.Election;
 

@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Akka.Persistence;
-using RaftActors.Internal.Common;
 using RaftActors.Internal.Dispatch;
+using RaftActors.Internal.NodeServices;
 
 namespace RaftActors.Internal.Log;
 

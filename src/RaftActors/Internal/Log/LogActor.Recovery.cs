@@ -1,8 +1,8 @@
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence;
-using RaftActors.Internal.Common;
 using RaftActors.Internal.Databases;
+using RaftActors.Internal.NodeServices;
 using RaftActors.Persistence;
 
 namespace RaftActors.Internal.Log;

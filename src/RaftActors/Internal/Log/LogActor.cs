@@ -1,10 +1,11 @@
 using Akka.Actor;
 using Akka.Persistence;
 using RaftActors.Configuration;
-using RaftActors.Internal.Common;
 using RaftActors.Internal.Databases;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
+using RaftActors.Internal.MemberState;
+using RaftActors.Internal.NodeServices;
 using RaftActors.Persistence;
 
 namespace RaftActors.Internal.Log;

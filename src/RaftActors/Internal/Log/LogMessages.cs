@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Akka.Persistence;
-using RaftActors.Internal.Common;
 
 namespace RaftActors.Internal.Log;
 

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using RaftActors.Features.Tables;
 using RaftActors.Internal.Compression;
 using RaftActors.Persistence;
 using static RaftActors.Internal.Log.SealedRecord;

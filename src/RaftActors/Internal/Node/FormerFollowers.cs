@@ -1,5 +1,5 @@
 using Akka.Actor;
-using RaftActors.Internal.NodeParts;
+using RaftActors.Internal.Clients;
 using RaftActors.Internal.Peers;
 
 namespace RaftActors.Internal.Node;

@@ -1,6 +1,5 @@
 using Akka.Actor;
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.NodeParts;
 using RaftActors.Internal.Peers;
 using RaftActors.Internal.Wire;
 

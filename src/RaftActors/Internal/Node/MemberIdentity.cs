@@ -1,5 +1,6 @@
+using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.NodeParts;
+using RaftActors.Internal.Peers;
 
 namespace RaftActors.Internal.Node;
 

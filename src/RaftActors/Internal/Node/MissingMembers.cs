@@ -1,7 +1,6 @@
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.Common;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.NodeParts;
+using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Peers;
 using RaftActors.Remoting;
 

@@ -1,6 +1,8 @@
 using Akka.Actor;
-using RaftActors.Internal.Common;
+using RaftActors.Features;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Dispatch;
+using RaftActors.Internal.MemberState;
 using RaftActors.Internal.Peers;
 using RaftActors.Internal.Quiescence;
 using RaftActors.Internal.Snapshots;
@@ -39,7 +41,7 @@ internal sealed partial class NodeActor
         bool isNewLeader = change.Leader != (_lastRole?.Leader ?? NodeId.None);
         if ((change.Role, change.Term, change.Leader) != (_lastRole?.Role, _lastRole?.Term, _lastRole?.Leader))
         {
-            _replicas.OnRoleChanged();
+            _features.Step(new RoleChanged());
         }
 
         if (lostTerm)
@@ -122,9 +124,31 @@ internal sealed partial class NodeActor
         }
 
         _applying.OnFailed(failed);
+        _features.Step(new ApplyStopped(failed.Reason, failed.Suspects?.ToEntryRun()));
         _snapshots.OnStateMachineFailed();
         Step(new RaftInput.StateMachineFailed());
         Report(failed);
+    }
+
+    /// <summary>
+    /// Only a failure is published as <see cref="StreamFailed"/>. Programs exit on that event, and a member that waits for an upgrade or a
+    /// rebuild has to keep voting.
+    /// </summary>
+    private void Report(ApplyFailed failed)
+    {
+        switch (failed.Health)
+        {
+            case StreamHealth.Failed:
+                LogLines.StateMachineFailed(_log, failed.Cause, _link.Id, Me, failed.Reason);
+                Context.Parent.Tell(new StateMachineFailed(failed.Reason, failed.Cause, failed.Suspects is not null));
+                break;
+            case StreamHealth.NeedsUpgrade:
+                ReplicaLogLines.NeedsUpgrade(_log, _link.Id, Me, failed.Reason);
+                break;
+            case StreamHealth.Diverged:
+                ReplicaLogLines.Diverged(_log, _link.Id, Me, failed.Reason);
+                break;
+        }
     }
 
     private void OnChildEnded(IActorRef child)

@@ -1,8 +1,8 @@
 using Akka.Actor;
+using RaftActors.Features;
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.Common;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Log;
-using RaftActors.Internal.NodeParts;
 using RaftActors.Internal.Peers;
 using RaftActors.Internal.StateMachine;
 
@@ -37,7 +37,7 @@ internal sealed partial class NodeActor
                 }
 
                 break;
-            case RaftInput or StrangerFrame or SpeaksFromElsewhere or ForwardedAnswers or TracedEntries or IReplicaEvent:
+            case RaftInput or StrangerFrame or SpeaksFromElsewhere or ForwardedAnswers or TracedEntries or IFeatureInput or MachineReports:
                 // Peers do not know that this member is not there yet.
                 break;
             default:
@@ -88,10 +88,11 @@ internal sealed partial class NodeActor
         _start = null;
         _identity.Start();
         _channels.Adopt(core.Membership);
-        _snapshots.Start(start);
+        _snapshots.Start(start.Snapshot, start.SnapshotBytes, start.IsNewestUnusable, start.MayHaveUnfinishedSnapshots);
         _environment.Watcher?.OnStarted(core);
+        _features.Start();
         Step(new RaftInput.Start());
-        _replicas.Start(start);
+        _features.Step(start.Verdict);
         ShutDownIfAsked();
         _link.Gate.Open(Self, _channels.Actors);
         _missing.Start();
@@ -173,6 +174,13 @@ internal sealed partial class NodeActor
     {
         Context.Parent.Tell(new NodeFailed(reason, cause));
         End($"the stream has failed here: {reason}", RefusalCode.StreamFailed, cause ?? new RaftActorsException(reason));
+    }
+
+    private void Restart(string reason)
+    {
+        ReplicaLogLines.Restarting(_log, _link.Id, Me, reason);
+        Context.Parent.Tell(new NodeRestarts());
+        End($"the state machine restarts: {reason}", RefusalCode.Stopping, null);
     }
 
     private void End(string reason, RefusalCode code, Exception? cause)

@@ -2,7 +2,8 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.Replicas;
+using RaftActors.Internal.FeatureHosting;
+using RaftActors.Internal.Journaling;
 using RaftActors.Internal.StateMachine;
 
 namespace RaftActors.Internal.Node;
@@ -34,12 +35,8 @@ internal sealed partial class NodeActor
             case PendingStatus status:
                 Take(status);
                 break;
-            case PendingRepair repair:
-                _replicas.Take(repair);
-                AfterReplicaEvent();
-                break;
-            case PendingHoldCheck check:
-                _replicas.Holds.Take(check);
+            case IPendingFeatureRequest pending:
+                _features.Take(pending);
                 break;
             case PendingEntryRead entry:
                 _journalReads.Take(entry);
@@ -196,7 +193,7 @@ internal sealed partial class NodeActor
                 Reads = _reads.Count,
             },
         };
-        request.SoFar = _replicas.Complete(request.SoFar);
+        request.SoFar = _features.Complete(request.SoFar);
         if (_applying.HasEnded)
         {
             request.TimeOut();

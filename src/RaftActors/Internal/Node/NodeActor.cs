@@ -1,17 +1,20 @@
 using System.Collections.Frozen;
 using Akka.Actor;
 using Akka.Event;
+using RaftActors.Features;
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.Common;
+using RaftActors.Internal.Compaction;
 using RaftActors.Internal.Compression;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.Election;
+using RaftActors.Internal.FeatureHosting;
+using RaftActors.Internal.Health;
+using RaftActors.Internal.Journaling;
 using RaftActors.Internal.Log;
-using RaftActors.Internal.NodeParts;
+using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Peers;
 using RaftActors.Internal.Quiescence;
-using RaftActors.Internal.Replicas;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.StateMachine;
 using RaftActors.Internal.Subscriptions;
@@ -60,7 +63,8 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
     private readonly SnapshotSchedule _snapshots;
     private readonly UnreadableStorage _unreadable;
     private readonly OperatorRequests _operators;
-    private readonly ReplicaOversight _replicas;
+    private readonly FeatureHost _features;
+    private readonly CommandGate _gate;
     private readonly CommandPages _pages;
 
     /// <summary>Null when the node has started.</summary>
@@ -98,19 +102,19 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
         _sessionTime = new SessionTime(this);
         _forwarded = new ForwardedProposals(this, _openProposals, _channels, environment.Randomness.Next());
         _formerFollowers = new FormerFollowers(this, _channels);
-        bool isWatched = environment.Watcher is not null;
-        _proposals = new Proposals(this, _openProposals, _applying, _channels, _forwarded, _sessionTime, _traces, isWatched);
         _reads = new Reads(this, _health, _applying, _stateMachine);
         _commitNotice = new CommitNotice(this);
-        MachineTraits machine = new();
-        HeldLog held = new(this, _applying, machine, storage, environment.Clock);
+        MachineView machine = new();
+        HeldLog held = new(this, _applying, machine, _stateMachine, storage, environment.Clock);
         _snapshots = new(this, _applying, _stateMachine, _snapshotActor, storage, environment.Randomness, held);
         _pages = new CommandPages(this, _applying, machine, _journalReads, held);
         _unreadable = new UnreadableStorage(this, _snapshots);
         _operators = new OperatorRequests(this, _channels, _snapshots, held);
-        _replicas = new ReplicaOversight(
-            this, Self, _stateMachine, _snapshotActor, _channels, _applying, _snapshots, held, storage, machine, _health, environment);
-        _proposals.Gate = _replicas.Gate;
+        FeaturePorts ports = new(Self, _stateMachine, _snapshotActor, _channels, _applying, _health, _snapshots, held, storage);
+        _features = new FeatureHost(this, environment, machine, ports);
+        _gate = new CommandGate(this, _features, machine);
+        bool isWatched = environment.Watcher is not null;
+        _proposals = new Proposals(this, _openProposals, _applying, _channels, _forwarded, _sessionTime, _traces, isWatched, _gate);
         _sweepEvery = TimeSpan.FromMilliseconds(Math.Clamp(link.Settings.ClientTimeout.TotalMilliseconds / 50, 10, 100));
 
         _channels.OpenDefined();
@@ -200,7 +204,7 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
         }
         else if (_start is not null)
         {
-            _replicas.OnStarting(message);
+            _features.OnStarting(message);
             OnStarting(_start, message);
         }
         else
@@ -210,7 +214,11 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
 
         if (_start is null && !_isEnding)
         {
-            _replicas.AfterMessage();
+            _features.AfterMessage();
+            if (_features.RestartReason is { } reason && !_isEnding)
+            {
+                Restart(reason);
+            }
         }
     }
 
@@ -288,17 +296,19 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
                 Sweep();
                 break;
             case StateRestored restored:
-                _replicas.OnSnapshotReport(restored);
+                _features.OnSnapshotReport(restored);
                 _snapshots.OnRestored(restored.Index);
                 OnApplied(new RaftInput.Applied(restored.Index));
                 break;
             case ISnapshotReport report:
-                _replicas.OnSnapshotReport(report);
+                _features.OnSnapshotReport(report);
                 _snapshots.OnReport(report);
                 break;
-            case IReplicaEvent or SnapshotFetched:
-                _replicas.Handle(message);
-                AfterReplicaEvent();
+            case IFeatureInput input:
+                OnFeatureInputs(input);
+                break;
+            case MachineReports reports:
+                OnFeatureInputs(reports.Inputs);
                 break;
             case ApplyFailed failed:
                 OnApplyFailed(failed);
@@ -434,7 +444,7 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
                 OnRoleChanged(change);
                 break;
             case Effect.MembershipChanged change:
-                _replicas.OnMembershipChanged();
+                _features.Step(new MembershipChanged());
                 OnMembershipChanged(change);
                 break;
             default:
@@ -454,7 +464,7 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
         {
             // Before anybody gets the batch: the journal and the peers see the same.
             BatchPacking.Pack(entries.Batch, _link.Settings);
-            _replicas.OnAppended(entries.Batch);
+            _features.Step(new EntriesLogged(entries.Batch));
         }
 
         _writes.Add(persist);
@@ -464,7 +474,7 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
     /// <summary>Gives the state machine as much of what is committed as it may have now.</summary>
     private void Apply()
     {
-        if (_applying.TakeNext() is { } runs)
+        if (!_isEnding && _applying.TakeNext(_features) is { } runs)
         {
             _stateMachine.Tell(runs);
         }
@@ -479,8 +489,19 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
         _snapshots.TakeWhenDue();
         _commitNotice.OnApplied();
         _pages.Review();
-        _replicas.OnApplied();
-        if (_replicas.Gate.IsHolding)
+        OnFeatureInputs(EntriesApplied.Instance);
+    }
+
+    /// <summary>Any input of the features may release committed entries or proposals that they have held back.</summary>
+    private void OnFeatureInputs(params ReadOnlySpan<IFeatureInput> inputs)
+    {
+        foreach (IFeatureInput input in inputs)
+        {
+            _features.Step(input);
+        }
+
+        Apply();
+        if (_gate.IsHolding)
         {
             QueueFlush();
         }

@@ -1,6 +1,7 @@
 using RaftActors.Internal.Clients;
+using RaftActors.Internal.Compaction;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.NodeParts;
+using RaftActors.Internal.Peers;
 
 namespace RaftActors.Internal.Node;
 

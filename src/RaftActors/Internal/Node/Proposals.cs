@@ -1,8 +1,8 @@
 using Akka.Actor;
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.NodeParts;
+using RaftActors.Internal.FeatureHosting;
 using RaftActors.Internal.Peers;
-using RaftActors.Internal.Replicas;
+using RaftActors.Internal.StateMachine;
 
 namespace RaftActors.Internal.Node;
 
@@ -18,6 +18,7 @@ namespace RaftActors.Internal.Node;
 /// <param name="sessions">Requests about sessions carry the leader's time.</param>
 /// <param name="traces">The others learn which entries belong to a trace.</param>
 /// <param name="isWatched">Somebody looks at what the core gets.</param>
+/// <param name="gate">Keeps commands that some member could not apply out of the log.</param>
 internal sealed class Proposals(
     INode node,
     OpenProposals open,
@@ -26,7 +27,8 @@ internal sealed class Proposals(
     ForwardedProposals forwarded,
     SessionTime sessions,
     EntryTraces traces,
-    bool isWatched)
+    bool isWatched,
+    CommandGate? gate = null)
 {
     /// <summary>
     /// The core answers a proposal within the step, so that its ticket only tells clients' entries from the node's own, which have 0.
@@ -45,9 +47,6 @@ internal sealed class Proposals(
     /// <summary>The stream is being stopped: nothing waits for a leader any more.</summary>
     public bool IsStopping { get; private set; }
 
-    /// <summary>Keeps commands that some member could not apply out of the log.</summary>
-    public CommandGate? Gate { get; set; }
-
     /// <summary>Takes a proposal.</summary>
     /// <returns>True when a batch is full, and <see cref="Flush"/> should not wait for more.</returns>
     public bool Take(PendingProposal proposal)
@@ -59,7 +58,7 @@ internal sealed class Proposals(
     /// <summary>Brings everything that has arrived on its way.</summary>
     public void Flush()
     {
-        if (Gate?.Admit(open) == false)
+        if (gate?.Admit(open) == false)
         {
             return;
         }
@@ -71,7 +70,7 @@ internal sealed class Proposals(
             if (node.Core.Role == Role.Leader)
             {
                 Propose();
-                if (Gate?.IsHolding == true)
+                if (gate?.IsHolding == true)
                 {
                     return;
                 }
@@ -175,7 +174,7 @@ internal sealed class Proposals(
         while (_batch.Count < most && open.PeekArrived() is { } next)
         {
             bool isFull = bytes + next.Data.Length > node.Link.Settings.MaxBatchBytes;
-            if ((_batch.Count > 0 && (isFull || next.ExpectedTerm != _batch[0].ExpectedTerm)) || Gate?.Holds(next) == true)
+            if ((_batch.Count > 0 && (isFull || next.ExpectedTerm != _batch[0].ExpectedTerm)) || gate?.Holds(next) == true)
             {
                 break;
             }
@@ -193,7 +192,7 @@ internal sealed class Proposals(
             {
                 _batch.Add(next);
                 ProposedEntry entry = sessions.Stamp(next.ToEntry());
-                entries.Add(entry = Gate?.Stamp(entry) ?? entry);
+                entries.Add(entry = gate?.Stamp(entry) ?? entry);
                 bytes += entry.Data.Length;
             }
         }
@@ -216,7 +215,7 @@ internal sealed class Proposals(
     private ProposalRefused? WhyNot(PendingProposal proposal) =>
         applying.Failure is { } failure ? new ProposalRefused(RefusalCode.StateMachineFailed, failure)
         : node.Link.Status.IsReadOnly && !IsAllowedReadOnly(proposal) ? ReadOnlyAnswer
-        : Gate?.WhyNot(proposal);
+        : gate?.WhyNot(proposal);
 
     /// <summary>Sessions that are open may be kept and closed: the mode must not cost a client what it has.</summary>
     private static bool IsAllowedReadOnly(PendingProposal proposal) =>
@@ -233,7 +232,7 @@ internal sealed class Proposals(
         }
 
         bool mayWait = proposal.Forward && !IsStopping && open.Leaderless < node.Link.Settings.MaxWaitingForLeader;
-        if (!mayWait || MemberHealth.WhyItTakesNoPart(node.Core) is not null)
+        if (!mayWait || MembershipText.WhyItTakesNoPart(node.Core) is not null)
         {
             proposal.Answer(channels.WhoLeads());
             return;

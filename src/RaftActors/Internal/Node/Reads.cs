@@ -1,6 +1,6 @@
 using Akka.Actor;
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.NodeParts;
+using RaftActors.Internal.Health;
 using RaftActors.Internal.StateMachine;
 
 namespace RaftActors.Internal.Node;

@@ -1,5 +1,6 @@
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.Compaction;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.NodeParts;
 using RaftActors.Internal.Snapshots;
 
 namespace RaftActors.Internal.Node;

@@ -1,4 +1,4 @@
-using RaftActors.Internal.Common;
+using RaftActors.Internal.MemberState;
 using RaftActors.Internal.Wire;
 using RaftActors.Remoting;
 
@@ -39,6 +39,3 @@ internal sealed record PeerReachability(NodeId Peer, bool Reachable);
 
 /// <summary>A frame of this stream names a member as its source and came from somewhere else.</summary>
 internal sealed record SpeaksFromElsewhere(NodeId Peer, string Address, ulong Incarnation, bool NamesStream);
-
-/// <summary>From a replicator: the peer's first acknowledgement in this term, or since it restarted. Old means 0.2.0 or earlier.</summary>
-internal sealed record PeerSeen(NodeId Peer, bool IsOld) : IReplicaEvent;

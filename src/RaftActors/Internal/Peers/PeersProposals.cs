@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using RaftActors.Internal.Common;
+using RaftActors.Internal.MemberState;
 using RaftActors.Internal.Wire;
 using RaftActors.Remoting;
 

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using Akka.Actor;
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.Common;
+using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.Wire;
 using RaftActors.Remoting;
 

@@ -1,11 +1,15 @@
 using Akka.Actor;
 using Akka.Event;
 using RaftActors.Configuration;
+using RaftActors.Features;
+using RaftActors.Features.Messaging;
+using RaftActors.Features.Rebuilds;
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.Common;
 using RaftActors.Internal.Compression;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
+using RaftActors.Internal.MemberState;
+using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.StateMachine;
 using RaftActors.Internal.Wire;

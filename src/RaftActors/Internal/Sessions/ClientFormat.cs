@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
-using RaftActors.Internal.Typed;
+using RaftActors.Features.Commands;
+using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Values;
-using RaftActors.Internal.Versions;
 
 namespace RaftActors.Internal.Sessions;
 

@@ -3,9 +3,9 @@ using Akka.Actor;
 using Akka.Event;
 using RaftActors.Configuration;
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.Common;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
+using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Retries;
 
 namespace RaftActors.Internal.Sessions;

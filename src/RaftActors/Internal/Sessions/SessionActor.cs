@@ -1,8 +1,8 @@
 using Akka.Actor;
 using RaftActors.Configuration;
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.Common;
 using RaftActors.Internal.Dispatch;
+using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Retries;
 
 namespace RaftActors.Internal.Sessions;

@@ -1,6 +1,6 @@
+using RaftActors.Features.Readers;
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.Common;
-using RaftActors.Internal.Tables;
+using RaftActors.Internal.NodeServices;
 
 namespace RaftActors.Internal.Sessions;
 

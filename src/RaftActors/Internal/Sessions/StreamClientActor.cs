@@ -4,10 +4,10 @@ using Akka.Actor;
 using Akka.Remote;
 using RaftActors.Configuration;
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.Common;
+using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Retries;
-using RaftActors.Internal.Typed;
+using RaftActors.Internal.Timing;
 
 namespace RaftActors.Internal.Sessions;
 

@@ -1,10 +1,14 @@
 using Akka.Actor;
 using Akka.Event;
 using RaftActors.Configuration;
-using RaftActors.Internal.Common;
+using RaftActors.Features.Messaging;
+using RaftActors.Features.Rebuilds;
+using RaftActors.Features.Tables;
 using RaftActors.Internal.Databases;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
+using RaftActors.Internal.MemberState;
+using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Wire;
 using RaftActors.Persistence;
 

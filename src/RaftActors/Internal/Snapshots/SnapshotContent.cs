@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
-using RaftActors.Internal.Versions;
+using RaftActors.Features.Tables;
+using RaftActors.Features.Versions;
 
 namespace RaftActors.Internal.Snapshots;
 

@@ -1,8 +1,10 @@
 using Akka.Actor;
 using Akka.Event;
 using RaftActors.Configuration;
-using RaftActors.Internal.Common;
+using RaftActors.Features.Messaging;
+using RaftActors.Features.Rebuilds;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.MemberState;
 using RaftActors.Internal.Wire;
 
 namespace RaftActors.Internal.Snapshots;

@@ -1,4 +1,6 @@
-using RaftActors.Internal.Common;
+using RaftActors.Features.Comparison;
+using RaftActors.Features.Messaging;
+using RaftActors.Internal.Log;
 using RaftActors.Internal.Wire;
 
 namespace RaftActors.Internal.Snapshots;
@@ -47,18 +49,6 @@ internal sealed record UnfinishedSnapshotsDeleted : ISnapshotReport
 {
     public static UnfinishedSnapshotsDeleted Instance { get; } = new();
 }
-
-/// <summary>
-/// To the snapshot actor: copy this snapshot from another member. Answered by exactly one <see cref="SnapshotFetched"/>, also after
-/// <see cref="CancelFetch"/> or a restart of the actor. The next one has to wait for that.
-/// </summary>
-internal sealed record FetchSnapshot(NodeId Source, SnapshotInfo Snapshot);
-
-/// <summary>To the snapshot actor: end the copy, if one is under way.</summary>
-internal sealed record CancelFetch;
-
-/// <summary>From the snapshot actor: the copy has ended, and nothing is being written. A failure is worded for the operator.</summary>
-internal sealed record SnapshotFetched(LogIndex Index, long Bytes, string? Failure);
 
 /// <summary>From a replicator, through the node to the snapshot actor: a request for a block, or a block that was asked for.</summary>
 internal sealed record BlockMessageReceived(NodeId From, ReplicaMessage Message) : ISnapshotReport;

@@ -2,9 +2,11 @@ using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Persistence;
 using RaftActors.Configuration;
-using RaftActors.Internal.Common;
+using RaftActors.Features.Comparison;
 using RaftActors.Internal.Compression;
 using RaftActors.Internal.Databases;
+using RaftActors.Internal.MemberState;
+using RaftActors.Internal.NodeServices;
 using RaftActors.Persistence;
 
 namespace RaftActors.Internal.Snapshots;
@@ -186,7 +188,8 @@ internal sealed class SnapshotStorage(
         await AskAsync(new LoadSnapshot(VerdictId, new(VerdictNumber), VerdictNumber)).ConfigureAwait(false) switch
         {
             LoadSnapshotResult { Snapshot: null } => null,
-            LoadSnapshotResult { Snapshot.Snapshot: StoredSnapshotBlock block } => StoredVerdict.Decode(block.Data.Span),
+            LoadSnapshotResult { Snapshot.Snapshot: StoredSnapshotBlock block } => StoredVerdict.Decode(block.Data.Span)
+                ?? throw new SnapshotUnusableException("the verdict is damaged, or of another version"),
             LoadSnapshotFailed failed => throw new SnapshotUnusableException(failed.Cause.Message, failed.Cause),
             _ => throw new SnapshotUnusableException("the verdict is damaged"),
         };

@@ -1,4 +1,4 @@
-using RaftActors.Internal.Common;
+using RaftActors.Internal.Log;
 
 namespace RaftActors.Internal.Snapshots;
 

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using RaftActors.Features.Readers;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Sessions;
 
@@ -22,7 +23,7 @@ internal sealed partial class FsmCallerActor
 
         try
         {
-            pass = SessionPass.Begin(_sessions, run, _rules.Format > 0);
+            pass = SessionPass.Begin(_sessions, run, Rules.Format > 0);
             return true;
         }
         catch (RaftActorsException e)
@@ -37,9 +38,9 @@ internal sealed partial class FsmCallerActor
         if (pass is not null)
         {
             pass.Complete(run);
-            if (_tables is not null)
+            if (_features.Tables is { } tables)
             {
-                pass.NoteWithheld(run, _tables.Ineffective);
+                pass.NoteWithheld(run, tables.Get<ReaderTable>().Ineffective);
             }
 
             if (_watcher is not null)

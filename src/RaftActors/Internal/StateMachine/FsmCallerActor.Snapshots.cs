@@ -1,8 +1,10 @@
 using Akka.Actor;
+using RaftActors.Features.Tables;
+using RaftActors.Features.Versions;
+using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Snapshots;
-using RaftActors.Internal.Typed;
-using RaftActors.Internal.Versions;
+using RaftActors.Internal.TypedMachines;
 
 namespace RaftActors.Internal.StateMachine;
 
@@ -43,7 +45,7 @@ internal sealed partial class FsmCallerActor
 
             CheckRollback(_machine);
             SnapshotWriteStream content = capture.Open(index);
-            SnapshotContent.WritePrefix(content, _sessions, _rules, _tables?.Save());
+            SnapshotContent.WritePrefix(content, _sessions, Rules, _features.Tables?.Save());
             Task written = _machine.SaveSnapshotAsync(content, _ending.Token);
             Context.Parent.Tell(new SnapshotCaptured(index, content, _machine is ITypedMachine ? WatchAsync(written) : written));
         }
@@ -65,9 +67,10 @@ internal sealed partial class FsmCallerActor
         (machine as ITypedMachine)?.CheckSnapshot();
 
         // Where the application writes the bytes, only its version can tell that their format may have changed.
-        if (_version > _rules.Version && machine is not (ILogForwarder or ITypedMachine { HasOpaqueState: false }))
+        int version = _features.Traits.Version;
+        if (version > Rules.Version && machine is not (ILogForwarder or ITypedMachine { HasOpaqueState: false }))
         {
-            throw NotFinalizedException.OfSnapshot($"has version {_rules.Version}, and may not read a snapshot of version {_version}");
+            throw NotFinalizedException.OfSnapshot($"has version {Rules.Version}, and may not read a snapshot of version {version}");
         }
     }
 
@@ -97,7 +100,8 @@ internal sealed partial class FsmCallerActor
     private string? WhyNotUpTo(LogIndex index, LogIndex newest) =>
         index <= newest ? $"the application needs the log from entry {newest.Next} on"
         : index < _sessionsSince ? $"client sessions have changed up to entry {_sessionsSince}, and the application needs the log from entry {index.Next} on"
-        : index < _versionSince ? $"the version rose at entry {_versionSince}, and the application needs the log from entry {index.Next} on"
+        : _features.Rules.VersionSince is var rose && index < rose
+            ? $"the version rose at entry {rose}, and the application needs the log from entry {index.Next} on"
         : null;
 
     /// <summary>Nothing else is taken from the mailbox before this has ended. It goes on in the actor after each wait.</summary>
@@ -114,12 +118,13 @@ internal sealed partial class FsmCallerActor
             LogRules rules = LogRules.None;
             List<SnapshotSection> tables = [];
             SessionTable sessions = await SnapshotContent.ReadPrefixAsync(source, found => rules = found, tables).ConfigureAwait(true);
-            RequireSupport(rules);
-            Adopt(rules, restore.Index);
+            _features.Rules.Restore(rules, restore.Index);
+            Report();
             await _machine.LoadSnapshotAsync(source, _ending.Token).ConfigureAwait(true);
             RestoreSessions(sessions);
-            _tables?.Load(tables, restore.Index);
-            _tables?.Publish(_settings);
+            _features.Tables?.Load(tables, restore.Index);
+            _features.Publish();
+            Report();
         }
         catch (Exception e)
         {

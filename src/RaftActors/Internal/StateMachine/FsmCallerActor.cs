@@ -1,15 +1,15 @@
 using Akka.Actor;
 using Akka.Event;
 using RaftActors.Configuration;
+using RaftActors.Features.Machines;
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.Common;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
+using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Sessions;
 using RaftActors.Internal.Snapshots;
-using RaftActors.Internal.Tables;
+using RaftActors.Internal.TypedMachines;
 using RaftActors.Internal.Values;
-using RaftActors.Internal.Wire;
 
 namespace RaftActors.Internal.StateMachine;
 
@@ -31,7 +31,6 @@ internal sealed partial class FsmCallerActor : UntypedActor
     private readonly CallbackWatch _callbacks;
     private readonly List<RunReads> _held = [];
     private IStateMachine? _machine;
-    private StreamTables? _tables;
     private Exception? _failure;
     private LogIndex _applied;
     private LogIndex? _rolledBackTo;
@@ -60,7 +59,9 @@ internal sealed partial class FsmCallerActor : UntypedActor
         try
         {
             _machine = _definition.StateMachine() ?? throw new InvalidOperationException("StreamDefinition.StateMachine returned null.");
-            Context.Parent.Tell(Describe(_machine));
+            ITypedMachine? typed = _machine as ITypedMachine;
+            _features = new AppliedState(this, MachineDescription.Of(_machine), _settings.ToFeatureOptions(), typed?.Tables);
+            Context.Parent.Tell(new StateMachineReady(_features.Traits, typed));
         }
         catch (Exception e)
         {
@@ -76,6 +77,7 @@ internal sealed partial class FsmCallerActor : UntypedActor
         try
         {
             Handle(message);
+            Report();
         }
         finally
         {
@@ -107,17 +109,8 @@ internal sealed partial class FsmCallerActor : UntypedActor
             case CompleteStatus status:
                 Complete(status.Request);
                 break;
-            case HashPoll poll:
-                OnHashPoll(poll);
-                break;
-            case CollectTimers collect:
-                Context.Parent.Tell(new TimersCollected(_failure is null ? DueTimers(collect.Now) : []));
-                break;
-            case TryEntries trial:
-                Context.Parent.Tell(Try(trial));
-                break;
-            case StopApplying stop:
-                Stop(stop.Health, stop.Reason);
+            case MachineRequest request:
+                request.Run(_features);
                 break;
             case CaptureSnapshot capture:
                 Capture(capture);
@@ -152,7 +145,7 @@ internal sealed partial class FsmCallerActor : UntypedActor
         for (int i = 0; i < runs.Count; i++)
         {
             ApplyRun run = runs[i];
-            ApplyAndHash(run);
+            ApplyWithPauses(run);
             if (_failure is not null)
             {
                 run.Abandon("the entry is committed, but the state machine failed and its result is unknown", _rolledBackTo);
@@ -169,7 +162,8 @@ internal sealed partial class FsmCallerActor : UntypedActor
             TellSessions();
         }
 
-        _tables?.Publish(_settings);
+        _features.Publish();
+        Report();
         Context.Parent.Tell(new RaftInput.Applied(_applied));
         if (_publishCommits)
         {
@@ -181,12 +175,6 @@ internal sealed partial class FsmCallerActor : UntypedActor
 
     private void Apply(ApplyRun run)
     {
-        if (run.Skipped is not null && run.Entries > 1 && _tables is not null)
-        {
-            ApplyOneByOne(run);
-            return;
-        }
-
         (int users, bool protocol, bool sessions) = Count(run);
         if (!TryPassSessions(run, sessions, out SessionPass? pass))
         {
@@ -196,21 +184,16 @@ internal sealed partial class FsmCallerActor : UntypedActor
         CommittedEntries? entries = EntriesOf(run, users, pass);
         try
         {
-            if (entries is not null)
+            CallApply(entries);
+            if (entries?.RolledBackFrom is not null)
             {
-                entries.EffectiveVersion = _rules.Version;
-                _machine!.Apply(entries);
-                entries.IsOver = true;
-                if (entries.RolledBackFrom is not null)
-                {
-                    RollBack(run, entries, pass);
-                    return;
-                }
+                RollBack(run, entries, pass);
+                return;
             }
 
             if (protocol)
             {
-                if (!TryApplyRules(run))
+                if (!_features.Rules.TryApply(run.Batch))
                 {
                     return;
                 }
@@ -234,6 +217,16 @@ internal sealed partial class FsmCallerActor : UntypedActor
         }
 
         Applied(run, entries, pass);
+    }
+
+    private void CallApply(CommittedEntries? entries)
+    {
+        if (entries is not null)
+        {
+            entries.EffectiveVersion = Rules.Version;
+            _machine!.Apply(entries);
+            entries.IsOver = true;
+        }
     }
 
     private void Applied(ApplyRun run, CommittedEntries? entries, SessionPass? pass)
@@ -366,6 +359,30 @@ internal sealed partial class FsmCallerActor : UntypedActor
         ClientAnswers.Deliver(reads, _clients);
     }
 
+    /// <summary>Looking at a stream never stops it: a hash that throws is reported as 0.</summary>
+    private void Complete(PendingStatus request)
+    {
+        if (request.SoFar is not { } status)
+        {
+            return;
+        }
+
+        ulong hash = 0;
+        if (request.ComputesHash && _failure is null && _machine is not null)
+        {
+            try
+            {
+                hash = _machine.StateHash();
+            }
+            catch (Exception e)
+            {
+                request.HashFailure = e;
+            }
+        }
+
+        request.Answer(status with { AppliedIndex = _applied, StateHash = hash, Sessions = _sessions.Count });
+    }
+
     private void Shutdown(string reason, Exception? failure)
     {
         if (_shutDown)
@@ -448,8 +465,6 @@ internal sealed partial class FsmCallerActor : UntypedActor
             Stop(StreamHealth.Failed, $"{reason}: {Explain(cause)}", cause, suspects);
         }
     }
-
-    private void Stop(StreamHealth health, string why) => Stop(health, why, new RaftActorsException(why), null);
 
     private void Stop(StreamHealth health, string why, Exception cause, ApplyRun? suspects)
     {

@@ -1,5 +1,5 @@
 using Akka.Event;
-using RaftActors.Internal.Common;
+using RaftActors.Internal.MemberState;
 
 namespace RaftActors.Internal.StateMachine;
 

@@ -1,8 +1,8 @@
+using RaftActors.Features.Machines;
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.Common;
 using RaftActors.Internal.Dispatch;
-using RaftActors.Internal.Typed;
-using RaftActors.Internal.Versions;
+using RaftActors.Internal.MemberState;
+using RaftActors.Internal.TypedMachines;
 using RaftActors.Internal.Wire;
 
 namespace RaftActors.Internal.StateMachine;
@@ -23,14 +23,7 @@ internal sealed record RoleNotice(Role Role, Term Term, NodeId Leader, string Re
 internal sealed record ShutdownStateMachine(string Reason, Exception? Failure);
 
 /// <summary>From the state machine's actor: it exists.</summary>
-internal sealed record StateMachineReady(bool SupportsSnapshots, int Version = 0, bool IsComparable = false, ITypedMachine? Typed = null)
-{
-    /// <summary>The application's class.</summary>
-    public Type? Class { get; init; }
-}
-
-/// <summary>To the state machine's actor: its state must not be used any more.</summary>
-internal sealed record StopApplying(StreamHealth Health, string Reason);
+internal sealed record StateMachineReady(MachineTraits Traits, ITypedMachine? Typed = null);
 
 /// <summary>From the state machine's actor: the time that the log has told last, and when it should be told again (null: no need).</summary>
 internal sealed record SessionsReport(TimeSpan LogTime, TimeSpan? NextClock);
@@ -49,15 +42,3 @@ internal sealed record UserMessageReceived(NodeId From, ReadOnlyMemory<byte> Dat
 
 /// <summary>To the state machine's actor: the observer is to hear this, in order with everything else.</summary>
 internal sealed record TellObserver(Action<IStreamObserver> Call);
-
-/// <summary>From the state machine's actor: the rules in force at this index.</summary>
-internal sealed record RulesApplied(LogIndex Index, LogRules Rules) : IReplicaEvent;
-
-/// <summary>From the state machine's actor: the answer to a <see cref="HashPoll"/>.</summary>
-internal sealed record StateHashed(HashReport Report) : IReplicaEvent;
-
-/// <summary>To the state machine's actor: which timers are due at this time, in UTC ticks?</summary>
-internal sealed record CollectTimers(long Now);
-
-/// <summary>From the state machine's actor: one batch of entries that fire them, without their stamps.</summary>
-internal sealed record TimersCollected(List<byte[]> Entries) : IReplicaEvent;

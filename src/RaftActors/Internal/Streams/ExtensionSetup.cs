@@ -5,7 +5,7 @@ using Akka.Event;
 using Akka.Persistence.Journal;
 using RaftActors.Configuration;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.Typed;
+using RaftActors.Internal.TypedMachines;
 using RaftActors.Remoting;
 
 namespace RaftActors.Internal.Streams;

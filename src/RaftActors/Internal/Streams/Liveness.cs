@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using RaftActors.Internal.Common;
+using RaftActors.Internal.MemberState;
 
 namespace RaftActors.Internal.Streams;
 

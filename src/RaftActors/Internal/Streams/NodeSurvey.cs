@@ -1,24 +1,33 @@
+using RaftActors.Features.Deployments;
+using RaftActors.Features.Versions;
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.Common;
-using RaftActors.Internal.Versions;
-using RaftActors.Internal.Wire;
+using RaftActors.Internal.NodeServices;
 
 namespace RaftActors.Internal.Streams;
 
 /// <summary>Answers a poll for this node, from what its members have published.</summary>
-internal sealed class NodeSurvey(RaftStreams streams, NodeEnvironment environment)
+internal sealed class NodeSurvey(RaftStreams streams, NodeEnvironment environment) : INodeSurvey
 {
     /// <summary>A tenant without a leader for this many election timeouts has lost its quorum. It follows when it has one again.</summary>
     private const int LeaderlessTimeouts = 15;
 
     private const int MaxReason = 200;
 
-    /// <summary>The members that are not tenants. They define which nodes belong to the cluster.</summary>
-    public IEnumerable<StreamLink> Declared =>
+    public IEnumerable<NodeMember> Members =>
+        from link in Declared
+        let build = BuildOf(link)
+        select new NodeMember(link.Id, link.Self, link.Settings.ToFeatureOptions())
+        {
+            Membership = build is { Health: not StreamHealth.Removed } ? build.Membership : StreamMembership.Empty,
+            Unconfirmed = build?.Unconfirmed ?? [],
+            AwaitsDecision = build is { AwaitsDecision: true },
+        };
+
+    private IEnumerable<StreamLink> Declared =>
         streams.Links.Where(link => link.Definition.Catalog is null).OrderBy(link => (link.Id, link.Self));
 
-    /// <summary>Null while the member has no running node.</summary>
-    public MemberBuild? BuildOf(StreamLink link) => link.Gate.Node is null ? null : environment.Builds.Find(link);
+    public StreamLink? Find(NodeMember member) =>
+        streams.Links.FirstOrDefault(link => link.Id == member.Stream && link.Self == member.Self);
 
     public NodeReport Take()
     {
@@ -52,6 +61,9 @@ internal sealed class NodeSurvey(RaftStreams streams, NodeEnvironment environmen
             ? ("", false)
             : ($"stream {link.Definition.Label} {trouble[..Math.Min(trouble.Length, MaxReason)].TrimEnd('.')}", failure is not null);
     }
+
+    /// <summary>Null while the member has no running node.</summary>
+    private MemberBuild? BuildOf(StreamLink link) => link.Gate.Node is null ? null : environment.Builds.Find(link);
 
     private MemberSurvey Survey(StreamLink link)
     {

@@ -1,5 +1,6 @@
+using RaftActors.Features.Rebuilds;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.Replicas;
+using RaftActors.Internal.FeatureHosting;
 
 namespace RaftActors.Internal.Streams;
 
@@ -11,7 +12,7 @@ internal sealed partial class StreamActor
     // Long enough for any state. A copy that makes no progress ends after snapshot-timeout, and any other at a change of leader.
     private static readonly TimeSpan RebuildTimeout = TimeSpan.FromDays(1);
 
-    private PendingRebuild? _rebuild;
+    private PendingFeatureRequest<RepairAnswer>? _rebuild;
     private TimeSpan _rebuildBackoff;
 
     private void ScheduleRebuild(TimeSpan wait) => Timers.StartSingleTimer(RebuildKey, new RebuildDue(), wait);
@@ -36,7 +37,7 @@ internal sealed partial class StreamActor
 
         if (_rebuild is null && _link.Status.Leader is { Leader: { IsNone: false } leader } && leader != _link.Self)
         {
-            _rebuild = new PendingRebuild { Deadline = Now + RebuildTimeout };
+            _rebuild = new(new RebuildRequest(), RepairAnswer.Of) { Deadline = Now + RebuildTimeout };
             _link.Gate.Submit(_rebuild);
         }
 

@@ -1,12 +1,11 @@
 using Akka.Actor;
 using Akka.Event;
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.Common;
 using RaftActors.Internal.Databases;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.Node;
-using RaftActors.Internal.NodeParts;
+using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Sessions;
 
 namespace RaftActors.Internal.Streams;

@@ -1,5 +1,5 @@
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.Common;
+using RaftActors.Internal.NodeServices;
 
 namespace RaftActors.Internal.Streams;
 

@@ -1,4 +1,4 @@
-using RaftActors.Internal.Versions;
+using RaftActors.Features.Commands;
 
 namespace RaftActors.Internal.Subscriptions;
 

@@ -1,12 +1,14 @@
+using RaftActors.Features.Readers;
 using RaftActors.Internal.Clients;
+using RaftActors.Internal.Journaling;
 using RaftActors.Internal.Log;
-using RaftActors.Internal.NodeParts;
+using RaftActors.Internal.Peers;
 using RaftActors.Internal.StateMachine;
 
 namespace RaftActors.Internal.Subscriptions;
 
 /// <summary>Serves subscriptions with applied entries, from memory or the journal. It keeps only their open requests.</summary>
-internal sealed class CommandPages(INode node, Applying applying, MachineTraits machine, JournalReads journal, HeldLog held)
+internal sealed class CommandPages(INode node, Applying applying, MachineView machine, JournalReads journal, HeldLog held)
 {
     private const int PageBytes = 256 * 1024;
     private const int MaxBatchesFromMemory = 256;
@@ -19,7 +21,7 @@ internal sealed class CommandPages(INode node, Applying applying, MachineTraits 
     private int _pruneAt;
 
     // A replica that is not declared is stopped by whoever placed it, which ends its subscriptions normally.
-    private string? WhyNoMoreEntries => node.Link.Definition.IsDeclared ? MemberHealth.WhyItTakesNoPart(node.Core) : null;
+    private string? WhyNoMoreEntries => node.Link.Definition.IsDeclared ? MembershipText.WhyItTakesNoPart(node.Core) : null;
 
     /// <summary>
     /// False for a request that does not belong to this folder. Those that do are no open requests: a subscription may wait for days, and
@@ -174,9 +176,9 @@ internal sealed class CommandPages(INode node, Applying applying, MachineTraits 
     {
         LogIndex first = request.After.Next;
         LogIndex last = LogIndex.Min(batches[^1].LastIndex, upTo);
-        List<long> ineffective = machine.Tables!.Ineffective.Within(first, last, out LogIndex knownAfter);
-        request.Answer(request.After < knownAfter || batches[0].FirstIndex > first
+        IneffectiveView ineffective = machine.Readers.Ineffective;
+        request.Answer(request.After < ineffective.KnownAfter || batches[0].FirstIndex > first
             ? held.Compacted(request.After)
-            : new PendingCommandPage.Found(new CommandPage(batches, first, last, ineffective)));
+            : new PendingCommandPage.Found(new CommandPage(batches, first, last, ineffective.Within(first, last))));
     }
 }

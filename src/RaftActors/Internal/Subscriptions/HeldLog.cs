@@ -1,8 +1,11 @@
+using Akka.Actor;
 using RaftActors.Configuration;
+using RaftActors.Features.Readers;
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.Compaction;
 using RaftActors.Internal.Databases;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
-using RaftActors.Internal.NodeParts;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.StateMachine;
 
@@ -12,28 +15,29 @@ namespace RaftActors.Internal.Subscriptions;
 /// What this member has for named readers: its log, and before that the <see cref="HeldCommands"/> of the snapshot that it received.
 /// That snapshot is the one at the log's base, and the base stays there while a reader needs it.
 /// </summary>
-internal sealed class HeldLog(INode node, Applying applying, MachineTraits machine, Lazy<SnapshotStorage> storage, RaftClock clock)
+internal sealed class HeldLog(
+    INode node, Applying applying, MachineView machine, IActorRef stateMachine, Lazy<SnapshotStorage> storage, RaftClock clock)
     : ILogHolder
 {
     private Task<HeldCommands?> _received = Task.FromResult<HeldCommands?>(null);
     private LogIndex _receivedAt;
 
-    public SnapshotExtension? Extension => machine.Tables is null ? null : new(
+    public SnapshotExtension? Extension => machine.Typed is null ? null : new(
         (header, end) => new HeldLogExport(node.Link, clock, storage.Value, end).ExtendAsync(header),
-        (log, peer) => TableLogLines.SentWithoutHeldLog(log, node.Link.Id, node.Link.Self, peer));
+        (log, peer) => ReaderLogLines.SentWithoutHeldLog(log, node.Link.Id, node.Link.Self, peer));
 
     // A member that is being rebuilt may not know the readers.
-    public bool NeedsBaseSnapshot => machine.Tables is not null && (applying.HasStopped || Readers.Any(r => r.Position < Base));
+    public bool NeedsBaseSnapshot => machine.Typed is not null && (applying.HasStopped || Readers.Any(r => r.Position < Base));
 
     /// <summary>The readers whose commands this member has, or may have, lowest first.</summary>
     private (string Name, LogIndex Position)[] Readers => [.. All.Where(r => r.Position >= Base || MayHaveReceived(r.Position))];
 
     private IEnumerable<(string Name, LogIndex Position)> All =>
-        machine.Tables?.Readers.OrderBy(r => r.Value).Select(r => (r.Key, new LogIndex(r.Value))) ?? [];
+        machine.Readers.Positions.OrderBy(r => r.Value).Select(r => (r.Key, new LogIndex(r.Value)));
 
     private LogIndex Base => node.Core.LogBase.Index;
 
-    private LogIndex KnownAfter => machine.Tables?.Ineffective.KnownAfter ?? default;
+    private LogIndex KnownAfter => machine.Readers.Ineffective.KnownAfter;
 
     private Task<HeldCommands?> Received
     {
@@ -62,13 +66,13 @@ internal sealed class HeldLog(INode node, Applying applying, MachineTraits machi
         });
         foreach ((string name, LogIndex position) in readers.Where(r => LogIndex.Max(r.Position, before) < Base))
         {
-            TableLogLines.ReaderLeftBehind(node.Log, node.Link.Id, node.Link.Self, name, position.Value);
+            ReaderLogLines.ReaderLeftBehind(node.Log, node.Link.Id, node.Link.Self, name, position.Value);
         }
     }
 
     // What a reader needs before the log is kept too: a member that is rebuilt from this one may have that part as its log.
     public void OnCompacted(LogIndex logBase) =>
-        machine.Tables?.Ineffective.ForgetUpTo(Readers is [var lowest, ..] ? LogIndex.Min(lowest.Position, logBase) : logBase);
+        stateMachine.Tell(new ForgetIneffective(Readers is [var lowest, ..] ? LogIndex.Min(lowest.Position, logBase) : logBase));
 
     public LogNotTruncated? ObjectTo(LogIndex firstKept) =>
         Readers is [var (reader, position), ..] && LogIndex.Max(position, Base).Next is var held && firstKept > held
@@ -139,7 +143,7 @@ internal sealed class HeldLog(INode node, Applying applying, MachineTraits machi
     {
         try
         {
-            return snapshot == LogIndex.Zero || machine.Tables is null
+            return snapshot == LogIndex.Zero || machine.Typed is null
                 ? null
                 : await HeldCommands.LoadAsync(storage.Value, snapshot).ConfigureAwait(false);
         }

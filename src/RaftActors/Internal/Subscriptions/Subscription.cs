@@ -1,7 +1,7 @@
+using RaftActors.Features.Commands;
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.Typed;
+using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Values;
-using RaftActors.Internal.Versions;
 
 namespace RaftActors.Internal.Subscriptions;
 

@@ -1,0 +1,129 @@
+using RaftActors.Features.Time;
+using RaftActors.Features.Versions;
+
+namespace RaftActors.Features.Commands;
+
+/// <summary>Keeps commands that some member could not apply out of the log, and stamps those that need the time.</summary>
+/// <remarks>
+/// Clients always encode the current typed format with their own names. The member that takes a command from a client has it converted
+/// while the stream has a member of release 0.2.0, and while a deployment is not finalized, because an earlier build may lead.
+/// </remarks>
+internal sealed class CommandAdmission(FeatureContext member)
+{
+    private readonly VersionRaising _versions = member.Get<VersionRaising>();
+    private readonly LeaderTime _time = member.Get<LeaderTime>();
+
+    /// <summary>What holds for an entry that is appended now.</summary>
+    public LogRules Rules => member.Rules.AtEnd;
+
+    /// <summary>Begins a pass over the commands that have arrived while a leader is known. The other methods belong to that pass.</summary>
+    /// <param name="conditions">The present ones.</param>
+    /// <param name="heardAt">When each peer was last heard from.</param>
+    public Intake Begin(Conditions conditions, Func<NodeId, TimeSpan> heardAt)
+    {
+        member.Conditions = conditions;
+        if (member.Leads && member.Rules.Applied.Format == 0 && _versions.IsFounding)
+        {
+            return Intake.Wait;
+        }
+
+        if (!member.Machine.IsTyped)
+        {
+            return Intake.Pass;
+        }
+
+        if (Rules.Format > 0)
+        {
+            return member.Leads ? Intake.Pass : Intake.Convert;
+        }
+
+        bool mayBeOld = member.Leads || !_versions.HasLeaderPolled;
+        bool isLoading = member.Failure is null && member.Raft.AppliedIndex < member.Raft.LogBase.Index;
+        return isLoading || (mayBeOld && !member.Leads && member.Rules.IsBlank && !IsLeaderOld(heardAt)) ? Intake.Wait
+            : mayBeOld ? Intake.Convert
+            : Intake.Pass;
+    }
+
+    /// <summary>On the leader: true if the command needs the replicated time, and has to wait until that is known.</summary>
+    public bool AwaitsTime(EntryKind kind, ReadOnlySpan<byte> command) =>
+        NeedsTime(kind, command) && member.Failure is null && !_time.Prepare();
+
+    /// <summary>The entry as the log gets it.</summary>
+    public ProposedEntry Stamp(ProposedEntry entry)
+    {
+        if (!NeedsTime(entry.Kind, entry.Data.Span))
+        {
+            return entry;
+        }
+
+        (long now, byte flags) = (_time.Now(), 0);
+        foreach (Feature feature in member.Features)
+        {
+            flags |= feature.StampFlags(now, member.Options);
+        }
+
+        return entry with { Data = CommandEnvelope.Stamp(entry.Data.Span, now, flags, member.Options.IdempotencyKeyRetention) };
+    }
+
+    /// <summary>Why a client's typed command must stay out of the log; null if it need not.</summary>
+    /// <param name="proposal">What the client has proposed.</param>
+    /// <param name="command">That without its envelope.</param>
+    public CommandRefusal? WhyNot(ReadOnlyMemory<byte> proposal, out ReadOnlyMemory<byte> command)
+    {
+        command = proposal;
+        if (CommandEnvelope.IsPresent(proposal.Span))
+        {
+            if (CommandEnvelope.TryRead(proposal) is not { Time: null, Kind: not EnvelopeKind.Timer } envelope)
+            {
+                return new("the command's envelope is damaged, or is one that only a leader writes", AwaitsFinalization: false);
+            }
+
+            command = envelope.Command;
+        }
+
+#if RAFT_MUTANTS
+        if (Protocol.Mutants.Active == Mutant.RequiredVersionIsIgnored)
+        {
+            return null;
+        }
+
+#endif
+        return CommandVersion.Of(command.Span) is > 0 and int required && required > Rules.Version
+            ? new(
+                $"the command requires state machine version {required}, but the effective version is {Rules.Version}. "
+                + "It rises when the deployment of the newer version is finalized",
+                AwaitsFinalization: true)
+            : null;
+    }
+
+    /// <summary>
+    /// On the leader: true if the members convert what they forward. One that has just joined, or waits for a snapshot, may not know the
+    /// finalized schema.
+    /// </summary>
+    public bool TrustsPeers(Func<NodeId, TimeSpan> heardAt) => !Rules.Schema.IsEmpty && member.Raft.Peers.All(peer =>
+        (peer.Match > LogIndex.Zero && peer.Match >= member.Raft.LogBase.Index)
+        || member.Now - heardAt(peer.Id) > member.Options.LongestSilence);
+
+    private bool NeedsTime(EntryKind kind, ReadOnlySpan<byte> command) =>
+        (member.Machine.IsTimed || (member.Machine.IsTyped && CommandEnvelope.IsIdempotent(command)))
+        && kind == EntryKind.Normal && Rules.Format > 0;
+
+    // An old leader cannot say that it is old. It shows by sending heartbeats for a while, and no poll.
+    private bool IsLeaderOld(Func<NodeId, TimeSpan> heardAt) =>
+        member.Raft.IsQuiescent || heardAt(member.Raft.Leader) - _versions.LeaderKnownAt >= member.Options.ElectionTimeoutMin;
+}
+
+/// <summary>What happens to the commands that have arrived.</summary>
+internal enum Intake
+{
+    Pass,
+
+    /// <summary>They stay queued, in order, until the rules are known.</summary>
+    Wait,
+
+    /// <summary>They have to be rewritten for the rules at the end of the log.</summary>
+    Convert,
+}
+
+/// <summary>A command that does not wait for a finalization is invalid for good.</summary>
+internal sealed record CommandRefusal(string Reason, bool AwaitsFinalization);

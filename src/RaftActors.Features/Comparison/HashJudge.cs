@@ -1,0 +1,28 @@
+namespace RaftActors.Features.Comparison;
+
+/// <summary>Decides what the state hashes of one index prove.</summary>
+/// <remarks>
+/// Equal hashes always count as agreement. Different hashes count only between members that run the same build, because a deployment may
+/// change how the hash is computed, or the shape of the state.
+/// </remarks>
+internal static class HashJudge
+{
+    /// <summary>The verdict on a member that has reported; null when the hashes prove nothing about it.</summary>
+    /// <param name="member">The member.</param>
+    /// <param name="reports">The hashes so far.</param>
+    /// <param name="voters">All voters that have a state, whether they have reported or not.</param>
+    /// <param name="isFinal">No more reports are expected.</param>
+    public static Agreement? Judge(NodeId member, IReadOnlyDictionary<NodeId, HashReport> reports, NodeId[] voters, bool isFinal)
+    {
+        HashReport own = reports[member];
+        IGrouping<ulong, HashReport>? majority = voters.Where(reports.ContainsKey).Select(id => reports[id])
+            .GroupBy(r => r.Hash).FirstOrDefault(g => g.Count() * 2 > voters.Length);
+        if (majority is not null)
+        {
+            return majority.Key == own.Hash ? Agreement.Agrees : majority.Any(r => r.Build == own.Build) ? Agreement.Diverged : null;
+        }
+
+        bool differ = reports.Values.GroupBy(r => r.Build).Any(build => build.DistinctBy(r => r.Hash).Skip(1).Any());
+        return isFinal && differ ? Agreement.Disputed : null;
+    }
+}

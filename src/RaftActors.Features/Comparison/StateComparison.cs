@@ -1,0 +1,190 @@
+using RaftActors.Features.Messaging;
+
+namespace RaftActors.Features.Comparison;
+
+/// <summary>The leader collects the members' state hashes at one index, and tells each member the verdict.</summary>
+/// <remarks>
+/// The index is the end of the leader's log, and the poll travels ahead of any later entry, so no member has passed it. This needs no log
+/// entry and does not wake a quiesced stream.
+/// </remarks>
+internal sealed class StateComparison : Feature
+{
+    // Hashing may take one part in this many of a state machine's time.
+    private const int CostFactor = 200;
+
+    // Without new entries a state changes only by mistake, for example in a query, so it is compared less often.
+    private const int IdleFactor = 30;
+    private const int MaxAttempts = 3;
+
+    private readonly FeatureContext _member;
+    private readonly FeatureTimer _next;
+    private readonly List<Round> _rounds = [];
+    private readonly HashSet<NodeId> _suspects = [];
+    private NodeId _askedBy;
+    private TimeSpan _lastAt;
+    private TimeSpan _cost;
+    private int _attemptsLeft;
+    private bool _hasLoggedBuilds;
+
+    public StateComparison(FeatureContext member) => (_member, _lastAt, _next) = (member, member.Now, new FeatureTimer(member, OnDue));
+
+    private TimeSpan Interval => _member.Options.StateCheckInterval;
+
+    private bool IsOn => _member.Leads && _member.Machine.IsComparable && Interval > TimeSpan.Zero;
+
+    public override void Handle(IFeatureInput input)
+    {
+        switch (input)
+        {
+            case RoleChanged:
+                OnRoleChanged();
+                break;
+            case PeerSeen seen when _member.Leads:
+                OnPeerSeen(seen.Peer);
+                break;
+            case ReplicaEnvelope { Message: HashPoll poll } envelope when envelope.IsFromLeader(_member.Raft):
+                _askedBy = envelope.From;
+                _member.AskMachine(new HashAt(poll.Index));
+                break;
+            case StateHashed hashed when _member.Leads:
+                OnReport(_member.Self, hashed.Report);
+                break;
+            case StateHashed hashed:
+                // Followers keep the schedule too, for when they lead.
+                (_lastAt, _cost) = (_member.Now, hashed.Report.Cost);
+                _member.Peers.Send(_askedBy, hashed.Report);
+                break;
+            case ReplicaEnvelope { Message: HashReport report } envelope when envelope.IsToLeader(_member.Raft):
+                OnReport(envelope.From, report);
+                break;
+        }
+    }
+
+    private static TimeSpan Max(TimeSpan a, TimeSpan b) => a > b ? a : b;
+
+    private void OnRoleChanged()
+    {
+        _rounds.Clear();
+        if (IsOn)
+        {
+            // Counted from the previous leader's comparison, so that frequent elections do not postpone it forever.
+            _next.Start(Max(_lastAt + Interval - _member.Now, _member.Options.ElectionTimeoutMin));
+        }
+    }
+
+    /// <summary>A member that has restarted may have loaded another state than it had.</summary>
+    private void OnPeerSeen(NodeId peer)
+    {
+        _attemptsLeft = MaxAttempts;
+        if (_suspects.Remove(peer) && IsOn)
+        {
+            Begin();
+        }
+    }
+
+    private void OnDue()
+    {
+        if (!IsOn)
+        {
+            return;
+        }
+
+        _next.Start(Interval);
+        Round? last = _rounds.LastOrDefault();
+        if (last is not null)
+        {
+            Judge(last, isFinal: true);
+        }
+
+        if (last?.Index != _member.Raft.LastEntry.Index)
+        {
+            _attemptsLeft = MaxAttempts;
+        }
+
+        TimeSpan since = _member.Now - _lastAt;
+        if (since >= _cost * CostFactor && (_attemptsLeft > 0 || since >= Interval * IdleFactor))
+        {
+            Begin();
+        }
+    }
+
+    private void Begin()
+    {
+        NodeId[] asked = [.. _member.Peers.WithState.Where(_member.Peers.IsCurrent)];
+        if (asked.Length < 2)
+        {
+            return;
+        }
+
+        Round round = new(_member.Raft.LastEntry.Index, new(_member, () => asked, id => id != _member.Self));
+        _lastAt = _member.Now;
+        _attemptsLeft = Math.Max(0, _attemptsLeft - 1);
+        _rounds.RemoveAll(r => r.Index == round.Index);
+        _rounds.Add(round);
+        if (_rounds.Count > HashPoll.MaxOpenRounds)
+        {
+            _rounds.RemoveAt(0);
+        }
+
+        // Directly, because a message to this node could be overtaken by later entries.
+        _member.AskMachine(new HashAt(round.Index));
+        round.Poll.Begin(round.Index.Value, new HashPoll(round.Index));
+        round.Poll.AskAll();
+    }
+
+    private void OnReport(NodeId from, HashReport report)
+    {
+        if (_rounds.Find(r => r.Index == report.Index) is { } round && round.Poll.Take(from, report.Index.Value, report))
+        {
+            _cost = round.Poll.Reports.Values.Max(r => r.Cost);
+            Judge(round, isFinal: round.Poll.IsComplete);
+        }
+    }
+
+    private void Judge(Round round, bool isFinal)
+    {
+        IReadOnlyDictionary<NodeId, HashReport> reports = round.Poll.Reports;
+        NodeId[] voters = [.. _member.Peers.WithState.Where(_member.Raft.Membership.IsVoter)];
+#if RAFT_MUTANTS
+        if (Protocol.Mutants.Active == Mutant.LeadersStateIsAlwaysRight)
+        {
+            voters = [_member.Self];
+        }
+
+#endif
+        foreach ((NodeId id, HashReport report) in reports)
+        {
+            if (HashJudge.Judge(id, reports, voters, isFinal) is { } agreement && round.Told.Add((id, agreement)))
+            {
+                bool agrees = agreement == Agreement.Agrees;
+                _ = agrees ? _suspects.Remove(id) : _suspects.Add(id);
+                _member.Peers.Send(id, new HashVerdict(round.Index, report.Hash, agreement, agrees ? string.Empty : round.Hashes));
+            }
+        }
+
+        if (round.HasEnded || !round.Poll.IsComplete)
+        {
+            return;
+        }
+
+        round.HasEnded = true;
+        if (!reports.Values.DistinctBy(r => r.Hash).Skip(1).Any())
+        {
+            (_attemptsLeft, _hasLoggedBuilds) = (0, false);
+        }
+        else if (round.Told.Count < reports.Count && !_hasLoggedBuilds)
+        {
+            _hasLoggedBuilds = true;
+            ComparisonLogLines.BuildsDiffer(_member, round.Index, round.Hashes);
+        }
+    }
+
+    private sealed record Round(LogIndex Index, MemberPoll<HashReport> Poll)
+    {
+        public HashSet<(NodeId, Agreement)> Told { get; } = [];
+
+        public bool HasEnded { get; set; }
+
+        public string Hashes => string.Join(", ", Poll.Reports.Select(r => $"member {r.Key} has {r.Value.Hash:x16}"));
+    }
+}

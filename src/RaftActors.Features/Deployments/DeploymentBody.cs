@@ -1,0 +1,125 @@
+using System.Collections.Immutable;
+using RaftActors.Features.Messaging;
+using RaftActors.Features.Versions;
+
+namespace RaftActors.Features.Deployments;
+
+/// <summary>
+/// The data of a <see cref="DeploymentMessage"/> after its numbers, as <see cref="BinaryWriter"/> writes it:
+/// little-endian, and text as UTF-8 after its length in groups of 7 bits. A list is its count 4 and its items. Readers ignore what follows.
+/// </summary>
+/// <remarks>
+/// Poll: text, list of texts. Report: node 4, holds 1, format 1, text, the decision's number 8, list of keys 8, list of members.
+/// Member: stream 4, node 4, text, key 8, version 4, schema hash 8, gap 1, is current 1, two lists of nodes 4, text, has stopped 1,
+/// class as text, is learner 1.
+/// </remarks>
+internal static class DeploymentBody
+{
+    public static byte[] Encode(DeploymentPoll poll) => Write(to =>
+    {
+        to.Write(poll.WaitsFor);
+        WriteList(to, poll.Asked, to.Write);
+    });
+
+    public static byte[] Encode(NodeReport node) => Write(to =>
+    {
+        to.Write(node.Id.Value);
+        to.Write(node.Holds);
+        to.Write(node.Format);
+        to.Write(node.Trouble);
+        to.Write(node.Latest.Number);
+        WriteList(to, node.Latest.Builds, to.Write);
+        WriteList(to, node.Members, member =>
+        {
+            to.Write(member.Stream.Value);
+            to.Write(member.Node.Value);
+            to.Write(member.Label);
+            to.Write(member.Key);
+            to.Write(member.Version);
+            to.Write(member.SchemaHash);
+            to.Write((byte)member.Gap);
+            to.Write(member.IsCurrent);
+            WriteList(to, member.Required, id => to.Write(id.Value));
+            WriteList(to, member.Optional, id => to.Write(id.Value));
+            to.Write(member.Trouble);
+            to.Write(member.HasStopped);
+            to.Write(member.Class);
+            to.Write(member.IsLearner);
+        });
+    });
+
+    public static ReplicaMessage? Decode(MessageFields fields) => (fields.Kind, fields.Numbers) switch
+    {
+        (1, [var round, var origin, var isReleased, ..]) => Read(
+            fields.Data, from => new DeploymentPoll(origin, round, isReleased == 1, from.ReadString(), ReadList(from, from.ReadString))),
+        (15, [var round, var origin, var reporter, ..]) =>
+            Read(fields.Data, from => new DeploymentReport(origin, round, reporter, ReadNode(from))),
+        _ => null,
+    };
+
+    private static NodeReport ReadNode(BinaryReader from) => new(
+        new NodeId(from.ReadUInt32()),
+        from.ReadBoolean(),
+        from.ReadByte(),
+        from.ReadString(),
+        new Finalization(from.ReadInt64(), ReadList(from, from.ReadInt64)),
+        ReadList(from, () => ReadMember(from)));
+
+    private static MemberSurvey ReadMember(BinaryReader from) =>
+        new(new StreamId(from.ReadUInt32()), new NodeId(from.ReadUInt32()), from.ReadString())
+        {
+            Key = from.ReadInt64(),
+            Version = from.ReadInt32(),
+            SchemaHash = from.ReadInt64(),
+            Gap = (BuildGap)from.ReadByte(),
+            IsCurrent = from.ReadBoolean(),
+            Required = ReadList(from, () => new NodeId(from.ReadUInt32())),
+            Optional = ReadList(from, () => new NodeId(from.ReadUInt32())),
+            Trouble = from.ReadString(),
+            HasStopped = from.ReadBoolean(),
+            Class = from.ReadString(),
+            IsLearner = from.ReadBoolean(),
+        };
+
+    private static byte[] Write(Action<BinaryWriter> write)
+    {
+        using MemoryStream bytes = new();
+        using BinaryWriter to = new(bytes);
+        write(to);
+        return bytes.ToArray();
+    }
+
+    private static void WriteList<T>(BinaryWriter to, ImmutableArray<T> items, Action<T> write)
+    {
+        to.Write(items.Length);
+        foreach (T item in items)
+        {
+            write(item);
+        }
+    }
+
+    private static ReplicaMessage? Read(ReadOnlyMemory<byte> data, Func<BinaryReader, ReplicaMessage> read)
+    {
+        using BinaryReader from = new(new MemoryStream(data.ToArray()));
+        try
+        {
+            return read(from);
+        }
+        catch (Exception e) when (e is IOException or FormatException)
+        {
+            return null;
+        }
+    }
+
+    // The list grows with what is really there, so a false count allocates nothing.
+    private static ImmutableArray<T> ReadList<T>(BinaryReader from, Func<T> read)
+    {
+        List<T> items = [];
+        for (uint left = from.ReadUInt32(); left > 0; left--)
+        {
+            items.Add(read());
+        }
+
+        return [.. items];
+    }
+}

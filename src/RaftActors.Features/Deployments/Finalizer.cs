@@ -1,0 +1,241 @@
+using System.Collections.Immutable;
+using RaftActors.Features.Messaging;
+using RaftActors.Features.Versions;
+
+namespace RaftActors.Features.Deployments;
+
+/// <summary>
+/// Decides for the whole cluster that a deployment is finalized. Each node has one. While a leader on the node awaits that decision, or an
+/// operator asks, it polls all nodes, once for each node and not for each stream. It also answers the polls of others.
+/// </summary>
+/// <remarks>
+/// It keeps no decision. One that no stream commits at once is forgotten, so it cannot take effect in the middle of a later rollback.
+/// No node knows all others, so its poll spreads from node to node, unlike a <see cref="MemberPoll{TReport}"/>.
+/// </remarks>
+internal sealed class Finalizer : EffectQueue
+{
+    private const int MaxRoutes = 1024;
+
+    /// <summary>In election timeouts. A hold can last for days, and whatever ends it starts a poll anyway.</summary>
+    private const int PauseWhileHeld = 15;
+
+    private readonly INodeSurvey _survey;
+    private readonly long _id;
+    private readonly Dictionary<long, NodeReport> _reports = [];
+    private readonly Dictionary<long, (long Round, NodeMember Via, NodeId From)> _routes = [];
+    private readonly List<OpenRequest> _requests = [];
+    private readonly FeatureTimer _soon;
+    private readonly FeatureTimer _again;
+    private readonly FeatureTimer _roundEnd;
+    private FeatureOptions _options;
+    private long _round;
+    private TimeSpan _now;
+    private TimeSpan? _startedAt;
+    private TimeSpan _pause;
+    private TimeSpan _releasedUntil;
+    private string _waitsFor = "";
+
+    /// <param name="survey">Its node.</param>
+    /// <param name="defaults">The settings while the node has no stream.</param>
+    /// <param name="id">A random number.</param>
+    public Finalizer(INodeSurvey survey, FeatureOptions defaults, long id)
+    {
+        (_survey, _options, _id) = (survey, defaults, id);
+        (_soon, _again) = (new FeatureTimer(this, Poll), new FeatureTimer(this, Poll));
+        _roundEnd = new FeatureTimer(this, () => Conclude(new DeploymentVerdict(_reports.Values)));
+    }
+
+    public void Step(TimeSpan now, IFeatureInput input)
+    {
+        _now = now;
+        switch (input)
+        {
+            case FinalizationRequest request:
+                _requests.Add(new OpenRequest(request, now + request.Timeout));
+                PollSoon();
+                break;
+            case DecisionWanted:
+                PollSoon();
+                break;
+            case DeploymentReceived { Message: DeploymentPoll poll } received when poll.Origin != _id:
+                OnPoll(received.Via, received.From, poll);
+                break;
+            case DeploymentReceived { Message: DeploymentReport report }:
+                OnReport(report);
+                break;
+            case TimerElapsed elapsed:
+                elapsed.Timer.OnElapsed(elapsed.Generation);
+                break;
+        }
+    }
+
+    /// <summary>A step has thrown, and may have left no timer running.</summary>
+    public void RetryLater() => _again.Start(_options.ElectionTimeoutMax);
+
+    /// <summary>Many streams may ask at once. They share a round.</summary>
+    private void PollSoon()
+    {
+        _pause = TimeSpan.Zero;
+        if (_startedAt + _options.HeartbeatInterval - _now is not { } wait || wait <= TimeSpan.Zero)
+        {
+            Poll();
+        }
+        else if (!_soon.IsRunning)
+        {
+            _soon.Start(wait);
+        }
+    }
+
+    private void Poll()
+    {
+        _soon.Cancel();
+        _again.Cancel();
+        _roundEnd.Cancel();
+        NodeMember[] members = [.. _survey.Members];
+        NodeMember? waiting = members.FirstOrDefault(member => member.AwaitsDecision);
+        if (waiting is null && _requests.Count == 0)
+        {
+            return;
+        }
+
+        _options = (waiting ?? members.FirstOrDefault())?.Options ?? _options;
+        _startedAt = _now;
+        _reports.Clear();
+        _roundEnd.Start(_options.ElectionTimeoutMin);
+        Spread(new DeploymentPoll(_id, ++_round, _requests.Exists(request => request.HasReleased), _waitsFor, []));
+        ConcludeIfComplete();
+    }
+
+    /// <summary>Sends the poll to each node that shares a stream with this one and has not been asked.</summary>
+    private void Spread(DeploymentPoll poll)
+    {
+        var nodes = _survey.Members
+            .SelectMany(own => own.Membership.Members.Concat(own.Membership.Outgoing).Select(member =>
+                (Name: $"{member.Id} {member.Address}", Via: own, member.Id, MayBeOld: own.Unconfirmed.Contains(member.Id))))
+            .GroupBy(route => route.Name, StringComparer.Ordinal)
+            .Where(node => !poll.Asked.Contains(node.Key))
+            .ToArray();
+        ImmutableArray<string> asked = [.. poll.Asked, .. nodes.Select(node => node.Key)];
+        foreach (var routes in nodes.Where(node => !node.Any(route => route.MayBeOld)).Select(node => node.ToArray()))
+        {
+            // In turn, because the other node may not run every stream that it should.
+            var route = routes[(ulong)poll.Round % (ulong)routes.Length];
+            if (route.Id != route.Via.Self)
+            {
+                Emit(new SendVia(route.Via, route.Id, poll with { Asked = asked }));
+            }
+        }
+    }
+
+    private void OnPoll(NodeMember via, NodeId from, DeploymentPoll poll)
+    {
+        if (_routes.TryGetValue(poll.Origin, out var route) && route.Round == poll.Round)
+        {
+            return;
+        }
+
+        if (_routes.Count >= MaxRoutes)
+        {
+            _routes.Clear();
+        }
+
+        _routes[poll.Origin] = (poll.Round, via, from);
+        Emit(new SendVia(via, from, new DeploymentReport(poll.Origin, poll.Round, _id, _survey.Take())));
+        Spread(poll);
+        if (poll.WaitsFor.Length > 0)
+        {
+            Emit(new ShowObstacle(poll.WaitsFor));
+        }
+
+        if (poll.IsReleased)
+        {
+            // The leaders here need a decision of this node, from answers that are as fresh as without a hold.
+            _releasedUntil = _now + via.Options.ElectionTimeoutMax;
+            if (!_roundEnd.IsRunning)
+            {
+                PollSoon();
+            }
+        }
+    }
+
+    private void OnReport(DeploymentReport report)
+    {
+        Emit(new LearnDecision(report.Node.Latest));
+        if (report.Origin != _id)
+        {
+            if (_routes.TryGetValue(report.Origin, out var route) && route.Round == report.Round)
+            {
+                Emit(new SendVia(route.Via, route.From, report));
+            }
+        }
+        else if (report.Round == _round && _roundEnd.IsRunning)
+        {
+            _reports[report.Reporter] = report.Node;
+            ConcludeIfComplete();
+        }
+    }
+
+    private void ConcludeIfComplete()
+    {
+        _reports[_id] = _survey.Take();
+        if (new DeploymentVerdict(_reports.Values) is { IsComplete: true } verdict)
+        {
+            Conclude(verdict);
+        }
+    }
+
+    private void Conclude(DeploymentVerdict verdict)
+    {
+        _roundEnd.Cancel();
+        bool isReleased = _requests.Count > 0 || _now < _releasedUntil;
+        bool isHeld = verdict.IsHeld && !isReleased;
+        bool decides = verdict.Gap != BuildGap.None && !verdict.IsBlocked && !isHeld;
+        if (decides)
+        {
+            Emit(new TellLeaders(new FinalizationDue(verdict.Decide(), _startedAt!.Value + (_options.ElectionTimeoutMin * 2))));
+        }
+
+        _requests.RemoveAll(request => TryAnswer(request, verdict, decides));
+        string waitsFor = verdict.IsBlocked || verdict.IsHeld ? verdict.Describe(isReleased: false) : "";
+        bool waitsForOperator = isHeld && !verdict.IsBlocked;
+        if (waitsForOperator && waitsFor != _waitsFor)
+        {
+            DeploymentLogLines.Held(this, waitsFor);
+        }
+
+        // The next poll brings a changed text to the other nodes.
+        _pause = _requests.Count > 0 || (waitsForOperator && waitsFor != _waitsFor) ? _options.HeartbeatInterval
+            : waitsForOperator ? _options.ElectionTimeoutMax * PauseWhileHeld
+            : TimeSpan.FromTicks(Math.Clamp(_pause.Ticks * 2, _options.HeartbeatInterval.Ticks, _options.ElectionTimeoutMax.Ticks));
+        _waitsFor = waitsFor;
+        Emit(new ShowObstacle(waitsFor.Length > 0 ? waitsFor : null));
+        _again.Start(_pause);
+    }
+
+    private bool TryAnswer(OpenRequest open, DeploymentVerdict verdict, bool isDecided)
+    {
+        open.HasReleased |= isDecided;
+        if (verdict.IsFinalized)
+        {
+            Answer(open.Request, RequestOutcome.Done, open.HasReleased ? "the deployment is finalized" : "there is nothing to finalize");
+            return true;
+        }
+
+        if (!verdict.NeedsOperator && _now < open.Deadline)
+        {
+            return false;
+        }
+
+        string reason = verdict.Describe(isReleased: true);
+        Answer(open.Request, open.HasReleased
+            ? new(RequestOutcome.Unknown, $"finalization has begun, but is not complete: {reason}")
+            : new(RequestOutcome.Refused, $"the deployment cannot be finalized now: {reason}"));
+        return true;
+    }
+
+    private sealed record OpenRequest(FinalizationRequest Request, TimeSpan Deadline)
+    {
+        /// <summary>Streams may have been finalized on its behalf.</summary>
+        public bool HasReleased { get; set; }
+    }
+}

@@ -1,0 +1,63 @@
+using RaftActors.Features.Commands;
+using RaftActors.Features.Skips;
+using RaftActors.Features.Versions;
+
+namespace RaftActors.Features;
+
+/// <summary>
+/// The replicated features of one member as a deterministic machine. Like <see cref="RaftCore"/>, which it reads but never changes, it
+/// takes one input at a time and returns effects as values.
+/// </summary>
+internal sealed class FeatureCore
+{
+    private readonly FeatureContext _member;
+
+    public FeatureCore(FeatureContext member)
+    {
+        _member = member;
+        FeatureRegistry.CreateFeatures(member);
+        Admission = new CommandAdmission(member);
+    }
+
+    /// <summary>Decides about clients' commands. They are too many to be inputs one by one.</summary>
+    public CommandAdmission Admission { get; }
+
+    /// <summary>For queries; it must not be changed from outside.</summary>
+    public T Get<T>()
+        where T : Feature => _member.Get<T>();
+
+    /// <summary>Every feature sees every input, in the order of <see cref="FeatureRegistry"/>.</summary>
+    public void Step(Conditions conditions, IFeatureInput input)
+    {
+        _member.Conditions = conditions;
+        if (input is TimerElapsed elapsed)
+        {
+            elapsed.Timer.OnElapsed(elapsed.Generation);
+        }
+        else
+        {
+            Broadcast(input);
+            if (input is EntriesLogged logged && _member.Rules.OnAppended(logged.Batch) is { } added)
+            {
+                Broadcast(new RulesLogged(logged.Batch.LastId, added));
+            }
+        }
+
+        _member.RestartIfDue();
+    }
+
+    /// <summary>False while committed entries have to wait. Otherwise the result names those that must not be applied, if any.</summary>
+    public bool MayApply(EntryRun run, out LogIndex[]? skipped) => Get<SkippedEntries>().TryAdmit(run, out skipped);
+
+    /// <summary>The host carries out all effects, in order, after each call.</summary>
+    public FeatureEffect? TakeEffect() => _member.TakeEffect();
+
+    private void Broadcast(IFeatureInput input)
+    {
+        _member.Observe(input);
+        foreach (Feature feature in _member.Features)
+        {
+            feature.Handle(input);
+        }
+    }
+}

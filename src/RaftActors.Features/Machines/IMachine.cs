@@ -1,0 +1,42 @@
+using RaftActors.Features.Comparison;
+using RaftActors.Features.Skips;
+using RaftActors.Features.Timers;
+using RaftActors.Features.Versions;
+
+namespace RaftActors.Features.Machines;
+
+/// <summary>The application's state machine, as the features may call it between two entries.</summary>
+internal interface IMachine
+{
+    /// <summary>Nothing is applied any more.</summary>
+    bool HasFailed { get; }
+
+    LogIndex AppliedIndex { get; }
+
+    void OnVersionRaised(int previous, int current);
+
+    /// <summary>The rules that hold from now on. They change at the same index on all members.</summary>
+    void Adopt(LogRules rules);
+
+    /// <summary>The exception that pauses the state machine until the application is upgraded.</summary>
+    Exception NeedsUpgrade(string reason);
+
+    void Stop(StopCause cause, string reason);
+
+    /// <summary>The hash of its state and the tables, at the applied index. May throw anything.</summary>
+    HashReport Hash();
+
+    /// <summary>One batch of entries that fire due timers, without stamps, in a form that the finalized build reads.</summary>
+    List<byte[]> CollectTimers(long now, out string? whyWithheld);
+
+    /// <summary>Applies one entry to a state machine that has failed, without any answer.</summary>
+    /// <param name="entry">The entry.</param>
+    /// <param name="wasBegun">It was part of the run that failed, so the client sessions have seen it.</param>
+    TrialResult Try(EntryRun entry, bool wasBegun);
+}
+
+internal enum StopCause
+{
+    Diverged,
+    Rebuilding,
+}

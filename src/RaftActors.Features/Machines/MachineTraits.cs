@@ -1,0 +1,34 @@
+using System.Collections.Immutable;
+using RaftActors.Features.Commands;
+using RaftActors.Features.Tables;
+
+namespace RaftActors.Features.Machines;
+
+/// <summary>What never changes about a member's state machine.</summary>
+internal sealed record MachineTraits
+{
+    public bool SupportsSnapshots { get; init; }
+
+    public int Version { get; init; }
+
+    /// <summary>Its state can be hashed.</summary>
+    public bool IsComparable { get; init; }
+
+    /// <summary>Its commands may have a <see cref="CommandEnvelope"/>, and it has <see cref="StreamTables"/>.</summary>
+    public bool IsTyped { get; init; }
+
+    /// <summary>Some of its commands use the replicated time, so the leader stamps all.</summary>
+    public bool IsTimed { get; init; }
+
+    /// <summary>The names that a typed state machine reads and writes.</summary>
+    public ImmutableArray<byte> Schema { get; init; } = [];
+
+    /// <summary>The application's class.</summary>
+    public Type? Class { get; init; }
+
+    /// <summary>Describes a command for an operator.</summary>
+    public Func<ReadOnlyMemory<byte>, string> Render { get; init; } = static command => $"0x{Convert.ToHexString(command.Span)}";
+
+    /// <summary>A byte state machine without a version adds nothing to the log.</summary>
+    public bool NeedsRules => IsTyped || Version > 0;
+}

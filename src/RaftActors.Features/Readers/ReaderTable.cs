@@ -1,0 +1,83 @@
+using System.Collections.Immutable;
+using RaftActors.Features.Commands;
+using RaftActors.Features.Tables;
+
+namespace RaftActors.Features.Readers;
+
+/// <summary>The named readers of a stream, and the entries that subscriptions leave out.</summary>
+/// <remarks>
+/// Snapshot sections: 4 the readers, if there are any: count 4, then name and position 8 of each; 5 the <see cref="IneffectiveEntries"/>.
+/// </remarks>
+internal sealed class ReaderTable : FeatureTable
+{
+    public const int MaxReaders = 256;
+
+    private const byte ReadersSection = 4;
+    private const byte IneffectiveSection = 5;
+
+    private ReaderState _published = ReaderState.Empty;
+
+    /// <inheritdoc cref="ReaderState.Positions"/>
+    public ImmutableSortedDictionary<string, long> Positions { get; private set; } = ReaderState.Empty.Positions;
+
+    public IneffectiveEntries Ineffective { get; } = new();
+
+    public override EnvelopeKind Kind => EnvelopeKind.Reader;
+
+    public override ulong Digest =>
+        Positions.Aggregate(0UL, static (sum, reader) => sum + TableFormat.DigestOf(reader.Key, reader.Value, 0));
+
+    public override NotApplied? Admit(in CommandEnvelope envelope, long time)
+    {
+        (string name, long position) = (envelope.Key, envelope.Number);
+        if (position >= 0 && Positions.Count >= MaxReaders && !Positions.ContainsKey(name))
+        {
+            return new NotApplied.Invalid(
+                $"the stream has {MaxReaders} named readers, which is the limit. Release one, such as "
+                + $"'{Positions.MinBy(r => r.Value).Key}', which has the lowest position");
+        }
+
+        Positions = position < 0 ? Positions.Remove(name) : Positions.SetItem(name, position);
+        return new NotApplied.Recorded();
+    }
+
+    public override void Publish(EffectQueue effects, FeatureOptions options)
+    {
+        if (_published.Positions != Positions || _published.Ineffective != Ineffective.View)
+        {
+            effects.Post(_published = new ReaderState(Positions, Ineffective.View));
+        }
+    }
+
+    public override void Save(SectionWriter sections)
+    {
+        if (!Positions.IsEmpty)
+        {
+            sections.Write(ReadersSection, WritePositions);
+        }
+
+        sections.Write(IneffectiveSection, Ineffective.Write);
+    }
+
+    public override void Load(SectionReader sections, LogIndex snapshot)
+    {
+        Positions = Positions.Clear();
+        BinaryReader? from = sections.Open(ReadersSection);
+        for (int left = from?.ReadInt32() ?? 0; left > 0; left--)
+        {
+            Positions = Positions.Add(from!.ReadString(), from.ReadInt64());
+        }
+
+        Ineffective.Load(sections.Open(IneffectiveSection), snapshot);
+    }
+
+    private void WritePositions(BinaryWriter to)
+    {
+        to.Write(Positions.Count);
+        foreach ((string name, long position) in Positions)
+        {
+            to.Write(name);
+            to.Write(position);
+        }
+    }
+}

@@ -1,0 +1,207 @@
+using RaftActors.Features.Messaging;
+using RaftActors.Features.Versions;
+
+namespace RaftActors.Features.Skips;
+
+/// <summary>Serves a request to skip an entry: the leader asks every member whether it has stopped there, then logs the decision.</summary>
+internal sealed class SkipRequests : Feature
+{
+    private readonly FeatureContext _member;
+    private readonly SkipSearch _search;
+    private readonly MemberPoll<SkipReport> _poll;
+    private readonly FeatureTimer _next;
+    private readonly FeatureTimer _retry;
+    private SkipRequest? _request;
+    private EntryId? _decision;
+    private SkipSelection? _selection;
+    private TimeSpan? _refusedSince;
+    private long _round;
+
+    public SkipRequests(FeatureContext member)
+    {
+        (_member, _search, _next) = (member, new SkipSearch(member), new FeatureTimer(member, Continue));
+        _retry = new FeatureTimer(member, () => Poll(_request!));
+        _poll = new(member, () => member.Peers.WithState, member.Peers.IsCurrent);
+    }
+
+    /// <summary>The operator learns that the decision is committed before the restart that it causes here ends the request.</summary>
+    public override bool DelaysRestart => _decision is not null;
+
+    public override void Handle(IFeatureInput input)
+    {
+        switch (input)
+        {
+            case SkipRequest request:
+                Take(request);
+                break;
+            case RequestEnded ended when ended.Request == _request:
+                End(null);
+                break;
+            case RoleChanged when _request is not null:
+                End(new(_decision is null ? RequestOutcome.Refused : RequestOutcome.Unknown, "the leader changed; repeat the request"));
+                break;
+            case ReplicaEnvelope { Message: SkipPoll poll } envelope when envelope.IsFromLeader(_member.Raft):
+                _member.Peers.Send(envelope.From, Report(poll));
+                break;
+            case ReplicaEnvelope { Message: SkipReport report } envelope when envelope.IsToLeader(_member.Raft):
+                _poll.Take(envelope.From, report.Poll, report);
+                break;
+            case EntriesTried tried:
+                _search.OnTried(tried);
+                if (_next.IsRunning)
+                {
+                    Continue();
+                }
+
+                break;
+            case AppendEnded ended when ended.By == _request:
+                OnDecided(ended.Last);
+                break;
+        }
+    }
+
+    private void Take(SkipRequest request)
+    {
+        NodeId leader = _member.Raft.Leader;
+        if (!_member.Leads)
+        {
+            string why = leader.IsNone ? "no leader is known" : $"only the leader, member {leader}, can skip an entry";
+            _member.Answer(request, new FeatureAnswer(RequestOutcome.Refused, why) { NeedsLeader = true });
+        }
+        else if (_request is not null)
+        {
+            _member.Answer(request, RequestOutcome.Refused, "another request to skip an entry is in progress");
+        }
+        else if (_member.Rules.Applied.Skipped.Contains(request.Entry))
+        {
+            _member.Answer(request, RequestOutcome.Done, $"entry {request.Entry} is already skipped");
+        }
+        else
+        {
+            _request = request;
+            Poll(request);
+        }
+    }
+
+    /// <summary>This member's own answer.</summary>
+    private SkipReport Report(SkipPoll poll)
+    {
+        EntryRun? suspects = _member.Stopped?.Suspects;
+        if (suspects is { } run && run.Contains(poll.Entry) && run.Batch[poll.Entry] is { Kind: EntryKind.Normal } entry)
+        {
+            return new SkipReport(poll.Poll, HasStopped: true, _member.Machine.Render(entry.Data));
+        }
+
+        string objection = poll.Entry <= _member.Raft.AppliedIndex || poll.Entry < suspects?.From ? "has applied it"
+            : _member.Failure is { } failure ? $"has stopped for another reason ({failure})"
+            : "has not reached it";
+        return new SkipReport(poll.Poll, HasStopped: false, objection);
+    }
+
+    private void Poll(SkipRequest request)
+    {
+        _poll.Begin(++_round, new SkipPoll(_round, request.Entry));
+        _poll.RepeatUntil(() => _poll.IsComplete || _poll.Age >= _member.Options.ElectionTimeoutMax, () => Decide(request));
+    }
+
+    private void Decide(SkipRequest request)
+    {
+        NodeId[] silent = _poll.Silent;
+#if RAFT_MUTANTS
+        if (Protocol.Mutants.Active == Mutant.SkipIgnoresSilentMembers)
+        {
+            silent = [];
+        }
+
+#endif
+        string[] objections =
+        [
+            .. _poll.Reports.Where(r => !r.Value.HasStopped).Select(r => $"member {r.Key} {r.Value.Text}"),
+            .. silent.Select(id => _member.Peers.IsOld(id)
+                ? $"member {id} runs a release of RaftActors that cannot skip entries"
+                : $"member {id} does not answer and may have applied it"),
+        ];
+        if (objections.Length > 0)
+        {
+            End(RequestOutcome.Refused, $"entry {request.Entry} cannot be skipped: {string.Join("; ", objections)}");
+        }
+        else if (request.Confirmation is not null && _selection is null)
+        {
+            Continue();
+        }
+        else if (_selection is { } shown && shown.Confirmation != request.Confirmation)
+        {
+            End(new SkipAnswer(
+                RequestOutcome.Unconfirmed,
+                $"every member has stopped at entry {request.Entry}; confirm to skip {shown} forever{shown.Remark}",
+                shown.Describe(entry => _member.Raft.BatchAt(entry) is { } batch ? _member.Machine.Render(batch[entry].Data) : "?"),
+                shown.Confirmation));
+        }
+        else if (_selection is null && !request.IsConfirmed)
+        {
+            End(RequestOutcome.Unconfirmed, $"every member has stopped at entry {request.Entry}; confirm to skip it forever");
+        }
+        else
+        {
+            _member.Emit(new FeatureEffect.MayTakeEffect(request));
+            _member.Append(request, (LogRules.None with { Skipped = _selection?.Entries ?? [request.Entry] }).ToEntry());
+        }
+    }
+
+    private void OnDecided(EntryId? decision)
+    {
+        _decision = decision;
+        if (decision is not null)
+        {
+            Continue();
+        }
+        else if (_member.Now - (_refusedSince ??= _member.Now) < _member.Options.ElectionTimeoutMax)
+        {
+            // A leader that has just failed tries to transfer its leadership, until it learns that the others have failed too.
+            _retry.Start(_member.Options.HeartbeatInterval);
+        }
+        else
+        {
+            End(RequestOutcome.Refused, "the leader is not accepting entries at the moment; repeat the request");
+        }
+    }
+
+    /// <summary>Waits for the search, or for the commit of the decision.</summary>
+    private void Continue()
+    {
+        SkipRequest request = _request!;
+        if (_decision is null && _search.Continue(request.Entry) is { } found)
+        {
+            // A member may have been restarted with a fix in the meantime.
+            _selection = found.ConfirmedBy(request.Confirmation!) ?? found;
+            _next.Cancel();
+            Poll(request);
+        }
+        else if (_member.Raft.CommitIndex >= _decision?.Index)
+        {
+            End(RequestOutcome.Done, _selection is { Entries.Length: > 1 } all
+                ? $"{all} are skipped; every member replays its log without them"
+                : $"entry {request.Entry} is skipped; every member replays its log without it");
+        }
+        else
+        {
+            _next.Start(_member.Options.HeartbeatInterval);
+        }
+    }
+
+    private void End(RequestOutcome outcome, string reason) =>
+        End(new SkipAnswer(outcome, reason, _poll.Reports.Values.FirstOrDefault(r => r.HasStopped)?.Text));
+
+    private void End(FeatureAnswer? answer)
+    {
+        if (answer is not null)
+        {
+            _member.Answer(_request!, answer);
+        }
+
+        (_request, _decision, _selection, _refusedSince) = (null, null, null, null);
+        _poll.End();
+        _retry.Cancel();
+        _next.Cancel();
+    }
+}

@@ -1,0 +1,34 @@
+using RaftActors.Features.Commands;
+
+namespace RaftActors.Features.Tables;
+
+/// <summary>Replicated state that a feature keeps beside a typed state machine. It must never depend on local settings.</summary>
+internal abstract class FeatureTable
+{
+    /// <summary>The envelopes that it decides about.</summary>
+    public virtual EnvelopeKind Kind => EnvelopeKind.None;
+
+    /// <summary>Its part of the state hash.</summary>
+    public abstract ulong Digest { get; }
+
+    /// <summary>Null if the command in the envelope is to be applied.</summary>
+    /// <param name="envelope">An entry of its <see cref="Kind"/>.</param>
+    /// <param name="time">The replicated time, including this entry's stamp.</param>
+    public virtual NotApplied? Admit(in CommandEnvelope envelope, long time) => null;
+
+    /// <summary>Posts what the node has to know, if that has changed.</summary>
+    public abstract void Publish(EffectQueue effects, FeatureOptions options);
+
+    public abstract void Save(SectionWriter sections);
+
+    /// <summary>Replaces its content.</summary>
+    public abstract void Load(SectionReader sections, LogIndex snapshot);
+
+    protected static void RequireStamp(in CommandEnvelope envelope)
+    {
+        if (envelope.Time is null)
+        {
+            throw new InvalidDataException("A timer or idempotency key lacks the leader's time.");
+        }
+    }
+}

@@ -1,0 +1,76 @@
+using RaftActors.Features.Commands;
+using RaftActors.Features.Time;
+
+namespace RaftActors.Features.Tables;
+
+/// <summary>All <see cref="FeatureTable"/>s of one typed state machine. Only the caller of that state machine uses them.</summary>
+internal sealed class StreamTables
+{
+    private readonly FeatureTable[] _tables = FeatureRegistry.CreateTables();
+    private readonly TimeTable _time;
+
+    public StreamTables() => _time = Get<TimeTable>();
+
+    /// <inheritdoc cref="TimeTable.Time"/>
+    public long Time => _time.Time;
+
+    public ulong Digest => _tables.Aggregate(0UL, static (sum, table) => sum + table.Digest);
+
+    public T Get<T>()
+        where T : FeatureTable
+    {
+        foreach (FeatureTable table in _tables)
+        {
+            if (table is T found)
+            {
+                return found;
+            }
+        }
+
+        throw new InvalidOperationException($"{typeof(T).Name} is not registered.");
+    }
+
+    /// <summary>Advances the time, and lets the table of the envelope decide. Null if the command is to be applied.</summary>
+    public NotApplied? Admit(in CommandEnvelope envelope)
+    {
+        _time.Advance(envelope.Time ?? 0);
+        foreach (FeatureTable table in _tables)
+        {
+            if (table.Kind == envelope.Kind)
+            {
+                return table.Admit(envelope, Time);
+            }
+        }
+
+        return null;
+    }
+
+    public void Publish(EffectQueue effects, FeatureOptions options)
+    {
+        foreach (FeatureTable table in _tables)
+        {
+            table.Publish(effects, options);
+        }
+    }
+
+    public List<SnapshotSection> Save()
+    {
+        SectionWriter sections = new();
+        Array.ForEach(_tables, table => table.Save(sections));
+        return sections.ToList();
+    }
+
+    /// <exception cref="InvalidDataException">A section is damaged.</exception>
+    public void Load(List<SnapshotSection> sections, LogIndex snapshot)
+    {
+        SectionReader reader = new(sections);
+        try
+        {
+            Array.ForEach(_tables, table => table.Load(reader, snapshot));
+        }
+        catch (Exception e) when (e is IOException or FormatException or ArgumentException)
+        {
+            throw new InvalidDataException("the snapshot's timers, idempotency keys or readers are damaged", e);
+        }
+    }
+}

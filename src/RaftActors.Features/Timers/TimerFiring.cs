@@ -1,0 +1,126 @@
+using RaftActors.Features.Commands;
+using RaftActors.Features.Messaging;
+using RaftActors.Features.Time;
+
+namespace RaftActors.Features.Timers;
+
+/// <summary>
+/// On the leader: waits for the earliest replicated timer, and appends the commands of due timers, one batch at a time. A timer that is
+/// appended twice, or cancelled meanwhile, is dropped when the entry is applied.
+/// </summary>
+internal sealed class TimerFiring : Feature
+{
+    private static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan MinWait = TimeSpan.FromMilliseconds(1);
+
+    private readonly FeatureContext _member;
+    private readonly LeaderTime _time;
+    private readonly FeatureTimer _wait;
+    private TimersChanged _table = new(null, IsFull: false);
+    private long? _plannedFor;
+    private LogIndex? _appended;
+    private bool _isFiring;
+    private bool _isWithholding;
+
+    public TimerFiring(FeatureContext member)
+    {
+        (_member, _time) = (member, member.Get<LeaderTime>());
+        _wait = new FeatureTimer(member, OnWaited);
+    }
+
+    private bool MayFire => _member.Leads && _member.Failure is null;
+
+    /// <summary>Without the flag for a full table: a timer may always schedule its successor.</summary>
+    public static ProposedEntry[] Stamp(List<byte[]> entries, long now) =>
+        [.. entries.Select(entry => new ProposedEntry(EntryKind.Normal, CommandEnvelope.Stamp(entry, now, 0, default)))];
+
+    public override byte StampFlags(long time, FeatureOptions options) => _table.IsFull ? CommandEnvelope.TimersFull : (byte)0;
+
+    public override void Handle(IFeatureInput input)
+    {
+        switch (input)
+        {
+            case TimersChanged changed:
+                _table = changed;
+                break;
+            case EntriesApplied when _table.NextDue != _plannedFor || _appended is not null:
+            case ReplicaEnvelope { Message: DateReport }:
+                Plan();
+                break;
+            case RoleChanged:
+                // A new leader plans when it has applied the first entry of its term.
+                (_plannedFor, _appended) = (null, null);
+                break;
+            case TimersCollected collected:
+                OnCollected(collected);
+                break;
+            case AppendEnded ended when ended.By == this:
+                OnFired(ended.Last?.Index);
+                break;
+        }
+    }
+
+    private void OnWaited()
+    {
+        if (MayFire)
+        {
+            // Keeps the estimate accurate during a long wait: the voters' clocks may have been set since the last poll.
+            _time.Prepare();
+            Plan();
+        }
+    }
+
+    private void Plan()
+    {
+        if (!MayFire || _isFiring || _member.Raft.AppliedIndex < _appended)
+        {
+            return;
+        }
+
+        (_plannedFor, _appended) = (_table.NextDue, null);
+        if (_plannedFor is not { } due)
+        {
+            _wait.Cancel();
+        }
+        else if (_time.Estimate is { } now && now < due)
+        {
+            _wait.Start(TimeSpan.FromTicks(Math.Clamp(due - now, MinWait.Ticks, MaxWait.Ticks)));
+        }
+        else if (!_member.Conditions.IsReadOnly && _time.Prepare())
+        {
+            _isFiring = true;
+            _member.AskMachine(new CollectTimers(_time.Now()));
+        }
+        else
+        {
+            _wait.Start(_member.Options.HeartbeatInterval);
+        }
+    }
+
+    private void OnCollected(TimersCollected collected)
+    {
+        if (collected.WhyWithheld is { } why && !_isWithholding)
+        {
+            TimerLogLines.Withheld(_member, why);
+        }
+
+        _isWithholding = collected.WhyWithheld is not null;
+        if (MayFire && collected.Entries.Count > 0 && !_member.Conditions.IsReadOnly && _time.Prepare())
+        {
+            _member.Append(this, Stamp(collected.Entries, _time.Now()));
+        }
+        else
+        {
+            OnFired(null);
+        }
+    }
+
+    private void OnFired(LogIndex? last)
+    {
+        (_isFiring, _appended) = (false, last);
+        if (last is null && MayFire)
+        {
+            _wait.Start(_member.Options.HeartbeatInterval);
+        }
+    }
+}

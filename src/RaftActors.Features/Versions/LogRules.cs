@@ -1,0 +1,130 @@
+using System.Buffers.Binary;
+using System.Collections.Immutable;
+
+namespace RaftActors.Features.Versions;
+
+/// <summary>
+/// Replicated facts about how the log is applied. They only grow, so merging the same rules twice is harmless.
+/// </summary>
+/// <remarks>
+/// Little-endian, extend-only: version 4, format 1, number of skipped entries 4, their indexes 8 each; optionally the length of the
+/// schema 4, and the schema; after those, optionally the finalization: its number 8, the number of its builds 4, their keys 8 each. Release
+/// 0.3.0 ignores what is optional. A snapshot holds these bytes as a section.
+/// In the log they are the data of a no-op that is alone in its batch, after four zero bytes (no stream identity) and 0x56.
+/// Releases up to 0.2.0 ignore both.
+/// </remarks>
+/// <param name="Version">The effective state machine version.</param>
+/// <param name="Format">The typed format that every member reads; 0 is that of release 0.2.0.</param>
+/// <param name="Skipped">Entries that an operator has skipped.</param>
+internal sealed record LogRules(int Version, byte Format, ImmutableArray<LogIndex> Skipped)
+{
+    public const byte CurrentFormat = 1;
+
+    private const int HeaderSize = 9;
+    private const int FinalizationSize = 12;
+
+    public static LogRules None { get; } = new(0, 0, []);
+
+    /// <summary>The finalized build's schema; empty if none is recorded. A later one replaces an earlier one.</summary>
+    public ImmutableArray<byte> Schema { get; init; } = [];
+
+    /// <summary>The latest decision of the cluster that this stream has carried out.</summary>
+    public Finalization Finalization { get; init; } = Finalization.None;
+
+    public bool IsNone => Version == 0 && Format == 0 && Skipped.IsEmpty && Schema.IsEmpty;
+
+    private static ReadOnlySpan<byte> EntryPrefix => [0, 0, 0, 0, 0x56];
+
+    public static LogRules Skip(LogIndex entry) => new(0, 0, [entry]);
+
+    /// <summary>The rules that a batch adds; null for every other batch.</summary>
+    public static LogRules? Of(EntryBatch batch) =>
+        batch.Count == 1 && batch[batch.FirstIndex] is { Kind: EntryKind.NoOp } entry && entry.Data.Span.StartsWith(EntryPrefix)
+            ? Decode(entry.Data.Span[EntryPrefix.Length..])
+            : null;
+
+    /// <summary>Null when the bytes are damaged.</summary>
+    public static LogRules? Decode(ReadOnlySpan<byte> bytes)
+    {
+        int count = bytes.Length < HeaderSize ? -1 : BinaryPrimitives.ReadInt32LittleEndian(bytes[5..]);
+        if (count < 0 || count > (bytes.Length - HeaderSize) / sizeof(long))
+        {
+            return null;
+        }
+
+        LogIndex[] skipped = new LogIndex[count];
+        for (int i = 0; i < count; i++)
+        {
+            skipped[i] = new LogIndex(BinaryPrimitives.ReadInt64LittleEndian(bytes[(HeaderSize + (i * sizeof(long)))..]));
+        }
+
+        ReadOnlySpan<byte> rest = bytes[(HeaderSize + (count * sizeof(long)))..];
+        int length = rest.Length < sizeof(int) ? 0 : BinaryPrimitives.ReadInt32LittleEndian(rest);
+        LogRules rules = new(BinaryPrimitives.ReadInt32LittleEndian(bytes), bytes[4], [.. skipped]);
+        return length < 0 || length > rest.Length - sizeof(int) ? rules : rules with
+        {
+            Schema = [.. rest.Slice(sizeof(int), length)],
+            Finalization = DecodeFinalization(rest[(sizeof(int) + length)..]),
+        };
+    }
+
+    public LogRules Merge(LogRules other) =>
+        new(Math.Max(Version, other.Version), Math.Max(Format, other.Format), [.. Skipped.Union(other.Skipped)])
+        {
+            Schema = other.Schema.IsEmpty ? Schema : other.Schema,
+            Finalization = Finalization.Latest(other.Finalization),
+        };
+
+    public ProposedEntry ToEntry() => new(EntryKind.NoOp, (byte[])[.. EntryPrefix, .. Encode()]);
+
+    public byte[] Encode()
+    {
+        byte[] bytes = new byte[HeaderSize + (Skipped.Length * sizeof(long))];
+        BinaryPrimitives.WriteInt32LittleEndian(bytes, Version);
+        bytes[4] = Format;
+        BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(5), Skipped.Length);
+        for (int i = 0; i < Skipped.Length; i++)
+        {
+            BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(HeaderSize + (i * sizeof(long))), Skipped[i].Value);
+        }
+
+        byte[] length = new byte[sizeof(int)];
+        BinaryPrimitives.WriteInt32LittleEndian(length, Schema.Length);
+        return Schema.IsEmpty && Finalization.Number == 0 ? bytes : [.. bytes, .. length, .. Schema, .. EncodeFinalization()];
+    }
+
+    private static Finalization DecodeFinalization(ReadOnlySpan<byte> bytes)
+    {
+        int count = bytes.Length < FinalizationSize ? -1 : BinaryPrimitives.ReadInt32LittleEndian(bytes[sizeof(long)..]);
+        if (count < 0 || count > (bytes.Length - FinalizationSize) / sizeof(long))
+        {
+            return Finalization.None;
+        }
+
+        long[] builds = new long[count];
+        for (int i = 0; i < count; i++)
+        {
+            builds[i] = BinaryPrimitives.ReadInt64LittleEndian(bytes[(FinalizationSize + (i * sizeof(long)))..]);
+        }
+
+        return new Finalization(BinaryPrimitives.ReadInt64LittleEndian(bytes), [.. builds]);
+    }
+
+    private byte[] EncodeFinalization()
+    {
+        if (Finalization.Number == 0)
+        {
+            return [];
+        }
+
+        byte[] bytes = new byte[FinalizationSize + (Finalization.Builds.Length * sizeof(long))];
+        BinaryPrimitives.WriteInt64LittleEndian(bytes, Finalization.Number);
+        BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(sizeof(long)), Finalization.Builds.Length);
+        for (int i = 0; i < Finalization.Builds.Length; i++)
+        {
+            BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(FinalizationSize + (i * sizeof(long))), Finalization.Builds[i]);
+        }
+
+        return bytes;
+    }
+}

@@ -1,0 +1,48 @@
+namespace RaftActors.Features.Versions;
+
+/// <summary>
+/// The <see cref="LogRules"/> in this member's log, applied or not. They are collected as entries are recovered and appended, because the
+/// decision to skip an entry comes after that entry in the log.
+/// </summary>
+internal sealed class RuleEntries
+{
+    private readonly List<(EntryId Id, LogRules Rules)> _entries = [];
+    private bool _hasCommands;
+    private RaftCore _raft = null!;
+
+    /// <summary>What the state machine has applied, or loaded from a snapshot.</summary>
+    public LogRules Applied { get; private set; } = LogRules.None;
+
+    /// <summary>What holds for an entry that is appended now: if that entry commits, so does everything before it.</summary>
+    public LogRules AtEnd => _entries.Count == 0 ? Applied : Unapplied.Aggregate(Applied, static (all, e) => all.Merge(e.Rules));
+
+    /// <summary>The stream has no commands, no snapshot and no rules yet.</summary>
+    public bool IsBlank => !_hasCommands && _raft.Snapshot is null && AtEnd.IsNone;
+
+    public bool MayHaveUnapplied => _entries.Count > 0;
+
+    /// <summary>Without entries that another leader or a snapshot has replaced.</summary>
+    public IEnumerable<(EntryId Id, LogRules Rules)> Unapplied => _entries.Where(e => _raft.TermAt(e.Id.Index) == e.Id.Term);
+
+    /// <summary>The journal has been read. Until then, only <see cref="OnAppended"/> may be used.</summary>
+    public void Attach(RaftCore raft) => _raft = raft;
+
+    /// <summary>Returns the rules that the batch adds, if any.</summary>
+    public LogRules? OnAppended(EntryBatch batch)
+    {
+        _hasCommands = _hasCommands || batch.Any(static e => e.Kind == EntryKind.Normal);
+        LogRules? rules = LogRules.Of(batch);
+        if (rules is not null)
+        {
+            _entries.Add((batch.LastId, rules));
+        }
+
+        return rules;
+    }
+
+    public void OnApplied(LogIndex index, LogRules rules)
+    {
+        Applied = rules;
+        _entries.RemoveAll(e => e.Id.Index <= index);
+    }
+}

@@ -1,0 +1,78 @@
+using RaftActors.Features.Machines;
+using RaftActors.Features.Skips;
+
+namespace RaftActors.Features.Versions;
+
+/// <summary>The <see cref="LogRules"/> that the state machine has applied.</summary>
+internal sealed class RulesInForce(AppliedState state)
+{
+    public LogRules Value { get; private set; } = LogRules.None;
+
+    /// <summary>The entry that has raised the version last, since the state machine was created.</summary>
+    public LogIndex VersionSince { get; private set; }
+
+    /// <summary>Applies the rules in a batch of no-ops, if any. False if this member cannot follow them, and has stopped.</summary>
+    public bool TryApply(EntryBatch batch)
+    {
+        if (LogRules.Of(batch) is not { } added)
+        {
+            return true;
+        }
+
+        if (added.Skipped.Except(Value.Skipped).ToArray() is [var missed, ..])
+        {
+            state.Machine.Stop(
+                StopCause.Diverged, $"this member has applied entry {missed}, which the others skip. Run 'raftactors rebuild'");
+            return false;
+        }
+
+        RequireSupport(added);
+        if (added.Version > Value.Version)
+        {
+            state.Machine.OnVersionRaised(Value.Version, added.Version);
+            VersionSince = batch.LastIndex;
+            VersionLogLines.Raised(state, added.Version, VersionSince);
+        }
+
+        Adopt(Value.Merge(added), batch.LastIndex);
+        return true;
+    }
+
+    /// <summary>Takes over the rules of a snapshot, before its state is loaded.</summary>
+    public void Restore(LogRules rules, LogIndex snapshot)
+    {
+        RequireSupport(rules);
+        Adopt(rules, snapshot);
+    }
+
+    /// <summary>The entry was withheld from the state machine. The decision comes later in the log, and finds it here.</summary>
+    public void OnSkipped(LogIndex entry)
+    {
+        if (!Value.Skipped.Contains(entry))
+        {
+            Value = Value.Merge(LogRules.Skip(entry));
+            SkipLogLines.Skipped(state, entry);
+        }
+    }
+
+    private void RequireSupport(LogRules rules)
+    {
+        int version = state.Traits.Version;
+        if (rules.Version > version)
+        {
+            throw state.Machine.NeedsUpgrade($"The stream runs state machine version {rules.Version}; this member has {version}.");
+        }
+
+        if (rules.Format > LogRules.CurrentFormat)
+        {
+            throw state.Machine.NeedsUpgrade($"The stream uses typed format {rules.Format} of a later release of RaftActors.");
+        }
+    }
+
+    private void Adopt(LogRules rules, LogIndex index)
+    {
+        Value = rules;
+        state.Machine.Adopt(rules);
+        state.Post(new RulesApplied(index, rules));
+    }
+}

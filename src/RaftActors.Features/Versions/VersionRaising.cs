@@ -1,0 +1,263 @@
+using RaftActors.Features.Messaging;
+
+namespace RaftActors.Features.Versions;
+
+/// <summary>
+/// On the leader: writes the finalized build into the log. It chooses the first one itself, and after that carries out what the cluster
+/// has decided: a tenant follows its catalog's stream, and any other stream the node's finalizer.
+/// </summary>
+/// <remarks>
+/// A blank stream does not wait for absent members. It has no history that they could have applied, and its first command should already
+/// run under the rules of the members that founded it.
+/// </remarks>
+internal sealed class VersionRaising : Feature
+{
+    private const int FoundingHeartbeats = 3;
+
+    private readonly FeatureContext _member;
+    private readonly RuleEntries _rules;
+    private readonly OwnBuild _own;
+    private readonly MemberPoll<VersionReport> _founders;
+    private readonly FeatureTimer _retry;
+    private TimeSpan? _readySince;
+    private bool _mayFound;
+    private Term _askedIn;
+    private Term _polledIn;
+
+    public VersionRaising(FeatureContext member)
+    {
+        (_member, _rules, _own) = (member, member.Rules, member.Build);
+        _founders = new(member, () => member.Peers.Others, member.Peers.IsCurrent);
+        _retry = new FeatureTimer(member, OnViewChanged);
+    }
+
+    /// <summary>Rises whenever something may have changed that the node publishes for its finalizer.</summary>
+    public int Revision { get; private set; }
+
+    public TimeSpan LeaderKnownAt { get; private set; }
+
+    /// <summary>The leader is of release 0.3.0 or later, and so converts commands itself.</summary>
+    public bool HasLeaderPolled => _polledIn == _member.Raft.Term;
+
+    /// <summary>The rules for the first command are not decided yet. A catalog's own commands do not wait for them.</summary>
+    public bool IsFounding => _mayFound && (_rules.IsBlank || (_own.StandsForTenants && _rules.AtEnd.IsNone));
+
+    /// <summary>This member leads, and the log lacks its build.</summary>
+    public bool AwaitsDecision => _member.Leads && !IsFounding && HasGap;
+
+    /// <summary>The log lacks this member's build, and no other stream is known to have finalized that.</summary>
+    public bool IsRollbackPossible => !_rules.IsBlank && HasGap && !_own.LatestDecision.Requires(_own.Key, _rules.AtEnd.Finalization);
+
+    /// <summary>What holds at the end of the log; null while it is blank or the snapshot is being loaded.</summary>
+    public FinalizedBuild? Finalized => _rules.IsBlank || !KnowsRules ? null : _own.FinalizedIn(_rules.AtEnd);
+
+    /// <summary>The gap between this member's build and what it has applied.</summary>
+    public BuildGap AppliedGap => _own.NeedsRules && KnowsRules ? _own.GapTo(_rules.Applied) : BuildGap.None;
+
+    /// <summary>The rules are complete: this member applies the log, and has loaded its snapshot.</summary>
+    private bool KnowsRules => _member.Raft.AppliedIndex >= _member.Raft.LogBase.Index
+        && _member.Raft.Membership.Find(_member.Self) is not { Kind: MemberKind.LogOnly };
+
+    private bool HasGap => _own.NeedsRules && KnowsRules && _own.GapTo(_rules.AtEnd) != BuildGap.None;
+
+    public override void Handle(IFeatureInput input)
+    {
+        switch (input)
+        {
+            case RoleChanged:
+                OnRoleChanged();
+                OnMembershipChanged();
+                break;
+            case MembershipChanged:
+                OnMembershipChanged();
+                break;
+            case RulesLogged or RulesApplied or StateReplaced:
+                Revision++;
+                break;
+            case PeerSeen when _member.Leads:
+                Revision++;
+                OnViewChanged();
+                break;
+            case LeaderViewChanged:
+                OnViewChanged();
+                break;
+            case FollowerServes:
+                AskForSchema();
+                break;
+            case FinalizationDue due:
+                Follow(due);
+                break;
+            case AppendEnded { By: Purpose purpose } ended:
+                OnAppended(purpose, ended.Last is not null);
+                break;
+            case ReplicaEnvelope { Message: VersionPoll poll } envelope when envelope.IsFromLeader(_member.Raft):
+                _polledIn = envelope.Term;
+                _member.Peers.Send(envelope.From, Report(poll));
+                break;
+            case ReplicaEnvelope { Message: VersionPoll } envelope when envelope.IsToLeader(_member.Raft):
+                RepeatSchema();
+                break;
+            case ReplicaEnvelope { Message: VersionReport report } envelope when envelope.IsToLeader(_member.Raft):
+                _founders.Take(envelope.From, report.Poll, report);
+                break;
+        }
+    }
+
+    private void OnRoleChanged()
+    {
+        (LeaderKnownAt, _readySince) = (_member.Now, null);
+        _mayFound = _member.Leads && _own.NeedsRules && _rules.IsBlank;
+
+        // One round for the whole term: a founding may end without all answers, so it must not forget a lower version that it has heard of.
+        _founders.Begin(1, new VersionPoll(1));
+    }
+
+    private void OnMembershipChanged()
+    {
+        Revision++;
+        if (_member.Leads && _own.NeedsRules)
+        {
+            // The current step of the Raft core must end before an entry is appended.
+            _member.Post(new LeaderViewChanged());
+        }
+    }
+
+    /// <summary>The leader, the membership or the process of a member has changed.</summary>
+    private void OnViewChanged()
+    {
+        if (IsFounding)
+        {
+            _founders.AskAll();
+            if (!_founders.IsRepeating)
+            {
+                _founders.RepeatUntil(HaveFoundersReported, Found);
+            }
+        }
+        else if (AwaitsDecision && !Follow(new FinalizationDue()) && !_own.IsTenant)
+        {
+            _member.Emit(new WantDecision());
+        }
+    }
+
+    /// <summary>
+    /// This member's answer to a leader that founds the stream, or runs release 0.3.0. The latter raises the version as soon as all voters
+    /// report a higher one, so it is told only what is finalized.
+    /// </summary>
+    private VersionReport Report(VersionPoll poll)
+    {
+        Build? finalized = (_rules.IsBlank || _own.StandsForTenants ? _own.InCluster : _own.FinalizedIn(_rules.AtEnd))?.Build;
+        Build offered = finalized ?? _own.Value;
+        byte format = finalized is not null && _own.Value.Format > 0 ? finalized.Format : LogRules.CurrentFormat;
+        return new VersionReport(poll.Poll, Math.Min(_own.Value.Version, offered.Version), format) { SchemaHash = offered.SchemaHash };
+    }
+
+    /// <summary>Appends the finalization that is due, if any. False if there is none.</summary>
+    private bool Follow(FinalizationDue due)
+    {
+        if (!AwaitsDecision || _member.Failure is not null || Due(due) is not { } finalized)
+        {
+            return false;
+        }
+
+        _member.Append(new Purpose(finalized.By), _own.RulesFor(finalized).ToEntry());
+        return true;
+    }
+
+    private FinalizedBuild? Due(FinalizationDue due)
+    {
+        Finalization done = _rules.AtEnd.Finalization;
+        if (_own.IsTenant)
+        {
+            return _own.InCatalog is { } tenants && tenants.By.Number >= done.Number && tenants.Build.Version <= _own.Value.Version
+                && tenants.Build.GapTo(_own.FinalizedIn(_rules.AtEnd)!.Build) != BuildGap.None ? tenants : null;
+        }
+
+        Finalization decision = due.Decided is { } decided && _member.Now <= due.Until ? decided : _own.LatestDecision;
+        return decision.Requires(_own.Key, done) ? new FinalizedBuild(_own.Value, decision) : null;
+    }
+
+    private void OnAppended(Purpose purpose, bool isAccepted)
+    {
+        Revision++;
+        if (!isAccepted)
+        {
+            _retry.Start(purpose.Decision is null ? _member.Options.HeartbeatInterval : _member.Options.ElectionTimeoutMin);
+        }
+        else if (purpose.Decision is null)
+        {
+            _mayFound = false;
+        }
+        else if (!_own.IsTenant)
+        {
+            VersionLogLines.Finalizing(_member, purpose.Decision.Number);
+        }
+    }
+
+    /// <summary>
+    /// On a follower that has caught up. Release 0.3.0 writes snapshots without the schema, so this member may lack one that the others
+    /// have, and then only a new entry brings it back.
+    /// </summary>
+    private void AskForSchema()
+    {
+        if (_askedIn != _member.Raft.Term && HasGap && !_rules.IsBlank && _own.GapTo(_rules.AtEnd) == BuildGap.Unrecorded)
+        {
+            _askedIn = _member.Raft.Term;
+            _member.Peers.Send(_member.Raft.Leader, new VersionPoll(0));
+        }
+    }
+
+    private void RepeatSchema()
+    {
+        if (KnowsRules && _rules.AtEnd is { Schema.IsEmpty: false } known)
+        {
+            _member.Append(this, (known with { Skipped = [] }).ToEntry());
+        }
+    }
+
+    private bool HaveFoundersReported()
+    {
+        NodeId[] silent = _founders.Silent;
+        if (!IsFounding || silent.Length == 0 || silent.Any(_member.Peers.IsOld))
+        {
+            return true;
+        }
+
+        _readySince ??= _member.Raft.IsReady ? _member.Now : null;
+        TimeSpan grace = silent.Any(_member.Peers.IsCurrent)
+            ? _member.Options.ElectionTimeoutMin
+            : _member.Options.HeartbeatInterval * FoundingHeartbeats;
+        return _member.Now - _readySince >= grace;
+    }
+
+    private void Found()
+    {
+        // Release 0.3.0 answers for the catalog's own state machine, not for the tenants'.
+        bool hasOldMember = _founders.Silent.Any(_member.Peers.IsOld)
+            || (_own.StandsForTenants && _founders.Reports.Values.Any(report => report.SchemaHash is null));
+        if (IsFounding && !hasOldMember && _own.RulesFor(FirstBuild()) is { IsNone: false } first)
+        {
+            _member.Append(new Purpose(null), first.ToEntry());
+            return;
+        }
+
+        _mayFound = false;
+        Revision++;
+    }
+
+    /// <summary>What the cluster has finalized, or else what all founders support. Different schemas do not say which is older.</summary>
+    private FinalizedBuild FirstBuild()
+    {
+        IReadOnlyDictionary<NodeId, VersionReport> reports = _founders.Reports;
+        FinalizedBuild wanted = _own.InCluster ?? new FinalizedBuild(_own.Value, Finalization.None);
+        int version = reports.Where(r => _member.Raft.Membership.IsVoter(r.Key)).Select(r => r.Value.Version)
+            .Append(_own.Value.Version).Append(wanted.Build.Version).Min();
+        byte format = reports.Values.Select(r => r.Format).Append(_own.Value.Format).Append(wanted.Build.Format).Min();
+        bool isAgreed = version == wanted.Build.Version && format == wanted.Build.Format
+            && _member.Peers.WithState.Where(reports.ContainsKey).Select(id => reports[id].SchemaHash)
+                .All(hash => hash == 0 || hash == wanted.Build.SchemaHash);
+        return isAgreed ? wanted : new FinalizedBuild(new Build(version, format, []), Finalization.None);
+    }
+
+    /// <summary>Why rules are appended: to carry out this decision, or without one to found the stream.</summary>
+    private sealed record Purpose(Finalization? Decision);
+}

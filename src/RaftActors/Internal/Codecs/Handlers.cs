@@ -1,0 +1,125 @@
+using System.Collections.Concurrent;
+using RaftActors.Internal.Values;
+
+namespace RaftActors.Internal.Codecs;
+
+/// <summary>Routes commands and queries to a state machine's <see cref="IApply{T, R}"/> and <see cref="IAnswer{T, R}"/> methods.</summary>
+internal static class Handlers
+{
+    private static readonly ConcurrentDictionary<(Type Machine, Type Request, bool IsQuery), Handler> Routes = new();
+
+    public static object? Apply(object machine, object command, EntryId id, int version) =>
+        Routes.GetOrAdd((machine.GetType(), command.GetType(), false), Route).Call(machine, command, id, version);
+
+    /// <summary>False if the command's handler is not an <see cref="ITimedApply{T, R}"/>.</summary>
+    public static bool TryApplyTimed(object machine, object command, IApplyContext context, out object? result)
+    {
+        TimedHandler? handler = Routes.GetOrAdd((machine.GetType(), command.GetType(), false), Route).Timed;
+        result = handler?.Invoke(machine, command, context);
+        return handler is not null;
+    }
+
+    /// <summary>Whether a state machine needs an <see cref="IApplyContext"/> for some command.</summary>
+    public static bool IsTimed(Type machine) => IsTimedThroughout(machine)
+        || (Implements(machine, typeof(IStateMachine<>)) && Implements(machine, typeof(ITimedApply<,>)));
+
+    /// <summary>Whether a state machine that <see cref="IsTimed(Type)"/> needs it for this command.</summary>
+    public static bool IsTimed(Type machine, Type command) =>
+        IsTimedThroughout(machine) || Routes.GetOrAdd((machine, command, false), Route).Timed is not null;
+
+    public static object? Answer(object machine, object query) =>
+        Routes.GetOrAdd((machine.GetType(), query.GetType(), true), Route).Call(machine, query, default, 0);
+
+    /// <summary>The commands, results, queries and answers that the handlers declare.</summary>
+    public static IEnumerable<Type> ContractsOf(Type machine) =>
+        Implemented(machine, false).Concat(Implemented(machine, true)).SelectMany(i => i.GenericTypeArguments);
+
+    /// <summary>A command without a handler would be committed and then stop every member.</summary>
+    public static void CheckComplete(Type machine)
+    {
+        if (ShapeAnalysis.ArgumentOf(machine, typeof(IStateMachine<>)) is not { } commands)
+        {
+            return;
+        }
+
+        foreach (Type command in ApplicationTypes.SubtypesOf(commands).Append(commands).Where(t => !t.IsAbstract && t != typeof(object)))
+        {
+            Routes.GetOrAdd((machine, command, false), Route);
+        }
+    }
+
+    /// <summary>True if <see cref="CheckComplete"/> cannot list the commands, because they are generic or may be of any type.</summary>
+    public static bool HasUnlistedCommands(Type machine) => ShapeAnalysis.ArgumentOf(machine, typeof(IStateMachine<>)) is { } commands
+        && (ApplicationTypes.IsFramework(commands.Assembly) || ApplicationTypes.HasGenericSubtypes(commands));
+
+    /// <summary>Null if the command has a handler.</summary>
+    public static string? WhyUnhandled(Type machine, Type command)
+    {
+        try
+        {
+            Routes.GetOrAdd((machine, command, false), Route);
+            return null;
+        }
+        catch (NotSupportedException e)
+        {
+            return e.Message;
+        }
+    }
+
+    private static bool IsTimedThroughout(Type machine) => Implements(machine, typeof(ITimedStateMachine<,>));
+
+    private static bool Implements(Type machine, Type definition) =>
+        machine.GetInterfaces().Any(i => ShapeAnalysis.Definition(i) == definition);
+
+    private static IEnumerable<Type> Implemented(Type machine, bool isQuery) =>
+        machine.GetInterfaces().Where(i => ShapeAnalysis.Definition(i) == (isQuery ? typeof(IAnswer<,>) : typeof(IApply<,>)));
+
+    private static Handler Route((Type Machine, Type Request, bool IsQuery) key)
+    {
+        Type[][] fitting =
+            [.. Implemented(key.Machine, key.IsQuery).Select(i => i.GenericTypeArguments).Where(a => key.Request.IsAssignableTo(a[0]))];
+        if (Array.FindAll(fitting, one => fitting.All(other => one[0].IsAssignableTo(other[0]))) is [Type[] mostSpecific])
+        {
+            Type handler = key.IsQuery ? typeof(OfQuery<,>)
+                : key.Machine.IsAssignableTo(typeof(ITimedApply<,>).MakeGenericType(mostSpecific)) ? typeof(OfTimedCommand<,>)
+                : typeof(OfCommand<,>);
+            return (Handler)Activator.CreateInstance(handler.MakeGenericType(mostSpecific))!;
+        }
+
+        string request = TypeNames.Display(key.Request);
+        Type? reply = ShapeAnalysis.ArgumentOf(key.Request, key.IsQuery ? typeof(IQuery<>) : typeof(ICommand<>));
+        throw new NotSupportedException(
+            $"{TypeNames.Display(key.Machine)} has {(fitting.Length == 0 ? "no handler" : "several handlers")} for {request}. "
+            + $"Implement {(key.IsQuery ? "IAnswer" : "IApply")}<{request}, {(reply is null ? "..." : TypeNames.Display(reply))}>.");
+    }
+
+    private delegate object? TimedHandler(object machine, object command, IApplyContext context);
+
+    private abstract class Handler
+    {
+        public virtual TimedHandler? Timed => null;
+
+        public abstract object? Call(object machine, object request, EntryId id, int version);
+    }
+
+    private class OfCommand<TCommand, TResult> : Handler
+        where TCommand : ICommand<TResult>
+    {
+        public override object? Call(object machine, object request, EntryId id, int version) =>
+            ((IApply<TCommand, TResult>)machine).Apply((TCommand)request, id, version);
+    }
+
+    private sealed class OfTimedCommand<TCommand, TResult> : OfCommand<TCommand, TResult>
+        where TCommand : ICommand<TResult>
+    {
+        public override TimedHandler Timed =>
+            static (machine, command, context) => ((ITimedApply<TCommand, TResult>)machine).Apply((TCommand)command, context);
+    }
+
+    private sealed class OfQuery<TQuery, TAnswer> : Handler
+        where TQuery : IQuery<TAnswer>
+    {
+        public override object? Call(object machine, object request, EntryId id, int version) =>
+            ((IAnswer<TQuery, TAnswer>)machine).Answer((TQuery)request);
+    }
+}

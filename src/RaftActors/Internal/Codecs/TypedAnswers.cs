@@ -1,0 +1,13 @@
+namespace RaftActors.Internal.Codecs;
+
+/// <summary>What a typed client gets for an answer of the byte interface.</summary>
+internal static class TypedAnswers
+{
+    public static TResult ResultOf<TResult>(ObjectCodec codec, ProposalAnswer answer) => answer is ProposalCommitted committed
+        ? codec.DecodeReply<TResult>(committed.Result)
+        : throw new ProposalFailedException(answer);
+
+    public static TAnswer AnswerOf<TAnswer>(ObjectCodec codec, ReadAnswer answer) => answer is ReadCompleted completed
+        ? codec.DecodeReply<TAnswer>(completed.Result)
+        : throw new QueryFailedException((ReadFailed)answer);
+}

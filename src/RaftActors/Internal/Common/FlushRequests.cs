@@ -1,9 +1,0 @@
-using RaftActors.Internal.Dispatch;
-
-namespace RaftActors.Internal.Common;
-
-/// <summary>To a node itself, behind the requests that wait in its mailbox: what has gathered becomes a batch.</summary>
-internal sealed record FlushRequests : IBehindClients
-{
-    public static FlushRequests Instance { get; } = new();
-}

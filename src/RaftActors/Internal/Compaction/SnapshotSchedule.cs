@@ -1,0 +1,388 @@
+using Akka.Actor;
+using RaftActors.Configuration;
+using RaftActors.Features.Messaging;
+using RaftActors.Features.Rebuilds;
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.Codecs;
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Log;
+using RaftActors.Internal.Snapshots;
+using RaftActors.Internal.StateMachine;
+using RaftActors.Internal.Wire;
+
+namespace RaftActors.Internal.Compaction;
+
+/// <summary>
+/// When a snapshot is taken, and which older ones may go. The state machine's actor writes its state, the snapshot actor completes the
+/// snapshot, and the journal records the log's new beginning; each reports here.
+/// </summary>
+internal sealed class SnapshotSchedule(
+    INode node,
+    Applying applying,
+    IActorRef stateMachine,
+    IActorRef snapshots,
+    Lazy<SnapshotStorage> storage,
+    RaftRandomness randomness,
+    ILogHolder holder)
+{
+    private static readonly object IntervalKey = new();
+    private static readonly object RetryKey = new();
+
+    private readonly List<PendingSnapshot> _requests = [];
+
+    // What the state machine was told to load and has not: its blocks are read while it loads.
+    private readonly Queue<LogIndex> _loading = new();
+    private LogIndex _previous;
+    private LogIndex _recorded;
+    private LogIndex _keptFrom;
+    private LogIndex _underWay;
+    private long _stateBytes;
+    private long _appliedBytes;
+    private TimeSpan _notBefore;
+    private TimeSpan _begunAt;
+    private SnapshotCaptured? _captured;
+    private double _draw;
+    private bool _isTaking;
+    private bool _isUnsupported;
+    private bool _isRewriting;
+
+    /// <summary>The newest snapshot is damaged: the log has to stay until there is another one.</summary>
+    public bool IsNewestUnusable { get; private set; }
+
+    private StreamSettings Settings => node.Link.Settings;
+
+    private LogIndex Newest => node.Core.Snapshot?.Last.Index ?? LogIndex.Zero;
+
+    /// <summary>The node runs. Parts that a crash or a full disk may have left of a snapshot go before a new one is begun.</summary>
+    public void Start(LogIndex snapshot, long bytes, bool isNewestUnusable, bool mayHaveUnfinished)
+    {
+        _previous = _recorded = snapshot;
+        ExtendTransfers();
+        _stateBytes = bytes;
+        IsNewestUnusable = isNewestUnusable;
+        _draw = Draw();
+        if (Settings.SnapshotInterval > TimeSpan.Zero)
+        {
+            node.Timers.StartPeriodicTimer(IntervalKey, SnapshotDue.Instance, Settings.SnapshotInterval);
+        }
+
+        if (mayHaveUnfinished)
+        {
+            _isTaking = true;
+            snapshots.Tell(new DeleteUnfinishedSnapshots(Newest));
+        }
+    }
+
+    public void Take(PendingSnapshot request)
+    {
+        LogIndex applied = node.Core.AppliedIndex;
+        if (_isUnsupported)
+        {
+            request.Answer(new SnapshotFailed("the state machine does not support snapshots"));
+        }
+        else if (applying.Failure is { } failure)
+        {
+            request.Answer(new SnapshotFailed(failure));
+        }
+        else if (applied == Newest && !_isTaking)
+        {
+            request.Answer(applied == LogIndex.Zero ? new SnapshotFailed("nothing is applied yet") : new SnapshotCompleted(applied));
+        }
+        else
+        {
+            _requests.Add(request);
+            Begin();
+        }
+    }
+
+    /// <summary>A follower needs a snapshot that the newest cannot stand in for.</summary>
+    /// <param name="damaged">The snapshot whose stored bytes are known to be wrong, if any.</param>
+    /// <returns>True when one is being taken now.</returns>
+    public bool Replace(LogIndex? damaged)
+    {
+        IsNewestUnusable |= damaged == Newest;
+        if (!_isTaking && (node.Core.AppliedIndex > Newest || IsNewestUnusable))
+        {
+            // A quorum may need that follower, and then nothing more is applied until it has the snapshot. Writing over a snapshot is
+            // not atomic, so only a damaged one is treated like that.
+            Begin(isRewriting: node.Core.AppliedIndex == Newest);
+            return _isTaking;
+        }
+
+        return false;
+    }
+
+    /// <summary>Called when more is applied.</summary>
+    public void TakeWhenDue()
+    {
+        double part = 1 - (Settings.SnapshotSpread * _draw);
+        long entries = (long)Math.Ceiling(Settings.SnapshotEveryEntries * part);
+        long bytes = (long)Math.Ceiling(BytesBetweenSnapshots() * part);
+        long since = node.Core.CountEntries(Newest, node.Core.AppliedIndex);
+        bool isDue = (entries > 0 && since >= entries)
+            || (bytes > 0 && applying.AppliedBytes - _appliedBytes >= bytes)
+            || (IsNewestUnusable && since > 0);
+        if (isDue && node.Now >= _notBefore)
+        {
+            Begin();
+        }
+    }
+
+    /// <summary>
+    /// Called when more of the log is on disk. With apply-before-own-disk, a leader's state machine may be ahead of its own disk: what was
+    /// saved becomes a snapshot when the log is there too.
+    /// </summary>
+    public void OnDurable()
+    {
+        if (_captured is { } captured)
+        {
+            Finish(captured);
+        }
+    }
+
+    /// <summary>The core has got a snapshot from the leader.</summary>
+    public void Restore(SnapshotInfo snapshot)
+    {
+        applying.SkipToSnapshot();
+        _loading.Enqueue(snapshot.Last.Index);
+        stateMachine.Tell(new RestoreSnapshot(storage.Value, snapshot.Last.Index));
+    }
+
+    public void OnReport(ISnapshotReport report)
+    {
+        switch (report)
+        {
+            case SnapshotCaptured captured:
+                Finish(captured);
+                break;
+            case SnapshotOnDisk onDisk:
+                OnDisk(onDisk);
+                break;
+            case SnapshotNotTaken notTaken:
+                OnNotTaken(notTaken);
+                break;
+            case UnfinishedSnapshotsDeleted:
+                _isTaking = false;
+                if (_requests.Count > 0)
+                {
+                    Begin();
+                }
+                else
+                {
+                    TakeWhenDue();
+                }
+
+                break;
+            case CompactionOnDisk onDisk:
+                OnCompacted(onDisk.Compaction);
+                break;
+            case SnapshotDue when node.Core.AppliedIndex > Newest:
+                Begin();
+                break;
+            case SnapshotRetry:
+                _notBefore = TimeSpan.Zero;
+                TakeWhenDue();
+                break;
+            case BlockMessageReceived received when node.Core.Membership.Find(received.From) is not null || received.Message is StateBlock:
+                // Only members may read the state. A block is taken only from the one that was asked.
+                snapshots.Tell(received);
+                break;
+            case SendBlockMessage send:
+                node.Link.Gate.Channels?.GetValueOrDefault(send.To)?.Tell(
+                    new ReplicaEnvelope(node.Link.Self, node.Core.Term, send.Message));
+                break;
+            case SnapshotsRestarted:
+                ExtendTransfers();
+                End(new SnapshotFailed("the actor that takes it was restarted"));
+                foreach (PeerStatus peer in node.Core.Peers.Where(p => p.State == PeerState.InstallingSnapshot).ToArray())
+                {
+                    node.Step(new RaftInput.SnapshotSendFailed(peer.Id));
+                }
+
+                break;
+        }
+    }
+
+    /// <summary>The state machine has loaded a snapshot.</summary>
+    public void OnRestored(LogIndex index)
+    {
+        node.Publish(new StreamSnapshotInstalled(node.Link.Id, node.Link.Self, index));
+        stateMachine.Tell(new TellObserver(o => o.OnSnapshotInstalled(index)));
+        LogLines.SnapshotInstalled(node.Log, node.Link.Id, node.Link.Self, index);
+        bool heldBack = _loading.TryPeek(out LogIndex oldest) && oldest < _keptFrom;
+        while (_loading.TryPeek(out LogIndex loading) && loading <= index)
+        {
+            _loading.Dequeue();
+        }
+
+        if (heldBack)
+        {
+            Prune();
+        }
+    }
+
+    /// <summary>The state machine applies and saves nothing any more.</summary>
+    public void OnStateMachineFailed() => _loading.Clear();
+
+    /// <summary>The snapshot that is being taken comes to this end.</summary>
+    public void End(SnapshotAnswer answer)
+    {
+        _isTaking = false;
+        _captured = null;
+        _underWay = LogIndex.Zero;
+        foreach (PendingSnapshot request in _requests)
+        {
+            request.Answer(answer);
+        }
+
+        _requests.Clear();
+    }
+
+    private void ExtendTransfers()
+    {
+        if (holder.Extension is { } extension)
+        {
+            snapshots.Tell(extension);
+        }
+    }
+
+    /// <summary>From 0 to below 1: members should not all save at the same time.</summary>
+    private double Draw() => Settings.SnapshotSpread == 0 ? 0 : (randomness.Next() >> 11) / (double)(1L << 53);
+
+    /// <summary>A small state is cheap to save, and a journal many times its size is long to read at a start.</summary>
+    private long BytesBetweenSnapshots()
+    {
+        const int Growth = 4;
+        long most = Settings.SnapshotEveryBytes;
+        long small = Settings.SnapshotSmallAfter;
+        return small == 0 ? most : Math.Min(most, Math.Max(small, Growth * _stateBytes));
+    }
+
+    private void Begin(bool isRewriting = false)
+    {
+        if (_isTaking || _isUnsupported || applying.Failure is not null)
+        {
+            return;
+        }
+
+        _isTaking = true;
+        _begunAt = node.Now;
+        holder.Prepare();
+        int blockBytes = Settings.SnapshotBlockBytes;
+        _isRewriting = isRewriting;
+        LogIndex covered = isRewriting ? Newest.Previous : Newest;
+        stateMachine.Tell(new CaptureSnapshot(covered, index => new SnapshotWriteStream(storage.Value, index, blockBytes)));
+    }
+
+    private void Finish(SnapshotCaptured captured)
+    {
+        _captured = null;
+        if (captured.Index > Newest && captured.Index > node.Core.DurableIndex)
+        {
+            _captured = captured;
+            return;
+        }
+
+        bool isOutdated = captured.Index < Newest || (captured.Index == Newest && !(_isRewriting && IsNewestUnusable));
+        if (isOutdated || node.Core.DescribeSnapshot(captured.Index) is not { } info)
+        {
+            End(new SnapshotFailed("the leader's snapshot came first"));
+            return;
+        }
+
+        _appliedBytes = applying.AppliedBytes;
+        _draw = Draw();
+        snapshots.Tell(new FinishSnapshot(info, captured.Content, captured.Written));
+    }
+
+    private void OnDisk(SnapshotOnDisk onDisk)
+    {
+        applying.SnapshotMismatch = null;
+        if (_isRewriting && onDisk.Info.Last.Index == Newest)
+        {
+            IsNewestUnusable = false;
+            node.Step(new RaftInput.SnapshotTaken(onDisk.Info) { Bytes = onDisk.Bytes });
+            End(new SnapshotCompleted(Newest));
+            return;
+        }
+
+        _previous = Newest;
+        _underWay = onDisk.Info.Last.Index;
+        _stateBytes = onDisk.Bytes;
+        holder.Compact(new RaftInput.SnapshotTaken(onDisk.Info) { Bytes = onDisk.Bytes });
+        if (node.Core.Snapshot?.Last != onDisk.Info.Last)
+        {
+            End(new SnapshotFailed("the leader's snapshot came first"));
+        }
+    }
+
+    private void OnNotTaken(SnapshotNotTaken notTaken)
+    {
+        End(new SnapshotFailed(notTaken.Reason) { IsNothingNew = notTaken is { Cause: null, Never: false } });
+        _isUnsupported |= notTaken.Never;
+        if (notTaken.Cause is SnapshotMismatchException mismatch)
+        {
+            applying.SnapshotMismatch = $"no snapshot is taken and the log is kept: {mismatch.Message}";
+        }
+
+        // A state that does not read back rarely heals soon, and each attempt stalls the state machine. A finalization ends the wait.
+        TimeSpan wait = notTaken.Cause is SnapshotMismatchException or NotFinalizedException
+            ? Settings.SnapshotTimeout
+            : Settings.SnapshotRetryInterval;
+        _notBefore = node.Now + wait;
+        if (notTaken.Never)
+        {
+            return;
+        }
+
+        // Nothing need be applied any more that would lead to the next attempt.
+        node.Timers.StartSingleTimer(RetryKey, SnapshotRetry.Instance, wait);
+        if (notTaken.Cause is { } cause and not NotFinalizedException)
+        {
+            LogLines.SnapshotNotTaken(node.Log, cause, node.Link.Id, node.Link.Self, notTaken.Reason);
+        }
+    }
+
+    /// <summary>
+    /// The older snapshot goes only now. It stays when the log still reaches back to it, for the case that the new one turns out to be
+    /// damaged.
+    /// </summary>
+    private void OnCompacted(LogCompacted compaction)
+    {
+        LogIndex index = compaction.Snapshot.Last.Index;
+        IsNewestUnusable = false;
+        if (index != _underWay && index > _recorded)
+        {
+            // The snapshot is the leader's. After a rebuild, the own ones before it are no fallback.
+            _previous = LogIndex.Zero;
+        }
+
+        _recorded = index;
+        _keptFrom = _previous > LogIndex.Zero && _previous >= compaction.Base.Index ? _previous : index;
+        Prune();
+        if (index != _underWay)
+        {
+            return;
+        }
+
+        holder.OnCompacted(compaction.Base.Index);
+        long bytes = _stateBytes;
+        LogLines.SnapshotTaken(node.Log, node.Link.Id, node.Link.Self, compaction, bytes);
+        node.Publish(new StreamSnapshotTaken(node.Link.Id, node.Link.Self, index, bytes));
+        RaftMeter.SnapshotTaken(node.Link, node.Now - _begunAt, bytes);
+        stateMachine.Tell(new TellObserver(o => o.OnSnapshotTaken(index, bytes)));
+        End(new SnapshotCompleted(index));
+
+        // Much may have been applied while it was taken.
+        TakeWhenDue();
+    }
+
+    /// <summary>
+    /// A newer snapshot may come while the state machine is still at an older one, which it must be able to read to the end.
+    /// </summary>
+    private void Prune()
+    {
+        LogIndex below = _loading.TryPeek(out LogIndex loading) ? LogIndex.Min(loading, _keptFrom) : _keptFrom;
+        snapshots.Tell(new PruneSnapshots(below, holder.NeedsBaseSnapshot ? node.Core.LogBase.Index : null));
+    }
+}

@@ -1,0 +1,86 @@
+using Akka.Actor;
+using RaftActors.Features;
+using RaftActors.Features.Versions;
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.Health;
+using RaftActors.Internal.NodeServices;
+
+namespace RaftActors.Internal.FeatureHosting;
+
+/// <summary>Keeps this member's <see cref="MemberBuild"/> up to date, so that the node answers a poll without asking its streams.</summary>
+internal sealed class BuildPublisher(INode node, IActorRef self, FeatureContext member, MemberHealth health, LocalBuilds builds)
+{
+    private readonly VersionRaising _versions = member.Get<VersionRaising>();
+    private MemberBuild? _published;
+    private (bool AwaitsDecision, bool Serves) _announced;
+    private LogRules _applied = LogRules.None;
+    private int _revision = -1;
+    private bool _hasNews;
+
+    /// <summary>Publishes what has changed. The result is what the features have to know about that, if anything.</summary>
+    public IFeatureInput? Review()
+    {
+        Publish();
+        if (!_hasNews)
+        {
+            return null;
+        }
+
+        // After publishing: a decision that arrives from now on is announced to this member, and an earlier one is found then.
+        (bool AwaitsDecision, bool Serves) before = _announced;
+        (_hasNews, _announced) = (false, (_published!.AwaitsDecision, _published.Serves));
+        return _announced.AwaitsDecision && before != _announced ? new LeaderViewChanged()
+            : _announced.Serves && !member.Leads ? new FollowerServes()
+            : null;
+    }
+
+    /// <summary>Costs a member that serves only a few comparisons.</summary>
+    public void Publish()
+    {
+        bool isStale = _revision != _versions.Revision;
+        if (!isStale && _published is { Serves: true } && member.Failure is null && (!_published.IsBlank || member.Rules.IsBlank))
+        {
+            return;
+        }
+
+        StreamHealth now = health.Read().Health;
+        (bool serves, bool isBlank, bool awaitsDecision) = (health.Serves(now), member.Rules.IsBlank, _versions.AwaitsDecision);
+        if (!isStale && _published is { } last
+            && (last.Health, last.Serves, last.IsBlank, last.AwaitsDecision) == (now, serves, isBlank, awaitsDecision))
+        {
+            return;
+        }
+
+        (_revision, _hasNews) = (_versions.Revision, true);
+        _published = new MemberBuild(self, member.Build.Value, member.Build.Key, node.Core.Membership)
+        {
+            Class = member.Machine.Class?.Name ?? "",
+            Finalized = _versions.Finalized,
+            Gap = _versions.AppliedGap,
+            IsBlank = isBlank,
+            AwaitsDecision = awaitsDecision,
+            Health = now,
+            Since = _published?.Health == now ? _published.Since : node.Now,
+            Serves = serves,
+            Failure = member.Failure,
+            Unconfirmed = member.Leads ? [.. member.Peers.Others.Where(id => !member.Peers.IsCurrent(id))] : [],
+        };
+        builds.Publish(node.Link, _published);
+        ShareApplied();
+    }
+
+    private void ShareApplied()
+    {
+        if (ReferenceEquals(_applied, member.Rules.Applied))
+        {
+            return;
+        }
+
+        _applied = member.Rules.Applied;
+        builds.Learn(_applied.Finalization);
+        if (member.Build.StandsForTenants && member.Build.FinalizedIn(_applied) is { } tenants)
+        {
+            builds.Learn(node.Link.Definition.Name!, tenants);
+        }
+    }
+}

@@ -1,0 +1,239 @@
+using Akka.Actor;
+using RaftActors.Features;
+using RaftActors.Features.Commands;
+using RaftActors.Features.Comparison;
+using RaftActors.Features.Deployments;
+using RaftActors.Features.Readers;
+using RaftActors.Features.Rebuilds;
+using RaftActors.Features.Versions;
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Log;
+using RaftActors.Internal.NodeServices;
+using RaftActors.Internal.Snapshots;
+using RaftActors.Internal.StateMachine;
+
+namespace RaftActors.Internal.FeatureHosting;
+
+/// <summary>The node's one seam to the <see cref="FeatureCore"/>: it passes inputs in, and carries the effects out.</summary>
+internal sealed class FeatureHost(INode node, NodeEnvironment environment, MachineView machine, FeaturePorts ports) : IApplyFilter
+{
+    private readonly RuleEntries _rules = new();
+    private readonly Dictionary<FeatureRequest, IPendingFeatureRequest> _requests = [];
+    private readonly List<IFeatureInput> _beforeStart = [];
+    private FeatureCore? _core;
+    private BuildPublisher? _publisher;
+    private bool _isRunningEffects;
+
+    /// <summary>Why the node has to restart with a new state machine; null when it need not.</summary>
+    public string? RestartReason { get; private set; }
+
+    public CommandAdmission Admission => Core.Admission;
+
+    public Conditions Conditions => new(node.Now, environment.Clock.Date.UtcTicks, node.Link.Status.IsReadOnly);
+
+    private FeatureCore Core => _core ?? throw new InvalidOperationException("The node has not started.");
+
+    /// <summary>Sees every message that the node receives while it starts.</summary>
+    public void OnStarting(object message)
+    {
+        switch (message)
+        {
+            case StateMachineReady ready:
+                machine.Learn(ready);
+                break;
+            case MachineReports reports:
+                _beforeStart.AddRange(reports.Inputs);
+                break;
+            case RecoveredEvents recovered:
+                foreach (EntriesAppended appended in recovered.Events.OfType<EntriesAppended>())
+                {
+                    _rules.OnAppended(appended.Batch);
+                }
+
+                break;
+        }
+    }
+
+    /// <summary>The Raft core exists, and has not taken its first step.</summary>
+    public void Start()
+    {
+        StreamDefinition stream = node.Link.Definition;
+        string? catalog = stream.IsCatalog ? stream.Name : stream.Catalog;
+        Build? tenants = stream.IsCatalog && catalog is not null ? environment.Builds.Catalogs.GetValueOrDefault(catalog)?.Build : null;
+        OwnBuild build = new(machine.Traits, environment.Builds, catalog, isTenant: stream.Catalog is not null, tenants);
+        FeatureContext member = new(node.Core, node.Link.Settings.ToFeatureOptions(), machine.Traits, build, _rules, Conditions);
+        _core = new FeatureCore(member);
+        _publisher = new BuildPublisher(node, ports.Self, member, ports.Health, environment.Builds);
+        _beforeStart.ForEach(Step);
+        _beforeStart.Clear();
+    }
+
+    public void Step(IFeatureInput input)
+    {
+        if (input is ReaderState readers)
+        {
+            machine.Readers = readers;
+        }
+
+        Core.Step(Conditions, input);
+        RunEffects();
+    }
+
+    public void Take(IPendingFeatureRequest pending)
+    {
+        _requests.Add(pending.Request, pending);
+        Step(pending.Request);
+    }
+
+    public void OnSnapshotReport(ISnapshotReport report)
+    {
+        if (report is StateRestored)
+        {
+            Step(new StateReplaced());
+        }
+        else if (report is CompactionOnDisk onDisk)
+        {
+            Step(new SnapshotRecorded(onDisk.Compaction.Snapshot.Last.Index));
+        }
+    }
+
+    /// <summary>The running node has handled a message. Called for each, so it usually costs only a few comparisons.</summary>
+    public void AfterMessage()
+    {
+        while (_requests.Count > 0 && _requests.Values.FirstOrDefault(static pending => pending.IsAnswered) is { } ended)
+        {
+            _requests.Remove(ended.Request);
+            Step(new RequestEnded(ended.Request));
+        }
+
+        RunEffects();
+        if (_publisher!.Review() is { } news)
+        {
+            Step(news);
+        }
+    }
+
+    public ApplyRun? Admit(ApplyRun run) =>
+        !Core.MayApply(run.ToEntryRun(), out LogIndex[]? skipped) ? null : skipped is null ? run : run with { Skipped = skipped };
+
+    public StreamStatus Complete(StreamStatus status)
+    {
+        bool isRollbackPossible = Core.Get<VersionRaising>().IsRollbackPossible;
+        return status with
+        {
+            StateMachineVersion = machine.Traits.Version,
+            EffectiveVersion = _rules.Applied.Version,
+            IsRollbackPossible = isRollbackPossible,
+            FinalizationWaitsFor = isRollbackPossible ? environment.Builds.WaitsFor : null,
+            VerifiedIndex = Core.Get<OwnVerdicts>().Verified,
+        };
+    }
+
+    // An effect may lead to further inputs. Their effects queue up after those that are still waiting.
+    private void RunEffects()
+    {
+        if (_isRunningEffects)
+        {
+            return;
+        }
+
+        _isRunningEffects = true;
+        while (Core.TakeEffect() is { } effect)
+        {
+            Run(effect);
+        }
+
+        _isRunningEffects = false;
+    }
+
+    private void Run(FeatureEffect effect)
+    {
+        switch (effect)
+        {
+            case FeatureEffect.Send send:
+                (send.To == node.Link.Self ? ports.Self : ports.Channels.Actors.GetValueOrDefault(send.To))?.Tell(send.Envelope);
+                break;
+            case FeatureEffect.StartTimer start:
+                node.Timers.StartSingleTimer(start.Elapsed.Timer, start.Elapsed, start.Delay);
+                break;
+            case FeatureEffect.CancelTimer cancel:
+                node.Timers.Cancel(cancel.Timer);
+                break;
+            case FeatureEffect.Append append:
+                LogIndex before = node.Core.LastEntry.Index;
+                node.Step(new RaftInput.Propose(0, append.Entries));
+                Step(new AppendEnded(append.By, node.Core.LastEntry.Index > before ? node.Core.LastEntry : null));
+                break;
+            case FeatureEffect.StepRaft step:
+                node.Step(step.Input);
+                break;
+            case FeatureEffect.AskMachine ask:
+                ports.StateMachine.Tell(ask.Request);
+                break;
+            case FeatureEffect.Post post:
+                ports.Self.Tell(post.Input);
+                break;
+            case FeatureEffect.Answer answer:
+                _requests.Remove(answer.Request, out IPendingFeatureRequest? pending);
+                pending?.Complete(answer.Result, answer.Result.NeedsLeader ? ports.Channels.AddressOf(node.Core.Leader) : null);
+                break;
+            case FeatureEffect.MayTakeEffect durable:
+                _requests.GetValueOrDefault(durable.Request)?.MarkMayTakeEffect();
+                break;
+            case FeatureEffect.Restart restart:
+                RestartReason = restart.Reason;
+                break;
+            case FeatureEffect.WriteLog line:
+                FeatureLogLines.Write(node.Log, line, node.Link.Id, node.Link.Self);
+                break;
+            default:
+                RunSpecial(effect);
+                break;
+        }
+    }
+
+    /// <summary>The effects of the few features that need IO of their own.</summary>
+    private void RunSpecial(FeatureEffect effect)
+    {
+        IActorRef self = ports.Self;
+        switch (effect)
+        {
+            case WantDecision:
+                // The finalizer reads what is published.
+                _publisher!.Publish();
+                environment.Builds.Finalizer.Tell(new ForFinalizer(new DecisionWanted()), ActorRefs.NoSender);
+                break;
+            case TellFinalizer tell:
+                NodeMember via = new(node.Link.Id, node.Link.Self, node.Link.Settings.ToFeatureOptions());
+                environment.Builds.Finalizer.Tell(new ForFinalizer(new DeploymentReceived(via, tell.From, tell.Message)));
+                break;
+            case StoreVerdict store:
+                _ = StoreAsync(store.Verdict)
+                    .PipeTo(self, self, () => new VerdictWritten(null), e => new VerdictWritten(e.GetBaseException().Message));
+                break;
+            case DoubtState doubt:
+                ports.Applying.Doubt(doubt.Reason);
+                ReplicaLogLines.Diverged(node.Log, node.Link.Id, node.Link.Self, doubt.Reason);
+                break;
+            case ShowDispute dispute:
+                ports.Applying.Dispute = dispute.Reason;
+                break;
+            case FindEarliest find:
+                _ = ports.Held.EarliestAsync()
+                    .PipeTo(self, self, found => new EarliestFound(find, found), _ => new EarliestFound(find, LogIndex.Zero));
+                break;
+            case TakeSnapshot:
+                ports.Snapshots.Take(new() { OnAnswer = answer => self.Tell(new SnapshotAttempted((answer as SnapshotFailed)?.Reason)) });
+                break;
+            case FetchSnapshot or CancelFetch:
+                ports.SnapshotActor.Tell(effect);
+                break;
+            default:
+                throw new RaftActorsException($"The effect {effect.GetType().Name} is not supported.");
+        }
+    }
+
+    // Async, so that a store that cannot be created fails the task.
+    private async Task StoreAsync(StoredVerdict? verdict) => await ports.Storage.Value.StoreVerdictAsync(verdict).ConfigureAwait(false);
+}

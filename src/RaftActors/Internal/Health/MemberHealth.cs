@@ -1,0 +1,137 @@
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Journaling;
+using RaftActors.Internal.Peers;
+using RaftActors.Internal.StateMachine;
+
+namespace RaftActors.Internal.Health;
+
+/// <summary>Whether this member takes part. Who looks at its status, its log or its answers must not take it for one that serves.</summary>
+internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk)
+{
+    private StreamHealth _logged = StreamHealth.Healthy;
+    private bool _loggedThatItServes = true;
+    private LogIndex _leaderHad;
+    private bool _leaderMet;
+    private bool _hasCaughtUp;
+
+    /// <summary>Why nobody should read here; null when there is no reason, or it will pass by itself.</summary>
+    public string? WhyItLacksEntries => MembershipText.WhyItTakesNoPart(node.Core) ?? disk.WhyNotFed;
+
+    private bool IsFarBehind =>
+        node.Core.Role != Role.Leader && (node.Core.IsJoining || _leaderHad - node.Core.AppliedIndex > node.Link.Settings.CatchUpMargin);
+
+    public (StreamHealth Health, string? Why) Read()
+    {
+        RaftCore core = node.Core;
+        return applying.Failure is { } failure ? (applying.FailureHealth, failure)
+            : WhyItLacksEntries is { } why ? (core.IsRemoved && !core.HasLostJournal ? StreamHealth.Removed : StreamHealth.Failed, why)
+            : core.Leader.IsNone ? (StreamHealth.NoLeader, WithConflicts(MembershipText.WhyNoLeader(core, node.Link)))
+            : !_hasCaughtUp && disk.IsSilent ? (StreamHealth.SlowDisk, disk.WhySlow)
+            : IsFarBehind || !_hasCaughtUp ? (StreamHealth.CatchingUp, WhyBehind())
+            : disk.WhySlow is { } slow ? (StreamHealth.SlowDisk, slow)
+            : core.DescribeConflicts(node.Now) is { } conflicts ? (StreamHealth.Conflict, conflicts)
+            : applying.Warning is { } warning ? warning
+            : core.Fitness == Fitness.Impaired
+                ? (StreamHealth.UnreadableStorage, "this member cannot read the snapshot or entries that a follower needs: check its disk")
+            : (StreamHealth.Healthy, null);
+    }
+
+    /// <summary>
+    /// Whether clients are served here with this health. A slow disk is no reason to send them elsewhere, since the others may have the
+    /// same; one that does not answer is.
+    /// </summary>
+    public bool Serves(StreamHealth health) =>
+        health is StreamHealth.Healthy or StreamHealth.Disputed or StreamHealth.SnapshotMismatch or StreamHealth.Conflict
+            or StreamHealth.UnreadableStorage
+        || (health == StreamHealth.SlowDisk && !disk.IsSilent);
+
+    /// <summary>Another leader: what that one has committed is not known yet.</summary>
+    public void OnNewLeader()
+    {
+        _leaderMet = false;
+        disk.OnNewLeader();
+    }
+
+    /// <summary>What the leader had committed when this member met it: until that is applied here too, this member catches up.</summary>
+    public void OnReceived(RaftInput.Received received)
+    {
+        if (received.From != node.Core.Leader || received.Message.Term != node.Core.Term)
+        {
+            return;
+        }
+
+        if (received.Message is AppendEntries append)
+        {
+            disk.OnAppend(append);
+            if (!_leaderMet)
+            {
+                _leaderHad = append.Commit;
+                _leaderMet = true;
+                NoteProgress();
+                LogChange();
+            }
+        }
+        else if (received.Message is InstallSnapshot install && !_leaderMet)
+        {
+            _leaderHad = install.Snapshot.Last.Index;
+        }
+    }
+
+    public void OnApplied()
+    {
+        NoteProgress();
+        if (_logged == StreamHealth.CatchingUp)
+        {
+            LogChange();
+        }
+    }
+
+    /// <summary>Writes a line when the member begins or ceases to take part. Elections have lines of their own.</summary>
+    public void LogChange()
+    {
+        (StreamHealth health, string? why) = Read();
+        bool serves = Serves(health);
+
+        // Every start catches up for a moment.
+        bool isStarting = health == StreamHealth.CatchingUp && !IsFarBehind;
+        if (health == StreamHealth.NoLeader || isStarting || (health == _logged && serves == _loggedThatItServes))
+        {
+            return;
+        }
+
+        _logged = health;
+        _loggedThatItServes = serves;
+        if (!serves)
+        {
+            LogLines.TakesNoPart(node.Log, node.Link.Id, node.Link.Self, why!);
+        }
+        else if (health == StreamHealth.SlowDisk)
+        {
+            LogLines.DiskIsSlow(node.Log, node.Link.Id, node.Link.Self, why!);
+        }
+        else if (health == StreamHealth.Healthy)
+        {
+            LogLines.TakesPartAgain(node.Log, node.Link.Id, node.Link.Self);
+        }
+    }
+
+    /// <summary>
+    /// A new leader does not know how much was committed before it, so its commit index alone proves nothing. An applied entry of its own
+    /// term does (Raft paper section 8).
+    /// </summary>
+    private void NoteProgress()
+    {
+        RaftCore core = node.Core;
+        _hasCaughtUp = _hasCaughtUp
+            || ((core.Role == Role.Leader || (_leaderMet && core.AppliedIndex >= _leaderHad))
+                && core.TermAt(core.AppliedIndex) == core.Term);
+    }
+
+    private string WhyBehind() => _leaderHad > node.Core.AppliedIndex
+        ? $"this member has applied {node.Core.AppliedIndex}, and the leader had committed {_leaderHad} at first contact"
+        : $"this member has applied {node.Core.AppliedIndex} of the {node.Core.LastEntry.Index} entries in its log since it started";
+
+    private string WithConflicts(string reason) =>
+        node.Core.DescribeConflicts(node.Now) is { } conflicts ? $"{reason}; {conflicts}" : reason;
+}

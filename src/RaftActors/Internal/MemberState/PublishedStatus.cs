@@ -1,0 +1,57 @@
+using System.Collections.Concurrent;
+using RaftActors.Remoting;
+
+namespace RaftActors.Internal.MemberState;
+
+/// <summary>What a member's actors publish for other threads, and what has to outlive their restarts. Thread-safe.</summary>
+internal sealed class PublishedStatus(StreamContext stream)
+{
+    private readonly ConcurrentDictionary<NodeId, PeerMemory> _peers = new();
+    private volatile KnownLeader? _leader;
+    private RaftTuning _tuning = RaftTuning.None;
+    private int _readOnly;
+    private long _lastPeerActivity;
+
+    /// <summary>Who leads, as far as this member knows; null before it has heard of anybody.</summary>
+    public KnownLeader? Leader
+    {
+        get => _leader;
+        set => _leader = value;
+    }
+
+    /// <summary>The term in which this member leads and serves.</summary>
+    public LeaderTerm Leading { get; } = new(stream);
+
+    /// <summary>What the frames of this member say about itself. Set by the node before it sends anything.</summary>
+    public FrameIdentity Identity { get; set; }
+
+    /// <summary>This member takes in no writes while it leads.</summary>
+    public bool IsReadOnly => Volatile.Read(ref _readOnly) != 0;
+
+    /// <summary>The last time something of this stream came from a peer, by the calendar; null when nothing did.</summary>
+    public DateTimeOffset? LastPeerActivity =>
+        Volatile.Read(ref _lastPeerActivity) is var ticks and not 0 ? new DateTimeOffset(ticks, TimeSpan.Zero) : null;
+
+    /// <summary>What was changed while the stream runs.</summary>
+    public RaftTuning Tuning => Volatile.Read(ref _tuning);
+
+    /// <summary>True when that changed the mode.</summary>
+    public bool SetReadOnly(bool isReadOnly) => Interlocked.Exchange(ref _readOnly, isReadOnly ? 1 : 0) != (isReadOnly ? 1 : 0);
+
+    /// <summary>Changes come one after the other.</summary>
+    public void Tune(RaftTuning tuning)
+    {
+        RaftTuning before = Tuning;
+        while (Interlocked.CompareExchange(ref _tuning, tuning.After(before), before) is var found && !ReferenceEquals(found, before))
+        {
+            before = found;
+        }
+    }
+
+    /// <summary>What is remembered of a peer while this stream runs, whatever becomes of its actors.</summary>
+    public PeerMemory Peer(NodeId id) =>
+        _peers.GetOrAdd(id, static (_, limit) => new PeerMemory(limit), stream.Settings.UserMessageQueueBytes);
+
+    /// <summary>Something of this stream came from a peer.</summary>
+    public void Touch(DateTimeOffset now) => Volatile.Write(ref _lastPeerActivity, now.UtcTicks);
+}

@@ -1,0 +1,25 @@
+using RaftActors.Configuration;
+
+namespace RaftActors.Internal.MemberState;
+
+/// <summary>What never changes while a member of a stream runs.</summary>
+internal class StreamContext(StreamDefinition definition, StreamSettings settings)
+{
+    public const string StreamTag = "raftactors.stream.name";
+    public const string NodeTag = "raftactors.node.id";
+
+    public StreamDefinition Definition { get; } = definition;
+
+    public StreamSettings Settings { get; } = settings;
+
+    public StreamId Id => Definition.Id;
+
+    public NodeId Self => Definition.NodeId;
+
+    /// <summary>What measurements of this member carry.</summary>
+    public KeyValuePair<string, object?>[] Tags { get; } =
+    [
+        new(StreamTag, definition.Name ?? definition.Id.ToString()),
+        new(NodeTag, (long)definition.NodeId.Value),
+    ];
+}

@@ -1,0 +1,194 @@
+using Akka.Actor;
+using RaftActors.Features.Comparison;
+using RaftActors.Features.Machines;
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Log;
+using RaftActors.Internal.MemberState;
+using RaftActors.Internal.NodeServices;
+using RaftActors.Internal.Snapshots;
+using RaftActors.Internal.StateMachine;
+using RaftActors.Internal.Wire;
+
+namespace RaftActors.Internal.Node;
+
+/// <summary>
+/// How a node starts: it reads the journal, lets the state machine load the snapshot that the log begins behind, if it does, and makes the
+/// core of both.
+/// </summary>
+internal sealed class NodeStart(
+    INode node, NodeEnvironment environment, IActorRef self, IActorRef stateMachine, IActorRef snapshots, Lazy<SnapshotStorage> storage)
+{
+    private const long TailBytes = 16 << 20;
+
+    // Enough that a short journal need not be read twice. Of a longer one the state machine and peers get the rest from the journal.
+    private readonly RecoveredJournal _journal =
+        new(Math.Min(node.Link.Settings.InMemoryTailBytes, TailBytes), node.Link.Settings.InMemoryTailEntries);
+
+    private readonly TimeSpan _begin = node.Now;
+    private long _journaled;
+    private TimeSpan _readTime;
+    private bool _isJournalRead;
+    private bool _isStateMachineReady;
+    private bool _supportsSnapshots;
+    private bool _isVerdictRead;
+    private LogIndex? _restoredTo;
+    private string? _whyStateIsLost;
+
+    /// <summary>The snapshot that the log begins behind.</summary>
+    public LogIndex Snapshot { get; private set; }
+
+    public long SnapshotBytes { get; private set; }
+
+    /// <summary>An older snapshot had to be loaded.</summary>
+    public bool IsNewestUnusable { get; private set; }
+
+    /// <summary>
+    /// Whether this member was found diverged before it stopped. Without snapshots and a store for them that is not recorded, because
+    /// Akka's default store would create a folder for nothing; a restart then replays the whole log, as a rebuild does.
+    /// </summary>
+    public VerdictRecovered Verdict { get; private set; } = new(IsStoring: false, null);
+
+    public bool MayHaveUnfinishedSnapshots => _supportsSnapshots && _journal.Count > 0;
+
+    /// <summary>Takes what the actors below report while the node starts.</summary>
+    /// <returns>The core, when that was the last thing to wait for.</returns>
+    public RaftCore? Take(object message)
+    {
+        switch (message)
+        {
+            case RecoveredEvents events:
+                foreach (RaftEvent fact in events.Events)
+                {
+                    _journal.Add(fact);
+                }
+
+                return null;
+            case RecoveryFinished finished:
+                _journaled = finished.Events;
+                _readTime = node.Now - _begin;
+                _isJournalRead = true;
+                return MakeCoreWhenReady();
+            case StateMachineReady ready:
+                _isStateMachineReady = true;
+                _supportsSnapshots = ready.Traits.SupportsSnapshots;
+                Verdict = new(ready.Traits.IsComparable && (_supportsSnapshots || environment.SnapshotPlugin.Length > 0), null);
+                return MakeCoreWhenReady();
+            case VerdictLoaded loaded:
+                if (loaded.Failure is { } failure)
+                {
+                    ReplicaLogLines.VerdictNotRead(node.Log, node.Link.Id, node.Link.Self, failure.GetBaseException().Message);
+                }
+
+                (_isVerdictRead, Verdict) = (true, new(IsStoring: true, loaded.Verdict, IsUnreadable: loaded.Failure is not null));
+                return MakeCoreWhenReady();
+            case SnapshotFound found:
+                SnapshotBytes = found.Bytes;
+                if (found.WhyNotNewest is { } why)
+                {
+                    IsNewestUnusable = true;
+                    LogLines.OlderSnapshot(node.Log, node.Link.Id, node.Link.Self, found.Index, why);
+                }
+
+                stateMachine.Tell(new RestoreSnapshot(storage.Value, found.Index));
+                return null;
+            case SnapshotsLost lost when _journal.Compaction!.Base.Index == LogIndex.Zero:
+                StorageLogLines.ReplaysWholeLog(node.Log, node.Link.Id, node.Link.Self, lost.Reason);
+                (IsNewestUnusable, _restoredTo) = (true, LogIndex.Zero);
+                return MakeCoreWhenReady();
+            case SnapshotsLost lost:
+                _whyStateIsLost = lost.Reason;
+                return MakeCoreWhenReady();
+            case NoUsableSnapshot none:
+                node.Fail(none.Reason, none.Cause);
+                return null;
+            case StateRestored restored:
+                _restoredTo = restored.Index;
+                return MakeCoreWhenReady();
+            default:
+                return null;
+        }
+    }
+
+    private RaftCore? MakeCoreWhenReady()
+    {
+        if (!_isJournalRead || !_isStateMachineReady)
+        {
+            return null;
+        }
+
+        // Without comparisons, nothing but a rebuild could lift a verdict.
+        if (!_isVerdictRead && Verdict.IsStoring && _journal.Count > 0 && node.Link.Settings.StateCheckInterval > TimeSpan.Zero)
+        {
+            _ = LoadVerdictAsync().PipeTo(self, self, found => new VerdictLoaded(found, null), e => new VerdictLoaded(null, e));
+            return null;
+        }
+
+        if (_restoredTo is null && _whyStateIsLost is null && _journal.Compaction is { } compaction)
+        {
+            Snapshot = compaction.Snapshot.Last.Index;
+            snapshots.Tell(new FindSnapshot(compaction));
+            return null;
+        }
+
+        try
+        {
+            RaftCore core = new(Options(), _journal.Events, _restoredTo);
+            if (_whyStateIsLost is { } why && !TryRebuild(core, why))
+            {
+                return null;
+            }
+
+            LogLines.Recovered(node.Log, node.Link.Id, node.Link.Self, _journaled, _readTime, core);
+            return core;
+        }
+        catch (Exception e) when (e is MemberFencedException or ArgumentException)
+        {
+            node.Fail(e.Message, e);
+        }
+        catch (InvalidOperationException e)
+        {
+            string id = PersistenceIds.Of(node.Link.Id, node.Link.Self);
+            node.Fail($"the journal of '{id}' contradicts itself: {e.Message}", e);
+        }
+
+        return null;
+    }
+
+    // Async, so that a store that cannot be created fails the task.
+    private async Task<StoredVerdict?> LoadVerdictAsync() => await storage.Value.LoadVerdictAsync().ConfigureAwait(false);
+
+    /// <summary>Term, vote and log are intact, so the member votes while it copies the state from another one.</summary>
+    private bool TryRebuild(RaftCore core, string why)
+    {
+        if (!_supportsSnapshots || !core.Membership.Members.Any(m => m.Id != node.Link.Self && m.Kind == MemberKind.Voter))
+        {
+            node.Fail(SnapshotSearch.Unusable(_journal.Compaction!, why).Reason, null);
+            return false;
+        }
+
+        StorageLogLines.FetchesState(node.Log, node.Link.Id, node.Link.Self, why);
+        string reason = $"this member has no usable snapshot, and fetches the state as soon as another member leads: {why}";
+        stateMachine.Tell(new StopMachine(StopCause.Rebuilding, reason));
+        node.Link.Gate.Stream.Tell(new StateLost());
+        return true;
+    }
+
+    private RaftOptions Options()
+    {
+        StreamDefinition definition = node.Link.Definition;
+        StreamMembership initial = definition.Join ? StreamMembership.Empty : definition.InitialMembership;
+        RaftOptions options = node.Link.Settings.ToOptions(node.Link.Self, initial, environment.Randomness.Next()) with
+        {
+            Incarnation = environment.Randomness.Next() | 1,
+            Identifies = true,
+            StoresFounding = true,
+            BatchRoom = PeerBody.RoomOfAppend,
+            FirstLeader = definition.FirstLeader,
+            EpochTerm = Epochs.Begin(environment.Clock.Date, Term.Zero, definition.CatalogIndex),
+            FoundsInEpoch = Epochs.IsAfterGap(definition.CatalogIndex),
+            ElectionOrder = node.Link.Id.Value + 1UL,
+        };
+        return node.Link.Status.Tuning.ApplyTo(options);
+    }
+}

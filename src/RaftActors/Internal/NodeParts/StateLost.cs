@@ -1,4 +1,0 @@
-namespace RaftActors.Internal.NodeParts;
-
-/// <summary>From the node: it has no usable snapshot, and starts with a stopped state machine.</summary>
-internal sealed record StateLost;

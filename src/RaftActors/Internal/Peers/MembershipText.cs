@@ -1,0 +1,45 @@
+using RaftActors.Internal.Clients;
+
+namespace RaftActors.Internal.Peers;
+
+/// <summary>What operators read about a member's place in its stream.</summary>
+internal static class MembershipText
+{
+    /// <summary>Everything that configuration and storage can disagree about, sorted so that texts can be compared.</summary>
+    public static string Describe(StreamMembership membership)
+    {
+        StreamMembership sorted = new([.. membership.Members.OrderBy(m => m.Id)], default, membership.Quorum);
+        IEnumerable<string> details = sorted.Members.Where(m => m.Priority != 0 || m.Group != 0)
+            .Select(m => $", node {m.Id} with priority {m.Priority} in group {m.Group}");
+        return sorted + string.Concat(details);
+    }
+
+    /// <summary>Null while a member takes part, or will by itself.</summary>
+    public static string? WhyItTakesNoPart(RaftCore core) =>
+        core.HasLostJournal ? "this member lost its journal after it joined, so the others ignore it. Remove it and add it again"
+        : core.IsRemoved ? "this member was removed from the stream. Stop the stream on this node, or add the member again"
+        : null;
+
+    /// <summary>Why a member knows no leader.</summary>
+    public static string WhyNoLeader(RaftCore core, StreamLink link) =>
+        core.WhyNotFounded ?? WhyNotAdded(core, link)
+        ?? (core.IsJoining ? "this member waits to be added to the stream" : "no leader is known");
+
+    /// <summary>How a node gets into the stream that it waits for; null when it does not wait.</summary>
+    public static string? WhyNotAdded(RaftCore core, StreamLink link)
+    {
+        if (!core.Membership.Members.IsEmpty || !core.Leader.IsNone)
+        {
+            return null;
+        }
+
+        StreamDefinition definition = link.Definition;
+        string founded = core.Founding is { IsExact: true } founding ? $", which was founded by {founding.Membership}" : string.Empty;
+        string own = definition.Members.FirstOrDefault(m => m.Id == link.Self)?.Address ?? "HOST:PORT";
+        string member = definition.Members
+            .FirstOrDefault(m => m.Id != link.Self && core.Founding?.Membership.Find(m.Id) is not null)?.Address ?? "MEMBER";
+        return $"this member waits to be added to the stream{founded}. "
+            + $"Run: raftactors members add --node {member} --system {link.Gate.Stream.Path.Address.System} --all-streams "
+            + $"--id {link.Self} --address {own}";
+    }
+}

@@ -1,0 +1,38 @@
+using System.Text;
+using System.Text.Unicode;
+using RaftActors.Features.Machines;
+using RaftActors.Internal.TypedMachines;
+
+namespace RaftActors.Internal.StateMachine;
+
+/// <summary>Finds out the <see cref="MachineTraits"/>. Analysing the types takes too long for the node's actor.</summary>
+internal static class MachineDescription
+{
+    private const int MaxShown = 4096;
+
+    public static MachineTraits Of(IStateMachine machine)
+    {
+        ITypedMachine? typed = machine as ITypedMachine;
+        int version = machine.StateMachineVersion;
+        return version < 0 ? throw new InvalidOperationException($"StateMachineVersion is {version}; it must be 0 or more.") : new()
+        {
+            SupportsSnapshots = machine.SupportsSnapshots,
+            Version = version,
+            IsComparable = StateDigest.IsAvailable(machine),
+            IsTyped = typed is not null,
+            IsTimed = typed is { IsTimed: true },
+            Schema = typed?.Schema ?? [],
+            Class = typed?.MachineType ?? machine.GetType(),
+            Render = entry => Render(entry, typed),
+        };
+    }
+
+    /// <summary>An entry for an operator to read: decoded, as text, or in hexadecimal.</summary>
+    private static string Render(ReadOnlyMemory<byte> entry, ITypedMachine? typed)
+    {
+        ReadOnlySpan<byte> start = entry.Span[..Math.Min(entry.Length, MaxShown * 4)];
+        bool isText = Utf8.IsValid(entry.Span) && !start.ContainsAnyInRange((byte)0, (byte)8);
+        string text = typed?.Render(entry) ?? (isText ? Encoding.UTF8.GetString(start) : $"0x{Convert.ToHexString(start)}");
+        return text.Length <= MaxShown ? text : $"{text[..MaxShown]}... ({entry.Length} bytes in all)";
+    }
+}

@@ -1,0 +1,134 @@
+using RaftActors.Features.Commands;
+using RaftActors.Features.Timers;
+using RaftActors.Internal.Codecs;
+
+namespace RaftActors.Internal.TypedMachines;
+
+/// <summary>Applies one command at a time to a typed state machine, and changes the timers if it accepts the command.</summary>
+internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool isTimed) : IApplyContext
+{
+    /// <summary>A constant, because all members must decide alike. The entry fits into a message to a peer under any settings.</summary>
+    private const int MaxCommandBytes = 32 * 1024;
+
+    // A change without a command is a cancellation.
+    private readonly List<(string Key, long Due, byte[]? Command)> _changes = [];
+    private long? _time;
+    private bool _areTimersFull;
+    private bool _isApplying;
+
+    public EntryId Id { get; private set; }
+
+    public int Version { get; private set; }
+
+    public DateTimeOffset Now => new(Ticks, TimeSpan.Zero);
+
+    private long Ticks =>
+        !_isApplying ? throw new InvalidOperationException($"An {nameof(IApplyContext)} is valid only during the call of Apply.")
+        : _time ?? throw new InvalidOperationException(
+            $"Entry {Id.Index} has no time, because it was written by a version of the application that used none. "
+            + "Raise StateMachineVersion, and keep the old logic for entries whose context has a lower Version.");
+
+    /// <summary>Returns the reply, as <see cref="MachineCodec.Complete"/> does. An iterator can use the context while it runs.</summary>
+    public byte[] Apply<TCommand, TResult>(
+        IStateMachine<TCommand, TResult> machine,
+        ReadOnlyMemory<byte> encoded,
+        EntryId id,
+        int version,
+        bool isWanted,
+        long? time = null,
+        bool areTimersFull = false)
+        where TCommand : notnull
+    {
+        TCommand command = (TCommand)codec.DecodeCommand(encoded);
+        (Id, Version, _time, _areTimersFull, _isApplying) = (id, version, time, areTimersFull, true);
+        try
+        {
+            TResult result = !isTimed ? machine.Apply(command, id, version)
+                : machine is ITimedStateMachine<TCommand, TResult> timed ? timed.Apply(command, this)
+                : Handlers.TryApplyTimed(machine, command, this, out object? handled) ? (TResult)handled!
+                : machine.Apply(command, id, version);
+            byte[] reply = codec.Complete(result, encoded.Span, isWanted);
+            if (_changes.Count > 0 && !ObjectCodec.IsRejection(reply))
+            {
+                ChangeTimers();
+            }
+
+            return reply;
+        }
+        catch (CommandRejectedException e)
+        {
+            return ObjectCodec.EncodeRejection(e.Message);
+        }
+        finally
+        {
+            _isApplying = false;
+            _changes.Clear();
+        }
+    }
+
+    public void Schedule(string key, object command, DateTimeOffset due) => Schedule(key, command, due - Now);
+
+    // Keys and commands are often made of a client's input, which must not be able to stop the state machine.
+    public void Schedule(string key, object command, TimeSpan delay)
+    {
+        long now = Ticks;
+        if (CommandEnvelope.WhyInvalid(key) is { } why)
+        {
+            throw new CommandRejectedException($"A timer's key {why}.");
+        }
+
+        if (_areTimersFull && !timers.Contains(key))
+        {
+            throw Refusal(key, "the pending timers have reached max-timer-bytes.");
+        }
+
+        _changes.Add((key, now + Math.Clamp(delay.Ticks, -now, DateTimeOffset.MaxValue.UtcTicks - now), Encode(key, command)));
+    }
+
+    public void Cancel(string key)
+    {
+        _ = Ticks;
+        if (!string.IsNullOrEmpty(key))
+        {
+            _changes.Add((key, 0, null));
+        }
+    }
+
+    private static CommandRejectedException Refusal(string key, string why) => new($"The timer '{key}' cannot be scheduled: {why}");
+
+    private byte[] Encode(string key, object command)
+    {
+        byte[] bytes;
+        try
+        {
+            bytes = command is IdempotentCommand
+                ? throw new ArgumentException("A timer fires once, and takes no idempotency key.", nameof(command))
+                : codec.EncodeCommand(command);
+        }
+        catch (Exception e) when (e is RaftSerializationException or ArgumentException)
+        {
+            throw Refusal(key, e.Message);
+        }
+
+        int required = CommandVersion.Of(bytes);
+        string? why = bytes.Length > MaxCommandBytes ? $"its command has {bytes.Length} bytes, and the limit is {MaxCommandBytes}."
+            : required > Version ? $"its command requires state machine version {required}, but the effective version is {Version}."
+            : codec.WhyUnhandled(bytes);
+        return why is null ? FinalizedTimers.ToStore(bytes, codec) : throw Refusal(key, why);
+    }
+
+    private void ChangeTimers()
+    {
+        foreach ((string key, long due, byte[]? command) in _changes)
+        {
+            if (command is null)
+            {
+                timers.Cancel(key);
+            }
+            else
+            {
+                timers.Schedule(key, due, command);
+            }
+        }
+    }
+}

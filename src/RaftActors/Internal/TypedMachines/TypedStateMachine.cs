@@ -1,0 +1,253 @@
+using System.Collections.Immutable;
+using System.Reflection;
+using Akka.Actor;
+using RaftActors.Features.Commands;
+using RaftActors.Features.Readers;
+using RaftActors.Features.Tables;
+using RaftActors.Features.Timers;
+using RaftActors.Features.Versions;
+using RaftActors.Internal.Codecs;
+using RaftActors.Internal.Dispatch;
+using RaftActors.Internal.Values;
+
+namespace RaftActors.Internal.TypedMachines;
+
+/// <summary>Turns the bytes of a stream into the objects of a typed state machine, and its results into bytes.</summary>
+internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TCommand, TResult> machine, ObjectCodec codec)
+    : IStateMachine, ITypedMachine
+    where TCommand : notnull
+{
+    private readonly MachineCodec _codec = new(codec, machine.GetType(), typeof(TCommand), typeof(TResult));
+    private readonly IObjectSnapshots? _snapshots = machine as IObjectSnapshots;
+    private readonly IStreamedSnapshots? _streamed = machine as IStreamedSnapshots;
+    private readonly bool _hasHash = StateDigest.ImplementsStateHash(machine.GetType(), typeof(IStateMachine<TCommand, TResult>));
+    private LogRules _rules = LogRules.None;
+
+    // Each attempt stalls the state machine, and what has entered the state rarely leaves it.
+    private volatile Tuple<FinalizedForm?, string>? _unsaved;
+
+    public ImmutableArray<byte> Schema => _codec.Schema.Bytes;
+
+    public bool IsTimed { get; } = Handlers.IsTimed(machine.GetType());
+
+    public StreamTables Tables { get; } = new();
+
+    public Type MachineType => machine.GetType();
+
+    public int StateMachineVersion => machine.StateMachineVersion;
+
+    public bool CanDigest => _hasHash || (_streamed is null && _snapshots is not null && _codec.CanDigest);
+
+    public bool HasOpaqueState => _streamed is not null || !_codec.CanDigest;
+
+    public bool SupportsSnapshots => _streamed is not null || _snapshots is not null;
+
+    private IneffectiveEntries Ineffective => field ??= Tables.Get<ReaderTable>().Ineffective;
+
+    private ApplyContext Context => field ??= new(Tables.Get<TimerTable>(), _codec, IsTimed);
+
+    public void Apply(CommittedEntries entries)
+    {
+        foreach (CommittedEntry entry in entries)
+        {
+            try
+            {
+                Apply(entry, entries.EffectiveVersion);
+            }
+            catch (Exception e)
+            {
+                entries.FailedAt = entry.Index;
+                if (e is NewerVersionNeededException)
+                {
+                    // The command was not decoded, so the state is exactly that before it.
+                    entries.RollBackFrom(entry.Index, e);
+                }
+
+                throw;
+            }
+        }
+    }
+
+    public void OnVersionRaised(int previous, int current) => machine.OnVersionRaised(previous, current);
+
+    public void Adopt(LogRules rules) => (_rules, _codec.Form) = (rules, rules.Format > 0 ? FormUnder(rules.Schema) : null);
+
+    public FinalizedForm? FormUnder(ImmutableArray<byte> finalized) => _codec.Schema.FormUnder(finalized);
+
+    public byte[]? Rewrite(ReadOnlyMemory<byte> command, FinalizedForm? form) => _codec.Rewrite(command, form);
+
+    public List<byte[]> CollectTimers(long now, int maxEntries, long maxBytes, out string? whyWithheld) =>
+        FinalizedTimers.Collect(Tables.Get<TimerTable>(), _codec, now, maxEntries, maxBytes, out whyWithheld);
+
+    public void CheckSnapshot()
+    {
+        if (_codec.Form is not { } form)
+        {
+            return;
+        }
+
+        if (_unsaved is ({ } under, var known) && under == form)
+        {
+            throw NotFinalizedException.OfSnapshot(known);
+        }
+
+        if ((form.StateLack ?? FinalizedTimers.Lack(Tables.Get<TimerTable>(), _codec)) is { } lack)
+        {
+            throw NotFinalizedException.OfSnapshot(lack);
+        }
+    }
+
+    public void Skip(in CommittedEntry entry, byte[] reply)
+    {
+        Ineffective.Add(entry.Index);
+        if (CommandEnvelope.TryRead(entry.Data) is { Time: not null } envelope && EnvelopeRules.Admit(Tables, envelope, null) is null)
+        {
+            EnvelopeRules.Remember(Tables, envelope, reply);
+        }
+    }
+
+    public ulong Digest() => Tables.Digest + (_hasHash
+        ? machine.StateHash()
+        : _codec.Digest(_snapshots!.SaveObject) ?? throw new NotSupportedException("The state cannot be digested. Implement StateHash()."));
+
+    public ReadOnlyMemory<byte> ToLegacy(ReadOnlyMemory<byte> command)
+    {
+        ReadOnlyMemory<byte> data = CommandVersion.Unwrap(command);
+        return CommandEnvelope.IsPresent(data.Span) ? throw new NotSupportedException("0.2.0 has no idempotency keys or named readers.")
+            : IsTimed && Handlers.IsTimed(MachineType, _codec.DecodeCommand(data).GetType())
+                ? throw new NotSupportedException("its handler uses the replicated time, which 0.2.0 does not have.")
+            : _codec.ToLegacy(data) ?? data;
+    }
+
+    public string? WhyUnhandled(ReadOnlyMemory<byte> command) => _codec.WhyUnhandled(command);
+
+    public string Render(ReadOnlyMemory<byte> command)
+    {
+        CommandEnvelope? envelope = CommandEnvelope.TryRead(command);
+        string text = ObjectCodec.Describe(CommandVersion.Unwrap(envelope?.Command ?? command).Span);
+        return envelope is { Kind: EnvelopeKind.Timer, Key: var key } ? $"{text} (fired by the timer '{key}')" : text;
+    }
+
+    // An answer that is serialized shares nothing with the state, which goes on changing.
+    public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query)
+    {
+        try
+        {
+            return query.Span.SequenceEqual(ObjectCodec.SchemaQuery.Span)
+                ? _rules.Schema.AsMemory()
+                : _codec.EncodeAnswer(machine.Query(_codec.DecodeQuery(query)), query.Span);
+        }
+        catch (CommandRejectedException e)
+        {
+            return ObjectCodec.EncodeRejection(e.Message);
+        }
+    }
+
+    public ulong StateHash() => machine.StateHash();
+
+    public async Task SaveSnapshotAsync(Stream destination, CancellationToken cancellationToken)
+    {
+        if (_streamed is not null)
+        {
+            await _streamed.SaveSnapshotAsync(destination, cancellationToken).ConfigureAwait(false);
+            return;
+        }
+
+        // Before the first await, in turn with the commands.
+        byte[] state;
+        FinalizedForm? form = _codec.Form;
+        try
+        {
+            state = _codec.EncodeState(_snapshots!.SaveObject(), exact: _rules.Format > 0, out Action? readBack);
+
+            // Reading back takes twice as long as encoding, and commands need not wait for it.
+            await Scheduling.LeaveActorThread();
+            readBack?.Invoke();
+        }
+        catch (RaftSerializationException e)
+        {
+            throw new SnapshotMismatchException(e.Message, e);
+        }
+        catch (NotFinalizedException e)
+        {
+            _unsaved = new(form, e.Lack);
+            throw;
+        }
+
+        await destination.WriteAsync(state, cancellationToken).ConfigureAwait(false);
+    }
+
+    public async Task LoadSnapshotAsync(Stream source, CancellationToken cancellationToken)
+    {
+        if (_streamed is not null)
+        {
+            await _streamed.LoadSnapshotAsync(source, cancellationToken).ConfigureAwait(false);
+            return;
+        }
+
+        if (_snapshots is null)
+        {
+            throw new NewerVersionNeededException($"This version of {TypeNames.Display(MachineType)} has no snapshots.");
+        }
+
+        using MemoryStream state = new();
+        await source.CopyToAsync(state, cancellationToken).ConfigureAwait(false);
+        _snapshots.LoadObject(_codec.DecodeState(state.GetBuffer().AsMemory(0, (int)state.Length)));
+    }
+
+    public void OnLeaderStart(Term term) => machine.OnLeaderStart(term);
+
+    public void OnLeaderStop(Term term, string reason) => machine.OnLeaderStop(term, reason);
+
+    public void OnShutdown() => machine.OnShutdown();
+
+    private void Apply(in CommittedEntry entry, int version)
+    {
+        if (!CommandEnvelope.IsPresent(entry.Data.Span))
+        {
+            Reply(entry, Context.Apply(machine, CommandVersion.Unwrap(entry.Data), new(entry.Term, entry.Index), version, entry.HasWaiter));
+            return;
+        }
+
+        CommandEnvelope envelope = CommandEnvelope.Read(entry.Data);
+        if (EnvelopeRules.Admit(Tables, envelope, entry.HasWaiter ? _codec : null) is { } instead)
+        {
+            Ineffective.Add(entry.Index);
+            entry.Reply(instead);
+            return;
+        }
+
+        byte[] reply = Context.Apply(
+            machine,
+            CommandVersion.Unwrap(envelope.Command),
+            new(entry.Term, entry.Index),
+            version,
+            isWanted: entry.HasWaiter || envelope.Kind == EnvelopeKind.Idempotent,
+            time: envelope.Time is null ? null : Tables.Time,
+            areTimersFull: (envelope.Flags & CommandEnvelope.TimersFull) != 0);
+        EnvelopeRules.Remember(Tables, envelope, reply);
+        Reply(entry, reply);
+    }
+
+    private void Reply(in CommittedEntry entry, byte[] reply)
+    {
+        if (ObjectCodec.IsRejection(reply))
+        {
+            Ineffective.Add(entry.Index);
+        }
+
+        entry.Reply(reply);
+    }
+}
+
+/// <summary>Typed state machines whose types are known at run time only: from a configuration or a container.</summary>
+internal static class TypedStateMachine
+{
+    public static bool IsOne(Type type) => InterfaceOf(type) is not null;
+
+    public static IStateMachine Wrap(object machine, ExtendedActorSystem system) =>
+        (IStateMachine)typeof(TypedStateMachine<,>).MakeGenericType(InterfaceOf(machine.GetType())!.GetGenericArguments())
+            .GetConstructors()[0].Invoke(BindingFlags.DoNotWrapExceptions, null, [machine, new ObjectCodec(system)], null);
+
+    private static Type? InterfaceOf(Type type) => type.GetInterfaces().FirstOrDefault(i => i.IsGenericType && i.GetGenericTypeDefinition() == typeof(IStateMachine<,>));
+}
