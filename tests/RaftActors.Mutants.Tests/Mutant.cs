@@ -110,6 +110,33 @@ public enum Mutant
 
     /// <summary>A leader that cannot read what a follower needs tries again for ever.</summary>
     UnreadableStorageIsOnlyRetried,
+
+    /// <summary>A leader takes a command that needs a version which is not effective yet.</summary>
+    RequiredVersionIsIgnored,
+
+    /// <summary>A deployment is finalized without the nodes that do not answer.</summary>
+    FinalizationIgnoresSilentNodes,
+
+    /// <summary>An entry is skipped although a member that does not answer may have applied it.</summary>
+    SkipIgnoresSilentMembers,
+
+    /// <summary>Members are compared with the leader, not with the majority.</summary>
+    LeadersStateIsAlwaysRight,
+
+    /// <summary>The replicated time follows the latest clock of any voter.</summary>
+    LatestClockSetsTheTime,
+
+    /// <summary>An entry fires whichever timer has its key.</summary>
+    ReplacedTimerFires,
+
+    /// <summary>A member that loads a snapshot forgets the idempotency keys.</summary>
+    KeysAreNotRestored,
+
+    /// <summary>A member confirms a reader's position before it knows the reader.</summary>
+    HoldIsConfirmedBeforeItIsApplied,
+
+    /// <summary>A rebuild takes the member's own snapshot for the leader's.</summary>
+    RebuildEndsWithOwnSnapshot,
 }
 
 /// <summary>Which mutant is on.</summary>

@@ -14,6 +14,20 @@ public sealed class MutantSpec(ITestOutputHelper output) : IDisposable
 {
     private const int Seeds = 500;
 
+    /// <summary>The mutants of the replicated features, and the invariant that has to catch each.</summary>
+    private static readonly Dictionary<Mutant, string> OfFeatures = new()
+    {
+        [Mutant.RequiredVersionIsIgnored] = "CommandsAwaitTheirVersion",
+        [Mutant.FinalizationIgnoresSilentNodes] = "VersionsRiseForAll",
+        [Mutant.SkipIgnoresSilentMembers] = "AllMembersSkipAlike",
+        [Mutant.LeadersStateIsAlwaysRight] = "OnlyAMajorityJudges",
+        [Mutant.LatestClockSetsTheTime] = "TimeFollowsAMajority",
+        [Mutant.ReplacedTimerFires] = "TimersFireOnceWhenDue",
+        [Mutant.KeysAreNotRestored] = "KeysApplyOnce",
+        [Mutant.HoldIsConfirmedBeforeItIsApplied] = "HeldLogIsKept",
+        [Mutant.RebuildEndsWithOwnSnapshot] = "RebuildsReplaceTheState",
+    };
+
     public static TheoryData<Mutant> All => [.. Enum.GetValues<Mutant>().Where(m => m != Mutant.None)];
 
     [Theory]
@@ -23,7 +37,8 @@ public sealed class MutantSpec(ITestOutputHelper output) : IDisposable
         Protocol.Mutants.Active = mutant;
         for (ulong seed = 1; seed <= Seeds; seed++)
         {
-            if (Simulator.Run(SimulationSchedule.Of(seed, WorldOf(mutant))).Failure is { } failure)
+            if (Simulator.Run(SimulationSchedule.Of(seed, WorldOf(mutant))).Failure is { } failure
+                && failure.Invariant == OfFeatures.GetValueOrDefault(mutant, failure.Invariant))
             {
                 output.WriteLine($"{mutant}: seed {seed}, {failure.Invariant}: {failure.Message}");
                 return;
@@ -45,7 +60,7 @@ public sealed class MutantSpec(ITestOutputHelper output) : IDisposable
         Mutant.SnapshotBeforeOwnDisk => "ahead",
         Mutant.StoppedLeaderStepsDownAtOnce or Mutant.SlowLeaderStays or Mutant.TransferIgnoresBacklog
             or Mutant.UnreadableStorageIsOnlyRetried => "unfit",
-        _ => "all",
+        _ => OfFeatures.ContainsKey(mutant) ? "features" : "all",
     };
 
     [Theory]
@@ -93,6 +108,7 @@ public sealed class MutantSpec(ITestOutputHelper output) : IDisposable
         for (ulong seed = 1; seed <= 30; seed++)
         {
             Assert.Null(Simulator.Run(SimulationSchedule.Of(seed)).Failure);
+            Assert.Null(Simulator.Run(SimulationSchedule.Of(seed, "features")).Failure);
         }
     }
 

@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using RaftActors.Protocol;
+using RaftActors.TestKit.Simulation.Features;
 
 namespace RaftActors.TestKit.Simulation;
 
@@ -31,6 +32,7 @@ public sealed class CoreCluster
         Recorder = trace;
         trace?.Follow(Time);
         Network = new SimulatedNetwork(Time, Random.Fork(5), profile, trace);
+        Features = profile.Features ? new FeatureWorld(this) : null;
         History = new CommittedHistory();
         _invariants = [History, .. invariants(History)];
         StreamMembership membership = profile.Membership();
@@ -299,6 +301,9 @@ public sealed class CoreCluster
         at.Submit(request, beginsEpoch ? input with { Date = Date } : input);
         return request;
     }
+
+    /// <summary>Null unless the members run the replicated features.</summary>
+    internal FeatureWorld? Features { get; }
 
     /// <summary>See <see cref="RaftOptions.FoundsInEpoch"/>.</summary>
     internal bool FoundsInEpoch { get; set; }

@@ -9,7 +9,7 @@ public sealed partial class SimulatedMember
     private int _appliesMissed;
 
     /// <summary>Its state machine has stopped until the next start.</summary>
-    internal bool HasStopped => Core is { Fitness: Fitness.Stopped };
+    internal bool HasStopped => Replica?.Application.HasFailed ?? Core is { Fitness: Fitness.Stopped };
 
     /// <summary>Its state machine does not return from a call.</summary>
     internal bool Hangs { get; private set; }

@@ -44,7 +44,8 @@ public sealed partial class SimulatedMember
     /// <summary>What the state machine makes of an entry: its value, or 0.</summary>
     private ulong ApplyOne(in LogEntry entry)
     {
-        ulong value = entry.Kind == EntryKind.Normal ? BinaryPrimitives.ReadUInt64LittleEndian(entry.Data.Span) : 0;
+        bool isValue = entry is { Kind: EntryKind.Normal, Data.Length: sizeof(ulong) };
+        ulong value = isValue ? BinaryPrimitives.ReadUInt64LittleEndian(entry.Data.Span) : 0;
         SessionVerdict verdict;
         if (entry.Kind == EntryKind.Session)
         {

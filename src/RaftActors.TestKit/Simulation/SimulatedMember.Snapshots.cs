@@ -41,7 +41,7 @@ public sealed partial class SimulatedMember
             throw new InvariantBrokenException($"member {Id} has no snapshot {last} on its disk, but its journal says so");
         }
 
-        RestoreFrom(bytes);
+        RestoreFrom(RestoreFeatures(bytes, last.Index));
         AppliedIndex = last.Index;
     }
 
@@ -64,9 +64,14 @@ public sealed partial class SimulatedMember
 
     private void BeginSnapshot()
     {
+        if (Replica?.Failure is not null)
+        {
+            return;
+        }
+
         _takingSnapshot = true;
         LogIndex at = AppliedIndex;
-        byte[] bytes = SnapshotBytes();
+        byte[] bytes = WithFeatures(SnapshotBytes());
         bool fills = _cluster.Profile.Faults.HasFlag(FaultKinds.FullDisk) && Random.Chance(0.1);
         Later(Random.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(60)), () =>
         {
@@ -135,6 +140,12 @@ public sealed partial class SimulatedMember
             return;
         }
 
+        if (Replica is not null)
+        {
+            Replica.Compact(info);
+            return;
+        }
+
         Take(new RaftInput.SnapshotTaken(info));
     }
 
@@ -166,8 +177,7 @@ public sealed partial class SimulatedMember
                 break;
             case Effect.RestoreState restore:
                 Installed++;
-                _toApply.Enqueue((restore.Snapshot.Last.Index, restore.Snapshot.Last.Index, [], restore.Snapshot));
-                Later(Random.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(1)) + ApplyDelay, Apply);
+                QueueApply(restore.Snapshot.Last.Index, restore.Snapshot.Last.Index, [], restore.Snapshot);
                 break;
         }
     }

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.ComponentModel;
+using RaftActors.Features;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
@@ -133,8 +134,10 @@ public sealed partial class SimulatedMember
             return;
         }
 
+        Replica = _cluster.Features is { } world ? new(this, world, Core) : null;
         RestoreAfterCrash();
         Take(new RaftInput.Start());
+        Replica?.Start();
     }
 
     /// <summary>Power fails: everything but the disk is lost, and of that, perhaps, what was not confirmed.</summary>
@@ -144,6 +147,8 @@ public sealed partial class SimulatedMember
         Journal.Crash(unsynced => Random.Chance(0.5) ? 0 : Random.Below(unsynced + 1), size => Random.Below(size + 1));
         CrashesAhead += IsAhead ? 1 : 0;
         Core = null;
+        Replica = null;
+        _machineRequests.Clear();
         _crashAfter = -1;
         _failNextWrite = false;
         _toApply.Clear();
@@ -297,11 +302,12 @@ public sealed partial class SimulatedMember
         if (Core == core)
         {
             _cluster.TellStepped(this);
+            Replica?.OnStepped(input);
         }
     }
 
     /// <summary>Lets something happen later by the member's own clock, unless it crashes before.</summary>
-    private void Later(TimeSpan delay, Action action)
+    internal void Later(TimeSpan delay, Action action)
     {
         int run = Run;
         TimeSpan wait = delay / _clockRate;
@@ -332,6 +338,7 @@ public sealed partial class SimulatedMember
 
     private void CarryOut(Effect effect)
     {
+        Replica?.OnEffect(effect);
         if (effect is Effect.RoleChanged change && HasSessions)
         {
             LeadOrFollowSessions(change);
@@ -364,8 +371,7 @@ public sealed partial class SimulatedMember
                 _round = null;
                 break;
             case Effect.Commit commit:
-                _toApply.Enqueue((commit.First, commit.Last, commit.Batches, null));
-                Later(Random.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(1)) + ApplyDelay, Apply);
+                QueueApply(commit.First, commit.Last, commit.Batches, null);
                 break;
             case Effect.ReadEntries read:
                 ReadFromJournal(read);
@@ -374,11 +380,11 @@ public sealed partial class SimulatedMember
                 GiveUpWrites();
                 _sending.Clear();
                 break;
-            case Effect.ProposalAccepted accepted:
+            case Effect.ProposalAccepted { Ticket: not 0 } accepted:
                 _writes[accepted.Ticket].First = accepted.First;
                 _writes[accepted.Ticket].State = WriteState.Accepted;
                 break;
-            case Effect.ProposalRefused refused:
+            case Effect.ProposalRefused { Ticket: not 0 } refused:
                 _writes.Remove(refused.Ticket, out ClientWrite? write);
                 write!.State = WriteState.Refused;
                 write.Refusal = refused.Refusal;
@@ -440,7 +446,9 @@ public sealed partial class SimulatedMember
 
             JournalMark durable = Journal.Sync();
             DeleteFromJournalSoon();
+            LogIndex snapshot = Core!.Snapshot?.Last.Index ?? LogIndex.Zero;
             Take(new RaftInput.Durable(durable));
+            Replica?.OnDurable(snapshot);
             FinishSnapshot();
         });
     }
@@ -463,6 +471,13 @@ public sealed partial class SimulatedMember
         Later(SimulationProfile.HeartbeatInterval, () => AskForVotes(round));
     }
 
+    private void QueueApply(LogIndex first, LogIndex last, IReadOnlyList<EntryBatch> batches, SnapshotInfo? restore)
+    {
+        _queuedApplies++;
+        _toApply.Enqueue((first, last, batches, restore));
+        Later(Random.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(1)) + ApplyDelay, Apply);
+    }
+
     private void Apply()
     {
         if (Hangs)
@@ -471,8 +486,14 @@ public sealed partial class SimulatedMember
             return;
         }
 
+        bool hadStopped = HasStopped;
+        if (!TryApplyFeatures())
+        {
+            return;
+        }
+
         (LogIndex first, LogIndex last, IReadOnlyList<EntryBatch> batches, SnapshotInfo? restore) = _toApply.Dequeue();
-        if (HasStopped)
+        if (hadStopped)
         {
             GiveUpWrites();
             return;
@@ -481,8 +502,10 @@ public sealed partial class SimulatedMember
         if (restore is not null)
         {
             Restore(restore.Last);
+            Replica?.Step(new StateReplaced());
         }
 
+        last = Replica?.Application.AppliedIndex ?? last;
         foreach (EntryBatch batch in batches)
         {
             foreach (LogEntry entry in batch)
@@ -510,7 +533,9 @@ public sealed partial class SimulatedMember
             ArmClock();
         }
 
+        Replica?.Report();
         Take(new RaftInput.Applied(last));
+        Replica?.ReportFailure();
         if (_cluster.Profile.CommitNoticesAfterApply)
         {
             Take(new RaftInput.TellCommits());

@@ -52,7 +52,9 @@ public sealed class SimulatedNetwork
     /// <param name="to">The receiver.</param>
     /// <param name="message">What it says.</param>
     /// <param name="deliver">Called for every copy that arrives, with the number of the trace event that sent it.</param>
-    public void Send(NodeId from, NodeId to, PeerMessage message, Action<int> deliver)
+    public void Send(NodeId from, NodeId to, PeerMessage message, Action<int> deliver) => SendAny(from, to, message, deliver);
+
+    internal void SendAny(NodeId from, NodeId to, object message, Action<int> deliver)
     {
         Sent++;
         Link link = LinkOf(from, to);

@@ -17,12 +17,13 @@ public sealed record SimulationProfile
     /// strangers: members of another cluster with the same ids. consensus, ahead, leases, sessions and quorums: everything, with full
     /// consensus, applying before the own disk, lease reads, sessions or other quorums. edits: edited member lists, swapped disks. unfit:
     /// state machines that stop or hang, storage that a leader cannot read, balancing. defaults: everything, with quiescence, coalescing
-    /// and deferred appends on together, as the runtime's reference.conf has them.
+    /// and deferred appends on together, as the runtime's reference.conf has them. features: versions, skips, state comparison, time,
+    /// timers, keys, readers and rebuilds, amid the faults of network, storage and time.
     /// </remarks>
     public static IReadOnlyList<string> Names { get; } =
     [
         "all", "calm", "network", "storage", "time", "crashes", "operators", "sessions", "quorums", "disasters", "losses", "leases",
-        "consensus", "ahead", "strangers", "edits", "unfit", "defaults", "restores",
+        "consensus", "ahead", "strangers", "edits", "unfit", "defaults", "restores", "features",
     ];
 
     /// <summary>Members that vote and apply.</summary>
@@ -75,6 +76,9 @@ public sealed record SimulationProfile
 
     /// <summary>Members that run but cannot serve, or cannot feed their followers.</summary>
     internal bool Unfitness { get; init; }
+
+    /// <summary>The members run the replicated features too.</summary>
+    internal bool Features { get; init; }
 
     /// <summary>How many decide at first.</summary>
     public QuorumRule Quorum { get; init; } = QuorumRule.Majority;
@@ -272,6 +276,7 @@ public sealed record SimulationProfile
             "restores" => all with { Voters = Math.Max(3, all.Voters), Quorums = false, Quorum = QuorumRule.Majority, BitRot = false, Losses = true, OldDisks = true },
             "strangers" => all with { Strangers = true, OldStarts = 0 },
             "edits" => all with { Edits = true, OldStarts = 0, StartsWithoutFounding = 0 },
+            "features" => WithFeatures(all, random.Fork(351)),
             "unfit" => all with { Unfitness = true, OldStarts = 0 },
             "defaults" => WithDefaults(all),
             "consensus" => all with { Voters = Math.Max(3, all.Voters), FullConsensus = true },
@@ -322,6 +327,30 @@ public sealed record SimulationProfile
     };
 
     /// <summary>Everything, in streams that do not decide by plain majorities.</summary>
+    /// <summary>The members stay the same and keep their disks, so a majority of dates or states is well defined.</summary>
+    private static SimulationProfile WithFeatures(SimulationProfile all, SimulationRandom random) => all with
+    {
+        Features = true,
+        Voters = Math.Max(3, all.Voters),
+        Loggers = 0,
+        Spares = 0,
+        Operators = 0,
+        Quorums = false,
+        Quorum = QuorumRule.Majority,
+        Sessions = 0,
+        BitRot = false,
+        Edits = false,
+        Unfitness = false,
+        Strangers = false,
+        OldStarts = 0,
+        StartsWithoutFounding = 0,
+        SnapshotEvery = random.Pick([5, 20, 60]),
+        SubmitEvery = TimeSpan.FromMilliseconds(25),
+
+        // A feature needs several round trips and a leader that lasts.
+        FaultEvery = TimeSpan.FromMilliseconds(random.Pick([150, 400, 1000])),
+    };
+
     private static SimulationProfile WithQuorums(SimulationProfile all, SimulationRandom random)
     {
         int voters = Math.Max(3, all.Voters);

@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using RaftActors.Protocol;
+using RaftActors.TestKit.Simulation.Features;
 
 namespace RaftActors.TestKit.Simulation;
 
@@ -29,6 +30,7 @@ public static class Simulator
         RandomFlow flow = new(cluster, schedule);
         RandomRot rot = new(cluster, schedule);
         RandomStrangers strangers = new(cluster, schedule);
+        RandomFeatures? features = cluster.Features is { } world ? new(cluster, schedule, world) : null;
         SimulationFailure? failure = null;
         try
         {
@@ -44,6 +46,7 @@ public static class Simulator
             flow.Begin();
             rot.Begin();
             strangers.Begin();
+            features?.Begin();
             cluster.RunFor(schedule.HostileTime);
 
             faults.Stop();
@@ -61,6 +64,11 @@ public static class Simulator
             if (!cluster.RunUntil(losses.IsRepaired, PeacefulTime))
             {
                 throw NotLive(cluster, $"a member that lost its journal cannot be removed: {Describe(cluster)}");
+            }
+
+            if (features?.Finish() is { } unsettled)
+            {
+                throw NotLive(cluster, unsettled);
             }
 
             RestoreMembership(cluster);

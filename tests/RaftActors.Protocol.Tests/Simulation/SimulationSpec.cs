@@ -51,6 +51,7 @@ public sealed class SimulationSpec(ITestOutputHelper output)
     [InlineData("unfit")]
     [InlineData("defaults")]
     [InlineData("restores")]
+    [InlineData("features")]
     public void A_cluster_keeps_its_promises_in_every_kind_of_bad_world(string faults) => Run(1, TestSeed.CountOr(40), faults);
 
     /// <summary>Each of these found a defect once.</summary>
@@ -63,7 +64,20 @@ public sealed class SimulationSpec(ITestOutputHelper output)
     [InlineData(202612297051, "all")]
     [InlineData(202612328947, "all")]
     [InlineData(202612329312, "all")]
+    [InlineData(468, "features")]
+    [InlineData(1184, "features")]
     public void Seeds_that_failed_stay_good(ulong seed, string faults) => Run(seed, 1, faults);
+
+    [Fact]
+    public void Runs_with_features_reach_every_feature()
+    {
+        IEnumerable<string> seen = Enumerable.Range(1, 60)
+            .SelectMany(seed => Simulator.Run(SimulationSchedule.Of((ulong)seed, "features")).Cluster.Features!.Seen.Keys);
+
+        Assert.Subset(
+            seen.ToHashSet(),
+            new HashSet<string> { "timers", "Obsolete", "KeyInUse", "Overloaded", "holds", "divergences", "rebuilds Done", "skips Done" });
+    }
 
     [Fact]
     public void Sessions_are_used_in_earnest()

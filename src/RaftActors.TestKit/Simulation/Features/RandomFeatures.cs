@@ -1,0 +1,191 @@
+using RaftActors.Features;
+using RaftActors.Features.Commands;
+using RaftActors.Features.Readers;
+using RaftActors.Features.Rebuilds;
+using RaftActors.Features.Skips;
+
+namespace RaftActors.TestKit.Simulation.Features;
+
+/// <summary>
+/// Clients that use timers, keys and readers, and an operator who deploys, skips and rebuilds, amid all other faults. A run has at most one
+/// kind of trouble with the application, and at most one wrong date.
+/// </summary>
+internal sealed class RandomFeatures(CoreCluster cluster, SimulationSchedule schedule, FeatureWorld world)
+{
+    private static readonly TimeSpan OperatorPause = TimeSpan.FromMilliseconds(120);
+
+    private readonly SimulationRandom _random = new SimulationRandom(schedule.Seed).Fork(350);
+    private Trouble _trouble;
+    private bool _deploys;
+    private bool _isRepaired;
+    private string _confirmation = "";
+
+    private enum Trouble
+    {
+        None,
+        Corruption,
+        FailsEverywhere,
+        FailsOnAllButOne,
+    }
+
+    private bool IsHostile => cluster.Time.Now < schedule.HostileTime;
+
+    private SimulatedReplica? Leader => Running(cluster.Leader);
+
+    public void Begin()
+    {
+        (_trouble, _deploys) = (_random.Pick(Enum.GetValues<Trouble>()), _random.Chance(0.5));
+        SimulatedMember victim = _random.Pick(cluster.Members);
+        TimeSpan error = TimeSpan.FromHours(_random.Pick([0, 1, 1, -1]));
+        cluster.Time.In(_random.Between(TimeSpan.Zero, schedule.HostileTime), () => world.DateErrors[victim.Id] = error);
+        cluster.Time.In(_random.Between(TimeSpan.Zero, schedule.HostileTime), CauseTrouble);
+        NextCommand();
+        NextOperation();
+    }
+
+    /// <summary>Waits until the operator has repaired everything and every timer has fired. Null if that happens.</summary>
+    public string? Finish()
+    {
+        _isRepaired = cluster.RunUntil(IsSound, TimeSpan.FromSeconds(20));
+        return _isRepaired ? null : "the features do not settle: " + string.Join("; ", cluster.Members.Select(m => m.Replica is { } replica
+            ? $"{m.Id} has {replica.Application.Digest:x} at {m.AppliedIndex} in version {replica.Application.State.Rules.Value.Version}"
+                + $"{(replica.Application.HasTimers ? " with timers" : "")} {replica.Failure}"
+            : $"{m.Id} is down"));
+    }
+
+    private static SimulatedReplica? Running(SimulatedMember? member) => member is { IsPaused: false } ? member.Replica : null;
+
+    private bool IsSound() => cluster.Leader is { Replica: { } leader, Core: { } raft } && raft.CommitIndex == raft.LastEntry.Index
+        && cluster.Members.All(member => member.AppliedIndex == raft.CommitIndex && member.Core?.Leader == raft.Leader
+            && member.Replica is { Failure: null, IsBusy: false, IsDisputed: false, Application: { HasTimers: false } application }
+            && application.Digest == leader.Application.Digest && application.State.Rules.Value.Version == (_deploys ? 2 : 1));
+
+    private void NextCommand() => cluster.Time.In(_random.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(25)), () =>
+    {
+        if (IsHostile)
+        {
+            Propose(Running(_random.Pick([.. cluster.Members.Where(m => m.IsLeader).DefaultIfEmpty()])));
+            NextCommand();
+        }
+    });
+
+    private void Propose(SimulatedReplica? leader)
+    {
+        SimulatedCommand add = new(SimulatedOperation.Add, cluster.NextValue(), (byte)_random.Below(3), (byte)_random.Below(80));
+        int choice = _random.Below(10);
+        if (choice == 0 && leader is not null)
+        {
+            Hold(leader, $"reader {add.Value}");
+            return;
+        }
+
+        leader?.Propose(choice switch
+        {
+            1 => CommandVersion.Wrap(2, add.Encode()),
+            2 => (add with { Operation = SimulatedOperation.Cancel }).Encode(),
+            < 6 => (add with { Operation = SimulatedOperation.Schedule }).Encode(),
+            _ => CommandEnvelope.Wrap(EnvelopeKind.Idempotent, 0, $"key {_random.Below(12)}", add.Encode()),
+        });
+    }
+
+    /// <summary>As <c>HoldLogAsync</c> does: records the position, and then asks whether all members still have it.</summary>
+    private void Hold(SimulatedReplica leader, string reader)
+    {
+        SimulatedMember member = cluster.Members.First(m => m.Replica == leader);
+        LogIndex position = member.AppliedIndex;
+        if (leader.Propose(CommandEnvelope.Wrap(EnvelopeKind.Reader, position.Value, reader, [])) is not { } entry)
+        {
+            return;
+        }
+
+        bool isReleased = false;
+        cluster.Time.In(_random.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(100)), () =>
+        {
+            if (Running(member) == leader && member.AppliedIndex >= entry.Index && member.Core!.TermAt(entry.Index) == entry.Term)
+            {
+                leader.Ask(new HoldRequest(reader, position, entry.Index), answer =>
+                {
+                    if (answer.Outcome == RequestOutcome.Done && !isReleased)
+                    {
+                        world.OnHoldConfirmed(reader, position);
+                    }
+                });
+            }
+        });
+        cluster.Time.In(_random.Between(TimeSpan.FromMilliseconds(100), TimeSpan.FromMilliseconds(700)), Release);
+
+        void Release()
+        {
+            isReleased = true;
+            world.OnHoldReleased(reader);
+            if (!_isRepaired && Leader?.Propose(CommandEnvelope.Wrap(EnvelopeKind.Reader, CommandEnvelope.Released, reader, [])) is null)
+            {
+                cluster.Time.In(OperatorPause, Release);
+            }
+        }
+    }
+
+    private void CauseTrouble()
+    {
+        SimulatedMember victim = (_random.Chance(0.5) ? cluster.Leader : null) ?? _random.Pick(cluster.Members);
+        if (_trouble == Trouble.Corruption)
+        {
+            victim.Replica?.Application.Corrupt();
+        }
+
+        for (int left = _trouble >= Trouble.FailsEverywhere ? _random.Between(1, 3) : 0; left > 0; left--)
+        {
+            byte immune = (byte)(_trouble == Trouble.FailsOnAllButOne ? victim.Id.Value : 0);
+            Leader?.Propose(new SimulatedCommand(SimulatedOperation.Fail, cluster.NextValue(), Argument: immune).Encode());
+        }
+    }
+
+    private void NextOperation() => cluster.Time.In(_random.Between(TimeSpan.Zero, 2 * OperatorPause), () =>
+    {
+        if (!_isRepaired)
+        {
+            Operate(_random.Pick(cluster.Members));
+            NextOperation();
+        }
+    });
+
+    private void Operate(SimulatedMember member)
+    {
+        if (Running(member) is not { IsBusy: false } replica)
+        {
+            return;
+        }
+
+        // Until the stream has its first rules, a newer build could found it without the absent members.
+        if (_deploys && replica.Application.State.Rules.Value.Format > 0 && world.Upgraded.Add(member.Id))
+        {
+            member.Restart();
+        }
+        else if (replica.Application.Stopped is { Suspects: { } failed })
+        {
+            Repair(member, failed.From);
+        }
+        else if (replica.Failure is not null || replica.IsDisputed
+            || (IsHostile && _trouble < Trouble.FailsEverywhere && _random.Chance(0.3)))
+        {
+            replica.Ask(new RebuildRequest(), answer => world.Count($"rebuilds {answer.Outcome}"));
+        }
+    }
+
+    private void Repair(SimulatedMember stopped, LogIndex entry)
+    {
+        if (_trouble == Trouble.FailsOnAllButOne && !IsHostile)
+        {
+            world.IsFixed = true;
+            stopped.Restart();
+        }
+        else
+        {
+            Leader?.Ask(_random.Chance(0.5) ? new SkipRequest(entry, isConfirmed: true) : new SkipRequest(entry, _confirmation), answer =>
+            {
+                world.Count($"skips {answer.Outcome}");
+                _confirmation = (answer as SkipAnswer)?.Confirmation ?? _confirmation;
+            });
+        }
+    }
+}

@@ -1,0 +1,230 @@
+using RaftActors.Features;
+using RaftActors.Features.Commands;
+using RaftActors.Features.Comparison;
+using RaftActors.Features.Keys;
+using RaftActors.Features.Machines;
+using RaftActors.Features.Skips;
+using RaftActors.Features.Tables;
+using RaftActors.Features.Timers;
+using RaftActors.Features.Versions;
+
+namespace RaftActors.TestKit.Simulation.Features;
+
+/// <summary>
+/// A typed state machine over the real <see cref="AppliedState"/> and tables. Its own state is a model of what the tables promise, against
+/// which it checks every command that they let through.
+/// </summary>
+internal sealed class SimulatedApplication : IMachine
+{
+    private readonly FeatureWorld _world;
+    private readonly NodeId _self;
+    private readonly bool _isFixed;
+    private readonly StreamTables _tables = new();
+    private readonly SortedDictionary<string, (ulong Value, long Due)> _timers = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, long> _keys = new(StringComparer.Ordinal);
+    private ulong _sum;
+
+    public SimulatedApplication(FeatureWorld world, NodeId self)
+    {
+        (_world, _self, _isFixed) = (world, self, world.IsFixed);
+        MachineTraits traits = new()
+        {
+            Version = world.Upgraded.Contains(self) ? 2 : 1,
+            SupportsSnapshots = true,
+            IsComparable = true,
+            IsTyped = true,
+            IsTimed = true,
+        };
+        State = new AppliedState(this, traits, FeatureWorld.Options, _tables);
+    }
+
+    public AppliedState State { get; }
+
+    public ApplyStopped? Stopped { get; private set; }
+
+    public bool HasFailed => Stopped is not null;
+
+    public LogIndex AppliedIndex { get; private set; }
+
+    public bool HasTimers => _timers.Count > 0;
+
+    public ulong Digest => _sum + _tables.Digest;
+
+    /// <summary>A bit flips in memory.</summary>
+    public void Corrupt() => _sum ^= 1;
+
+    public void Apply(EntryRun run, LogIndex[]? skipped)
+    {
+        foreach (LogEntry entry in run.Batch.Where(entry => run.Contains(entry.Id.Index)))
+        {
+            LogIndex index = entry.Id.Index;
+            if (HasFailed || (entry.Kind == EntryKind.NoOp && !State.Rules.TryApply(run.Batch)))
+            {
+                return;
+            }
+
+            if (!TryApply(entry, isSkipped: skipped?.Contains(index) == true))
+            {
+                Stopped = new ApplyStopped($"applying entry {index} failed", new EntryRun(run.Batch, index, index));
+                return;
+            }
+
+            AppliedIndex = index;
+            State.OnApplied();
+        }
+    }
+
+    public void OnVersionRaised(int previous, int current) => _sum = (_sum * 31) + (ulong)current;
+
+    public void Adopt(LogRules rules)
+    {
+    }
+
+    // Nobody rolls back in these runs, so a version may rise only when every member runs it.
+    public Exception NeedsUpgrade(string reason) =>
+        new InvariantBrokenException($"member {_self}: {reason}") { Invariant = "VersionsRiseForAll" };
+
+    public void Stop(StopCause cause, string reason) => Stopped ??= new ApplyStopped(reason, null);
+
+    public HashReport Hash()
+    {
+        _world.OnHashed(_self, AppliedIndex, Digest);
+        return new HashReport(AppliedIndex, Digest, (uint)State.Traits.Version, TimeSpan.Zero);
+    }
+
+    public List<byte[]> CollectTimers(long now, out string? whyWithheld)
+    {
+        whyWithheld = null;
+        return _tables.Get<TimerTable>().Collect(now, State.Options.MaxBatchEntries, State.Options.MaxBatchBytes);
+    }
+
+    public TrialResult Try(EntryRun entry, bool wasBegun) =>
+        TryApply(entry.Batch[entry.From], isSkipped: false) ? TrialResult.Passes : TrialResult.FailsAlike;
+
+    public void Save(BinaryWriter to)
+    {
+        to.WriteBlock(State.Rules.Value.Encode());
+        WriteAll(to, _tables.Save(), section =>
+        {
+            to.Write(section.Kind);
+            to.WriteBlock(section.Bytes.ToArray());
+        });
+        WriteAll(to, _timers, timer =>
+        {
+            to.Write(timer.Key);
+            to.Write(timer.Value.Value);
+            to.Write(timer.Value.Due);
+        });
+        WriteAll(to, _keys, key =>
+        {
+            to.Write(key.Key);
+            to.Write(key.Value);
+        });
+        to.Write(_sum);
+    }
+
+    public void Load(BinaryReader from, LogIndex snapshot)
+    {
+        List<SnapshotSection> sections = [];
+        _timers.Clear();
+        _keys.Clear();
+        State.Rules.Restore(LogRules.Decode(from.ReadBlock())!, snapshot);
+        ReadAll(from, () => sections.Add(new(from.ReadByte(), from.ReadBlock())));
+        ReadAll(from, () => _timers.Add(from.ReadString(), (from.ReadUInt64(), from.ReadInt64())));
+        ReadAll(from, () => _keys.Add(from.ReadString(), from.ReadInt64()));
+        (_sum, AppliedIndex) = (from.ReadUInt64(), snapshot);
+        _tables.Load(sections, snapshot);
+    }
+
+    private static void WriteAll<T>(BinaryWriter to, ICollection<T> items, Action<T> write)
+    {
+        to.Write(items.Count);
+        items.ToList().ForEach(write);
+    }
+
+    private static void ReadAll(BinaryReader from, Action read)
+    {
+        for (int left = from.ReadInt32(); left > 0; left--)
+        {
+            read();
+        }
+    }
+
+    /// <summary>False if the command fails.</summary>
+    private bool TryApply(in LogEntry entry, bool isSkipped)
+    {
+        // The plain values of the other clients are checked by the invariants of the Raft core.
+        if (entry.Kind != EntryKind.Normal || entry.Data.Length == sizeof(ulong))
+        {
+            return true;
+        }
+
+        CommandEnvelope envelope = CommandEnvelope.Read(entry.Data);
+        long latest = (_world.TrueDate + TimeSpan.FromMinutes(1)).UtcTicks;
+        Require(envelope.Time >= _tables.Time && envelope.Time <= latest, "TimeFollowsAMajority", entry, $"has the stamp {envelope.Time}");
+        if (_tables.Admit(envelope) is { } why)
+        {
+            _world.Count(why.GetType().Name);
+            return true;
+        }
+
+        int required = CommandVersion.Of(envelope.Command.Span);
+        Require(required <= State.Rules.Value.Version, "CommandsAwaitTheirVersion", entry, $"requires version {required}");
+        SimulatedCommand command = SimulatedCommand.Decode(CommandVersion.Unwrap(envelope.Command).Span);
+        if (command.Operation == SimulatedOperation.Fail)
+        {
+            return TryPass(entry.Id.Index, command, isSkipped);
+        }
+
+        if (envelope.Kind == EnvelopeKind.Idempotent)
+        {
+            bool isInUse = _keys.TryGetValue(envelope.Key, out long usedAt) && usedAt > _tables.Time - envelope.Number;
+            Require(!isInUse, "KeysApplyOnce", entry, $"repeats {envelope.Key}");
+            _keys[envelope.Key] = _tables.Time;
+            _tables.Get<IdempotencyTable>().Add(new(_tables.Time, command.Value, envelope.Key, []));
+        }
+
+        ChangeTimers(entry, command);
+        _sum = (_sum * 31) + command.Value;
+        return true;
+    }
+
+    private bool TryPass(LogIndex index, SimulatedCommand command, bool isSkipped)
+    {
+        if (isSkipped)
+        {
+            State.Rules.OnSkipped(index);
+        }
+        else if (!_isFixed && command.Argument != _self.Value)
+        {
+            return false;
+        }
+
+        _world.OnPassed(_self, index, isSkipped);
+        return true;
+    }
+
+    private void ChangeTimers(in LogEntry entry, SimulatedCommand command)
+    {
+        string key = command.TimerKey;
+        switch (command.Operation)
+        {
+            case SimulatedOperation.Schedule:
+                _timers[key] = (command.Value, _tables.Time + (command.Argument * TimeSpan.TicksPerMillisecond));
+                _tables.Get<TimerTable>().Schedule(key, _timers[key].Due, (command with { Operation = SimulatedOperation.Fire }).Encode());
+                break;
+            case SimulatedOperation.Cancel:
+                _timers.Remove(key);
+                _tables.Get<TimerTable>().Cancel(key);
+                break;
+            case SimulatedOperation.Fire:
+                bool isDue = _timers.Remove(key, out var timer) && timer.Value == command.Value && timer.Due <= _tables.Time;
+                Require(isDue, "TimersFireOnceWhenDue", entry, $"fires {key}, which is not due, or was replaced");
+                _world.Count("timers");
+                break;
+        }
+    }
+
+    private void Require(bool holds, string invariant, in LogEntry entry, string what) =>
+        FeatureWorld.Require(holds, invariant, $"on member {_self}, entry {entry.Id} {what}");
+}
