@@ -383,6 +383,6 @@ internal sealed class SnapshotSchedule(
     private void Prune()
     {
         LogIndex below = _loading.TryPeek(out LogIndex loading) ? LogIndex.Min(loading, _keptFrom) : _keptFrom;
-        snapshots.Tell(new PruneSnapshots(below, holder.NeedsBaseSnapshot ? node.Core.LogBase.Index : null));
+        snapshots.Tell(new PruneSnapshots(below, holder.NeedsBaseSnapshot ? node.Core.LogBase.Index : null, _recorded));
     }
 }

@@ -92,9 +92,10 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
         {
             Step(new StateReplaced());
         }
-        else if (report is CompactionOnDisk onDisk)
+        else if (report is PruningBegun pruning)
         {
-            Step(new SnapshotRecorded(onDisk.Compaction.Snapshot.Last.Index));
+            // Not earlier: the restart after a rebuild would stop the snapshot actor before it has deleted the state that was replaced.
+            Step(new SnapshotRecorded(pruning.Newest));
         }
     }
 

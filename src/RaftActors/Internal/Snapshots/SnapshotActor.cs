@@ -91,6 +91,7 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
                 break;
             case PruneSnapshots prune:
                 Prune(prune.Below, prune.Except);
+                Context.Parent.Tell(new PruningBegun(prune.Newest));
                 break;
             case SnapshotExtension extension:
                 _extension = extension;

@@ -39,7 +39,11 @@ internal sealed record RestoreSnapshot(SnapshotStorage Storage, LogIndex Index);
 internal sealed record StateRestored(LogIndex Index) : ISnapshotReport;
 
 /// <summary>To the snapshot actor: no snapshot below this index is needed any more, with at most one exception.</summary>
-internal sealed record PruneSnapshots(LogIndex Below, LogIndex? Except);
+internal sealed record PruneSnapshots(LogIndex Below, LogIndex? Except, LogIndex Newest);
+
+/// <summary>The answer to <see cref="PruneSnapshots"/>. The deletion now continues even if the node ends.</summary>
+/// <param name="Newest">The newest snapshot that the journal has recorded.</param>
+internal sealed record PruningBegun(LogIndex Newest) : ISnapshotReport;
 
 /// <summary>To the snapshot actor: delete what snapshots above this index have left that were never finished.</summary>
 internal sealed record DeleteUnfinishedSnapshots(LogIndex Newest);
