@@ -54,4 +54,13 @@ internal sealed class AppliedState : EffectQueue
 
     /// <summary>Posts what has changed in the tables. To be called before the node learns that the entries are applied.</summary>
     public void Publish() => Tables?.Publish(this, Options);
+
+    /// <summary>The same, but only if the node has to know before clients learn that the entries are applied.</summary>
+    public void PublishUrgent()
+    {
+        if (Tables is { HasUrgentNews: true })
+        {
+            Publish();
+        }
+    }
 }

@@ -27,6 +27,8 @@ internal sealed class ReaderTable : FeatureTable
     public override ulong Digest =>
         Positions.Aggregate(0UL, static (sum, reader) => sum + TableFormat.DigestOf(reader.Key, reader.Value, 0));
 
+    public override bool HasUrgentNews => _published.Positions != Positions;
+
     public override NotApplied? Admit(in CommandEnvelope envelope, long time)
     {
         (string name, long position) = (envelope.Key, envelope.Number);

@@ -11,6 +11,9 @@ internal abstract class FeatureTable
     /// <summary>Its part of the state hash.</summary>
     public abstract ulong Digest { get; }
 
+    /// <summary>It has a change to publish on which a client's next request may depend.</summary>
+    public virtual bool HasUrgentNews => false;
+
     /// <summary>Null if the command in the envelope is to be applied.</summary>
     /// <param name="envelope">An entry of its <see cref="Kind"/>.</param>
     /// <param name="time">The replicated time, including this entry's stamp.</param>

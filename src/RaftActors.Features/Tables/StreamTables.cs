@@ -16,6 +16,8 @@ internal sealed class StreamTables
 
     public ulong Digest => _tables.Aggregate(0UL, static (sum, table) => sum + table.Digest);
 
+    public bool HasUrgentNews => Array.Exists(_tables, static table => table.HasUrgentNews);
+
     public T Get<T>()
         where T : FeatureTable
     {

@@ -241,6 +241,8 @@ internal sealed partial class FsmCallerActor : UntypedActor
 
         if (run.Waiters is { } waiters)
         {
+            _features.PublishUrgent();
+            Report();
             Answer(run, waiters);
         }
     }
