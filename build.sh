@@ -15,7 +15,7 @@ targets() {
   ./build.sh demo     the main job: three processes, real input, kill -9 of the leader, nothing lost
                       --fresh=true (throw away the data of former runs)
   ./build.sh simulate simulated clusters under faults, 100,000 seeds from a fresh one on; a failure is shrunk and drawn
-                      --seeds=N --seed=S --faults=all|network|storage|time|crashes|operators|calm
+                      --seeds=N --seed=S --faults=all|network|storage|time|crashes|operators|features|calm
                       --life (instead, 1,000 lives of a hosted service through all procedures) --plan=TEXT (repeat one)
   ./build.sh bench    the whole benchmark: three processes, every load, journal and failure; table and plot under artifacts/bench
                       --seconds=S --runs=N --postgresql=CONNECTION

@@ -23,4 +23,12 @@ public sealed class SimulateCommandSpec
     [InlineData("--nodes", "10")]
     public Task What_makes_no_sense_is_a_usage_error_that_names_the_option(string option, string value) =>
         UsageError.MustNameAsync("simulate", option, value);
+
+    [Fact]
+    public async Task Features_must_be_refused_with_actors_which_would_not_check_them()
+    {
+        ProcessResult run = await Tool.RunAsync("simulate", "--faults", "features", "--actors");
+
+        Assert.Contains("without --actors", run.MustBe(ExitCode.Usage).Text, StringComparison.Ordinal);
+    }
 }

@@ -25,6 +25,10 @@ internal static class SimulateCommand
         {
             seeds, seed, nodes, faults, folder, actors,
         };
+        actors.Validators.Add(r => OptionRules.Require(
+            r,
+            !r.GetValueOrDefault<bool>() || r.GetResult(faults)?.Tokens is not [{ Value: "features" }],
+            "--faults features runs without --actors."));
         command.SetAction((parsed, cancellationToken) => RunAsync(
             new Request(
                 parsed.GetValue(seed) ?? 1,

@@ -326,7 +326,6 @@ public sealed record SimulationProfile
         BitRot = false,
     };
 
-    /// <summary>Everything, in streams that do not decide by plain majorities.</summary>
     /// <summary>The members stay the same and keep their disks, so a majority of dates or states is well defined.</summary>
     private static SimulationProfile WithFeatures(SimulationProfile all, SimulationRandom random) => all with
     {
@@ -351,6 +350,7 @@ public sealed record SimulationProfile
         FaultEvery = TimeSpan.FromMilliseconds(random.Pick([150, 400, 1000])),
     };
 
+    /// <summary>Everything, in streams that do not decide by plain majorities.</summary>
     private static SimulationProfile WithQuorums(SimulationProfile all, SimulationRandom random)
     {
         int voters = Math.Max(3, all.Voters);

@@ -69,6 +69,10 @@ public sealed class SimulationSpec(ITestOutputHelper output)
     public void Seeds_that_failed_stay_good(ulong seed, string faults) => Run(seed, 1, faults);
 
     [Fact]
+    public void A_single_voter_runs_the_features_too() => Assert.All(
+        Enumerable.Range(20, 20), seed => Assert.Null(Simulator.Run(SimulationSchedule.Of((ulong)seed, "features", voters: 1)).Failure));
+
+    [Fact]
     public void Runs_with_features_reach_every_feature()
     {
         IEnumerable<string> seen = Enumerable.Range(1, 60)

@@ -36,7 +36,9 @@ internal sealed class RandomFeatures(CoreCluster cluster, SimulationSchedule sch
     {
         (_trouble, _deploys) = (_random.Pick(Enum.GetValues<Trouble>()), _random.Chance(0.5));
         SimulatedMember victim = _random.Pick(cluster.Members);
-        TimeSpan error = TimeSpan.FromHours(_random.Pick([0, 1, 1, -1]));
+
+        // A single voter is its own majority, so time follows its date.
+        TimeSpan error = TimeSpan.FromHours(cluster.Profile.Voters > 1 ? _random.Pick([0, 1, 1, -1]) : 0);
         cluster.Time.In(_random.Between(TimeSpan.Zero, schedule.HostileTime), () => world.DateErrors[victim.Id] = error);
         cluster.Time.In(_random.Between(TimeSpan.Zero, schedule.HostileTime), CauseTrouble);
         NextCommand();

@@ -308,7 +308,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
             return;
         }
 
-        // Having run for long enough forgives earlier crashes.
+        // The backoff is reset after a long enough run.
         _wait = Longer(Now - _startedAt > _link.Settings.RestartBackoffMax * 2 ? TimeSpan.Zero : _wait);
         if (_failure is null)
         {
