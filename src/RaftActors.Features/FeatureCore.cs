@@ -11,11 +11,13 @@ namespace RaftActors.Features;
 internal sealed class FeatureCore
 {
     private readonly FeatureContext _member;
+    private readonly SkippedEntries _skips;
 
     public FeatureCore(FeatureContext member)
     {
         _member = member;
         FeatureRegistry.CreateFeatures(member);
+        _skips = member.Get<SkippedEntries>();
         Admission = new CommandAdmission(member);
     }
 
@@ -26,7 +28,7 @@ internal sealed class FeatureCore
     public T Get<T>()
         where T : Feature => _member.Get<T>();
 
-    /// <summary>Every feature sees every input, in the order of <see cref="FeatureRegistry"/>.</summary>
+    /// <summary>The features see each input in the order of <see cref="FeatureRegistry"/>; of a logged batch, only its rules.</summary>
     public void Step(Conditions conditions, IFeatureInput input)
     {
         _member.Conditions = conditions;
@@ -34,20 +36,20 @@ internal sealed class FeatureCore
         {
             elapsed.Timer.OnElapsed(elapsed.Generation);
         }
-        else
+        else if (input is not EntriesLogged logged)
         {
             Broadcast(input);
-            if (input is EntriesLogged logged && _member.Rules.OnAppended(logged.Batch) is { } added)
-            {
-                Broadcast(new RulesLogged(logged.Batch.LastId, added));
-            }
+        }
+        else if (_member.Rules.OnAppended(logged.Batch) is { } added)
+        {
+            Broadcast(new RulesLogged(logged.Batch.LastId, added));
         }
 
         _member.RestartIfDue();
     }
 
     /// <summary>False while committed entries have to wait. Otherwise the result names those that must not be applied, if any.</summary>
-    public bool MayApply(EntryRun run, out LogIndex[]? skipped) => Get<SkippedEntries>().TryAdmit(run, out skipped);
+    public bool MayApply(EntryRun run, out LogIndex[]? skipped) => _skips.TryAdmit(run, out skipped);
 
     /// <summary>The host carries out all effects, in order, after each call.</summary>
     public FeatureEffect? TakeEffect() => _member.TakeEffect();
