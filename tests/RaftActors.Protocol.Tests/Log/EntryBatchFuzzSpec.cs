@@ -49,11 +49,13 @@ public sealed class EntryBatchFuzzSpec(ITestOutputHelper output)
             int seen = 0;
             foreach (LogEntry entry in batch)
             {
-                Assert.True(Enum.IsDefined(entry.Kind) && entry.Id.Term == batch.Term && entry.Id.Index == batch.FirstIndex + seen, $"seed {seed}");
+                Assert.True(Enum.IsDefined(entry.Kind) && entry.Id == new EntryId(batch.Term, batch.FirstEntryIndex + seen), $"seed {seed}");
                 seen++;
             }
 
             Assert.Equal(batch.Count, seen);
+            bool mayEndGap = seen == 1 && batch[batch.LastIndex].Kind is EntryKind.NoOp or EntryKind.Membership;
+            Assert.True(batch.FirstEntryIndex == batch.FirstIndex || (mayEndGap && batch.FirstEntryIndex > batch.FirstIndex), $"seed {seed}");
             Assert.True(batch.Term > Term.Zero && batch.FirstIndex > LogIndex.Zero && batch.LastIndex >= batch.FirstIndex, $"seed {seed}");
             Assert.True(EntryBatch.TryDecode(batch.From(batch.LastIndex).Encoded, out _, out _), $"seed {seed}");
         }
@@ -76,7 +78,10 @@ public sealed class EntryBatchFuzzSpec(ITestOutputHelper output)
             entries[i] = new ProposedEntry((EntryKind)random.Below(6), data, (ulong)random.Below(3), session, session == 0 ? 0 : random.Next());
         }
 
-        return EntryBatch.Create(new Term(random.Between(1, 9)), new LogIndex(random.Between(1, 99)), entries);
+        (Term term, LogIndex first) = (new(random.Between(1, 9)), new(random.Between(1, 99)));
+        return random.Below(8) == 0
+            ? EntryBatch.AfterGap(term, first, first + random.Between(1, 1000), new ProposedEntry(EntryKind.NoOp, entries[0].Data))
+            : EntryBatch.Create(term, first, entries);
     }
 
     private static byte[] Damage(SimulationRandom random, byte[] bytes)
