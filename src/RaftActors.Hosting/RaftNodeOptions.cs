@@ -83,6 +83,7 @@ public sealed class RaftNodeOptions
               journal { plugin = {{RaftJournal.JournalPluginId}}, snapshot-plugin = {{RaftJournal.SnapshotStorePluginId}} }
               journal.wal.directory = {{Quoted(Path.Combine(data, "log"))}}
               snapshot-store.file.directory = {{Quoted(Path.Combine(data, "snapshots"))}}
+              state-directory = {{Quoted(Path.Combine(data, "state"))}}
             }
             """);
         Config more = NodeConfiguration.Overrides(this);

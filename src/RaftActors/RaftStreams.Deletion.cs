@@ -1,6 +1,7 @@
 using Akka.Actor;
 using RaftActors.Internal.MemberState;
 using RaftActors.Internal.Snapshots;
+using RaftActors.Internal.Stores;
 using RaftActors.Internal.Streams;
 
 namespace RaftActors;
@@ -9,7 +10,7 @@ namespace RaftActors;
 public sealed partial class RaftStreams
 {
     /// <summary>
-    /// Deletes the log and the snapshots of a member that was removed from its stream and does not run here any more. Use it only then: a
+    /// Deletes the log, snapshots and state on disk of a member that was removed from its stream and does not run here. Use it only then: a
     /// member loses its votes with its log, and one that still belongs to the stream takes no part until it is removed and added again.
     /// </summary>
     /// <param name="id">The stream.</param>
@@ -34,5 +35,9 @@ public sealed partial class RaftStreams
         SnapshotStorage storage = new(
             store, SnapshotStorage.IdOf(persistenceId), Settings.StreamDefaults.SnapshotTimeout, Environment.AskSnapshotStore);
         await storage.DeleteAllAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
+        if (Environment.StateDirectory is { } root && StoreFolder.PathOf(root, id, node) is var state && Directory.Exists(state))
+        {
+            await Task.Run(() => StoreFolder.Delete(state), CancellationToken.None).WaitAsync(cancellationToken).ConfigureAwait(false);
+        }
     }
 }

@@ -10,6 +10,7 @@ using RaftActors.Internal.Clients;
 using RaftActors.Internal.Databases;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.NodeServices;
+using RaftActors.Internal.Stores;
 using RaftActors.Internal.Streams;
 using RaftActors.Remoting;
 
@@ -68,7 +69,10 @@ public sealed partial class RaftStreams : IExtension
                 _clock,
                 frame == 0 ? _transport.MaxFrameBytes : frame,
                 _databases.JournalPlugin,
-                _databases.SnapshotPlugin);
+                _databases.SnapshotPlugin)
+            {
+                StateDirectory = StoreFolder.RootOf(system, Settings, _databases.SnapshotPlugin),
+            };
             Backups = new BackupRequests(system, this);
             Environment.AskSnapshotStore = Backups.Pins.Guard(Environment.AskSnapshotStore);
             Supervisor = system.ActorOf(RaftSupervisor.Props(this, Environment), "raft");

@@ -13,7 +13,7 @@ internal interface IMachine
 
     LogIndex AppliedIndex { get; }
 
-    void OnVersionRaised(int previous, int current);
+    void OnVersionRaised(int previous, int current, EntryId entry);
 
     /// <summary>The rules that hold from now on. They change at the same index on all members.</summary>
     void Adopt(LogRules rules);

@@ -8,10 +8,10 @@ internal sealed class RebuildRequest : FeatureRequest
     public static readonly TimeSpan DefaultTimeout = TimeSpan.FromMinutes(10);
 }
 
-/// <summary>Take a snapshot now, and answer with <see cref="SnapshotAttempted"/>.</summary>
-internal sealed record TakeSnapshot : FeatureEffect;
+/// <summary>Provide a snapshot with content after this index, and answer with <see cref="SnapshotAttempted"/>.</summary>
+internal sealed record TakeSnapshot(LogIndex After) : FeatureEffect;
 
-internal sealed record SnapshotAttempted(string? Failure) : IFeatureInput;
+internal sealed record SnapshotAttempted(string? Failure, LogIndex Index = default) : IFeatureInput;
 
 /// <summary>Copy a snapshot of another member into this member's store, and answer with <see cref="SnapshotFetched"/>.</summary>
 internal sealed record FetchSnapshot(NodeId Source, SnapshotInfo Snapshot) : FeatureEffect;

@@ -13,6 +13,7 @@ internal sealed class RebuildSource(FeatureContext member) : Feature
     private readonly VersionRaising _versions = member.Get<VersionRaising>();
     private bool _isTaking;
     private string? _whyNotTaken;
+    private LogIndex _taken;
 
     public override void Handle(IFeatureInput input)
     {
@@ -22,7 +23,7 @@ internal sealed class RebuildSource(FeatureContext member) : Feature
                 OnWanted(envelope.From, wanted);
                 break;
             case SnapshotAttempted attempt:
-                (_isTaking, _whyNotTaken) = (false, attempt.Failure);
+                (_isTaking, _whyNotTaken, _taken) = (false, attempt.Failure, attempt.Index);
                 break;
         }
     }
@@ -32,19 +33,22 @@ internal sealed class RebuildSource(FeatureContext member) : Feature
         string? failure = member.Failure ?? (_whyNotTaken is not null && _versions.IsRollbackPossible
             ? $"{_whyNotTaken.TrimEnd('.')}. {DuringDeployment}"
             : _whyNotTaken);
-        _whyNotTaken = null;
+
+        // Of a state on disk, only a snapshot that was just asked for is sure to have content.
+        LogIndex available = member.Machine.IsOnDisk ? _taken : member.Raft.Snapshot?.Last.Index ?? LogIndex.Zero;
+        (_whyNotTaken, _taken) = (null, LogIndex.Zero);
         if (failure is not null)
         {
             member.Peers.Send(from, new StateRefused(failure));
         }
-        else if (member.Raft.Snapshot is { } snapshot && snapshot.Last.Index > wanted.After)
+        else if (available > wanted.After)
         {
-            member.Peers.Send(from, new StateOffered(snapshot.Last.Index));
+            member.Peers.Send(from, new StateOffered(available));
         }
         else if (member.Raft.AppliedIndex > wanted.After)
         {
             _isTaking = true;
-            member.Emit(new TakeSnapshot());
+            member.Emit(new TakeSnapshot(wanted.After));
         }
         else if (member.Raft.LastEntry.Index <= wanted.After)
         {

@@ -8,6 +8,7 @@ internal sealed class StreamTables
 {
     private readonly FeatureTable[] _tables = FeatureRegistry.CreateTables();
     private readonly TimeTable _time;
+    private IRecordStore? _records;
 
     public StreamTables() => _time = Get<TimeTable>();
 
@@ -60,6 +61,25 @@ internal sealed class StreamTables
         SectionWriter sections = new();
         Array.ForEach(_tables, table => table.Save(sections));
         return sections.ToList();
+    }
+
+    /// <summary>The state is on disk: replaces the content with the records of that store, and keeps it there from now on.</summary>
+    /// <exception cref="InvalidDataException">A record is damaged.</exception>
+    public void Open(IRecordStore records, LogIndex applied)
+    {
+        _records = records;
+        Load([.. records.Scan([RecordKeys.Tables], [RecordKeys.Tables + 1], 256).Select(r => new SnapshotSection(r.Key[1], r.Value))], applied);
+    }
+
+    /// <summary>Writes what has changed, in the open batch.</summary>
+    public void Flush()
+    {
+        for (byte kind = 3; kind <= 6; kind++)
+        {
+            _records!.Delete([RecordKeys.Tables, kind]);
+        }
+
+        Save().ForEach(section => _records!.Put([RecordKeys.Tables, section.Kind], section.Bytes.Span));
     }
 
     /// <exception cref="InvalidDataException">A section is damaged.</exception>

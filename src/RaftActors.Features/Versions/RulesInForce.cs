@@ -29,7 +29,7 @@ internal sealed class RulesInForce(AppliedState state)
         RequireSupport(added);
         if (added.Version > Value.Version)
         {
-            state.Machine.OnVersionRaised(Value.Version, added.Version);
+            state.Machine.OnVersionRaised(Value.Version, added.Version, batch.LastId);
             VersionSince = batch.LastIndex;
             VersionLogLines.Raised(state, added.Version, VersionSince);
         }

@@ -53,6 +53,7 @@ public sealed class RaftSettings
             "manual" => true,
             _ => throw root.Bad("finalize", "must be automatic or manual"),
         };
+        StateDirectory = root.Text("state-directory");
         PublishCommits = root.Switch("publish-commits");
         BalanceLeaders = root.Switch("balance-leaders");
         CalendarClock = root.Text("clock").ToLowerInvariant() switch
@@ -125,6 +126,9 @@ public sealed class RaftSettings
 
     /// <summary><c>remoting</c>.</summary>
     public RemotingSettings Remoting { get; }
+
+    /// <summary><c>state-directory</c>; empty for the default.</summary>
+    internal string StateDirectory { get; }
 
     /// <summary><c>finalize</c>: true for <c>manual</c>.</summary>
     internal bool HoldsFinalization { get; }

@@ -74,7 +74,7 @@ internal sealed class SimulatedApplication : IMachine
         }
     }
 
-    public void OnVersionRaised(int previous, int current) => _sum = (_sum * 31) + (ulong)current;
+    public void OnVersionRaised(int previous, int current, EntryId entry) => _sum = (_sum * 31) + (ulong)current;
 
     public void Adopt(LogRules rules)
     {

@@ -16,9 +16,10 @@ namespace RaftActors.Internal.Compaction;
 /// When a snapshot is taken, and which older ones may go. The state machine's actor writes its state, the snapshot actor completes the
 /// snapshot, and the journal records the log's new beginning; each reports here.
 /// </summary>
-internal sealed class SnapshotSchedule(
+internal sealed partial class SnapshotSchedule(
     INode node,
     Applying applying,
+    MachineView machine,
     IActorRef stateMachine,
     IActorRef snapshots,
     Lazy<SnapshotStorage> storage,
@@ -45,6 +46,7 @@ internal sealed class SnapshotSchedule(
     private bool _isTaking;
     private bool _isUnsupported;
     private bool _isRewriting;
+    private bool _hasWarned;
 
     /// <summary>The newest snapshot is damaged: the log has to stay until there is another one.</summary>
     public bool IsNewestUnusable { get; private set; }
@@ -59,6 +61,7 @@ internal sealed class SnapshotSchedule(
         _previous = _recorded = snapshot;
         ExtendTransfers();
         _stateBytes = bytes;
+        _export = machine.Traits.IsOnDisk ? new StoreExport(node) : null;
         IsNewestUnusable = isNewestUnusable;
         _draw = Draw();
         if (Settings.SnapshotInterval > TimeSpan.Zero)
@@ -69,7 +72,8 @@ internal sealed class SnapshotSchedule(
         if (mayHaveUnfinished)
         {
             _isTaking = true;
-            snapshots.Tell(new DeleteUnfinishedSnapshots(Newest));
+            snapshots.Tell(new DeleteUnfinishedSnapshots(Newest, FindsContent: _export is not null && Newest > LogIndex.Zero));
+            WatchExport();
         }
     }
 
@@ -83,6 +87,10 @@ internal sealed class SnapshotSchedule(
         else if (applying.Failure is { } failure)
         {
             request.Answer(new SnapshotFailed(failure));
+        }
+        else if (_export is not null && request.ContentAfter is { } after && applied > LogIndex.Zero)
+        {
+            TakeExport(request, after);
         }
         else if (applied == Newest && !_isTaking)
         {
@@ -100,7 +108,12 @@ internal sealed class SnapshotSchedule(
     /// <returns>True when one is being taken now.</returns>
     public bool Replace(LogIndex? damaged)
     {
-        IsNewestUnusable |= damaged == Newest;
+        IsNewestUnusable |= damaged == Newest && _export is null;
+        if (damaged is { } index)
+        {
+            _export?.ForgetBelow(index.Next);
+        }
+
         if (!_isTaking && (node.Core.AppliedIndex > Newest || IsNewestUnusable))
         {
             // A quorum may need that follower, and then nothing more is applied until it has the snapshot. Writing over a snapshot is
@@ -115,14 +128,16 @@ internal sealed class SnapshotSchedule(
     /// <summary>Called when more is applied.</summary>
     public void TakeWhenDue()
     {
-        double part = 1 - (Settings.SnapshotSpread * _draw);
-        long entries = (long)Math.Ceiling(Settings.SnapshotEveryEntries * part);
-        long bytes = (long)Math.Ceiling(BytesBetweenSnapshots() * part);
         long since = node.Core.CountEntries(Newest, node.Core.AppliedIndex);
-        bool isDue = (entries > 0 && since >= entries)
-            || (bytes > 0 && applying.AppliedBytes - _appliedBytes >= bytes)
-            || (IsNewestUnusable && since > 0);
-        if (isDue && node.Now >= _notBefore)
+        if (!machine.Traits.SupportsSnapshots)
+        {
+            WarnOfLongLog(since);
+        }
+
+        long stateBytes = _export is null ? _stateBytes : 0;
+        bool isDue = (IsNewestUnusable && since > 0)
+            || SnapshotThresholds.IsDue(Settings, since, applying.AppliedBytes - _appliedBytes, stateBytes, _draw, Rank());
+        if (isDue && since > 0 && node.Now >= _notBefore && _export is not { IsNew: true })
         {
             Begin();
         }
@@ -145,7 +160,7 @@ internal sealed class SnapshotSchedule(
     {
         applying.SkipToSnapshot();
         _loading.Enqueue(snapshot.Last.Index);
-        stateMachine.Tell(new RestoreSnapshot(storage.Value, snapshot.Last.Index));
+        stateMachine.Tell(new RestoreSnapshot(storage, snapshot.Last.Index));
     }
 
     public void OnReport(ISnapshotReport report)
@@ -161,17 +176,11 @@ internal sealed class SnapshotSchedule(
             case SnapshotNotTaken notTaken:
                 OnNotTaken(notTaken);
                 break;
-            case UnfinishedSnapshotsDeleted:
-                _isTaking = false;
-                if (_requests.Count > 0)
-                {
-                    Begin();
-                }
-                else
-                {
-                    TakeWhenDue();
-                }
-
+            case SnapshotsDeleted deleted:
+                OnDeleted(deleted);
+                break;
+            case ExportDue:
+                OnExportDue();
                 break;
             case CompactionOnDisk onDisk:
                 OnCompacted(onDisk.Compaction);
@@ -185,6 +194,7 @@ internal sealed class SnapshotSchedule(
                 break;
             case BlockMessageReceived received when node.Core.Membership.Find(received.From) is not null || received.Message is StateBlock:
                 // Only members may read the state. A block is taken only from the one that was asked.
+                _export?.Use();
                 snapshots.Tell(received);
                 break;
             case SendBlockMessage send:
@@ -204,8 +214,10 @@ internal sealed class SnapshotSchedule(
     }
 
     /// <summary>The state machine has loaded a snapshot.</summary>
-    public void OnRestored(LogIndex index)
+    public void OnRestored(StateRestored restored)
     {
+        LogIndex index = restored.Index;
+        (_stateBytes, _appliedBytes) = (restored.Bytes, applying.AppliedBytes);
         node.Publish(new StreamSnapshotInstalled(node.Link.Id, node.Link.Self, index));
         stateMachine.Tell(new TellObserver(o => o.OnSnapshotInstalled(index)));
         LogLines.SnapshotInstalled(node.Log, node.Link.Id, node.Link.Self, index);
@@ -230,12 +242,56 @@ internal sealed class SnapshotSchedule(
         _isTaking = false;
         _captured = null;
         _underWay = LogIndex.Zero;
+        if (_isExporting)
+        {
+            EndExport(answer);
+        }
+
         foreach (PendingSnapshot request in _requests)
         {
             request.Answer(answer);
         }
 
         _requests.Clear();
+    }
+
+    private void OnDeleted(SnapshotsDeleted deleted)
+    {
+        _isTaking = false;
+        if (deleted.WithContent is { } index && index == Newest)
+        {
+            _export?.OnStored(index);
+        }
+
+        PendingSnapshot[] waiting = [.. _requests];
+        _requests.Clear();
+        Array.ForEach(waiting, Take);
+        ContinueExports();
+        TakeWhenDue();
+    }
+
+    private void WarnOfLongLog(long entries)
+    {
+        if (!_hasWarned && (entries >= SnapshotThresholds.DefaultEntries || applying.AppliedBytes >= SnapshotThresholds.DefaultSmallAfter))
+        {
+            _hasWarned = true;
+            string remedy = machine.Traits.IsTyped
+                ? "Implement ISnapshotOf<TState>, whose Save returns the state and whose Load replaces it"
+                : "Implement SupportsSnapshots, SaveSnapshotAsync and LoadSnapshotAsync";
+            StoreLogLines.NoSnapshots(node.Log, node.Link.Id, node.Link.Self, entries, remedy);
+        }
+    }
+
+    /// <summary>This member's position among the members, from 0 to below 1.</summary>
+    private double Rank()
+    {
+        int before = 0;
+        foreach (Member member in node.Core.Membership.Members)
+        {
+            before += member.Id.Value < node.Link.Self.Value ? 1 : 0;
+        }
+
+        return before / (double)Math.Max(before + 1, node.Core.Membership.Members.Length);
     }
 
     private void ExtendTransfers()
@@ -249,16 +305,7 @@ internal sealed class SnapshotSchedule(
     /// <summary>From 0 to below 1: members should not all save at the same time.</summary>
     private double Draw() => Settings.SnapshotSpread == 0 ? 0 : (randomness.Next() >> 11) / (double)(1L << 53);
 
-    /// <summary>A small state is cheap to save, and a journal many times its size is long to read at a start.</summary>
-    private long BytesBetweenSnapshots()
-    {
-        const int Growth = 4;
-        long most = Settings.SnapshotEveryBytes;
-        long small = Settings.SnapshotSmallAfter;
-        return small == 0 ? most : Math.Min(most, Math.Max(small, Growth * _stateBytes));
-    }
-
-    private void Begin(bool isRewriting = false)
+    private void Begin(bool isRewriting = false, bool isExport = false)
     {
         if (_isTaking || _isUnsupported || applying.Failure is not null)
         {
@@ -269,9 +316,10 @@ internal sealed class SnapshotSchedule(
         _begunAt = node.Now;
         holder.Prepare();
         int blockBytes = Settings.SnapshotBlockBytes;
-        _isRewriting = isRewriting;
+        (_isRewriting, _isExporting) = (isRewriting, isExport);
         LogIndex covered = isRewriting ? Newest.Previous : Newest;
-        stateMachine.Tell(new CaptureSnapshot(covered, index => new SnapshotWriteStream(storage.Value, index, blockBytes)));
+        stateMachine.Tell(
+            new CaptureSnapshot(covered, index => new SnapshotWriteStream(storage.Value, index, blockBytes)) { IsExport = isExport });
     }
 
     private void Finish(SnapshotCaptured captured)
@@ -283,7 +331,7 @@ internal sealed class SnapshotSchedule(
             return;
         }
 
-        bool isOutdated = captured.Index < Newest || (captured.Index == Newest && !(_isRewriting && IsNewestUnusable));
+        bool isOutdated = captured.Index < Newest || (captured.Index == Newest && !(_isRewriting && (IsNewestUnusable || _isExporting)));
         if (isOutdated || node.Core.DescribeSnapshot(captured.Index) is not { } info)
         {
             End(new SnapshotFailed("the leader's snapshot came first"));
@@ -292,6 +340,7 @@ internal sealed class SnapshotSchedule(
 
         _appliedBytes = applying.AppliedBytes;
         _draw = Draw();
+        _exporting = _isExporting ? captured : null;
         snapshots.Tell(new FinishSnapshot(info, captured.Content, captured.Written));
     }
 
@@ -355,10 +404,12 @@ internal sealed class SnapshotSchedule(
         {
             // The snapshot is the leader's. After a rebuild, the own ones before it are no fallback.
             _previous = LogIndex.Zero;
+            _export?.OnStored(index);
+            WatchExport();
         }
 
         _recorded = index;
-        _keptFrom = _previous > LogIndex.Zero && _previous >= compaction.Base.Index ? _previous : index;
+        _keptFrom = _export is null && _previous > LogIndex.Zero && _previous >= compaction.Base.Index ? _previous : index;
         Prune();
         if (index != _underWay)
         {
@@ -374,6 +425,7 @@ internal sealed class SnapshotSchedule(
         End(new SnapshotCompleted(index));
 
         // Much may have been applied while it was taken.
+        ContinueExports();
         TakeWhenDue();
     }
 
@@ -383,6 +435,8 @@ internal sealed class SnapshotSchedule(
     private void Prune()
     {
         LogIndex below = _loading.TryPeek(out LogIndex loading) ? LogIndex.Min(loading, _keptFrom) : _keptFrom;
+        below = LogIndex.Min(below, _export?.InUse ?? below);
+        _export?.ForgetBelow(below);
         snapshots.Tell(new PruneSnapshots(below, holder.NeedsBaseSnapshot ? node.Core.LogBase.Index : null, _recorded));
     }
 }

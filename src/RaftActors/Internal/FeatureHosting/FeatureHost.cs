@@ -224,8 +224,14 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
                 _ = ports.Held.EarliestAsync()
                     .PipeTo(self, self, found => new EarliestFound(find, found), _ => new EarliestFound(find, LogIndex.Zero));
                 break;
-            case TakeSnapshot:
-                ports.Snapshots.Take(new() { OnAnswer = answer => self.Tell(new SnapshotAttempted((answer as SnapshotFailed)?.Reason)) });
+            case TakeSnapshot take:
+                ports.Snapshots.Take(new()
+                {
+                    ContentAfter = take.After,
+                    OnAnswer = answer => self.Tell(answer is SnapshotCompleted completed
+                        ? new SnapshotAttempted(null, completed.Index)
+                        : new SnapshotAttempted(((SnapshotFailed)answer).Reason)),
+                });
                 break;
             case FetchSnapshot or CancelFetch:
                 ports.SnapshotActor.Tell(effect);

@@ -127,7 +127,15 @@ internal sealed partial class NodeActor
         _features.Step(new ApplyStopped(failed.Reason, failed.Suspects?.ToEntryRun()));
         _snapshots.OnStateMachineFailed();
         Step(new RaftInput.StateMachineFailed());
-        Report(failed);
+        if (failed.IsStoreDiscarded)
+        {
+            LogLines.StateMachineFailed(_log, failed.Cause, _link.Id, Me, failed.Reason);
+            Restart("its state store is damaged");
+        }
+        else
+        {
+            Report(failed);
+        }
     }
 
     /// <summary>

@@ -106,7 +106,7 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
         _commitNotice = new CommitNotice(this);
         MachineView machine = new();
         HeldLog held = new(this, _applying, machine, _stateMachine, storage, environment.Clock);
-        _snapshots = new(this, _applying, _stateMachine, _snapshotActor, storage, environment.Randomness, held);
+        _snapshots = new(this, _applying, machine, _stateMachine, _snapshotActor, storage, environment.Randomness, held);
         _pages = new CommandPages(this, _applying, machine, _journalReads, held);
         _unreadable = new UnreadableStorage(this, _snapshots);
         _operators = new OperatorRequests(this, _channels, _snapshots, held);
@@ -297,7 +297,7 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
                 break;
             case StateRestored restored:
                 _features.OnSnapshotReport(restored);
-                _snapshots.OnRestored(restored.Index);
+                _snapshots.OnRestored(restored);
                 OnApplied(new RaftInput.Applied(restored.Index));
                 break;
             case ISnapshotReport report:
@@ -431,7 +431,10 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
             case Effect.Resumed:
                 Resume();
                 break;
-            case Effect.SendSnapshot or Effect.StopSendingSnapshot or Effect.SnapshotAcknowledged or Effect.StoreSnapshotBlock:
+            case Effect.SendSnapshot send:
+                _snapshots.Send(send);
+                break;
+            case Effect.StopSendingSnapshot or Effect.SnapshotAcknowledged or Effect.StoreSnapshotBlock:
                 _snapshotActor.Tell(effect);
                 break;
             case Effect.SnapshotNeeded needed:

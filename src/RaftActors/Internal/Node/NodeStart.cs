@@ -8,6 +8,7 @@ using RaftActors.Internal.MemberState;
 using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.StateMachine;
+using RaftActors.Internal.Stores;
 using RaftActors.Internal.Wire;
 
 namespace RaftActors.Internal.Node;
@@ -34,6 +35,9 @@ internal sealed class NodeStart(
     private bool _isVerdictRead;
     private LogIndex? _restoredTo;
     private string? _whyStateIsLost;
+    private bool _isOnDisk;
+    private string? _whyStoreIsUnusable;
+    private RaftOptions? _options;
 
     /// <summary>The snapshot that the log begins behind.</summary>
     public LogIndex Snapshot { get; private set; }
@@ -72,6 +76,7 @@ internal sealed class NodeStart(
             case StateMachineReady ready:
                 _isStateMachineReady = true;
                 _supportsSnapshots = ready.Traits.SupportsSnapshots;
+                _isOnDisk = ready.Traits.IsOnDisk;
                 Verdict = new(ready.Traits.IsComparable && (_supportsSnapshots || environment.SnapshotPlugin.Length > 0), null);
                 return MakeCoreWhenReady();
             case VerdictLoaded loaded:
@@ -90,14 +95,21 @@ internal sealed class NodeStart(
                     LogLines.OlderSnapshot(node.Log, node.Link.Id, node.Link.Self, found.Index, why);
                 }
 
-                stateMachine.Tell(new RestoreSnapshot(storage.Value, found.Index));
+                stateMachine.Tell(new RestoreSnapshot(storage, found.Index));
+                return null;
+            case StoreUnusable unusable:
+                _whyStoreIsUnusable = unusable.Reason;
+                return MakeCoreWhenReady();
+            case SnapshotsLost when _isOnDisk && _journal.Compaction!.Base.Index == LogIndex.Zero:
+                IsNewestUnusable = true;
+                StartWithEmptyStore();
                 return null;
             case SnapshotsLost lost when _journal.Compaction!.Base.Index == LogIndex.Zero:
                 StorageLogLines.ReplaysWholeLog(node.Log, node.Link.Id, node.Link.Self, lost.Reason);
                 (IsNewestUnusable, _restoredTo) = (true, LogIndex.Zero);
                 return MakeCoreWhenReady();
             case SnapshotsLost lost:
-                _whyStateIsLost = lost.Reason;
+                _whyStateIsLost = _whyStoreIsUnusable ?? lost.Reason;
                 return MakeCoreWhenReady();
             case NoUsableSnapshot none:
                 node.Fail(none.Reason, none.Cause);
@@ -124,16 +136,15 @@ internal sealed class NodeStart(
             return null;
         }
 
-        if (_restoredTo is null && _whyStateIsLost is null && _journal.Compaction is { } compaction)
-        {
-            Snapshot = compaction.Snapshot.Last.Index;
-            snapshots.Tell(new FindSnapshot(compaction));
-            return null;
-        }
-
         try
         {
-            RaftCore core = new(Options(), _journal.Events, _restoredTo);
+            Snapshot = _journal.Compaction?.Snapshot.Last.Index ?? LogIndex.Zero;
+            if (_restoredTo is null && _whyStateIsLost is null && TryBeginRestore())
+            {
+                return null;
+            }
+
+            RaftCore core = new(_options ??= Options(), _journal.Events, _restoredTo);
             if (_whyStateIsLost is { } why && !TryRebuild(core, why))
             {
                 return null;
@@ -153,6 +164,42 @@ internal sealed class NodeStart(
         }
 
         return null;
+    }
+
+    /// <summary>False if there is nothing to restore.</summary>
+    private bool TryBeginRestore()
+    {
+        if (_isOnDisk && _whyStoreIsUnusable is null)
+        {
+            if (environment.StateDirectory is not { } root)
+            {
+                node.Fail("its state machine keeps its state on disk. Set raft-actors.state-directory to a folder on a durable disk", null);
+                return true;
+            }
+
+            RaftCore journal = new(_options ??= Options(), _journal.Events);
+            stateMachine.Tell(new OpenStore(StoreFolder.PathOf(root, node.Link.Id, node.Link.Self), journal));
+        }
+        else if (_journal.Compaction is { } compaction)
+        {
+            snapshots.Tell(new FindSnapshot(compaction));
+        }
+        else if (_isOnDisk)
+        {
+            StartWithEmptyStore();
+        }
+
+        return _isOnDisk || _journal.Compaction is not null;
+    }
+
+    private void StartWithEmptyStore()
+    {
+        if (_journal.Count > 0)
+        {
+            StorageLogLines.ReplaysWholeLog(node.Log, node.Link.Id, node.Link.Self, _whyStoreIsUnusable!);
+        }
+
+        stateMachine.Tell(new RestoreSnapshot(storage, LogIndex.Zero));
     }
 
     // Async, so that a store that cannot be created fails the task.
@@ -189,6 +236,8 @@ internal sealed class NodeStart(
             FoundsInEpoch = Epochs.IsAfterGap(definition.CatalogIndex),
             ElectionOrder = node.Link.Id.Value + 1UL,
         };
-        return node.Link.Status.Tuning.ApplyTo(options);
+
+        // A store must never hold an entry that its own log could still lose.
+        return node.Link.Status.Tuning.ApplyTo(_isOnDisk ? options with { ApplyBeforeOwnDisk = false } : options);
     }
 }

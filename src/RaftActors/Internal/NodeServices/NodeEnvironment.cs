@@ -20,6 +20,9 @@ internal sealed record NodeEnvironment(
     /// <summary>How snapshot stores are asked. A simulation, in which nothing may wait on another thread, puts its own way here.</summary>
     public Func<IActorRef, object, TimeSpan, Task<object>> AskSnapshotStore { get; set; } = static (store, request, timeout) => store.Ask<object>(request, timeout);
 
+    /// <summary>Where state machines keep their state on disk; null if no durable folder is known.</summary>
+    public string? StateDirectory { get; init; }
+
     /// <summary>Who may read a page of its journal at the start.</summary>
     public ReplayTurns ReplayTurns { get; } = new();
 

@@ -83,15 +83,18 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
                 _ = SnapshotSearch.RunAsync(_storage, find.Compaction).PipeTo(Context.Parent, Self);
                 break;
             case DeleteUnfinishedSnapshots delete:
-                DeleteUnfinished(delete.Newest);
+                DeleteUnfinished(delete);
                 break;
-            case UnfinishedSnapshotsDeleted deleted:
+            case SnapshotsDeleted deleted:
                 _deleting = false;
                 Context.Parent.Tell(deleted);
                 break;
             case PruneSnapshots prune:
-                Prune(prune.Below, prune.Except);
+                _ = PruneAsync(prune.Below, prune.Except);
                 Context.Parent.Tell(new PruningBegun(prune.Newest));
+                break;
+            case DeleteExports delete:
+                _ = PruneAsync(delete.Below, delete.Except).PipeTo(Context.Parent, Self, () => new SnapshotsDeleted(), _ => new SnapshotsDeleted());
                 break;
             case SnapshotExtension extension:
                 _extension = extension;
@@ -161,13 +164,13 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
             try
             {
                 await finish.Written.ConfigureAwait(false);
-                StoredSnapshotHeader header = await finish.Content.CompleteAsync(finish.Info).ConfigureAwait(false);
-                return new SnapshotOnDisk(finish.Info, header.TotalSize);
+                long bytes = finish.Content is null ? 0 : (await finish.Content.CompleteAsync(finish.Info).ConfigureAwait(false)).TotalSize;
+                return new SnapshotOnDisk(finish.Info, bytes);
             }
             catch (Exception e)
             {
                 // User code and plugins throw what they like; whatever it is, there is no snapshot, and its blocks may be what fills the disk.
-                await DiscardAsync(finish.Content.Sink).ConfigureAwait(false);
+                await DiscardAsync(finish.Content?.Sink).ConfigureAwait(false);
                 return new SnapshotNotTaken(StorageTrouble.Say(e), e, Never: false);
             }
         }
@@ -175,14 +178,18 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
         _ = CompleteAsync().PipeTo(Context.Parent, Self);
     }
 
-    private void DeleteUnfinished(LogIndex newest)
+    private void DeleteUnfinished(DeleteUnfinishedSnapshots request)
     {
         _deleting = true;
-        async Task<UnfinishedSnapshotsDeleted> DeleteAsync()
+        async Task<SnapshotsDeleted> DeleteAsync()
         {
             try
             {
-                await _storage.Value.DeleteUnfinishedAsync(newest).ConfigureAwait(false);
+                await _storage.Value.DeleteUnfinishedAsync(request.Newest).ConfigureAwait(false);
+                if (request.FindsContent && await _storage.Value.ExistsAsync(request.Newest).ConfigureAwait(false))
+                {
+                    return new SnapshotsDeleted(request.Newest);
+                }
             }
             catch (Exception e)
             {
@@ -190,7 +197,7 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
                 LogLines.PruneFailed(_log, _member.Id, _member.Self, e.Message);
             }
 
-            return UnfinishedSnapshotsDeleted.Instance;
+            return new SnapshotsDeleted();
         }
 
         _ = DeleteAsync().PipeTo(Self);
@@ -208,7 +215,7 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
         }
     }
 
-    private void Prune(LogIndex below, LogIndex? except)
+    private Task PruneAsync(LogIndex below, LogIndex? except)
     {
         // A peer may be in the middle of an older one; if it restarted with each snapshot, a slow peer would never end.
         below = LogIndex.Min(below, _outgoing.Oldest ?? below);
@@ -231,7 +238,7 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
             }
         }
 
-        _ = DeleteAsync();
+        return DeleteAsync();
     }
 
     private void Begin(Effect.SendSnapshot send)
@@ -370,6 +377,11 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
         read.Transfer.Reading = false;
         Context.Parent.Tell(new RaftInput.SnapshotBlockRead(read.Peer, header.Info, header.Id, begins + skip, header.TotalSize, data, checksum));
         Timers.StartSingleTimer((read.Peer, "answer"), new BlockUnanswered(read.Peer), _settings.SnapshotRetryInterval);
+        if (read.Transfer.IsProgressDue(Now))
+        {
+            StoreLogLines.Sending(_log, _member.Id, _member.Self, read.Peer, begins >> 20, header.TotalSize >> 20);
+        }
+
         if (read.Number == header.Blocks.Count - 1)
         {
             _extensionFailures.Remove(read.Peer);

@@ -9,7 +9,8 @@ namespace RaftActors.Internal.Snapshots;
 /// there only when it has something to say: kind 1, reserved 3, length 4, bytes. Kinds: 1 the client sessions (<see cref="SessionTable"/>). Little-endian, extend-only; a reader skips sections that it
 /// does not know. Kind 2 holds the <see cref="LogRules"/>, and kinds 3 to 6 the tables of a typed stream (<c>StreamTables</c>).
 /// Kind 7 is the <see cref="SnapshotExtension"/>: always the first, and skipped when the state is loaded. The reserved bytes are bits 32 to
-/// 55 of the length, which only that section can need.
+/// 55 of the length, which only that section can need. Kind 8 says that an export of a state on disk follows, which holds the sessions
+/// and tables itself; its one byte is the version, 1.
 /// </summary>
 internal static class SnapshotContent
 {
@@ -20,6 +21,7 @@ internal static class SnapshotContent
     private const byte Sessions = 1;
     private const byte Rules = 2;
     private const byte Extension = 7;
+    private const byte OnDisk = 8;
 
     /// <summary>Writes what comes before the state machine's bytes.</summary>
     public static void WritePrefix(Stream to, SessionTable sessions, LogRules? rules = null, List<SnapshotSection>? further = null)
@@ -35,6 +37,12 @@ internal static class SnapshotContent
             to.Write(bytes.Span);
         }
     }
+
+    /// <summary>Writes what comes before the export of a state on disk.</summary>
+    public static void WriteStorePrefix(Stream to, LogRules rules) => WritePrefix(to, new SessionTable(), rules, [new(OnDisk, new byte[] { 1 })]);
+
+    /// <summary>Whether an export of a state on disk follows these sections.</summary>
+    public static bool IsOfStore(List<SnapshotSection> further) => further.Exists(static section => section.Kind == OnDisk);
 
     /// <summary>The start of a content, up to the bytes of its extension.</summary>
     public static byte[] HeadWithExtension(long otherSections, long extension) =>

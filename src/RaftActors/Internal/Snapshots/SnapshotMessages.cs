@@ -6,13 +6,18 @@ using RaftActors.Internal.Wire;
 namespace RaftActors.Internal.Snapshots;
 
 /// <summary>To the state machine's actor: begin to write a snapshot of the state as it is when this arrives. The newest one that there is stands for the entries up to <paramref name="Newest"/>.</summary>
-internal sealed record CaptureSnapshot(LogIndex Newest, Func<LogIndex, SnapshotWriteStream> Open);
+internal sealed record CaptureSnapshot(LogIndex Newest, Func<LogIndex, SnapshotWriteStream> Open)
+{
+    /// <summary>A state on disk is copied into the snapshot, and not only synced.</summary>
+    public bool IsExport { get; init; }
+}
 
 /// <summary>From the state machine's actor: it is being written. The task ends with the state machine's part of it.</summary>
-internal sealed record SnapshotCaptured(LogIndex Index, SnapshotWriteStream Content, Task Written) : ISnapshotReport;
+/// <remarks>A state on disk that is only synced has no content.</remarks>
+internal sealed record SnapshotCaptured(LogIndex Index, SnapshotWriteStream? Content, Task Written) : ISnapshotReport;
 
 /// <summary>To the snapshot actor: complete it.</summary>
-internal sealed record FinishSnapshot(SnapshotInfo Info, SnapshotWriteStream Content, Task Written);
+internal sealed record FinishSnapshot(SnapshotInfo Info, SnapshotWriteStream? Content, Task Written);
 
 /// <summary>From the snapshot actor: it is on disk.</summary>
 internal sealed record SnapshotOnDisk(SnapshotInfo Info, long Bytes) : ISnapshotReport;
@@ -32,11 +37,17 @@ internal sealed record NoUsableSnapshot(string Reason, Exception? Cause) : ISnap
 /// <summary>From the snapshot actor: the snapshot for a peer cannot be read. Damage is in the stored bytes, and does not pass.</summary>
 internal sealed record SnapshotUnreadable(NodeId Peer, LogIndex Snapshot, string Reason, bool IsDamaged);
 
-/// <summary>To the state machine's actor: replace the state.</summary>
-internal sealed record RestoreSnapshot(SnapshotStorage Storage, LogIndex Index);
+/// <summary>To the state machine's actor: replace the state. Index zero empties a state on disk.</summary>
+internal sealed record RestoreSnapshot(Lazy<SnapshotStorage> Storage, LogIndex Index);
+
+/// <summary>To the state machine's actor: open the state on disk, if it belongs to this journal. Nobody else uses that core.</summary>
+internal sealed record OpenStore(string Folder, RaftCore Journal);
+
+/// <summary>The answer to <see cref="OpenStore"/>, unless that is <see cref="StateRestored"/>.</summary>
+internal sealed record StoreUnusable(string Reason) : ISnapshotReport;
 
 /// <summary>From the state machine's actor: the state is that of the snapshot.</summary>
-internal sealed record StateRestored(LogIndex Index) : ISnapshotReport;
+internal sealed record StateRestored(LogIndex Index, long Bytes = 0) : ISnapshotReport;
 
 /// <summary>To the snapshot actor: no snapshot below this index is needed any more, with at most one exception.</summary>
 internal sealed record PruneSnapshots(LogIndex Below, LogIndex? Except, LogIndex Newest);
@@ -46,13 +57,14 @@ internal sealed record PruneSnapshots(LogIndex Below, LogIndex? Except, LogIndex
 internal sealed record PruningBegun(LogIndex Newest) : ISnapshotReport;
 
 /// <summary>To the snapshot actor: delete what snapshots above this index have left that were never finished.</summary>
-internal sealed record DeleteUnfinishedSnapshots(LogIndex Newest);
+internal sealed record DeleteUnfinishedSnapshots(LogIndex Newest, bool FindsContent);
 
-/// <summary>From the snapshot actor: that is done, as far as the store allowed it; new snapshots may begin.</summary>
-internal sealed record UnfinishedSnapshotsDeleted : ISnapshotReport
-{
-    public static UnfinishedSnapshotsDeleted Instance { get; } = new();
-}
+/// <summary>To the snapshot actor: delete the copies of a state on disk below this index, with at most one exception.</summary>
+internal sealed record DeleteExports(LogIndex Below, LogIndex? Except);
+
+/// <summary>From the snapshot actor: either deletion is done, as far as the store allowed it; new snapshots may begin.</summary>
+/// <param name="WithContent">The newest snapshot, if it was asked whether that has content, and it has.</param>
+internal sealed record SnapshotsDeleted(LogIndex? WithContent = null) : ISnapshotReport;
 
 /// <summary>From a replicator, through the node to the snapshot actor: a request for a block, or a block that was asked for.</summary>
 internal sealed record BlockMessageReceived(NodeId From, ReplicaMessage Message) : ISnapshotReport;
@@ -77,6 +89,9 @@ internal sealed record SnapshotRetry : ISnapshotReport
 {
     public static SnapshotRetry Instance { get; } = new();
 }
+
+/// <summary>To a node itself: time to look at the copy of its state on disk.</summary>
+internal sealed record ExportDue : ISnapshotReport;
 
 /// <summary>To a node itself: the snapshot interval is over.</summary>
 internal sealed record SnapshotDue : ISnapshotReport

@@ -3,7 +3,7 @@ using RaftActors.Persistence;
 namespace RaftActors.Internal.Snapshots;
 
 /// <summary>What a state machine reads its snapshot from: block by block, each checked as it comes.</summary>
-internal sealed class SnapshotReadStream(SnapshotStorage storage, StoredSnapshotHeader header) : Stream
+internal sealed class SnapshotReadStream(SnapshotStorage storage, StoredSnapshotHeader header, Action<long>? onBlock = null) : Stream
 {
     private readonly SnapshotSource _source = new(storage, header);
     private ReadOnlyMemory<byte> _block;
@@ -39,6 +39,7 @@ internal sealed class SnapshotReadStream(SnapshotStorage storage, StoredSnapshot
             }
 
             _block = (await _source.ReadAsync(_next++).ConfigureAwait(false)).Data;
+            onBlock?.Invoke(_position);
         }
 
         int taken = Math.Min(buffer.Length, _block.Length);

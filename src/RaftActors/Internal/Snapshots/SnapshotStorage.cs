@@ -85,6 +85,10 @@ internal sealed class SnapshotStorage(
         await LoadAsync(snapshot, HeaderNumber, $"the header of snapshot {snapshot}").ConfigureAwait(false) as StoredSnapshotHeader
         ?? throw new SnapshotUnusableException($"the header of snapshot {snapshot} has an unexpected type");
 
+    /// <summary>Whether a snapshot of this index was completed.</summary>
+    public async Task<bool> ExistsAsync(LogIndex snapshot) =>
+        await NewestPartBelowAsync(snapshot.Next).ConfigureAwait(false) == (snapshot, HeaderNumber);
+
     /// <summary>A snapshot that is not stored. <see cref="LoadBlockAsync"/> reads its blocks from the content.</summary>
     public async Task<StoredSnapshotHeader> ComposeAsync(
         SnapshotInfo info, PiecedBytes content, int blockBytes, CancellationToken cancellation)

@@ -29,7 +29,20 @@ internal sealed partial class FsmCallerActor : IMachine
 
     private LogRules Rules => _features.Rules.Value;
 
-    void IMachine.OnVersionRaised(int previous, int current) => _machine!.OnVersionRaised(previous, current);
+    void IMachine.OnVersionRaised(int previous, int current, EntryId entry)
+    {
+        _store?.BeginCommand(entry, _features.Tables!.Time);
+        bool isRaised = false;
+        try
+        {
+            _machine!.OnVersionRaised(previous, current);
+            isRaised = true;
+        }
+        finally
+        {
+            _store?.EndCommand(isRaised);
+        }
+    }
 
     void IMachine.Adopt(LogRules rules)
     {

@@ -5,6 +5,7 @@ using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.TypedMachines;
+using RaftActors.Persistence;
 
 namespace RaftActors.Internal.StateMachine;
 
@@ -29,6 +30,12 @@ internal sealed partial class FsmCallerActor
             if (!_machine.SupportsSnapshots)
             {
                 Context.Parent.Tell(new SnapshotNotTaken("the state machine does not support snapshots", null, Never: true));
+                return;
+            }
+
+            if (_store is not null)
+            {
+                Context.Parent.Tell(CaptureStore(capture));
                 return;
             }
 
@@ -104,6 +111,44 @@ internal sealed partial class FsmCallerActor
             ? $"the version rose at entry {rose}, and the application needs the log from entry {index.Next} on"
         : null;
 
+    private async Task<long> LoadAsync(SnapshotStorage storage, LogIndex index)
+    {
+        StoredSnapshotHeader header = await storage.LoadHeaderAsync(index).ConfigureAwait(true);
+        TimeSpan shownAt = _clock.Now;
+        SnapshotReadStream source = new(storage, header, position =>
+        {
+            if (_clock.Now - shownAt >= TimeSpan.FromSeconds(5))
+            {
+                shownAt = _clock.Now;
+                StoreLogLines.Loading(_log, _definition.Id, _definition.NodeId, index, position >> 20, header.TotalSize >> 20);
+            }
+        });
+        LogRules rules = LogRules.None;
+        List<SnapshotSection> tables = [];
+        SessionTable sessions = await SnapshotContent.ReadPrefixAsync(source, found => rules = found, tables).ConfigureAwait(true);
+        _features.Rules.Restore(rules, index);
+        Report();
+        if (SnapshotContent.IsOfStore(tables) != (_store is not null))
+        {
+            throw new NotSupportedException(
+                $"it is of a state {(_store is null ? "on disk" : "in memory")}, and this state machine keeps its state "
+                + $"{(_store is null ? "in memory" : "on disk")}. A stream cannot change that; copy its data into a new stream");
+        }
+
+        if (_store is not null)
+        {
+            await ReplaceStoreAsync(header.Info, source).ConfigureAwait(true);
+            return header.TotalSize;
+        }
+
+        await _machine!.LoadSnapshotAsync(source, _ending.Token).ConfigureAwait(true);
+        RestoreSessions(sessions);
+        _features.Tables?.Load(tables, index);
+        _features.Publish();
+        Report();
+        return header.TotalSize;
+    }
+
     /// <summary>Nothing else is taken from the mailbox before this has ended. It goes on in the actor after each wait.</summary>
     private async Task RestoreAsync(RestoreSnapshot restore)
     {
@@ -112,29 +157,27 @@ internal sealed partial class FsmCallerActor
             return;
         }
 
+        long bytes = 0;
         try
         {
-            SnapshotReadStream source = new(restore.Storage, await restore.Storage.LoadHeaderAsync(restore.Index).ConfigureAwait(true));
-            LogRules rules = LogRules.None;
-            List<SnapshotSection> tables = [];
-            SessionTable sessions = await SnapshotContent.ReadPrefixAsync(source, found => rules = found, tables).ConfigureAwait(true);
-            _features.Rules.Restore(rules, restore.Index);
-            Report();
-            await _machine.LoadSnapshotAsync(source, _ending.Token).ConfigureAwait(true);
-            RestoreSessions(sessions);
-            _features.Tables?.Load(tables, restore.Index);
-            _features.Publish();
-            Report();
+            if (restore.Index == LogIndex.Zero)
+            {
+                await ReplaceStoreAsync(null, null).ConfigureAwait(true);
+            }
+            else
+            {
+                bytes = await LoadAsync(restore.Storage.Value, restore.Index).ConfigureAwait(true);
+            }
         }
         catch (Exception e)
         {
-            Fail($"loading the snapshot of index {restore.Index} failed", e);
+            Fail(restore.Index == LogIndex.Zero ? "the state store cannot be created" : $"loading the snapshot of index {restore.Index} failed", e);
             return;
         }
 
         _applied = restore.Index;
         _sessionsSince = restore.Index;
-        Context.Parent.Tell(new StateRestored(restore.Index));
+        Context.Parent.Tell(new StateRestored(restore.Index, bytes));
         if (_machine is ILogForwarder forwarder)
         {
             try

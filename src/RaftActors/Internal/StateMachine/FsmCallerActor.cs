@@ -8,6 +8,7 @@ using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Sessions;
 using RaftActors.Internal.Snapshots;
+using RaftActors.Internal.Stores;
 using RaftActors.Internal.TypedMachines;
 using RaftActors.Internal.Values;
 
@@ -60,6 +61,7 @@ internal sealed partial class FsmCallerActor : UntypedActor
         {
             _machine = _definition.StateMachine() ?? throw new InvalidOperationException("StreamDefinition.StateMachine returned null.");
             ITypedMachine? typed = _machine as ITypedMachine;
+            _store = typed?.Store;
             _features = new AppliedState(this, MachineDescription.Of(_machine), _settings.ToFeatureOptions(), typed?.Tables);
             Context.Parent.Tell(new StateMachineReady(_features.Traits, typed));
         }
@@ -77,7 +79,12 @@ internal sealed partial class FsmCallerActor : UntypedActor
         try
         {
             Handle(message);
+            CheckStore();
             Report();
+        }
+        catch (StoreFailedException e)
+        {
+            Fail("nothing more can be applied", e);
         }
         finally
         {
@@ -118,6 +125,9 @@ internal sealed partial class FsmCallerActor : UntypedActor
             case RestoreSnapshot restore:
                 RunTask(() => RestoreAsync(restore));
                 break;
+            case OpenStore open:
+                Open(open);
+                break;
             case RoleNotice notice:
                 _leadership.Change(notice, CallMachine);
                 break;
@@ -142,6 +152,7 @@ internal sealed partial class FsmCallerActor : UntypedActor
     private void Apply(IReadOnlyList<ApplyRun> runs)
     {
         LogIndex before = _applied;
+        BeginBatch();
         for (int i = 0; i < runs.Count; i++)
         {
             ApplyRun run = runs[i];
@@ -152,6 +163,7 @@ internal sealed partial class FsmCallerActor : UntypedActor
             }
         }
 
+        CommitBatch();
         if (_applied == before)
         {
             return;
@@ -232,6 +244,7 @@ internal sealed partial class FsmCallerActor : UntypedActor
     private void Applied(ApplyRun run, CommittedEntries? entries, SessionPass? pass)
     {
         _applied = run.To;
+        NoteApplied(run.Batch);
         CompleteSessions(pass, run);
         if (entries is not null)
         {
@@ -409,6 +422,7 @@ internal sealed partial class FsmCallerActor : UntypedActor
             LogLines.ShutdownFailed(_log, e, _definition.Id, _definition.NodeId);
         }
 
+        CloseStore();
         foreach (RunReads held in _held)
         {
             foreach (PendingRead read in held.Reads)
@@ -457,7 +471,12 @@ internal sealed partial class FsmCallerActor : UntypedActor
 
     private void Fail(string reason, Exception cause, ApplyRun? suspects = null)
     {
-        if (cause is NewerVersionNeededException)
+        if ((cause as StoreFailedException ?? _store?.Failure) is { } ofStore)
+        {
+            // No entry is to blame, so none may be skipped for it.
+            Stop(StreamHealth.Failed, $"{reason}: {ofStore.Message}", ofStore, null);
+        }
+        else if (cause is NewerVersionNeededException)
         {
             string what = suspects is null ? "the snapshot" : $"entry {suspects.From}";
             Stop(StreamHealth.NeedsUpgrade, $"{what} needs a newer version of the application: {cause.Message}", cause, suspects);
@@ -480,6 +499,11 @@ internal sealed partial class FsmCallerActor : UntypedActor
         _leadership.End(why, LastCall);
         _observer.Call(o => o.OnException(cause));
         RunHeld();
-        Context.Parent.Tell(new ApplyFailed(why, cause, _applied, _rolledBackTo is not null) { Health = health, Suspects = suspects });
+        Context.Parent.Tell(new ApplyFailed(why, cause, _applied, _rolledBackTo is not null)
+        {
+            Health = health,
+            Suspects = suspects,
+            IsStoreDiscarded = cause is StoreFailedException { IsDamage: true, InnerException: { } damage } && TryMarkDamaged(damage),
+        });
     }
 }

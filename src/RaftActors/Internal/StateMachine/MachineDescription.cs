@@ -14,9 +14,15 @@ internal static class MachineDescription
     {
         ITypedMachine? typed = machine as ITypedMachine;
         int version = machine.StateMachineVersion;
+        if (machine is IStateOnDisk)
+        {
+            throw new InvalidOperationException($"{nameof(IStateOnDisk)} needs a typed state machine, such as IStateMachine<TCommand>.");
+        }
+
         return version < 0 ? throw new InvalidOperationException($"StateMachineVersion is {version}; it must be 0 or more.") : new()
         {
             SupportsSnapshots = machine.SupportsSnapshots,
+            IsOnDisk = typed?.Store is not null,
             Version = version,
             IsComparable = StateDigest.IsAvailable(machine),
             IsTyped = typed is not null,

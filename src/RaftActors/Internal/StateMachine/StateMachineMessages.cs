@@ -35,6 +35,9 @@ internal sealed record ApplyFailed(string Reason, Exception Cause, LogIndex Appl
 
     /// <summary>One of these entries has stopped the state machine; null when something else has.</summary>
     public ApplyRun? Suspects { get; init; }
+
+    /// <summary>The state on disk is damaged, and a restart fetches another copy.</summary>
+    public bool IsStoreDiscarded { get; init; }
 }
 
 /// <summary>From a replicator, through the node, to the state machine's actor: a message of the peer's application.</summary>

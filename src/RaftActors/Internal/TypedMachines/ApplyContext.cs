@@ -1,11 +1,12 @@
 using RaftActors.Features.Commands;
 using RaftActors.Features.Timers;
 using RaftActors.Internal.Codecs;
+using RaftActors.Internal.Stores;
 
 namespace RaftActors.Internal.TypedMachines;
 
 /// <summary>Applies one command at a time to a typed state machine, and changes the timers if it accepts the command.</summary>
-internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool isTimed) : IApplyContext
+internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool isTimed, MemberStore? store = null) : IApplyContext
 {
     /// <summary>A constant, because all members must decide alike. The entry fits into a message to a peer under any settings.</summary>
     private const int MaxCommandBytes = 32 * 1024;
@@ -40,30 +41,35 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
         where TCommand : notnull
     {
         TCommand command = (TCommand)codec.DecodeCommand(encoded);
-        (Id, Version, _time, _areTimersFull, _isApplying) = (id, version, time, areTimersFull, true);
+        (Id, Version, _time, _areTimersFull) = (id, version, time, areTimersFull);
+        _changes.Clear();
+        store?.BeginCommand(id, time ?? 0);
+        byte[]? reply = null;
+        _isApplying = true;
         try
         {
             TResult result = !isTimed ? machine.Apply(command, id, version)
                 : machine is ITimedStateMachine<TCommand, TResult> timed ? timed.Apply(command, this)
                 : Handlers.TryApplyTimed(machine, command, this, out object? handled) ? (TResult)handled!
                 : machine.Apply(command, id, version);
-            byte[] reply = codec.Complete(result, encoded.Span, isWanted);
-            if (_changes.Count > 0 && !ObjectCodec.IsRejection(reply))
-            {
-                ChangeTimers();
-            }
-
-            return reply;
+            reply = codec.Complete(result, encoded.Span, isWanted);
         }
         catch (CommandRejectedException e)
         {
-            return ObjectCodec.EncodeRejection(e.Message);
+            reply = ObjectCodec.EncodeRejection(e.Message);
         }
         finally
         {
             _isApplying = false;
-            _changes.Clear();
+            store?.EndCommand(keepChanges: reply is not null && !ObjectCodec.IsRejection(reply));
         }
+
+        if (_changes.Count > 0 && !ObjectCodec.IsRejection(reply))
+        {
+            ChangeTimers();
+        }
+
+        return reply;
     }
 
     public void Schedule(string key, object command, DateTimeOffset due) => Schedule(key, command, due - Now);

@@ -3,6 +3,7 @@ using RaftActors.Features.Tables;
 using RaftActors.Features.Timers;
 using RaftActors.Features.Versions;
 using RaftActors.Internal.Codecs;
+using RaftActors.Internal.Stores;
 using RaftActors.Internal.Values;
 
 namespace RaftActors.Internal.TypedMachines;
@@ -22,11 +23,14 @@ internal interface ITypedMachine
     /// <summary>The application or one of Akka's serializers writes the snapshots, so no schema describes them.</summary>
     bool HasOpaqueState { get; }
 
-    /// <summary>It gets an <see cref="IApplyContext"/> for some commands, so the leader stamps all with the time. Thread-safe.</summary>
+    /// <summary>Its handlers or its store use the replicated time, so the leader stamps all commands. Thread-safe.</summary>
     bool IsTimed { get; }
 
     /// <summary>Timers, idempotency keys and readers. The reference never changes.</summary>
     StreamTables Tables { get; }
+
+    /// <summary>Null for a state in memory. The reference never changes.</summary>
+    MemberStore? Store { get; }
 
     /// <summary>The rules that hold from now on. They change at the same index on all members.</summary>
     void Adopt(LogRules rules);

@@ -8,6 +8,7 @@ using RaftActors.Features.Timers;
 using RaftActors.Features.Versions;
 using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Dispatch;
+using RaftActors.Internal.Stores;
 using RaftActors.Internal.Values;
 
 namespace RaftActors.Internal.TypedMachines;
@@ -21,6 +22,7 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
     private readonly IObjectSnapshots? _snapshots = machine as IObjectSnapshots;
     private readonly IStreamedSnapshots? _streamed = machine as IStreamedSnapshots;
     private readonly bool _hasHash = StateDigest.ImplementsStateHash(machine.GetType(), typeof(IStateMachine<TCommand, TResult>));
+    private readonly bool _hasTimedHandlers = Handlers.IsTimed(machine.GetType());
     private LogRules _rules = LogRules.None;
 
     // Each attempt stalls the state machine, and what has entered the state rarely leaves it.
@@ -28,7 +30,9 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
 
     public ImmutableArray<byte> Schema => _codec.Schema.Bytes;
 
-    public bool IsTimed { get; } = Handlers.IsTimed(machine.GetType());
+    public bool IsTimed => _hasTimedHandlers || Store is not null;
+
+    public MemberStore? Store { get; } = machine is IStateOnDisk onDisk ? new(onDisk) : null;
 
     public StreamTables Tables { get; } = new();
 
@@ -36,15 +40,15 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
 
     public int StateMachineVersion => machine.StateMachineVersion;
 
-    public bool CanDigest => _hasHash || (_streamed is null && _snapshots is not null && _codec.CanDigest);
+    public bool CanDigest => _hasHash || Store is not null || (_streamed is null && _snapshots is not null && _codec.CanDigest);
 
     public bool HasOpaqueState => _streamed is not null || !_codec.CanDigest;
 
-    public bool SupportsSnapshots => _streamed is not null || _snapshots is not null;
+    public bool SupportsSnapshots => Store is not null || _streamed is not null || _snapshots is not null;
 
     private IneffectiveEntries Ineffective => field ??= Tables.Get<ReaderTable>().Ineffective;
 
-    private ApplyContext Context => field ??= new(Tables.Get<TimerTable>(), _codec, IsTimed);
+    private ApplyContext Context => field ??= new(Tables.Get<TimerTable>(), _codec, _hasTimedHandlers, Store);
 
     public void Apply(CommittedEntries entries)
     {
@@ -108,13 +112,13 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
 
     public ulong Digest() => Tables.Digest + (_hasHash
         ? machine.StateHash()
-        : _codec.Digest(_snapshots!.SaveObject) ?? throw new NotSupportedException("The state cannot be digested. Implement StateHash()."));
+        : Store?.Digest ?? _codec.Digest(_snapshots!.SaveObject) ?? throw new NotSupportedException("The state cannot be digested. Implement StateHash()."));
 
     public ReadOnlyMemory<byte> ToLegacy(ReadOnlyMemory<byte> command)
     {
         ReadOnlyMemory<byte> data = CommandVersion.Unwrap(command);
         return CommandEnvelope.IsPresent(data.Span) ? throw new NotSupportedException("0.2.0 has no idempotency keys or named readers.")
-            : IsTimed && Handlers.IsTimed(MachineType, _codec.DecodeCommand(data).GetType())
+            : _hasTimedHandlers && Handlers.IsTimed(MachineType, _codec.DecodeCommand(data).GetType())
                 ? throw new NotSupportedException("its handler uses the replicated time, which 0.2.0 does not have.")
             : _codec.ToLegacy(data) ?? data;
     }

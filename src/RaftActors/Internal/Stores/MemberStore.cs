@@ -1,0 +1,150 @@
+using RaftActors.Features.Tables;
+using RaftActors.Internal.Databases;
+
+namespace RaftActors.Internal.Stores;
+
+/// <summary>
+/// A state machine's <see cref="IStateStore"/> as the runtime uses it. Whatever the engine throws becomes a
+/// <see cref="StoreFailedException"/>. Only the caller of the state machine uses it.
+/// </summary>
+internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposable
+{
+    private IStateStore? _engine;
+
+    // Also set where a sync ends, beside the actor.
+    private volatile Exception? _failure;
+
+    /// <summary>Null while it works.</summary>
+    public StoreFailedException? Failure => (_failure ?? _engine?.Failure) is { } cause ? new(cause) : null;
+
+    public ulong Digest => Engine.Digest;
+
+    /// <summary>Null if nothing was ever committed.</summary>
+    public StorePosition? Position => Get(PositionKey) is { } bytes ? Call(bytes, static (_, b) => StorePosition.Decode(b)) : null;
+
+    private static ReadOnlySpan<byte> PositionKey => [RecordKeys.Position];
+
+    private IStateStore Engine => _engine ?? throw new InvalidOperationException("The state store is not open.");
+
+    /// <summary>Closes the store that is open, if any, and opens the one in that folder.</summary>
+    public void Open(string directory)
+    {
+        Dispose();
+        try
+        {
+            _engine = machine.OpenStore(directory);
+        }
+        catch (Exception e)
+        {
+            throw new StoreFailedException(e);
+        }
+    }
+
+    public void BeginBatch()
+    {
+        ThrowIfFailed();
+        Call(0, static (engine, _) => engine.BeginBatch());
+    }
+
+    public void BeginCommand(EntryId id, long time) =>
+        Call((id, time), static (engine, command) => engine.BeginCommand(command.id, new DateTimeOffset(command.time, TimeSpan.Zero)));
+
+    /// <summary>Throws if the store has failed during the command, even if the state machine has caught that exception.</summary>
+    public void EndCommand(bool keepChanges)
+    {
+        ThrowIfFailed();
+        Call(keepChanges, static (engine, keep) => engine.EndCommand(keep));
+    }
+
+    public void CommitBatch(StorePosition position)
+    {
+        Span<byte> bytes = stackalloc byte[StorePosition.Size];
+        position.Write(bytes);
+        Put(PositionKey, bytes);
+        ThrowIfFailed();
+        Call(0, static (engine, _) => engine.CommitBatch());
+    }
+
+    public async Task SyncAsync()
+    {
+        ThrowIfFailed();
+        IStateStore engine = Engine;
+        try
+        {
+            await engine.SyncAsync().ConfigureAwait(false);
+        }
+        catch (Exception e) when (engine == _engine)
+        {
+            // After a failed fsync the next one may succeed, although the data is lost.
+            _failure ??= e is InvalidDataException || StorageTrouble.IsShortage(e)
+                ? e
+                : new InvalidDataException($"it could not be made durable: {e.Message}", e);
+            ThrowIfFailed();
+        }
+    }
+
+    public Task ExportAsync(Stream destination, CancellationToken cancellation) => Engine.ExportAsync(destination, cancellation);
+
+    public Task ImportAsync(Stream source, CancellationToken cancellation) => Engine.ImportAsync(source, cancellation);
+
+    public byte[]? Get(ReadOnlySpan<byte> key) => Call(key, static (engine, k) => engine.Get(k));
+
+    public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
+        Call(new Spans(key, value), static (engine, record) => engine.Put(record.First, record.Second));
+
+    public void Delete(ReadOnlySpan<byte> key) => Call(key, static (engine, k) => engine.Delete(k));
+
+    public IReadOnlyList<KeyValuePair<byte[], byte[]>> Scan(ReadOnlySpan<byte> from, ReadOnlySpan<byte> before, int limit) =>
+        Call(new Spans(from, before, limit), static (engine, range) => engine.Scan(range.First, range.Second, range.Limit));
+
+    public void Dispose()
+    {
+        (IStateStore? engine, _engine, _failure) = (_engine, null, null);
+        engine?.Dispose();
+    }
+
+    private void ThrowIfFailed()
+    {
+        if (Failure is { } failure)
+        {
+            throw failure;
+        }
+    }
+
+    private void Call<T>(T argument, Action<IStateStore, T> call)
+        where T : allows ref struct
+    {
+        IStateStore engine = Engine;
+        try
+        {
+            call(engine, argument);
+        }
+        catch (Exception e)
+        {
+            throw new StoreFailedException(_failure ??= engine.Failure ?? e);
+        }
+    }
+
+    private TResult Call<T, TResult>(T argument, Func<IStateStore, T, TResult> call)
+        where T : allows ref struct
+    {
+        IStateStore engine = Engine;
+        try
+        {
+            return call(engine, argument);
+        }
+        catch (Exception e)
+        {
+            throw new StoreFailedException(_failure ??= engine.Failure ?? e);
+        }
+    }
+
+    private readonly ref struct Spans(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second, int limit = 0)
+    {
+        public ReadOnlySpan<byte> First { get; } = first;
+
+        public ReadOnlySpan<byte> Second { get; } = second;
+
+        public int Limit { get; } = limit;
+    }
+}

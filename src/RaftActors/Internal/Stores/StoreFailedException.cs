@@ -1,0 +1,8 @@
+namespace RaftActors.Internal.Stores;
+
+/// <summary>A state machine's store has failed. That is this member's failure, whichever command met it.</summary>
+internal sealed class StoreFailedException(Exception cause) : Exception($"the state store has failed: {cause.Message}", cause)
+{
+    /// <summary>The store's content cannot be trusted, so the member needs another copy.</summary>
+    public bool IsDamage => InnerException is InvalidDataException;
+}

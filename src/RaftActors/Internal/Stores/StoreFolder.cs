@@ -1,0 +1,98 @@
+using Akka.Actor;
+using RaftActors.Configuration;
+using RaftActors.Disk;
+using RaftActors.Internal.Databases;
+using RaftActors.Internal.MemberState;
+
+namespace RaftActors.Internal.Stores;
+
+/// <summary>
+/// The folder of one member's state on disk. The engine owns the subfolder <c>store</c>. While the file <c>unusable</c> exists, the store
+/// is never opened as it is; that makes replacing it atomic, whatever the engine does.
+/// </summary>
+internal sealed class StoreFolder(string path) : IDisposable
+{
+    private const string FileSnapshots = "raft-actors.snapshot-store.file";
+
+    private FileStream? _lock;
+
+    public string Store => Path.Combine(path, "store");
+
+    /// <summary>Why the store was marked; null if it is not.</summary>
+    public string? WhyUnusable => !File.Exists(Mark) ? null
+        : $"{(File.ReadAllText(Mark) is { Length: > 0 } reason ? reason : "it is marked as unusable")} (see {Mark})";
+
+    private string Mark => Path.Combine(path, "unusable");
+
+    /// <summary>Where the members of a node keep their state; null if no folder is known to be durable.</summary>
+    public static string? RootOf(ActorSystem system, RaftSettings settings, string snapshotPlugin) =>
+        settings.StateDirectory.Length > 0 ? settings.StateDirectory
+        : snapshotPlugin == FileSnapshots ? system.Settings.Config.GetString($"{FileSnapshots}.directory", null)
+        : null;
+
+    public static string PathOf(string root, StreamId stream, NodeId node) =>
+        Path.GetFullPath(Path.Combine(root, $"{PersistenceIds.Of(stream, node)}-state"));
+
+    /// <exception cref="RaftActorsException">Something is left.</exception>
+    public static void Delete(string path)
+    {
+        try
+        {
+            Directory.Delete(path, recursive: true);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new RaftActorsException($"The state in {path} could not be deleted: {e.Message}", e);
+        }
+    }
+
+    /// <summary>Creates the folder, and keeps other processes out of it.</summary>
+    public void Lock()
+    {
+        DiskSync.CreateFolder(path);
+        try
+        {
+            _lock ??= new FileStream(Path.Combine(path, "lock"), FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
+        }
+        catch (IOException e) when (StorageTrouble.IsHeldByAnother(e))
+        {
+            throw new IOException($"another node uses {path}. Give each node its own raft-actors.state-directory", e);
+        }
+    }
+
+    public void MarkUnusable(string reason)
+    {
+        File.WriteAllText(Mark, reason);
+        DiskSync.SyncFolder(path);
+    }
+
+    public void MarkUsable()
+    {
+        DiskSync.SyncFolder(Store);
+        File.Delete(Mark);
+        DiskSync.SyncFolder(path);
+    }
+
+    /// <summary>Keeps a store of another history, which may be somebody's only copy. Returns where it is now.</summary>
+    public string SetAside()
+    {
+        string aside = Enumerable.Range(1, int.MaxValue).Select(n => Path.Combine(path, $"foreign-{n}")).First(p => !Path.Exists(p));
+        Directory.Move(Store, aside);
+        DiskSync.SyncFolder(path);
+        return aside;
+    }
+
+    /// <summary>Leaves an empty store that is marked as unusable.</summary>
+    public void Clear()
+    {
+        MarkUnusable("it was being replaced when the member stopped");
+        if (Directory.Exists(Store))
+        {
+            Directory.Delete(Store, recursive: true);
+        }
+
+        DiskSync.CreateFolder(Store);
+    }
+
+    public void Dispose() => _lock?.Dispose();
+}
