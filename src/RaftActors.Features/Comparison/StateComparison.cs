@@ -9,7 +9,7 @@ namespace RaftActors.Features.Comparison;
 /// </remarks>
 internal sealed class StateComparison : Feature
 {
-    // Hashing may take one part in this many of a state machine's time.
+    // Hashing may take one part in this many of the time, whether commands wait for it or not.
     private const int CostFactor = 200;
 
     // Without new entries a state changes only by mistake, for example in a query, so it is compared less often.
@@ -45,6 +45,10 @@ internal sealed class StateComparison : Feature
             case ReplicaEnvelope { Message: HashPoll poll } envelope when envelope.IsFromLeader(_member.Raft):
                 _askedBy = envelope.From;
                 _member.AskMachine(new HashAt(poll.Index));
+                break;
+            case StateHashed hashed when _member.Leads && !_rounds.Exists(r => r.Index == hashed.Report.Index):
+                // The previous leader has asked for it. Its cost counts all the same.
+                (_lastAt, _cost) = (_member.Now, hashed.Report.Cost);
                 break;
             case StateHashed hashed when _member.Leads:
                 OnReport(_member.Self, hashed.Report);
@@ -136,7 +140,9 @@ internal sealed class StateComparison : Feature
     {
         if (_rounds.Find(r => r.Index == report.Index) is { } round && round.Poll.Take(from, report.Index.Value, report))
         {
-            _cost = round.Poll.Reports.Values.Max(r => r.Cost);
+            // The fastest member reports first, so the cost falls no sooner than this member has its own.
+            TimeSpan highest = round.Poll.Reports.Values.Max(r => r.Cost);
+            _cost = round.Poll.Reports.ContainsKey(_member.Self) ? highest : Max(_cost, highest);
             Judge(round, isFinal: round.Poll.IsComplete);
         }
     }

@@ -7,6 +7,7 @@ internal sealed class StateHashing(AppliedState state) : MachinePart
 {
     private readonly SortedSet<LogIndex> _wanted = [];
     private bool _hasFailed;
+    private bool _isBusy;
 
     public override LogIndex? NextPause => _wanted.Count > 0 ? _wanted.Min : null;
 
@@ -24,10 +25,25 @@ internal sealed class StateHashing(AppliedState state) : MachinePart
         while (NextPause is { } index && index <= state.Machine.AppliedIndex)
         {
             _wanted.Remove(index);
-            if (index == state.Machine.AppliedIndex && !state.Machine.HasFailed)
+
+            // One at a time, because each holds a capture of the state.
+            if (index == state.Machine.AppliedIndex && !state.Machine.HasFailed && !_isBusy)
             {
                 Hash();
             }
+        }
+    }
+
+    public void Complete(HashCompleted hash)
+    {
+        _isBusy = false;
+        if (hash.Failure is { } failure)
+        {
+            OnFailed(failure);
+        }
+        else if (hash.Report is { } report && hash.IsOfCurrentState() && !state.Machine.HasFailed)
+        {
+            state.Post(new StateHashed(report));
         }
     }
 
@@ -35,16 +51,28 @@ internal sealed class StateHashing(AppliedState state) : MachinePart
     {
         try
         {
-            state.Post(new StateHashed(state.Machine.Hash()));
+            if (state.Machine.Hash() is { } report)
+            {
+                state.Post(new StateHashed(report));
+            }
+            else
+            {
+                _isBusy = true;
+            }
         }
         catch (Exception e)
         {
-            // Hashing changes nothing, so the state machine is as good as before.
-            if (!_hasFailed)
-            {
-                _hasFailed = true;
-                ComparisonLogLines.NotHashed(state, e);
-            }
+            OnFailed(e);
+        }
+    }
+
+    // Hashing changes nothing, so the state machine is as good as before.
+    private void OnFailed(Exception failure)
+    {
+        if (!_hasFailed)
+        {
+            _hasFailed = true;
+            ComparisonLogLines.NotHashed(state, failure);
         }
     }
 }
@@ -54,5 +82,14 @@ internal sealed record HashAt(LogIndex Index) : MachineRequest
     public override void Run(AppliedState state) => state.Get<StateHashing>().Want(Index);
 }
 
-/// <summary>The answer to <see cref="HashAt"/>. There is none if the state machine has passed the index.</summary>
+/// <summary>The end of a hash that was computed while commands continued.</summary>
+/// <param name="Report">Null if it has failed.</param>
+/// <param name="Failure">Why.</param>
+/// <param name="IsOfCurrentState">False once a snapshot has replaced the hashed state. A verdict on it would hit the new one.</param>
+internal sealed record HashCompleted(HashReport? Report, Exception? Failure, Func<bool> IsOfCurrentState) : MachineRequest
+{
+    public override void Run(AppliedState state) => state.Get<StateHashing>().Complete(this);
+}
+
+/// <summary>The answer to <see cref="HashAt"/>. There is none if the state machine has passed the index, or is hashing.</summary>
 internal sealed record StateHashed(HashReport Report) : IFeatureInput;

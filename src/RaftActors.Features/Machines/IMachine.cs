@@ -24,7 +24,8 @@ internal interface IMachine
     void Stop(StopCause cause, string reason);
 
     /// <summary>The hash of its state and the tables, at the applied index. May throw anything.</summary>
-    HashReport Hash();
+    /// <returns>Null if the state was only captured. A <see cref="HashCompleted"/> then follows.</returns>
+    HashReport? Hash();
 
     /// <summary>One batch of entries that fire due timers, without stamps, in a form that the finalized build reads.</summary>
     List<byte[]> CollectTimers(long now, out string? whyWithheld);

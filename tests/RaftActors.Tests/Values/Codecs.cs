@@ -31,15 +31,24 @@ public sealed class Codecs : IAsyncLifetime
         where T : notnull
     {
         MachineCodec codec = For<T>();
-        byte[] command = Encode(value);
+        byte[] command = Encode(value), snapshot = codec.EncodeState(value, exact: true);
+        Assert.Equal(snapshot, Finish(codec.SaveState(value, exact: true)));
+        Assert.Equal(codec.Digest(() => value), codec.BeginDigest(() => value, out _)(default));
         return
         [
             (T)codec.DecodeCommand(command),
             (T)codec.DecodeQuery(Objects.EncodeQuery(value)),
             Objects.DecodeReply<T>(codec.EncodeResult(value, command)),
             Objects.DecodeReply<T>(codec.EncodeAnswer(value, command)),
-            (T)codec.DecodeState(codec.EncodeState(value, exact: true)),
+            (T)codec.DecodeState(snapshot),
         ];
+    }
+
+    internal static byte[] Finish(SavedState state)
+    {
+        using MemoryStream bytes = new();
+        state.WriteTo(piece => bytes.Write(piece.Span), default);
+        return bytes.ToArray();
     }
 
     internal MachineCodec For<T>()

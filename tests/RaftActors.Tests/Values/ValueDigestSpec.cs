@@ -143,7 +143,12 @@ public sealed class ValueDigestSpec(Codecs codecs) : IClassFixture<Codecs>
         where T : notnull => Saved(() => state);
 
     private ulong Saved<T>(Func<T> save)
-        where T : notnull => codecs.For<T>().Digest(() => save())!.Value;
+        where T : notnull
+    {
+        ulong digest = codecs.For<T>().Digest(() => save())!.Value;
+        Assert.Equal(digest, codecs.For<T>().BeginDigest(() => save(), out _)(default));
+        return digest;
+    }
 
     private sealed class Numbers(int[] items) : List<int>(items);
 

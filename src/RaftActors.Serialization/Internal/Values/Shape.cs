@@ -29,6 +29,10 @@ internal abstract class Shape(Type type)
     /// <summary>The shape of a value's actual type. A lazy sequence or a hidden subclass has that of the type it arrives as.</summary>
     public static Shape OfInstance(Type type) => Known.GetOrAdd(type, ShapeAnalysis.Analyse);
 
+    /// <summary>For a <see cref="GraphCapture"/>: what writing needs of a mutable value other than an object or collection.</summary>
+    /// <exception cref="NotSupportedException">The value has to be written at once.</exception>
+    public virtual object Detach(object value) => throw new NotSupportedException();
+
     public abstract void Write(ValueWriter writer, object value);
 
     public abstract object Read(ref Utf8JsonReader json, ValueReader reader);

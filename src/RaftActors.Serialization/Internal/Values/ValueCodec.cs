@@ -112,6 +112,10 @@ internal sealed class ValueCodec
             : _akka.Attach(EncodeLegacy(state, Likeness.ExceptOrdinalOrder), ValueFormat.Encode(state, declared, ValueUse.State, _system));
     }
 
+    /// <summary>Null unless the state is written in <see cref="ValueFormat"/>, and that can be done later.</summary>
+    public CapturedState? Capture(object? state, Shape declared, bool withValues = true) =>
+        state is not null && CanDigest(state.GetType()) ? CapturedState.Of(state, declared, _system, withValues) : null;
+
     /// <summary>A command or query in the format of release 0.2.0; null if it is in that format already.</summary>
     /// <exception cref="RaftSerializationException">That format would change it.</exception>
     public byte[]? ToLegacy(ReadOnlyMemory<byte> request, Shape declared) => request.Span switch

@@ -12,6 +12,9 @@ internal sealed class ValueDigest(Likeness likeness, bool hasFullNames = false, 
     private readonly Dictionary<int, ulong> _acyclic = [];
     private Dictionary<int, ulong> _cyclic = [];
     private Dictionary<int, ulong> _previousRound = [];
+    private List<(int Position, List<ulong> Items)>? _runs;
+    private int _nextRun;
+    private int? _jsonStart;
     private long _cycleReferences;
     private ulong _references;
 
@@ -43,6 +46,39 @@ internal sealed class ValueDigest(Likeness likeness, bool hasFullNames = false, 
         return Mix(hash);
     }
 
+    /// <summary>Counts items that were taken out of the value which <see cref="Compute"/> will get (<see cref="ItemRuns"/>).</summary>
+    /// <param name="position">Where they stood in that value.</param>
+    /// <param name="array">The items.</param>
+    public void AddRun(int position, ReadOnlySpan<byte> array)
+    {
+        List<ulong> items = new(_runs is [.., var last] ? last.Items.Count + 8 : 0);
+        Utf8JsonReader json = ValueFormat.Open(array);
+        while (json.Read() && json.TokenType != JsonTokenType.EndArray)
+        {
+            items.Add(OfValue(ref json));
+        }
+
+        (_runs ??= []).Add((position, items));
+    }
+
+    public ulong Compute(ReadOnlySpan<byte> encoded)
+    {
+        int end = encoded.IndexOf(ValueFormat.Separator);
+        _jsonStart = end + 1;
+        Utf8JsonReader json = ValueFormat.Open(encoded[(end + 1)..]);
+        ulong digest = OfValue(ref json);
+        if (_cyclic.Count > 0)
+        {
+            // Instances that lead to a cycle are summed separately. In the first round all references to them look alike; the second
+            // tells them apart by their digests from the first.
+            (_previousRound, _cyclic, _nextRun) = (_cyclic, [], 0);
+            json = ValueFormat.Open(encoded[(end + 1)..]);
+            digest = OfValue(ref json) + _cyclic.Values.Aggregate(0UL, (sum, one) => sum + Mix(one));
+        }
+
+        return digest + OfType(encoded[1..end]) + (likeness == Likeness.Content ? 0 : _references);
+    }
+
     // SplitMix64's step, so that sums of digests do not cancel out.
     private static ulong Mix(ulong value)
     {
@@ -50,23 +86,6 @@ internal sealed class ValueDigest(Likeness likeness, bool hasFullNames = false, 
         value = (value ^ (value >> 30)) * 0xBF58476D1CE4E5B9;
         value = (value ^ (value >> 27)) * 0x94D049BB133111EB;
         return value ^ (value >> 31);
-    }
-
-    private ulong Compute(ReadOnlySpan<byte> encoded)
-    {
-        int end = encoded.IndexOf(ValueFormat.Separator);
-        Utf8JsonReader json = ValueFormat.Open(encoded[(end + 1)..]);
-        ulong digest = OfValue(ref json);
-        if (_cyclic.Count > 0)
-        {
-            // Instances that lead to a cycle are summed separately. In the first round all references to them look alike; the second
-            // tells them apart by their digests from the first.
-            (_previousRound, _cyclic) = (_cyclic, []);
-            json = ValueFormat.Open(encoded[(end + 1)..]);
-            digest = OfValue(ref json) + _cyclic.Values.Aggregate(0UL, (sum, one) => sum + Mix(one));
-        }
-
-        return digest + OfType(encoded[1..end]) + (likeness == Likeness.Content ? 0 : _references);
     }
 
     private ulong OfType(ReadOnlySpan<byte> name)
@@ -97,6 +116,13 @@ internal sealed class ValueDigest(Likeness likeness, bool hasFullNames = false, 
         while (json.Read() && json.TokenType != JsonTokenType.EndArray)
         {
             digest = (isOrdered ? Mix(digest) : digest) + Mix(OfValue(ref json));
+            for (; _nextRun < _runs?.Count && _runs[_nextRun].Position == _jsonStart + json.BytesConsumed; _nextRun++)
+            {
+                foreach (ulong item in _runs[_nextRun].Items)
+                {
+                    digest = (isOrdered ? Mix(digest) : digest) + Mix(item);
+                }
+            }
         }
 
         return digest;

@@ -111,17 +111,15 @@ internal static class ValueFormat
     public static string Excerpt(ReadOnlySpan<byte> text, int maxBytes) =>
         text.Length <= maxBytes ? Encoding.UTF8.GetString(text) : Encoding.UTF8.GetString(text[..maxBytes]) + "...";
 
-    // A method of its own, so that the closure is allocated only for values that are read back.
-    private static Action ReadingBack(byte[] bytes, Type type, Shape declared, List<FieldInfo>? events, ExtendedActorSystem system) =>
-        () => ReadBack(bytes, type, declared, events, system);
-
-    private static void ReadBack(byte[] bytes, Type type, Shape declared, List<FieldInfo>? subscriptions, ExtendedActorSystem system)
+    /// <exception cref="RaftSerializationException">The bytes do not read back equal, or one of the subscriptions is lost.</exception>
+    public static void ReadBack(
+        ReadOnlyMemory<byte> bytes, Type type, Shape declared, List<FieldInfo>? subscriptions, ExtendedActorSystem system)
     {
         string? difference;
         try
         {
             object copy = Decode(bytes, declared, ValueUse.Comparison, system);
-            difference = Difference(bytes, copy, declared, Likeness.Exact, system);
+            difference = Difference(bytes.Span, copy, declared, Likeness.Exact, system);
             if (difference is null && subscriptions is { Count: > 0 })
             {
                 using ValueWriter writer = ValueWriter.Rent(system, ValueUse.Comparison);
@@ -139,4 +137,8 @@ internal static class ValueFormat
             throw new RaftSerializationException($"{TypeNames.Display(type)} does not read back as it was written: {difference}");
         }
     }
+
+    // A method of its own, so that the closure is allocated only for values that are read back.
+    private static Action ReadingBack(byte[] bytes, Type type, Shape declared, List<FieldInfo>? events, ExtendedActorSystem system) =>
+        () => ReadBack(bytes, type, declared, events, system);
 }

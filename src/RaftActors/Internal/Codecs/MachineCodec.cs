@@ -102,37 +102,23 @@ internal sealed class MachineCodec
         return bytes;
     }
 
-    /// <inheritdoc cref="ValueCodec.EncodeState"/>
-    /// <exception cref="NotFinalizedException">The finalized build, or this one, could not load it without loss.</exception>
-    public byte[] EncodeState(object state, bool exact, out Action? readBack)
+    /// <summary>Does only the part of <see cref="EncodeState(object, bool)"/> during which the state must not change.</summary>
+    /// <exception cref="RaftSerializationException">Here or later: it cannot be encoded, or does not read back equal.</exception>
+    /// <exception cref="NotFinalizedException">Here or later: the finalized build, or this one, could not load it without loss.</exception>
+    public SavedState SaveState(object state, bool exact)
     {
-        _ = state ?? throw new RaftSerializationException("Save() returned null.");
-        byte[] own = _codec.Values.EncodeState(state, _state, exact, out readBack);
-        if (Form is null || own is not [ValueFormat.Kind, ..])
+        if (exact && _codec.Values.Capture(state, _state) is { } captured)
         {
-            return own;
+            FinalizedForm? form = Form;
+            return new(captured.IsLarge(), (write, cancellation) => Write(captured, form, write, cancellation));
         }
 
-        Translation translation = new(Form, ValueUse.State);
-        byte[] translated = translation.Write(state, _state, System);
-        if (translation.Lack is { } lack)
+        byte[] bytes = EncodeState(state, exact, out Action? readBack);
+        return new(CapturedState.IsLarge(bytes.Length), (write, _) =>
         {
-            throw NotFinalizedException.OfSnapshot(lack);
-        }
-
-        if (!translation.IsChanged)
-        {
-            return own;
-        }
-
-        readBack += () =>
-        {
-            if (translation.Loss(translated, own, _state, System) is { } loss)
-            {
-                throw NotFinalizedException.OfSnapshot(loss);
-            }
-        };
-        return translated;
+            readBack?.Invoke();
+            write(bytes);
+        });
     }
 
     /// <inheritdoc cref="FinalizedRequests.Rewrite"/>
@@ -144,6 +130,83 @@ internal sealed class MachineCodec
 
     /// <inheritdoc cref="ValueCodec.Digest(Func{object}, Shape)"/>
     public ulong? Digest(Func<object> save) => _codec.Values.Digest(save, _state);
+
+    /// <summary>Does only the part of <see cref="Digest"/> during which the state must not change. The result does the rest.</summary>
+    public Func<CancellationToken, ulong?> BeginDigest(Func<object> save, out bool isLarge)
+    {
+        // The digest tells what the state keeps from what Save makes, by capturing two calls. One will do if Save makes nothing.
+        long allocated = GC.GetAllocatedBytesForCurrentThread();
+        object saved = save();
+        bool makesNothing = GC.GetAllocatedBytesForCurrentThread() == allocated && ReferenceEquals(saved, save());
+        CapturedState? earlier = _codec.Values.Capture(saved, _state, withValues: makesNothing), state = earlier;
+        if (earlier is { HasMadeParts: false } && makesNothing)
+        {
+            earlier = null;
+        }
+        else if (earlier is not null)
+        {
+            state = _codec.Values.Capture(save(), _state);
+        }
+
+        if (state is not null)
+        {
+            isLarge = state.IsLarge();
+            return cancellation => state.Digest(earlier, cancellation);
+        }
+
+        isLarge = false;
+        ulong? digest = Digest(save);
+        return _ => digest;
+    }
+
+    private static void ThrowIfDeferred(string? lack)
+    {
+        if (lack is not null)
+        {
+            throw NotFinalizedException.OfSnapshot(lack);
+        }
+    }
+
+    private byte[] EncodeState(object state, bool exact, out Action? readBack)
+    {
+        _ = state ?? throw new RaftSerializationException("Save() returned null.");
+        byte[] own = _codec.Values.EncodeState(state, _state, exact, out readBack);
+        if (Form is null || own is not [ValueFormat.Kind, ..])
+        {
+            return own;
+        }
+
+        Translation translation = new(Form, ValueUse.State);
+        byte[] translated = translation.Write(state, _state, System);
+        ThrowIfDeferred(translation.Lack);
+        if (!translation.IsChanged)
+        {
+            return own;
+        }
+
+        readBack += () => ThrowIfDeferred(translation.Loss(translated, own, _state, System));
+        return translated;
+    }
+
+    private void Write(CapturedState state, FinalizedForm? form, Action<ReadOnlyMemory<byte>> write, CancellationToken cancellation)
+    {
+        Translation? translation = form is null ? null : new(form, ValueUse.State);
+        if (translation is not null)
+        {
+            state.Survey(translation, cancellation);
+            ThrowIfDeferred(translation.Lack);
+        }
+
+        if (translation is not { IsChanged: true })
+        {
+            state.WriteTo(write, cancellation);
+            return;
+        }
+
+        byte[] own = state.Encode(), translated = state.Translate(translation);
+        ThrowIfDeferred(translation.Loss(translated, own, _state, System));
+        write(translated);
+    }
 
     private object Decode(ReadOnlyMemory<byte> bytes, Shape declared, ValueUse use)
     {

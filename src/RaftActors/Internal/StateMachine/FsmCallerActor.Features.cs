@@ -17,6 +17,9 @@ namespace RaftActors.Internal.StateMachine;
 // The one seam to the replicated features: they see each applied run through AppliedState, and call the state machine through IMachine.
 internal sealed partial class FsmCallerActor : IMachine
 {
+    // This much of a first hash may be the JIT compiler's and the analysis of types, which do not recur.
+    private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(1);
+
     private readonly List<IFeatureInput> _reports = [];
 
     // Exists whenever the state machine does.
@@ -59,15 +62,34 @@ internal sealed partial class FsmCallerActor : IMachine
     void IMachine.Stop(StopCause cause, string reason) =>
         Stop(cause == StopCause.Diverged ? StreamHealth.Diverged : StreamHealth.CatchingUp, reason, new RaftActorsException(reason), null);
 
-    HashReport IMachine.Hash()
+    HashReport? IMachine.Hash()
     {
         bool isFirst = _build is null;
-        _build ??= StateDigest.BuildOf(_machine!, _features.Traits.Version);
-        TimeSpan begin = _clock.Now;
-        ulong hash = StateDigest.Of(_machine!);
+        uint build = _build ??= StateDigest.BuildOf(_machine!, _features.Traits.Version);
+        (LogIndex index, TimeSpan begin) = (_applied, _clock.Now);
+        Task<ulong> hash = StateDigest.OfAsync(_machine!, _ending.Token).AsTask();
+        if (hash.IsCompletedSuccessfully)
+        {
+            TimeSpan cost = _clock.Now - begin - (isFirst ? WarmUp : TimeSpan.Zero);
+            return new HashReport(index, hash.Result, build, cost > TimeSpan.Zero ? cost : TimeSpan.Zero);
+        }
 
-        // The first call mostly measures the JIT compiler.
-        return new HashReport(_applied, hash, _build.Value, isFirst ? TimeSpan.Zero : _clock.Now - begin);
+        ITypedMachine typed = (ITypedMachine)_machine!;
+        (int loads, IActorRef self) = (typed.Loads, Self);
+        _ = hash.ContinueWith(
+            done =>
+            {
+                HashReport? report = done.IsCompletedSuccessfully ? new(index, done.Result, build, _clock.Now - begin) : null;
+                Exception? failure = done.Exception?.InnerException;
+                if (!_ending.IsCancellationRequested)
+                {
+                    self.Tell(new HashCompleted(report, failure, IsOfCurrentState: () => typed.Loads == loads), ActorRefs.NoSender);
+                }
+            },
+            CancellationToken.None,
+            TaskContinuationOptions.ExecuteSynchronously,
+            TaskScheduler.Default);
+        return null;
     }
 
     List<byte[]> IMachine.CollectTimers(long now, out string? whyWithheld) =>

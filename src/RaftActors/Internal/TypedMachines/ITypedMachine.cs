@@ -32,6 +32,9 @@ internal interface ITypedMachine
     /// <summary>Null for a state in memory. The reference never changes.</summary>
     MemberStore? Store { get; }
 
+    /// <summary>How often a snapshot has replaced the state of an <see cref="ISnapshotOf{TState}"/>.</summary>
+    int Loads { get; }
+
     /// <summary>The rules that hold from now on. They change at the same index on all members.</summary>
     void Adopt(LogRules rules);
 
@@ -55,8 +58,10 @@ internal interface ITypedMachine
     /// <summary>An operator has skipped this entry. Its timer must not fire again, and its idempotency key gets this reply.</summary>
     void Skip(in CommittedEntry entry, byte[] reply);
 
-    /// <summary>The application's state hash, or else a digest of its snapshot.</summary>
-    ulong Digest();
+    /// <summary>
+    /// The application's state hash, or else a digest of its snapshot. It is that of the state at the call, even if it completes later.
+    /// </summary>
+    ValueTask<ulong> DigestAsync(CancellationToken cancellation);
 
     /// <summary>The command in the format of release 0.2.0; throws if that would change it. Thread-safe.</summary>
     ReadOnlyMemory<byte> ToLegacy(ReadOnlyMemory<byte> command);

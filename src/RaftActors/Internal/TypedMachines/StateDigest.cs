@@ -12,7 +12,9 @@ internal static class StateDigest
         ? typed.CanDigest
         : machine is not ILogForwarder && ImplementsStateHash(machine.GetType(), typeof(IStateMachine));
 
-    public static ulong Of(IStateMachine machine) => machine is ITypedMachine typed ? typed.Digest() : machine.StateHash();
+    /// <inheritdoc cref="ITypedMachine.DigestAsync"/>
+    public static ValueTask<ulong> OfAsync(IStateMachine machine, CancellationToken cancellation) =>
+        machine is ITypedMachine typed ? typed.DigestAsync(cancellation) : new(machine.StateHash());
 
     /// <summary>The value cannot tell: 0 is the default, and also a possible hash.</summary>
     public static bool ImplementsStateHash(Type machine, Type contract)

@@ -7,7 +7,6 @@ using RaftActors.Features.Tables;
 using RaftActors.Features.Timers;
 using RaftActors.Features.Versions;
 using RaftActors.Internal.Codecs;
-using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.Stores;
 using RaftActors.Internal.Values;
 
@@ -25,7 +24,7 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
     private readonly bool _hasTimedHandlers = Handlers.IsTimed(machine.GetType());
     private LogRules _rules = LogRules.None;
 
-    // Each attempt stalls the state machine, and what has entered the state rarely leaves it.
+    // Each attempt encodes the whole state, and what has entered the state rarely leaves it.
     private volatile Tuple<FinalizedForm?, string>? _unsaved;
 
     public ImmutableArray<byte> Schema => _codec.Schema.Bytes;
@@ -35,6 +34,8 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
     public MemberStore? Store { get; } = machine is IStateOnDisk onDisk ? new(onDisk) : null;
 
     public StreamTables Tables { get; } = new();
+
+    public int Loads { get; private set; }
 
     public Type MachineType => machine.GetType();
 
@@ -110,9 +111,20 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
         }
     }
 
-    public ulong Digest() => Tables.Digest + (_hasHash
-        ? machine.StateHash()
-        : Store?.Digest ?? _codec.Digest(_snapshots!.SaveObject) ?? throw new NotSupportedException("The state cannot be digested. Implement StateHash()."));
+    public ValueTask<ulong> DigestAsync(CancellationToken cancellation)
+    {
+        ulong tables = Tables.Digest;
+        if (_hasHash || Store is not null)
+        {
+            return new(tables + (_hasHash ? machine.StateHash() : Store!.Digest));
+        }
+
+        Func<CancellationToken, ulong?> digest = _codec.BeginDigest(_snapshots!.SaveObject, out bool isLarge);
+        return isLarge && OwnThread.IsAllowed(_codec.System) ? new(OwnThread.Run(Complete)) : new(Complete());
+
+        ulong Complete() =>
+            tables + (digest(cancellation) ?? throw new NotSupportedException("The state cannot be digested. Implement StateHash()."));
+    }
 
     public ReadOnlyMemory<byte> ToLegacy(ReadOnlyMemory<byte> command)
     {
@@ -157,16 +169,12 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
             return;
         }
 
-        // Before the first await, in turn with the commands.
-        byte[] state;
         FinalizedForm? form = _codec.Form;
         try
         {
-            state = _codec.EncodeState(_snapshots!.SaveObject(), exact: _rules.Format > 0, out Action? readBack);
-
-            // Reading back takes twice as long as encoding, and commands need not wait for it.
-            await Scheduling.LeaveActorThread();
-            readBack?.Invoke();
+            // Before the first await, in turn with the commands.
+            SavedState state = _codec.SaveState(_snapshots!.SaveObject(), exact: _rules.Format > 0);
+            await SnapshotBytes.WriteAsync(state, destination, _codec.System, cancellationToken).ConfigureAwait(false);
         }
         catch (RaftSerializationException e)
         {
@@ -177,8 +185,6 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
             _unsaved = new(form, e.Lack);
             throw;
         }
-
-        await destination.WriteAsync(state, cancellationToken).ConfigureAwait(false);
     }
 
     public async Task LoadSnapshotAsync(Stream source, CancellationToken cancellationToken)
@@ -194,9 +200,8 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
             throw new NewerVersionNeededException($"This version of {TypeNames.Display(MachineType)} has no snapshots.");
         }
 
-        using MemoryStream state = new();
-        await source.CopyToAsync(state, cancellationToken).ConfigureAwait(false);
-        _snapshots.LoadObject(_codec.DecodeState(state.GetBuffer().AsMemory(0, (int)state.Length)));
+        Loads++;
+        _snapshots.LoadObject(_codec.DecodeState(await SnapshotBytes.ReadAsync(source, cancellationToken).ConfigureAwait(false)));
     }
 
     public void OnLeaderStart(Term term) => machine.OnLeaderStart(term);

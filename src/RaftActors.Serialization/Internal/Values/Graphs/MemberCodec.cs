@@ -1,5 +1,4 @@
 using System.Reflection;
-using System.Reflection.Emit;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
@@ -42,9 +41,7 @@ internal class MemberCodec(StoredMember member)
         where T : notnull
     {
         private readonly ScalarShape<T> _shape = (ScalarShape<T>)member.Shape;
-        private readonly FieldOf _field = Compile(member.Field);
-
-        private delegate ref T FieldOf(object owner);
+        private readonly FieldOf<T> _field = FieldAccess.Compile<T>(member.Field);
 
         public override void Write(ValueWriter writer, object owner)
         {
@@ -70,19 +67,6 @@ internal class MemberCodec(StoredMember member)
             reader.Member = Member.Name;
             _field(owner) = _shape.ReadValue(ref json);
             reader.Member = outer;
-        }
-
-        // Expression trees cannot assign a read-only field. The unused first parameter makes the delegate a closed one, which is faster.
-        private static FieldOf Compile(FieldInfo field)
-        {
-            Type owner = field.DeclaringType!;
-            DynamicMethod method = new(field.Name, typeof(T).MakeByRefType(), [typeof(object), typeof(object)], owner.Module, true);
-            ILGenerator code = method.GetILGenerator();
-            code.Emit(OpCodes.Ldarg_1);
-            code.Emit(owner.IsValueType ? OpCodes.Unbox : OpCodes.Castclass, owner);
-            code.Emit(OpCodes.Ldflda, field);
-            code.Emit(OpCodes.Ret);
-            return method.CreateDelegate<FieldOf>(field);
         }
     }
 }

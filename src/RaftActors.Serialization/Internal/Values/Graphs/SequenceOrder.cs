@@ -10,8 +10,8 @@ namespace RaftActors.Internal.Values.Graphs;
 /// <c>Save</c> makes on each call, which may be a copy of a hash table. The decision must be the same for the restored state, in which
 /// lazy sequences and views such as <c>Keys</c> have become lists.
 /// </summary>
-/// <param name="kept">The instances that an earlier call of <c>Save</c> has returned too.</param>
-internal sealed class SequenceOrder(IReadOnlySet<object> kept)
+/// <param name="kept">The instances that an earlier call of <c>Save</c> has returned too; null for all.</param>
+internal sealed class SequenceOrder(IReadOnlySet<object>? kept)
 {
     /// <summary>The position of the value that is being written.</summary>
     public Place Current { get; set; }
@@ -19,7 +19,7 @@ internal sealed class SequenceOrder(IReadOnlySet<object> kept)
     public void Enter(object value, Shape shape, Shape declared)
     {
         Place holder = Current;
-        bool isKept = holder.KeepsAll || (shape.HasIdentity ? kept.Contains(value) : holder.IsKept);
+        bool isKept = holder.KeepsAll || (shape.HasIdentity ? kept?.Contains(value) != false : holder.IsKept);
         Type definition = ShapeAnalysis.Definition(shape.Type);
         bool isList = definition == typeof(List<>), packs = shape is ObjectShape { Callbacks.Packs: true };
 

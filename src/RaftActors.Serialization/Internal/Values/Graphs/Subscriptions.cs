@@ -16,18 +16,21 @@ internal static class Subscriptions
     /// <summary>The event of each subscription that one of these instances has to another.</summary>
     public static List<FieldInfo> Among(IReadOnlySet<object> instances)
     {
-        List<FieldInfo> found = [];
+        List<(FieldInfo, Delegate)> all = [];
         foreach (object instance in instances)
         {
             foreach (FieldInfo field in EventsOf(instance.GetType()))
             {
-                Delegate[] handlers = ((Delegate?)field.GetValue(instance))?.GetInvocationList() ?? [];
-                found.AddRange(handlers.Where(h => Reaches(h.Target, instances)).Select(_ => field));
+                all.AddRange(field.GetValue(instance) is Delegate handlers ? [(field, handlers)] : []);
             }
         }
 
-        return found;
+        return Among(all, instances);
     }
+
+    /// <summary>The same, for the subscribers that the instances had earlier.</summary>
+    public static List<FieldInfo> Among(List<(FieldInfo Event, Delegate Handlers)> all, IReadOnlySet<object> instances) =>
+        [.. all.SelectMany(one => one.Handlers.GetInvocationList().Where(h => Reaches(h.Target, instances)).Select(_ => one.Event))];
 
     /// <summary>Null if the copy has all subscriptions of the original.</summary>
     public static string? Lost(List<FieldInfo> original, List<FieldInfo> copy) =>

@@ -87,6 +87,31 @@ internal sealed class ValueReader(ReadOnlyMemory<byte> bytes, ExtendedActorSyste
         return value;
     }
 
+    /// <summary>Reads an array of items, or of pairs if there is a second shape. Keys and values alternate in the result.</summary>
+    public List<object?> ReadItems(ref Utf8JsonReader json, Shape first, Shape? second)
+    {
+        Tags.Expect(ref json, JsonTokenType.StartArray);
+        List<object?> items = [];
+        while (json.Read() && json.TokenType != JsonTokenType.EndArray)
+        {
+            if (second is null)
+            {
+                items.Add(Read(ref json, first));
+                continue;
+            }
+
+            Tags.Expect(ref json, JsonTokenType.StartArray);
+            json.Read();
+            items.Add(Read(ref json, first));
+            json.Read();
+            items.Add(Read(ref json, second));
+            json.Read();
+            Tags.Expect(ref json, JsonTokenType.EndArray);
+        }
+
+        return items;
+    }
+
     /// <summary>Registers the instance being read, so that its content can refer to it.</summary>
     public T Created<T>(T instance)
         where T : class

@@ -12,8 +12,11 @@ internal sealed class ValueWriter : IDisposable
 {
     public const int MaxDepth = 256;
     public const int MaxMessageBytes = 128 << 20;
-    public const int MaxStateBytes = 1 << 30;
     public const int MaxLazyItems = 10_000_000;
+
+    /// <summary>A snapshot is read from one array.</summary>
+    public const int MaxStateBytes = 2000 << 20;
+
     private const int MaxRetainedBytes = 64 << 10;
 
     [ThreadStatic]
@@ -28,7 +31,12 @@ internal sealed class ValueWriter : IDisposable
     private Exception? _failure;
     private ValueUse _use;
     private int _depth;
+    private int _maxBytes;
     private bool _isInConstant;
+    private bool _isDiscovering;
+
+    // Counts what ties an item to the rest of the value: ids, references, and runs that were taken out of it.
+    private int _links;
 
     private ValueWriter() =>
         Json = new(_buffer, new JsonWriterOptions { Encoder = Encoder, SkipValidation = true, MaxDepth = ValueFormat.MaxJsonDepth });
@@ -53,29 +61,40 @@ internal sealed class ValueWriter : IDisposable
     /// <summary>While a deployment is not finalized: the previous build's names.</summary>
     public Translation? Translation { get; set; }
 
+    /// <summary>Where the content of mutable instances is taken from, if not from themselves.</summary>
+    public GraphCapture? Capture { get; set; }
+
+    /// <summary>Only with a <see cref="Capture"/>: takes items out of the result as they are written.</summary>
+    public ItemRuns? Runs { get; set; }
+
+    /// <summary>What <see cref="WriteRoot"/> has returned.</summary>
+    public ReadOnlyMemory<byte> Written => _buffer.WrittenMemory;
+
     /// <summary>The definition that was last written for each name of a <see cref="DefinedShape"/>.</summary>
     public Dictionary<(Type Type, string Name), string> Definitions => _definitions ??= [];
 
     public bool IsRequest => _use == ValueUse.Request;
 
-    private int MaxBytes => _use is ValueUse.Request or ValueUse.Reply ? MaxMessageBytes : MaxStateBytes;
+    private int Position => _buffer.WrittenCount + Json.BytesPending;
 
     public static ValueWriter Rent(ExtendedActorSystem system, ValueUse use)
     {
         ValueWriter writer = _idle ?? new ValueWriter();
         (writer.System, writer._use) = (system, use);
+        writer._maxBytes = use is ValueUse.Request or ValueUse.Reply ? MaxMessageBytes : MaxStateBytes;
         _idle = null;
         return writer;
     }
 
     public void Dispose()
     {
-        if (_failure is null && _buffer.Capacity <= MaxRetainedBytes)
+        if (_failure is null && _buffer.Capacity <= MaxRetainedBytes && _seen.Capacity <= MaxRetainedBytes)
         {
             _seen.Clear();
             _shared.Clear();
             Memo.Clear();
             (System, Order, Translation, Traits, _isInConstant) = (null!, null, null, ValueTraits.None, false);
+            (Capture, Runs) = (null, null);
             _idle = this;
         }
     }
@@ -83,35 +102,24 @@ internal sealed class ValueWriter : IDisposable
     /// <summary>Encodes a value as described at <see cref="ValueFormat"/>. The result is valid until this writer is disposed.</summary>
     public ReadOnlySpan<byte> WriteRoot(object value, Shape declared)
     {
-        try
-        {
-            Shape shape = ShapeOf(value, declared);
-            WritePass(value, shape, declared);
-            if (_shared.Count > 0 && _failure is null)
-            {
-                // Only now is it known which instances need an id.
-                Traits |= ValueTraits.NeedsReadBack;
-                _seen.Clear();
-                WritePass(value, shape, declared);
-            }
-        }
-        catch (NotSupportedException e)
-        {
-            _failure ??= e;
-        }
-        finally
-        {
-            Exception? failure = _packed?.Finish();
-            (_failure, _packed) = (_failure ?? failure, null);
-        }
+        WritePasses(value, declared, onlyDiscovers: false);
+        ThrowIfFailed(value);
+        return _buffer.WrittenSpan;
+    }
 
-        if (_failure is null)
-        {
-            return _buffer.WrittenSpan;
-        }
+    /// <summary>Only finds what a captured value has <see cref="Seen"/>.</summary>
+    public void Discover(object value, Shape declared)
+    {
+        WritePasses(value, declared, onlyDiscovers: true);
+        ThrowIfFailed(value);
+    }
 
-        string path = string.Join('.', _failedPath.Take(12).Prepend(TypeNames.Display(value.GetType())));
-        throw RaftSerializationException.CannotStore(path, _failure.Message, _failure);
+    /// <summary>Whether writing fails before it ends within this size.</summary>
+    public bool Exceeds(object value, Shape declared, int bytes)
+    {
+        _maxBytes = bytes;
+        WritePasses(value, declared, onlyDiscovers: false);
+        return _failure is not null;
     }
 
     /// <summary>Encodes an object as it would be written inside one of the <see cref="StaticInstances"/>, even if it is one.</summary>
@@ -157,9 +165,9 @@ internal sealed class ValueWriter : IDisposable
                 WriteForComparison(value, declared);
             }
 
-            if (Json.BytesCommitted + Json.BytesPending > MaxBytes)
+            if (Json.BytesCommitted + Json.BytesPending > _maxBytes)
             {
-                throw new NotSupportedException($"it exceeds the limit of {MaxBytes >> 20} MiB; a large state needs IStreamedSnapshots.");
+                throw new NotSupportedException($"it exceeds the limit of {_maxBytes >> 20} MiB; a large state needs IStreamedSnapshots.");
             }
         }
         catch (Exception e)
@@ -199,24 +207,50 @@ internal sealed class ValueWriter : IDisposable
     }
 
     /// <summary>Writes an array of items, or of pairs if there is a second shape.</summary>
-    public void WriteItems(IEnumerable items, Shape first, Shape? second)
+    /// <param name="items">The items, or alternating keys and values.</param>
+    /// <param name="first">The declared shape of the items or keys.</param>
+    /// <param name="second">That of the values.</param>
+    /// <param name="keepsAll">The array would not be valid with fewer items, so <see cref="Runs"/> gets none.</param>
+    public void WriteItems(IEnumerable items, Shape first, Shape? second, bool keepsAll = false)
     {
         Json.WriteStartArray();
         IEnumerator each = items.GetEnumerator();
         using IDisposable? cleanup = each as IDisposable;
+        bool hasRuns = Runs is not null && !keepsAll && !_isInConstant && !_isDiscovering, wasCut = false;
+        int run = -1, links = _links;
         while (_failure is null && each.MoveNext())
         {
             if (second is null)
             {
                 Write(each.Current, first);
-                continue;
+            }
+            else
+            {
+                Json.WriteStartArray();
+                Write(each.Current, first);
+                each.MoveNext();
+                Write(each.Current, second);
+                Json.WriteEndArray();
             }
 
-            Json.WriteStartArray();
-            Write(each.Current, first);
-            each.MoveNext();
-            Write(each.Current, second);
-            Json.WriteEndArray();
+            if (_isDiscovering && Position >= ItemRuns.MinBytes)
+            {
+                CutAt(0);
+            }
+            else if (hasRuns && (run < 0 || links != _links))
+            {
+                (run, links) = (Position, _links);
+            }
+            else if (hasRuns && Position - run >= ItemRuns.MinBytes)
+            {
+                TakeRun(run, first, second);
+                (links, wasCut) = (_links, true);
+            }
+        }
+
+        if (wasCut && Position > run)
+        {
+            TakeRun(run, first, second);
         }
 
         Json.WriteEndArray();
@@ -246,6 +280,66 @@ internal sealed class ValueWriter : IDisposable
     {
         byte[] name = declared.Names.NameOf(shape.Type, _use is ValueUse.Request or ValueUse.State);
         return Translation?.NameOf(shape.Type, declared, name) ?? name;
+    }
+
+    private void WritePasses(object value, Shape declared, bool onlyDiscovers)
+    {
+        try
+        {
+            // The bytes of a capture leave as they are written, so a pass that keeps none comes first.
+            Shape shape = ShapeOf(value, declared);
+            _isDiscovering = Capture is not null;
+            _seen.EnsureCapacity(Capture?.Count ?? 0);
+            WritePass(value, shape, declared);
+            _isDiscovering = false;
+            if (_shared.Count > 0 && !onlyDiscovers)
+            {
+                // Only now is it known which instances need an id.
+                Traits |= ValueTraits.NeedsReadBack;
+                _seen.Clear();
+            }
+
+            if ((_shared.Count > 0 || Capture is not null) && !onlyDiscovers && _failure is null)
+            {
+                WritePass(value, shape, declared);
+            }
+        }
+        catch (NotSupportedException e)
+        {
+            _failure ??= e;
+        }
+        finally
+        {
+            Exception? failure = _packed?.Finish();
+            (_failure, _packed) = (_failure ?? failure, null);
+        }
+    }
+
+    private void ThrowIfFailed(object value)
+    {
+        if (_failure is not null)
+        {
+            string path = string.Join('.', _failedPath.Take(12).Prepend(TypeNames.Display(value.GetType())));
+            throw RaftSerializationException.CannotStore(path, _failure.Message, _failure);
+        }
+    }
+
+    private void TakeRun(int start, Shape first, Shape? second)
+    {
+        if (_failure is null)
+        {
+            Json.Flush();
+            Runs!.Take(_buffer.WrittenMemory, start, first, second);
+            CutAt(start);
+            _links++;
+        }
+    }
+
+    private void CutAt(int length)
+    {
+        Json.Flush();
+        _buffer.ResetWrittenCount();
+        _buffer.Advance(length);
     }
 
     private void WritePass(object value, Shape shape, Shape declared)
@@ -291,8 +385,10 @@ internal sealed class ValueWriter : IDisposable
         {
             // A constant is read as this process's instance, so its parts are never the same instances as anything outside it.
             constant = _isInConstant && _depth == 1 ? null : (shape as ObjectShape)?.Constants.NameOf(value);
-            if (constant is null && !_isInConstant && !_seen.Add(value))
+            bool isTree = Capture is not null && !_isDiscovering && _shared.Count == 0;
+            if (constant is null && !_isInConstant && !isTree && !_seen.Add(value))
             {
+                _links++;
                 _shared.TryAdd(value, _shared.Count + 1);
                 Json.WriteStartObject();
                 Json.WriteNumber(Tags.Ref, _shared[value]);
@@ -301,6 +397,13 @@ internal sealed class ValueWriter : IDisposable
             }
 
             id = _isInConstant ? 0 : _shared.GetValueOrDefault(value);
+            _links += id == 0 ? 0 : 1;
+        }
+
+        if (_isDiscovering && Capture!.HoldsNoIdentity(value))
+        {
+            Json.WriteNullValue();
+            return;
         }
 
         // A digest must not depend on the declaration through which a shared instance is reached first.

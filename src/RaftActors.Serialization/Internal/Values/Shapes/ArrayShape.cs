@@ -1,3 +1,4 @@
+using System.Collections;
 using System.Text.Json;
 
 namespace RaftActors.Internal.Values.Shapes;
@@ -14,9 +15,10 @@ internal sealed class ArrayShape(Type type) : Shape(type)
     public override void Write(ValueWriter writer, object value)
     {
         Array array = (Array)value;
+        IEnumerable items = writer.Capture?.ItemsOf(array) ?? array;
         if (Type.IsSZArray)
         {
-            writer.WriteSequence(array, array, Element);
+            writer.WriteSequence(array, items, Element);
             return;
         }
 
@@ -31,7 +33,7 @@ internal sealed class ArrayShape(Type type) : Shape(type)
 
         writer.Json.WriteEndArray();
         writer.Json.WritePropertyName(Tags.List);
-        writer.WriteItems(array, Element, null);
+        writer.WriteItems(items, Element, null, keepsAll: true);
         writer.Json.WriteEndObject();
     }
 

@@ -7,8 +7,6 @@ namespace RaftActors.Internal.Values.Shapes;
 internal class BuiltInShape<T> : ScalarShape<T>
     where T : notnull
 {
-    public override bool HasIdentity => typeof(T) == typeof(byte[]);
-
     private JsonConverter<T> Converter => field ??= (JsonConverter<T>)Scalars.Converters.GetConverter(typeof(T));
 
     public override void WriteValue(ValueWriter writer, T value) => Converter.Write(writer.Json, value, Scalars.Converters);

@@ -83,7 +83,7 @@ internal sealed class CollectionShape(Type type) : Shape(type)
 
     public override void Write(ValueWriter writer, object value)
     {
-        if (Items(value) is not { } items)
+        if ((writer.Capture?.ItemsOf(value) ?? Items(value)) is not { } items)
         {
             writer.Json.WriteStringValue(Uninitialized);
             return;
@@ -141,7 +141,7 @@ internal sealed class CollectionShape(Type type) : Shape(type)
         }
 
         object? collection = IsMutable ? reader.Created(Create(comparer)) : null;
-        List<object?> items = ReadItems(ref json, reader);
+        List<object?> items = reader.ReadItems(ref json, Columns[0], Second);
         if (SortsStrings && comparer is null && !reader.IsState && StringOrder.Replacement(items, Columns.Length) is { } replacement)
         {
             comparer = replacement;
@@ -178,31 +178,5 @@ internal sealed class CollectionShape(Type type) : Shape(type)
         {
             throw new JsonException($"The keys of a {TypeNames.Display(Type)} are not distinct, or are part of a reference cycle.");
         }
-    }
-
-    private List<object?> ReadItems(ref Utf8JsonReader json, ValueReader reader)
-    {
-        Tags.Expect(ref json, JsonTokenType.StartArray);
-        List<object?> items = [];
-        while (json.Read() && json.TokenType != JsonTokenType.EndArray)
-        {
-            if (Second is null)
-            {
-                items.Add(reader.Read(ref json, Columns[0]));
-                continue;
-            }
-
-            Tags.Expect(ref json, JsonTokenType.StartArray);
-            foreach (Shape column in Columns)
-            {
-                json.Read();
-                items.Add(reader.Read(ref json, column));
-            }
-
-            json.Read();
-            Tags.Expect(ref json, JsonTokenType.EndArray);
-        }
-
-        return items;
     }
 }

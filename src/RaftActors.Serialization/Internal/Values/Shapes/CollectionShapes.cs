@@ -61,7 +61,11 @@ internal static class CollectionShapes
         CollectionShape Mutable<TCollection>(Action<TCollection, T> add, bool isLifo = false) => new(type)
         {
             Items = c => isLifo ? ((IEnumerable<T>)c).Reverse() : (IEnumerable<T>)c,
-            Fill = (c, items) => items.ForEach(item => add((TCollection)c, (T)item!)),
+            Fill = (c, items) =>
+            {
+                (c as List<T>)?.EnsureCapacity(items.Count);
+                items.ForEach(item => add((TCollection)c, (T)item!));
+            },
         };
 
         CollectionShape Built<TCollection>(Func<TCollection, IEnumerable<T>?> itemsOf, Func<T[], TCollection> build) => new(type)
@@ -79,6 +83,7 @@ internal static class CollectionShapes
 
         static void FillSet(object set, List<object?> items)
         {
+            (set as HashSet<T>)?.EnsureCapacity(items.Count);
             if (!items.Cast<T>().All(((ISet<T>)set).Add))
             {
                 throw new JsonException("The items of a set are not distinct.");
@@ -125,6 +130,7 @@ internal static class CollectionShapes
 
         static Action<object, List<object?>> Each<TCollection>(Action<TCollection, TKey, TValue> add) => (collection, items) =>
         {
+            (collection as Dictionary<TKey, TValue>)?.EnsureCapacity(items.Count / 2);
             foreach ((TKey key, TValue value) in Pairs(items))
             {
                 add((TCollection)collection, key, value);

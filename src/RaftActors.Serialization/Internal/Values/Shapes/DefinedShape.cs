@@ -37,6 +37,8 @@ internal sealed class DefinedShape(Type type, IDefinitions source) : Shape(type)
         return isNew ? writer.Definitions[key] = definition : null;
     }
 
+    public bool IsImmutable(object value) => source.IsImmutable(value);
+
     public override void Write(ValueWriter writer, object value) => writer.Json.WriteStringValue(source.NameOf(value));
 
     public override object Read(ref Utf8JsonReader json, ValueReader reader) => Read(ref json, reader, null);

@@ -71,6 +71,9 @@ internal sealed class ObjectShape : Shape
     /// <summary>Whether writing calls <c>[OnSerializing]</c> callbacks.</summary>
     public bool IsPacked => !IsPlain && Callbacks is { Packs: true, HasSerializing: true };
 
+    /// <summary>Whether the fields are all there is to write and read.</summary>
+    public bool IsPlain => _plainness == Plainness.Plain || (_plainness == Plainness.Unknown && FindIsPlain());
+
     public Callbacks Callbacks => field ??= new Callbacks(Type);
 
     public StaticInstances Constants => field ??= new StaticInstances(Type);
@@ -79,9 +82,6 @@ internal sealed class ObjectShape : Shape
     private MemberCodec[] Codecs => field ??= [.. Members.Select(MemberCodec.For)];
 
     private MissingMembers Missing => field ??= new MissingMembers(this);
-
-    // Whether the fields are all there is to write and read.
-    private bool IsPlain => _plainness == Plainness.Plain || (_plainness == Plainness.Unknown && FindIsPlain());
 
     public IEnumerable<(string? Name, Type Type)> PartsThrough(Func<StoredMember, bool> filter) => Members.Where(filter)
         .Select(m => ((string?)m.Name, m.Shape is JsonNetShape ? typeof(string) : m.Field.FieldType)).Concat(Collection?.Parts ?? []);
@@ -100,9 +100,10 @@ internal sealed class ObjectShape : Shape
         if (Collection is not null)
         {
             writer.Json.WritePropertyName(BaseCollection);
-            writer.Write(Collection.Copy(value), Collection, BaseCollection);
+            writer.Write(writer.Capture?.CopyOf(value) ?? Collection.Copy(value), Collection, BaseCollection);
         }
 
+        value = writer.Capture?.FieldsOf(value) ?? value;
         if (writer.Translation is { } translation)
         {
             translation.WriteMembers(writer, this, Codecs, value);

@@ -34,7 +34,8 @@ internal static class Scalars
         new BuiltInShape<ushort>(), new BuiltInShape<int>(), new BuiltInShape<uint>(), new BuiltInShape<long>(), new BuiltInShape<ulong>(),
         new BuiltInShape<Int128>(), new BuiltInShape<UInt128>(), new BuiltInShape<Guid>(), new BuiltInShape<TimeSpan>(),
         new BuiltInShape<DateTimeOffset>(), new BuiltInShape<DateOnly>(), new BuiltInShape<TimeOnly>(), new BuiltInShape<Version>(),
-        new BuiltInShape<byte[]>(), new BuiltInShape<Memory<byte>>(), new BuiltInShape<ReadOnlyMemory<byte>>(), new DecimalShape(),
+        new BytesShape<byte[]>(v => [.. v]), new BytesShape<Memory<byte>>(v => v.ToArray()),
+        new BytesShape<ReadOnlyMemory<byte>>(v => v.ToArray()), new DecimalShape(),
         new FloatShape<double>(), new FloatShape<float>(), new FloatShape<Half>(), new DateTimeShape(), new ActorShape(),
         new TextShape<string>(v => v, t => t),
         new TextShape<char>(v => new string(v, 1), char.Parse),
@@ -158,6 +159,17 @@ internal static class Scalars
         }
 
         public override StringComparer ReadValue(ref Utf8JsonReader json) => _text.ReadValue(ref json);
+    }
+
+    private sealed class BytesShape<T>(Func<T, T> copy) : BuiltInShape<T>
+        where T : notnull
+    {
+        public override bool HasIdentity => typeof(T) == typeof(byte[]);
+
+        public override object Detach(object value) => copy((T)value);
+
+        public override void WriteValue(ValueWriter writer, T value) =>
+            base.WriteValue(writer, writer.Capture?.CopyOf(value) is T captured ? captured : value);
     }
 
     /// <summary>JSON has no number for NaN and the infinities.</summary>

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 
 namespace RaftActors.Internal.Values.Shapes;
@@ -12,11 +13,13 @@ internal sealed class SurrogateShape<T, TStored>(Func<T, TStored> store, Func<TS
 
     private Shape Stored => field ??= Of(typeof(TStored));
 
+    public override object Detach(object value) => new StrongBox<object?>(store((T)value));
+
     public override void Write(ValueWriter writer, object value)
     {
         writer.Traits |= ValueTraits.NeedsReadBack;
         writer.Json.WriteStartArray();
-        writer.Write(store((T)value), Stored);
+        writer.Write(writer.Capture?.CopyOf(value) is StrongBox<object?> captured ? captured.Value : store((T)value), Stored);
         writer.Json.WriteEndArray();
     }
 

@@ -10,9 +10,11 @@ internal sealed class TextShape<T>(Func<T, string> format, Func<string, T> parse
 {
     public override bool HasIdentity => isMutable;
 
+    public override object Detach(object value) => format((T)value);
+
     public override void WriteValue(ValueWriter writer, T value)
     {
-        string text = format(value);
+        string text = (isMutable ? (string?)writer.Capture?.CopyOf(value) : null) ?? format(value);
         if (IsWellFormed(text))
         {
             writer.Json.WriteStringValue(text);
