@@ -44,9 +44,9 @@ internal sealed class LedgerCluster : HostCluster
     /// <summary>Afterwards, no running member's log starts at the first entry.</summary>
     public async Task CompactAsync()
     {
+        await Task.WhenAll(Running.Select(TotalAsync));
         foreach (int node in Running)
         {
-            await TotalAsync(node);
             Assert.IsType<SnapshotCompleted>(await Member(node).TakeSnapshotAsync());
         }
     }

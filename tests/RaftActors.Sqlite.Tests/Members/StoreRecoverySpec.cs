@@ -36,7 +36,7 @@ public sealed class StoreRecoverySpec
 
         await cluster.StartAsync(lagging);
         Assert.Equal(20, await cluster.TotalAsync(lagging));
-        Assert.True(cluster.HasLogged("snapshot"));
+        await cluster.LoggedAsync("is installed");
         await Poll.UntilAsync(() => cluster.SnapshotBytesOf(leader) + cluster.SnapshotBytesOf(lagging) == 0);
 
         await cluster.StopAsync(lagging);

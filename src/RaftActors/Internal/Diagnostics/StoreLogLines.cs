@@ -30,4 +30,10 @@ internal static class StoreLogLines
         log.Event(775).Info(
             "Stream {Stream} node {Node} has sent {Mebibytes} of {Total} MiB of its snapshot to member {Peer}",
             stream, node, mebibytes, total, peer);
+
+    // No warning: this is also how a restore, a rebuild and an interrupted installation continue.
+    public static void ReplacesStore(ILoggingAdapter log, StreamId stream, NodeId node, LogIndex index, string reason) =>
+        log.Event(776).Info(
+            "Stream {Stream} node {Node} fills its state store from the snapshot of index {Index}, because of {Reason}",
+            stream, node, index, reason);
 }

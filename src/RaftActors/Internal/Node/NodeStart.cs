@@ -95,6 +95,11 @@ internal sealed class NodeStart(
                     LogLines.OlderSnapshot(node.Log, node.Link.Id, node.Link.Self, found.Index, why);
                 }
 
+                if (_whyStoreIsUnusable is { } trouble)
+                {
+                    StoreLogLines.ReplacesStore(node.Log, node.Link.Id, node.Link.Self, found.Index, trouble);
+                }
+
                 stateMachine.Tell(new RestoreSnapshot(storage, found.Index));
                 return null;
             case StoreUnusable unusable:
