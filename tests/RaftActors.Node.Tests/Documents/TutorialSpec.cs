@@ -10,7 +10,7 @@ namespace RaftActors.Node.Tests.Documents;
 public sealed partial class TutorialSpec
 {
     private const string Page = "docs/TUTORIAL.md";
-    private const string LastChapter = "\n## 9. ";
+    private const string LastChapter = "\n## 10. ";
     private static readonly string Example = Path.Combine(Repository.Root, "examples", "Tutorial");
 
     // Such as bin/Release/net10.0: the examples are built like this project.
@@ -21,7 +21,7 @@ public sealed partial class TutorialSpec
     public void Page_must_print_every_file_of_the_example_and_nothing_else()
     {
         string[] blocks = [.. Blocks("csharp"), .. Blocks("json")];
-        string endpoint = Assert.Single(blocks, block => !block.StartsWith("// ", StringComparison.Ordinal));
+        string[] additions = [.. blocks.Where(block => !block.StartsWith("// ", StringComparison.Ordinal))];
         string[] files =
         [
             "appsettings.json",
@@ -31,11 +31,13 @@ public sealed partial class TutorialSpec
                select Path.GetRelativePath(Example, file).Replace('\\', '/'),
         ];
 
-        // The second program is the first with one more endpoint, which the page prints by itself.
-        IEnumerable<string> expected = files.Select(file => $"// {VersionFolder().Replace(file, "")}\n{Text(file).Replace(endpoint, "")}");
+        // The later programs are the first with some more lines, which the page prints by themselves.
+        IEnumerable<string> expected = files.Select(file =>
+            $"// {VersionFolder().Replace(file, "")}\n{additions.Aggregate(Text(file), (text, lines) => text.Replace(lines, ""))}");
 
-        Assert.Equal(expected.Distinct().Order(), blocks.Except([endpoint]).Order());
-        Assert.EndsWith(endpoint + "app.Run();\n", Text("Version2/Tickets/Program.cs"), StringComparison.Ordinal);
+        Assert.Equal(expected.Distinct().Order(), blocks.Except(additions).Order());
+        Assert.EndsWith(additions[0] + "app.Run();\n", Text("Version2/Tickets/Program.cs"), StringComparison.Ordinal);
+        Assert.All(additions, lines => Assert.Contains(lines, Text("Version3/Tickets/Program.cs"), StringComparison.Ordinal));
     }
 
     [Theory]
@@ -56,7 +58,7 @@ public sealed partial class TutorialSpec
         Dictionary<string, int> raftPorts = Enumerable.Range(1, 3).ToDictionary(n => $"localhost:400{n}", _ => FreePort.Next());
         string WithFreePorts(string text) => RaftPort().Replace(text, address => $"localhost:{raftPorts[address.Value]}");
         await File.WriteAllTextAsync(folder.File("appsettings.json"), WithFreePorts(Text("appsettings.json")));
-        foreach (int version in (int[])[1, 2])
+        foreach (int version in (int[])[1, 2, 3])
         {
             Directory.CreateSymbolicLink(folder.File($"v{version}"), Path.Combine(Example, $"Version{version}", "Tickets", Output));
         }

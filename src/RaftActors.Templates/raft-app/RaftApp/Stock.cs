@@ -1,5 +1,3 @@
-using System.Security.Cryptography;
-using System.Text.Json;
 using RaftActors;
 
 namespace RaftApp;
@@ -34,11 +32,8 @@ public sealed class Stock : IStateMachine<IStockCommand>, ISnapshotOf<SortedDict
 
     public int Answer(CountOf query) => _items.GetValueOrDefault(query.Item);
 
-    // Snapshots keep the log short.
+    // Snapshots keep the log short. Members also compare what Save returns, to find one whose state differs.
     public SortedDictionary<string, int> Save() => _items;
 
-    public void Load(SortedDictionary<string, int> state) => _items = new(state, StringComparer.Ordinal);
-
-    // Lets tests and operators compare members.
-    public ulong StateHash() => BitConverter.ToUInt64(SHA256.HashData(JsonSerializer.SerializeToUtf8Bytes(_items)));
+    public void Load(SortedDictionary<string, int> state) => _items = state;
 }

@@ -1,0 +1,41 @@
+using Akka.Hosting;
+using RaftActors;
+using RaftActors.Hosting;
+using Tickets;
+
+WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
+builder.Services.AddAkka("tickets", akka => akka
+    .WithRaft(builder.Configuration.GetSection("Raft"))
+    .WithRaftStream<Reviews>("reviews")
+    .WithRaftStream<BoxOffice>("seats"));
+builder.Services.AddRaftStream<Review>("reviews");
+builder.Services.AddRaftStream<ITicketCommand>("seats").AddHealthChecks();
+
+WebApplication app = builder.Build();
+app.Use(async (context, next) =>
+{
+    try
+    {
+        await next(context);
+    }
+    catch (CommandRejectedException e)
+    {
+        await Results.Text(e.Message, statusCode: 409).ExecuteAsync(context);
+    }
+    catch (Exception e) when (e is ProposalFailedException or QueryFailedException)
+    {
+        await Results.Text(e.Message, statusCode: 503).ExecuteAsync(context);
+    }
+});
+app.MapPut("/{customer}/seats/{seat}", (string customer, string seat, RaftStream<ITicketCommand> seats) =>
+    seats.ProposeAsync(new Book(seat, customer)));
+app.MapGet("/{customer}/seats", (string customer, RaftStream<ITicketCommand> seats) =>
+    seats.QueryAsync(new SeatsOf(customer)));
+app.MapRaftHealthChecks("/health");
+app.MapRaftDashboard("/raft");
+app.MapDelete("/{customer}/seats/{seat}", (string customer, string seat, RaftStream<ITicketCommand> seats) =>
+    seats.ProposeAsync(new Cancel(seat, customer)));
+app.MapPost("/reviews/{show}/{stars}", (string show, int stars, RaftStream<Review> reviews) =>
+    reviews.ProposeAsync(new Review(show, stars)));
+app.MapGet("/reviews/{show}/rating", (string show, RaftStream<Review> reviews) => reviews.QueryAsync(new RatingOf(show)));
+app.Run();
