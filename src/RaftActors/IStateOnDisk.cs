@@ -4,6 +4,7 @@ namespace RaftActors;
 /// A typed state machine that keeps its state in a store of its own, which may be larger than memory. A start opens that store and applies
 /// only the entries that it lacks. The package RaftActors.Sqlite has a ready implementation; this interface is for other engines.
 /// </summary>
+/// <remarks>Its <c>StateMachineVersion</c> must be at least 1. <c>OnVersionRaised</c> sets up the store before the first command.</remarks>
 public interface IStateOnDisk
 {
     /// <summary>

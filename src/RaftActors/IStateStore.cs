@@ -6,7 +6,8 @@ namespace RaftActors;
 /// </summary>
 /// <remarks>
 /// It is called by the caller of the state machine, one call at a time. Only the tasks of <see cref="SyncAsync"/> and
-/// <see cref="ExportAsync"/> run beside other calls. Queries come between batches. Disposing it discards an open batch, and ends those tasks.
+/// <see cref="ExportAsync"/> run beside other calls. Queries come between batches. Disposing it discards an open batch, and ends those
+/// tasks.
 /// </remarks>
 public interface IStateStore : IDisposable
 {
@@ -35,7 +36,7 @@ public interface IStateStore : IDisposable
     /// <param name="keepChanges">False if it was rejected or has thrown: everything that it changed must be undone.</param>
     void EndCommand(bool keepChanges);
 
-    /// <summary>Commits the batch atomically. Until <see cref="SyncAsync"/>, a crash may lose the latest batches, but only whole ones.</summary>
+    /// <summary>Commits atomically. Until <see cref="SyncAsync"/>, a crash may lose the latest batches, but only whole ones.</summary>
     void CommitBatch();
 
     /// <summary>Makes all batches durable that are committed when it is called. The log is compacted only up to there.</summary>

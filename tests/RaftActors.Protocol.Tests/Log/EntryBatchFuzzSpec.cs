@@ -49,13 +49,15 @@ public sealed class EntryBatchFuzzSpec(ITestOutputHelper output)
             int seen = 0;
             foreach (LogEntry entry in batch)
             {
-                Assert.True(Enum.IsDefined(entry.Kind) && entry.Id == new EntryId(batch.Term, batch.FirstEntryIndex + seen), $"seed {seed}");
+                EntryId expected = new(batch.Term, batch.FirstEntryIndex + seen);
+                Assert.True(Enum.IsDefined(entry.Kind) && entry.Id == expected, $"seed {seed}");
                 seen++;
             }
 
             Assert.Equal(batch.Count, seen);
             bool mayEndGap = seen == 1 && batch[batch.LastIndex].Kind is EntryKind.NoOp or EntryKind.Membership;
-            Assert.True(batch.FirstEntryIndex == batch.FirstIndex || (mayEndGap && batch.FirstEntryIndex > batch.FirstIndex), $"seed {seed}");
+            long gap = batch.FirstEntryIndex - batch.FirstIndex;
+            Assert.True(gap == 0 || (gap > 0 && mayEndGap), $"seed {seed}");
             Assert.True(batch.Term > Term.Zero && batch.FirstIndex > LogIndex.Zero && batch.LastIndex >= batch.FirstIndex, $"seed {seed}");
             Assert.True(EntryBatch.TryDecode(batch.From(batch.LastIndex).Encoded, out _, out _), $"seed {seed}");
         }

@@ -114,7 +114,7 @@ internal sealed class NodeStart(
                 (IsNewestUnusable, _restoredTo) = (true, LogIndex.Zero);
                 return MakeCoreWhenReady();
             case SnapshotsLost lost:
-                _whyStateIsLost = _whyStoreIsUnusable ?? lost.Reason;
+                _whyStateIsLost = _whyStoreIsUnusable ?? $"{lost.Reason}{StoreHint()}";
                 return MakeCoreWhenReady();
             case NoUsableSnapshot none:
                 node.Fail(none.Reason, none.Cause);
@@ -196,6 +196,11 @@ internal sealed class NodeStart(
 
         return _isOnDisk || _journal.Compaction is not null;
     }
+
+    private string? StoreHint() =>
+        environment.StateDirectory is { } root && Directory.Exists(StoreFolder.PathOf(root, node.Link.Id, node.Link.Self))
+            ? ". This stream has kept its state on disk before; if it should now, deploy a state machine that does"
+            : null;
 
     private void StartWithEmptyStore()
     {

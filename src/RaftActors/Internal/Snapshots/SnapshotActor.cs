@@ -94,7 +94,8 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
                 Context.Parent.Tell(new PruningBegun(prune.Newest));
                 break;
             case DeleteExports delete:
-                _ = PruneAsync(delete.Below, delete.Except).PipeTo(Context.Parent, Self, () => new SnapshotsDeleted(), _ => new SnapshotsDeleted());
+                _ = PruneAsync(delete.Below, delete.Except)
+                    .PipeTo(Context.Parent, Self, () => new SnapshotsDeleted(), _ => new SnapshotsDeleted());
                 break;
             case SnapshotExtension extension:
                 _extension = extension;

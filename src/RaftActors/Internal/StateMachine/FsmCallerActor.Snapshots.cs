@@ -130,9 +130,7 @@ internal sealed partial class FsmCallerActor
         Report();
         if (SnapshotContent.IsOfStore(tables) != (_store is not null))
         {
-            throw new NotSupportedException(
-                $"it is of a state {(_store is null ? "on disk" : "in memory")}, and this state machine keeps its state "
-                + $"{(_store is null ? "in memory" : "on disk")}. A stream cannot change that; copy its data into a new stream");
+            throw WrongKindOfState();
         }
 
         if (_store is not null)
@@ -171,7 +169,8 @@ internal sealed partial class FsmCallerActor
         }
         catch (Exception e)
         {
-            Fail(restore.Index == LogIndex.Zero ? "the state store cannot be created" : $"loading the snapshot of index {restore.Index} failed", e);
+            string what = restore.Index == LogIndex.Zero ? "creating the state store" : $"loading the snapshot of index {restore.Index}";
+            Fail($"{what} failed", e);
             return;
         }
 

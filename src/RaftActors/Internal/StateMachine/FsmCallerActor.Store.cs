@@ -119,6 +119,21 @@ internal sealed partial class FsmCallerActor
         }
     }
 
+    /// <summary>A state on disk starts with version 1, so a command before that was not written for it. False if it has stopped.</summary>
+    private bool RequireSchema()
+    {
+        if (_store is not null && Rules.Version == 0)
+        {
+            Fail("the log cannot be applied", WrongKindOfState());
+        }
+
+        return _failure is null;
+    }
+
+    private NotSupportedException WrongKindOfState() => new(
+        $"it is of a state {(_store is null ? "on disk" : "in memory")}, and this state machine keeps its state "
+        + $"{(_store is null ? "in memory" : "on disk")}. A stream cannot change that: roll back, and copy its data into a new stream");
+
     private void NoteApplied(EntryBatch batch)
     {
         if (_store is not null)

@@ -188,7 +188,7 @@ internal sealed partial class FsmCallerActor : UntypedActor
     private void Apply(ApplyRun run)
     {
         (int users, bool protocol, bool sessions) = Count(run);
-        if (!TryPassSessions(run, sessions, out SessionPass? pass))
+        if ((users > 0 && !RequireSchema()) || !TryPassSessions(run, sessions, out SessionPass? pass))
         {
             return;
         }

@@ -19,6 +19,12 @@ internal static class MachineDescription
             throw new InvalidOperationException($"{nameof(IStateOnDisk)} needs a typed state machine, such as IStateMachine<TCommand>.");
         }
 
+        if (typed?.Store is not null && version < 1)
+        {
+            throw new InvalidOperationException(
+                $"StateMachineVersion is {version}. A state on disk needs 1 or more, so that OnVersionRaised can set up the store.");
+        }
+
         return version < 0 ? throw new InvalidOperationException($"StateMachineVersion is {version}; it must be 0 or more.") : new()
         {
             SupportsSnapshots = machine.SupportsSnapshots,
