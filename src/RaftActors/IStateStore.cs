@@ -27,12 +27,24 @@ public interface IStateStore : IDisposable
     /// <summary>Begins the transaction for a batch of entries.</summary>
     void BeginBatch();
 
-    /// <summary>The state machine is about to apply a command, or a raise of its version. Only until the end of it may it write.</summary>
+    /// <summary>The state machine is about to apply a command. Only until the end of it may it write.</summary>
     /// <param name="id">The entry. It is the same on every member, so it can seed random numbers.</param>
     /// <param name="now">The replicated time, for anything that would otherwise read a clock.</param>
     void BeginCommand(EntryId id, DateTimeOffset now);
 
-    /// <summary>Ends the command.</summary>
+    /// <summary>Begins a raise of the state machine's version: a command that may also change the schema.</summary>
+    /// <param name="id">The entry.</param>
+    /// <param name="now">The replicated time.</param>
+    void BeginVersionRaise(EntryId id, DateTimeOffset now) => BeginCommand(id, now);
+
+    /// <summary>
+    /// The reason for the proposer, if an exception that a command has not caught rejects it, as a violated constraint does. Every member
+    /// must decide alike. With null, the exception stops the state machine.
+    /// </summary>
+    /// <param name="exception">What the state machine has thrown.</param>
+    string? RejectionFor(Exception exception) => null;
+
+    /// <summary>Ends the command, or the raise.</summary>
     /// <param name="keepChanges">False if it was rejected or has thrown: everything that it changed must be undone.</param>
     void EndCommand(bool keepChanges);
 

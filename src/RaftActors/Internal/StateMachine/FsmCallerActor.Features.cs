@@ -31,7 +31,7 @@ internal sealed partial class FsmCallerActor : IMachine
 
     void IMachine.OnVersionRaised(int previous, int current, EntryId entry)
     {
-        _store?.BeginCommand(entry, _features.Tables!.Time);
+        _store?.BeginVersionRaise(entry, _features.Tables!.Time);
         bool isRaised = false;
         try
         {

@@ -24,7 +24,7 @@ internal sealed partial class FsmCallerActor
     private void Open(OpenStore open)
     {
         _position = new StorePosition(open.Journal.Identity, open.Journal.Incarnation, EntryId.Zero);
-        _folder = new StoreFolder(open.Folder);
+        _folder = _store!.UseFolder(open.Folder);
         string? why;
         try
         {
@@ -211,13 +211,11 @@ internal sealed partial class FsmCallerActor
     {
         try
         {
-            _store?.Dispose();
+            _store?.Close();
         }
         catch (Exception e)
         {
             LogLines.ShutdownFailed(_log, e, _definition.Id, _definition.NodeId);
         }
-
-        _folder?.Dispose();
     }
 }

@@ -10,12 +10,18 @@ namespace RaftActors.Internal.Stores;
 internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposable
 {
     private IStateStore? _engine;
+    private StoreFolder? _folder;
 
     // Also set where a sync ends, beside the actor.
     private volatile Exception? _failure;
 
+    /// <summary>Opens the engine. A simulation, in which nothing may finish on another thread, puts a wrapper here.</summary>
+    public Func<string, IStateStore> OpenEngine { get; set; } = machine.OpenStore;
+
     /// <summary>Null while it works.</summary>
     public StoreFailedException? Failure => (_failure ?? _engine?.Failure) is { } cause ? new(cause) : null;
+
+    public bool IsOpen => _engine is not null;
 
     public ulong Digest => Engine.Digest;
 
@@ -26,13 +32,25 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
 
     private IStateStore Engine => _engine ?? throw new InvalidOperationException("The state store is not open.");
 
+    /// <summary>The member's folder, which <see cref="Close"/> releases.</summary>
+    public StoreFolder UseFolder(string path) => _folder = new StoreFolder(path);
+
+    /// <summary>Closes the engine, and lets others into the folder.</summary>
+    public void Close()
+    {
+        using (_folder)
+        {
+            Dispose();
+        }
+    }
+
     /// <summary>Closes the store that is open, if any, and opens the one in that folder.</summary>
     public void Open(string directory)
     {
         Dispose();
         try
         {
-            _engine = machine.OpenStore(directory);
+            _engine = OpenEngine(directory);
         }
         catch (Exception e)
         {
@@ -48,6 +66,11 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
 
     public void BeginCommand(EntryId id, long time) =>
         Call((id, time), static (engine, command) => engine.BeginCommand(command.id, new DateTimeOffset(command.time, TimeSpan.Zero)));
+
+    public void BeginVersionRaise(EntryId id, long time) =>
+        Call((id, time), static (engine, raise) => engine.BeginVersionRaise(raise.id, new DateTimeOffset(raise.time, TimeSpan.Zero)));
+
+    public string? RejectionFor(Exception exception) => Engine.RejectionFor(exception);
 
     /// <summary>Throws if the store has failed during the command, even if the state machine has caught that exception.</summary>
     public void EndCommand(bool keepChanges)

@@ -58,6 +58,10 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
         {
             reply = ObjectCodec.EncodeRejection(e.Message);
         }
+        catch (Exception e) when (store?.RejectionFor(e) is { } reason)
+        {
+            reply = ObjectCodec.EncodeRejection(reason);
+        }
         finally
         {
             _isApplying = false;
