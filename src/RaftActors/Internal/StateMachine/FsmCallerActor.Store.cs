@@ -176,12 +176,27 @@ internal sealed partial class FsmCallerActor
     {
         if (!capture.IsExport)
         {
-            return new SnapshotCaptured(_applied, null, _store!.SyncAsync());
+            return new SnapshotCaptured(_applied, null, SyncStoreAsync());
         }
 
         SnapshotWriteStream content = capture.Open(_applied);
         SnapshotContent.WriteStorePrefix(content, Rules);
-        return new SnapshotCaptured(_applied, content, Task.WhenAll(_store!.ExportAsync(content, _ending.Token), _store.SyncAsync()));
+        return new SnapshotCaptured(_applied, content, Task.WhenAll(_store!.ExportAsync(content, _ending.Token), SyncStoreAsync()));
+    }
+
+    /// <summary>A failure is recorded at once: an idle member might otherwise restart first, and trust the store again.</summary>
+    private async Task SyncStoreAsync()
+    {
+        IActorRef self = Self;
+        try
+        {
+            await _store!.SyncAsync().ConfigureAwait(false);
+        }
+        catch (StoreFailedException)
+        {
+            self.Tell(new StoreSyncFailed());
+            throw;
+        }
     }
 
     /// <summary>For failures outside of a batch: in a query, or in the engine's background work.</summary>
@@ -211,6 +226,11 @@ internal sealed partial class FsmCallerActor
     {
         try
         {
+            if (_store?.Failure is { IsDamage: true, InnerException: { } damage })
+            {
+                TryMarkDamaged(damage);
+            }
+
             _store?.Close();
         }
         catch (Exception e)
@@ -218,4 +238,6 @@ internal sealed partial class FsmCallerActor
             LogLines.ShutdownFailed(_log, e, _definition.Id, _definition.NodeId);
         }
     }
+
+    private sealed record StoreSyncFailed;
 }

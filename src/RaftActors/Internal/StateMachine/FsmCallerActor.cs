@@ -128,6 +128,9 @@ internal sealed partial class FsmCallerActor : UntypedActor
             case OpenStore open:
                 Open(open);
                 break;
+            case StoreSyncFailed:
+                CheckStore();
+                break;
             case RoleNotice notice:
                 _leadership.Change(notice, CallMachine);
                 break;
