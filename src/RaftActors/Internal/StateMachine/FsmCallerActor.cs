@@ -128,6 +128,9 @@ internal sealed partial class FsmCallerActor : UntypedActor
             case OpenStore open:
                 Open(open);
                 break;
+            case StoreSyncFailed:
+                CheckStore();
+                break;
             case RoleNotice notice:
                 _leadership.Change(notice, CallMachine);
                 break;
@@ -188,7 +191,7 @@ internal sealed partial class FsmCallerActor : UntypedActor
     private void Apply(ApplyRun run)
     {
         (int users, bool protocol, bool sessions) = Count(run);
-        if (!TryPassSessions(run, sessions, out SessionPass? pass))
+        if ((users > 0 && !RequireSchema()) || !TryPassSessions(run, sessions, out SessionPass? pass))
         {
             return;
         }
