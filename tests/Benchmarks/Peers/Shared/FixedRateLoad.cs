@@ -41,7 +41,7 @@ internal sealed class FixedRateLoad(Func<ValueTask> write, double perSecond, dou
         }
         catch (Exception e)
         {
-            _record.Failed(e);
+            _record.Failed(planned, e);
         }
 
         if (Interlocked.Decrement(ref _unanswered) == 0)

@@ -12,6 +12,9 @@ internal sealed class Load(Func<Func<ValueTask>> writer, double seconds, long ma
         return _record.ToJson();
     }
 
+    /// <summary>Ends the run as soon as the writes in flight are answered.</summary>
+    public void Stop() => Interlocked.Exchange(ref _left, 0);
+
     private async Task ClientAsync()
     {
         Func<ValueTask> write = writer();
@@ -24,7 +27,7 @@ internal sealed class Load(Func<Func<ValueTask>> writer, double seconds, long ma
             }
             catch (Exception e)
             {
-                _record.Failed(e);
+                _record.Failed(begin, e);
                 await Task.Delay(10);
             }
         }

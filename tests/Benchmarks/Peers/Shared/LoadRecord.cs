@@ -12,14 +12,16 @@ internal sealed class LoadRecord
     private readonly Stopwatch _clock = Stopwatch.StartNew();
     private readonly long _allocated = GC.GetTotalAllocatedBytes();
     private long _errors;
+    private long _slowestTicks;
 
     public TimeSpan Elapsed => _clock.Elapsed;
 
     public void Succeeded(TimeSpan begin) =>
-        Interlocked.Increment(ref _buckets[(int)(Math.Log(1 + (Elapsed - begin).TotalNanoseconds) * BucketsPerE)]);
+        Interlocked.Increment(ref _buckets[(int)(Math.Log(1 + Ended(begin).TotalNanoseconds) * BucketsPerE)]);
 
-    public void Failed(Exception error)
+    public void Failed(TimeSpan begin, Exception error)
     {
+        Ended(begin);
         if (Interlocked.Increment(ref _errors) == 1)
         {
             Console.Error.WriteLine(error);
@@ -36,9 +38,21 @@ internal sealed class LoadRecord
             p50_ms = Milliseconds(ops * 0.5),
             p99_ms = Milliseconds(ops * 0.99),
             p999_ms = Milliseconds(ops * 0.999),
+            max_ms = TimeSpan.FromTicks(_slowestTicks).TotalMilliseconds,
             errors = _errors,
             allocated_bytes = GC.GetTotalAllocatedBytes() - _allocated,
         });
+    }
+
+    private TimeSpan Ended(TimeSpan begin)
+    {
+        TimeSpan latency = Elapsed - begin;
+        while (Volatile.Read(ref _slowestTicks) is var slowest && latency.Ticks > slowest)
+        {
+            Interlocked.CompareExchange(ref _slowestTicks, latency.Ticks, slowest);
+        }
+
+        return latency;
     }
 
     private double Milliseconds(double rank)

@@ -1,0 +1,71 @@
+using RaftActors;
+
+namespace LargeState;
+
+/// <summary>Orders in memory, saved as the template teaches.</summary>
+public abstract class OrderBook<TState, TOrder>
+    : IStateMachine<IOrderCommand>, ISnapshotOf<TState>, IApply<Change, bool>, IApply<Fill, bool>, IAnswer<LastId, long>
+    where TState : IDictionary<int, TOrder>, new()
+{
+    protected TState Orders { get; private set; } = new();
+
+    public bool Apply(Change command)
+    {
+        Put(command.Id, command.Order);
+        return true;
+    }
+
+    public bool Apply(Fill command)
+    {
+        Random random = new(command.FirstId);
+        for (int i = 0; i < command.Count; i++)
+        {
+            Put(command.FirstId + i, Order.From(random));
+        }
+
+        return true;
+    }
+
+    public long Answer(LastId query) => Orders.Count;
+
+    public TState Save() => Orders;
+
+    public void Load(TState state) => Orders = state;
+
+    protected abstract void Put(int id, Order order);
+}
+
+public sealed class RecordOrders : OrderBook<Dictionary<int, Order>, Order>
+{
+    protected override void Put(int id, Order order) => Orders[id] = order;
+}
+
+public sealed class SortedOrders : OrderBook<SortedDictionary<int, Order>, Order>
+{
+    protected override void Put(int id, Order order) => Orders[id] = order;
+}
+
+/// <summary>Changes its orders in place, so a snapshot can share only their strings with the live state.</summary>
+public sealed class MutableOrders : OrderBook<Dictionary<int, MutableOrder>, MutableOrder>
+{
+    protected override void Put(int id, Order order)
+    {
+        if (!Orders.TryGetValue(id, out MutableOrder? stored))
+        {
+            Orders[id] = stored = new MutableOrder();
+        }
+
+        (stored.Customer, stored.Total, stored.Items, stored.Address) = order;
+    }
+}
+
+public sealed class MutableOrder
+{
+    public string Customer { get; set; } = "";
+
+    public decimal Total { get; set; }
+
+    public int Items { get; set; }
+
+    public string Address { get; set; } = "";
+}

@@ -1,0 +1,84 @@
+using Akka.Hosting;
+using Peers;
+using RaftActors;
+using RaftActors.Hosting;
+using RaftActors.Protocol;
+
+namespace LargeState;
+
+/// <summary>The template's web application with a stream of orders, and the endpoints through which service.py drives it.</summary>
+internal static class OrderService
+{
+    public const string StreamName = "orders";
+
+    /// <summary>Runs until the input is closed, so that no node outlives its benchmark.</summary>
+    /// <param name="args">The configuration.</param>
+    /// <param name="addStream">Declares the stream.</param>
+    /// <param name="write">Makes one write of the named load, given the number of orders that it may change.</param>
+    public static async Task RunAsync(
+        string[] args,
+        Action<AkkaConfigurationBuilder, IConfiguration> addStream,
+        Func<RaftStream<IOrderCommand>, string, int, Task> write)
+    {
+        using SnapshotCounter snapshots = new();
+        WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
+        builder.Services.AddAkka("shop", akka => addStream(akka.WithRaft(builder.Configuration.GetSection("Raft")), builder.Configuration));
+        builder.Services.AddRaftStream<IOrderCommand>(StreamName).AddHealthChecks();
+
+        await using WebApplication app = builder.Build();
+        app.MapRaftHealthChecks("/health");
+        app.MapGet("/status", (RaftStream<IOrderCommand> orders) => StatusAsync(orders, snapshots));
+        app.MapGet("/last-id", (RaftStream<IOrderCommand> orders) => orders.QueryAsync(new LastId(), ReadConsistency.Stale));
+        app.MapPost("/fill", (int first, int count, RaftStream<IOrderCommand> orders) =>
+            orders.ProposeAsync(new Fill(first, count), TimeSpan.FromMinutes(2)));
+        app.MapPost("/live-heap", LiveHeap);
+
+        Load? load = null;
+        Task<string>? result = null;
+        app.MapPost("/load/start", (string kind, int clients, int records, RaftStream<IOrderCommand> orders) =>
+        {
+            load = new Load(() => () => new ValueTask(write(orders, kind, records)), double.MaxValue, 0);
+            result = load.RunAsync(clients);
+            return true;
+        });
+        app.MapPost("/load/stop", () =>
+        {
+            load!.Stop();
+            return result!;
+        });
+
+        new Thread(() =>
+        {
+            Console.In.ReadToEnd();
+            app.Lifetime.StopApplication();
+        })
+        { IsBackground = true }.Start();
+        await app.RunAsync();
+    }
+
+    public static Change RandomChange(int records) => new(Random.Shared.Next(1, records + 1), Order.From(Random.Shared));
+
+    private static async Task<object> StatusAsync(RaftStream<IOrderCommand> orders, SnapshotCounter snapshots)
+    {
+        StreamStatus status = await orders.Stream.GetStatusAsync();
+        return new
+        {
+            Leads = status.Role == Role.Leader,
+            Term = status.Term.Value,
+            Commit = status.CommitIndex.Value,
+            Applied = status.AppliedIndex.Value,
+            Snapshot = status.SnapshotIndex.Value,
+            Verified = status.VerifiedIndex.Value,
+            Health = status.Health.ToString(),
+            Reason = status.HealthReason,
+            Snapshots = snapshots.Count,
+            SnapshotBytes = snapshots.Bytes,
+        };
+    }
+
+    private static long LiveHeap()
+    {
+        GC.Collect();
+        return GC.GetGCMemoryInfo(GCKind.FullBlocking).PromotedBytes;
+    }
+}
