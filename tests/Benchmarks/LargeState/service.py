@@ -92,6 +92,8 @@ class Node:
         self.last_status = None
 
     def start(self):
+        if self.last_status:
+            self.last_status = {**self.last_status, "leads": False, "applied": 0, "snapshots": 0}
         with open(self.log, "a") as log:
             self.process = subprocess.Popen(self.command, stdin=subprocess.PIPE, stdout=log, stderr=log)
 
@@ -115,7 +117,7 @@ class Node:
     def call(self, method, path):
         code, body = self.request(method, path, 180)
         if code != 200:
-            raise Failure(f"Node {self.number} answered {method} {path} with {code or body}.")
+            raise Failure(f"Node {self.number} answered {method} {path} with {code}: {body}")
         return json.loads(body)
 
     def is_ready(self):
@@ -131,7 +133,7 @@ class Node:
             self.last_status = json.loads(body)
             if self.last_status["health"] in ("Failed", "Diverged", "Disputed", "SnapshotMismatch"):
                 raise Failure(f"Node {self.number} is {self.last_status['health']}: {self.last_status['reason']}")
-        elif self.process.poll() is not None or not self.last_status:
+        elif not self.last_status or (self.process and self.process.poll() is not None):
             raise Failure(f"Node {self.number} does not answer.")
         return self.last_status
 
@@ -146,13 +148,6 @@ class Node:
         with open(f"/proc/{self.process.pid}/stat") as file:
             fields = file.read().rsplit(")", 1)[1].split()
         return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
-    def start_until_ready(self, limit):
-        """Seconds from the start of the process until its readiness probe succeeds."""
-        began = time.monotonic()
-        self.start()
-        wait_until(self.is_ready, f"node {self.number} to be ready", limit)
-        return time.monotonic() - began
 
 
 class Service:
@@ -200,6 +195,9 @@ class Service:
 
     def statuses(self):
         return list(self._pool.map(Node.status, self.nodes))
+
+    def call_all(self, method, path):
+        return list(self._pool.map(lambda node: node.call(method, path), self.nodes))
 
     def leader(self):
         return wait_until(lambda: next((n for n, s in zip(self.nodes, self.statuses()) if s["leads"]), None), "a leader", 60)
@@ -258,10 +256,17 @@ class Service:
         return result
 
     def restart(self, node, limit):
-        """Seconds from kill -9 to ready. A node that is ready must have every order."""
-        expected = self.leader().call("GET", "/last-id")
+        """Seconds from the start after kill -9 until the readiness probe succeeds."""
         node.kill()
-        seconds = node.start_until_ready(limit)
-        if (found := node.call("GET", "/last-id")) != expected:
-            raise Failure(f"Node {node.number} is ready with {found:,} of {expected:,} orders.")
+        began = time.monotonic()
+        node.start()
+        wait_until(node.is_ready, f"node {node.number} to be ready", limit)
+        seconds = time.monotonic() - began
+        self.check(node)
         return seconds
+
+    def check(self, node):
+        """Without a load, a member that is ready must have every order."""
+        found, expected = node.call("GET", "/last-id"), self.leader().call("GET", "/last-id")
+        if found != expected:
+            raise Failure(f"Node {node.number} is ready with {found:,} of {expected:,} orders.")

@@ -31,6 +31,8 @@ internal static class OrderService
         app.MapGet("/last-id", (RaftStream<IOrderCommand> orders) => orders.QueryAsync(new LastId(), ReadConsistency.Stale));
         app.MapPost("/fill", (int first, int count, RaftStream<IOrderCommand> orders) =>
             orders.ProposeAsync(new Fill(first, count), TimeSpan.FromMinutes(2)));
+        app.MapPost("/snapshot", async (RaftStream<IOrderCommand> orders) =>
+            await orders.Stream.TakeSnapshotAsync() is SnapshotFailed failed ? Results.Problem($"{failed}") : Results.Ok(true));
         app.MapPost("/live-heap", LiveHeap);
 
         Load? load = null;

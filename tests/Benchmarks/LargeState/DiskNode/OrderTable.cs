@@ -1,0 +1,50 @@
+using System.Buffers.Text;
+using Dapper;
+using RaftActors;
+using RaftActors.Sqlite;
+
+namespace LargeState;
+
+/// <summary>Adds an order, and returns its ID.</summary>
+public sealed record Place(Order Order) : IOrderCommand, ICommand<long>;
+
+/// <summary>Orders in SQLite. postgresql.py has the same table and statements.</summary>
+public sealed class OrderTable
+    : SqliteStateMachine, IStateMachine<IOrderCommand>, IApply<Place, long>, IApply<Change, bool>, IApply<Fill, bool>, IAnswer<LastId, long>
+{
+    // With it, four rows fill a page of 4 KiB.
+    private const int DetailsLength = 900;
+
+    public override void OnVersionRaised(int previous, int current) => Connection.Execute("""
+        CREATE TABLE orders (
+            id INTEGER PRIMARY KEY, customer TEXT NOT NULL, total NUMERIC NOT NULL, items INTEGER NOT NULL, address TEXT NOT NULL,
+            details TEXT)
+        """);
+
+    public long Apply(Place command) => Connection.ExecuteScalar<long>(
+        "INSERT INTO orders (customer, total, items, address) VALUES (@Customer, @Total, @Items, @Address) RETURNING id", command.Order);
+
+    public bool Apply(Change command) => Connection.Execute(
+        "UPDATE orders SET customer = @Customer, total = @Total, items = @Items, address = @Address WHERE id = @Id",
+        new { command.Id, command.Order.Customer, command.Order.Total, command.Order.Items, command.Order.Address }) == 1;
+
+    public bool Apply(Fill command)
+    {
+        // Random text, so that no layer can compress the state away.
+        byte[] details = new byte[command.Count * DetailsLength];
+        int randomBytes = details.Length / 4 * 3;
+        new Random(command.FirstId).NextBytes(details.AsSpan(0, randomBytes));
+        Base64.EncodeToUtf8InPlace(details, randomBytes, out _);
+        const string Sql = """
+            WITH RECURSIVE ids (id) AS (SELECT @FirstId UNION ALL SELECT id + 1 FROM ids WHERE id + 1 < @FirstId + @Count)
+            INSERT INTO orders
+            SELECT id, 'Customer ' || (1000000 + id * 7919 % 9000000), (100 + id * 104729 % 99900) / 100.0, 1 + id % 19,
+                (1 + id * 31 % 999) || ' Station Road, ' || (10000 + id * 613 % 90000) || ' Springfield',
+                CAST(substr(@details, 1 + (id - @FirstId) * @DetailsLength, @DetailsLength) AS TEXT)
+            FROM ids
+            """;
+        return Connection.Execute(Sql, new { command.FirstId, command.Count, details, DetailsLength }) == command.Count;
+    }
+
+    public long Answer(LastId query) => Connection.ExecuteScalar<long>("SELECT coalesce(max(id), 0) FROM orders");
+}
