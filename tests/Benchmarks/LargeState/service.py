@@ -94,8 +94,11 @@ class Node:
     def start(self):
         if self.last_status:
             self.last_status = {**self.last_status, "leads": False, "applied": 0, "snapshots": 0}
+
+        # A .NET process that is killed leaves its diagnostic sockets in the temporary folder.
+        environment = {**os.environ, "TMPDIR": os.path.dirname(self.data)}
         with open(self.log, "a") as log:
-            self.process = subprocess.Popen(self.command, stdin=subprocess.PIPE, stdout=log, stderr=log)
+            self.process = subprocess.Popen(self.command, stdin=subprocess.PIPE, stdout=log, stderr=log, env=environment)
 
     def kill(self):
         self.sample_memory()
@@ -154,7 +157,7 @@ class Service:
     """Three nodes with default settings, each of which gets a readiness probe every 5 s."""
 
     def __init__(self, program, options, parent):
-        self.data = tempfile.mkdtemp(prefix="raftactors-state-", dir=parent)
+        self.data = os.path.abspath(tempfile.mkdtemp(prefix="raftactors-state-", dir=parent))
         ports = free_ports(6)
         command = ["dotnet", program, f"--contentRoot={os.path.dirname(program)}", "--Logging:LogLevel:Default=Warning", *options]
         command += [f"--Raft:Nodes:{n}=127.0.0.1:{ports[n - 1]}" for n in (1, 2, 3)]
