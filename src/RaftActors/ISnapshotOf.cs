@@ -7,7 +7,11 @@ namespace RaftActors;
 public interface ISnapshotOf<TState> : IObjectSnapshots
     where TState : notnull
 {
-    /// <summary>The state. It is serialized before the next command is applied, so no copy is needed.</summary>
+    /// <summary>The state, for a snapshot or a comparison of the members. Return it as it is: no copy is needed.</summary>
+    /// <remarks>
+    /// The content of its mutable collections and objects is captured before the next command is applied, and is serialized while
+    /// commands continue. Immutable records are shared, so they make the shortest pause.
+    /// </remarks>
     TState Save();
 
     /// <summary>Replaces the whole state with what <see cref="Save"/> returned on this or another member.</summary>

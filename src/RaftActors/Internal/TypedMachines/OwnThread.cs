@@ -1,13 +1,12 @@
 using Akka.Actor;
-using RaftActors.Internal.Timing;
 
 namespace RaftActors.Internal.TypedMachines;
 
 /// <summary>Work on a large state takes seconds. The pool has few threads, and timers and requests need them.</summary>
 internal static class OwnThread
 {
-    /// <summary>False in virtual time, where nothing may happen beside the scheduler.</summary>
-    public static bool IsAllowed(ActorSystem system) => system.Scheduler is not ITimerSource;
+    /// <summary>Only with Akka's own scheduler. Another may keep virtual time, in which nothing may happen beside it.</summary>
+    public static bool IsAllowed(ActorSystem system) => system.Scheduler is HashedWheelTimerScheduler;
 
     public static Task<T> Run<T>(Func<T> work) => Task.Factory.StartNew(
         () =>
