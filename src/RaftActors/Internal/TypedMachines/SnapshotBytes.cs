@@ -16,9 +16,15 @@ internal static class SnapshotBytes
         if (state.IsLarge && OwnThread.IsAllowed(system))
         {
             // The thread is this snapshot's own, so it may wait for the store.
-            await OwnThread.Run(() => state.WriteTo(
-                bytes => WriteAsync(bytes, destination, cancellation).GetAwaiter().GetResult(), cancellation)).ConfigureAwait(false);
+            long written = 0;
+            await OwnThread.Run(() => state.WriteTo(Write, cancellation)).ConfigureAwait(false);
             return;
+
+            void Write(ReadOnlyMemory<byte> bytes)
+            {
+                GcPauses.OnSnapshotOf(written += bytes.Length);
+                WriteAsync(bytes, destination, cancellation).GetAwaiter().GetResult();
+            }
         }
 
         await Scheduling.LeaveActorThread();
@@ -34,6 +40,7 @@ internal static class SnapshotBytes
     {
         // The runtime's stream knows its length, although it cannot seek. A buffer that doubles would take up to four times as much.
         long length = source.CanSeek || source is SnapshotReadStream ? source.Length - source.Position : 0;
+        GcPauses.OnSnapshotOf(length);
         using MemoryStream bytes = new((int)Math.Min(length, Array.MaxLength));
         await source.CopyToAsync(bytes, cancellation).ConfigureAwait(false);
         return bytes.GetBuffer().AsMemory(0, (int)bytes.Length);

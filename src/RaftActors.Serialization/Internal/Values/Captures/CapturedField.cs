@@ -1,4 +1,5 @@
 using System.Reflection;
+using System.Runtime.CompilerServices;
 
 namespace RaftActors.Internal.Values.Captures;
 
@@ -26,6 +27,7 @@ internal abstract class CapturedField
             return () => new Of<T>(access);
         }
 
+        [MethodImpl(GraphCapture.WhileCommandsWait)]
         public override void Add(object owner) => _values.Add(field(owner));
 
         public override void Restore(int row, object copy) => field(copy) = _values[row];

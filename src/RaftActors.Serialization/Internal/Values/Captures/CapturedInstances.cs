@@ -19,6 +19,7 @@ internal sealed class CapturedInstances(Type type)
 
     /// <param name="instance">Its fields that can change are saved.</param>
     /// <param name="copy">Its other content. Either all instances of a type have one, or none has.</param>
+    [MethodImpl(GraphCapture.WhileCommandsWait)]
     public void Add(object instance, object? copy)
     {
         _instances.Add(instance);

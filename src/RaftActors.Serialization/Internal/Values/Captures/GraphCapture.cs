@@ -15,6 +15,9 @@ namespace RaftActors.Internal.Values.Captures;
 /// </remarks>
 internal sealed class GraphCapture
 {
+    /// <summary>A capture is rare, so tiered compilation would run much of the first ones unoptimized.</summary>
+    public const MethodImplOptions WhileCommandsWait = MethodImplOptions.AggressiveOptimization;
+
     // Saving so little twice costs less than remembering that it was saved.
     private const int UntrackedItems = 16;
     private const int UntrackedBytes = 256;
@@ -65,6 +68,7 @@ internal sealed class GraphCapture
         }
     }
 
+    [MethodImpl(WhileCommandsWait)]
     public bool IsShared(object? value) => value is null || InstancesOf(value).Plan.IsShared;
 
     public bool HoldsNoIdentity(object value) => InstancesOf(value).Plan.HoldsNoIdentity;
@@ -80,6 +84,7 @@ internal sealed class GraphCapture
     public IEnumerable? ItemsOf(object collection) =>
         CopyOf(collection) is Array copy ? InstancesOf(collection).Plan.Items!.Enumerate(copy) : null;
 
+    [MethodImpl(WhileCommandsWait)]
     public void Visit(object? value, Slot slot)
     {
         if (value is null || InstancesOf(value) is not { Plan.IsShared: false } instances)
@@ -112,6 +117,7 @@ internal sealed class GraphCapture
         _depth--;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private CapturedInstances InstancesOf(object value)
     {
         Type type = value.GetType();
@@ -127,6 +133,7 @@ internal sealed class GraphCapture
 
     private bool Track(object value) => (_visited ??= new(ReferenceEqualityComparer.Instance)).Add(value);
 
+    [MethodImpl(WhileCommandsWait)]
     private void VisitObject(object value, ObjectShape shape, CapturedInstances instances, Slot slot)
     {
         // Tracking costs more than saving, and an item or a leaf is saved at most once for each reference to it.
@@ -153,6 +160,7 @@ internal sealed class GraphCapture
         }
     }
 
+    [MethodImpl(WhileCommandsWait)]
     private void VisitCollection(object value, ItemCopier items, CapturedInstances instances)
     {
         CapturePlan plan = instances.Plan;
@@ -225,6 +233,7 @@ internal sealed class GraphCapture
         }
     }
 
+    [MethodImpl(WhileCommandsWait)]
     private void SaveHandlers(object value, CapturePlan plan)
     {
         foreach (FieldInfo field in plan.Events)

@@ -1,4 +1,5 @@
 using System.Collections;
+using System.Runtime.CompilerServices;
 
 namespace RaftActors.Internal.Values.Captures;
 
@@ -52,6 +53,7 @@ internal abstract class ItemCopier
 
         public override IEnumerable Enumerate(Array copy) => copy;
 
+        [MethodImpl(GraphCapture.WhileCommandsWait)]
         public override bool AreShared(Array copy, GraphCapture capture, bool keysOnly)
         {
             foreach (T item in AreFixed ? [] : (T[])copy)
@@ -65,6 +67,7 @@ internal abstract class ItemCopier
             return true;
         }
 
+        [MethodImpl(GraphCapture.WhileCommandsWait)]
         public override void Visit(Array copy, GraphCapture capture, Slot slot)
         {
             slot = SlotOf<T>(slot);
@@ -100,6 +103,7 @@ internal abstract class ItemCopier
             }
         }
 
+        [MethodImpl(GraphCapture.WhileCommandsWait)]
         public override bool AreShared(Array copy, GraphCapture capture, bool keysOnly)
         {
             (bool keys, bool values) = (!_areKeysFixed, !_areValuesFixed && !keysOnly);
@@ -114,6 +118,7 @@ internal abstract class ItemCopier
             return true;
         }
 
+        [MethodImpl(GraphCapture.WhileCommandsWait)]
         public override void Visit(Array copy, GraphCapture capture, Slot slot)
         {
             (Slot ofKeys, Slot ofValues) = (SlotOf<TKey>(slot), SlotOf<TValue>(slot));

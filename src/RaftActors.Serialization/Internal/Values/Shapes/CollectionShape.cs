@@ -24,6 +24,9 @@ internal sealed class CollectionShape(Type type) : Shape(type)
     /// <summary>Adds items to a mutable collection.</summary>
     public Action<object, List<object?>>? Fill { get; init; }
 
+    /// <summary>For a mutable dictionary.</summary>
+    public PairReader? Pairs { get; init; }
+
     /// <summary>Creates an immutable collection from its items and comparer.</summary>
     public Func<List<object?>, object?, object>? Build { get; init; }
 
@@ -141,6 +144,14 @@ internal sealed class CollectionShape(Type type) : Shape(type)
         }
 
         object? collection = IsMutable ? reader.Created(Create(comparer)) : null;
+        if (reader.IsState && Pairs is not null)
+        {
+            Action<object> fill = Pairs.Read(ref json, reader, Columns[0], Columns[1]);
+            Tags.ExpectEnd(ref json);
+            FillOrDefer(collection!, fill, reader.References == references ? null : reader.Deferred);
+            return collection!;
+        }
+
         List<object?> items = reader.ReadItems(ref json, Columns[0], Second);
         if (SortsStrings && comparer is null && !reader.IsState && StringOrder.Replacement(items, Columns.Length) is { } replacement)
         {
@@ -165,6 +176,18 @@ internal sealed class CollectionShape(Type type) : Shape(type)
         }
 
         return collection;
+    }
+
+    private static void FillOrDefer(object collection, Action<object> fill, PendingWork? later)
+    {
+        if (later is null)
+        {
+            fill(collection);
+        }
+        else
+        {
+            later.Add(collection, (_, _) => fill(collection));
+        }
     }
 
     // A method of its own, so that the closure is allocated only when it is needed.

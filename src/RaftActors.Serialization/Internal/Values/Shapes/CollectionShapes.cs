@@ -114,6 +114,7 @@ internal static class CollectionShapes
                 KeepsInsertionOrder = name is nameof(OrderedDictionary<,>),
                 Items = Flatten,
                 Fill = Each<IDictionary<TKey, TValue>>((c, key, value) => c.Add(key, value)),
+                Pairs = new PairReader.Of<TKey, TValue>(),
             },
         };
 
@@ -130,7 +131,6 @@ internal static class CollectionShapes
 
         static Action<object, List<object?>> Each<TCollection>(Action<TCollection, TKey, TValue> add) => (collection, items) =>
         {
-            (collection as Dictionary<TKey, TValue>)?.EnsureCapacity(items.Count / 2);
             foreach ((TKey key, TValue value) in Pairs(items))
             {
                 add((TCollection)collection, key, value);

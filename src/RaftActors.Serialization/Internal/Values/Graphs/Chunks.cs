@@ -1,4 +1,6 @@
-namespace RaftActors.Internal.Values.Captures;
+using System.Runtime.CompilerServices;
+
+namespace RaftActors.Internal.Values.Graphs;
 
 /// <summary>A list that grows without copying its items, and whose arrays stay off the large object heap.</summary>
 internal sealed class Chunks<T>
@@ -14,6 +16,7 @@ internal sealed class Chunks<T>
 
     public T this[int index] => (index >> Bits < _full.Count ? _full[index >> Bits] : _last)[index & (Size - 1)];
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void Add(T item)
     {
         if (_used == Size)

@@ -1,0 +1,25 @@
+using System.Runtime;
+
+namespace RaftActors.Internal.TypedMachines;
+
+/// <summary>
+/// Replacing records fragments a large state, and .NET then compacts it in a blocking collection: 0.9 s for a million records. No setting
+/// of the runtime prevents that, only <see cref="GCLatencyMode.SustainedLowLatency"/>. It still compacts when memory runs short.
+/// </summary>
+internal static class GcPauses
+{
+    private const string OptOut = "RaftActors.KeepGCLatencyMode";
+    private const long LargeBytes = 16 << 20;
+
+    private static int _isDecided;
+
+    /// <summary>Changes the process's mode at most once, and only from the default.</summary>
+    public static void OnSnapshotOf(long bytes)
+    {
+        if (bytes >= LargeBytes && Interlocked.Exchange(ref _isDecided, 1) == 0 && GCSettings.LatencyMode == GCLatencyMode.Interactive
+            && !(AppContext.TryGetSwitch(OptOut, out bool keeps) && keeps))
+        {
+            GCSettings.LatencyMode = GCLatencyMode.SustainedLowLatency;
+        }
+    }
+}
