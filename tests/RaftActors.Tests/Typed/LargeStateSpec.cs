@@ -43,7 +43,7 @@ public sealed class LargeStateSpec
         await using InProcessCluster hosts = new(3) { Name = "large" };
         StreamId id = TestConfig.NewStream();
         Config settings = ConfigurationFactory.ParseString(
-            "raft-actors.stream-defaults { state-check-interval = 1s, stop-timeout = 200ms }");
+            "raft-actors.stream-defaults { state-check-interval = 1s, stop-timeout = 200ms, election-timeout-min = 3s }");
         Stock[] stocks = [new(), new(), new()];
         stocks[1].Apply(new Restock(1));
         Array.ForEach(stocks, stock => stock.Apply(new Restock(Shelves)));

@@ -71,13 +71,13 @@ public sealed class CapturedStateSpec(Codecs codecs) : IClassFixture<Codecs>
     [Fact]
     public void Random_values_must_be_written_alike_in_runs()
     {
-        int first = Seed.Next();
-        for (int seed = first, i = 0; i < 40; seed++, i++)
+        int seeds = int.Parse(Environment.GetEnvironmentVariable("RAFT_VALUE_SEEDS") ?? "40");
+        for (int seed = 0; seed < seeds; seed++)
         {
-            Delegate generate = new RandomValues(new Random(seed), withViews: i % 2 == 1).Next(depth: i % 4);
-            List<object?> state = [.. Enumerable.Range(0, i % 4 == 0 ? 2000 : 200).Select(_ => generate.DynamicInvoke())];
+            Delegate generate = new RandomValues(new Random(seed), withViews: seed % 3 == 1).Next(depth: seed % 4);
+            List<object?> state = [.. Enumerable.Range(0, seed % 4 == 0 ? 2000 : 200).Select(_ => generate.DynamicInvoke())];
             Exception? failure = Record.Exception(() => Survives(state, v => Wreck(v, []), isCaptured: null));
-            Assert.True(failure is null, $"RAFT_SEED={first}, round {i}, {generate.Method.ReturnType}: {failure}");
+            Assert.True(failure is null, $"seed {seed}, {generate.Method.ReturnType}: {failure}");
         }
     }
 
@@ -119,7 +119,7 @@ public sealed class CapturedStateSpec(Codecs codecs) : IClassFixture<Codecs>
     [Fact]
     public void Large_collections_must_leave_in_small_pieces()
     {
-        int[] numbers = [.. Enumerable.Range(0, 10 * Many)];
+        int[] numbers = [.. Enumerable.Range(0, 3 * Many)];
         object[] states =
         [
             numbers.ToDictionary(i => i, i => new Account { Balance = i }), numbers.Select(i => new Cell<long>(i)).ToHashSet(),

@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 
 namespace RaftActors.Internal.Values.Graphs;
 
-/// <summary>A list that grows without copying its items, and whose arrays stay off the large object heap.</summary>
+/// <summary>A list for millions of items, which grows without copying them.</summary>
 internal sealed class Chunks<T>
 {
     private const int Bits = 12;
@@ -21,8 +21,9 @@ internal sealed class Chunks<T>
     {
         if (_used == Size)
         {
+            // Pinned arrays are not in the young generation. Filling that would cause several collections, each a pause of its own.
             _full.Add(_last);
-            (_last, _used) = (new T[Size], 0);
+            (_last, _used) = (GC.AllocateArray<T>(Size, pinned: true), 0);
         }
         else if (_used == _last.Length)
         {
