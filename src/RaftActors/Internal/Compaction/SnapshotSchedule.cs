@@ -72,7 +72,7 @@ internal sealed partial class SnapshotSchedule(
         if (mayHaveUnfinished)
         {
             _isTaking = true;
-            snapshots.Tell(new DeleteUnfinishedSnapshots(Newest, FindsContent: _export is not null && Newest > LogIndex.Zero));
+            snapshots.Tell(new DeleteUnfinishedSnapshots(Newest, IsOnDisk: _export is not null));
             WatchExport();
         }
     }

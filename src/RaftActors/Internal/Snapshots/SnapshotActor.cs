@@ -186,8 +186,9 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
         {
             try
             {
-                await _storage.Value.DeleteUnfinishedAsync(request.Newest).ConfigureAwait(false);
-                if (request.FindsContent && await _storage.Value.ExistsAsync(request.Newest).ConfigureAwait(false))
+                await _storage.Value.DeleteUnfinishedAsync(request.Newest, alsoFinished: request.IsOnDisk).ConfigureAwait(false);
+                if (request.IsOnDisk && request.Newest > LogIndex.Zero
+                    && await _storage.Value.ExistsAsync(request.Newest).ConfigureAwait(false))
                 {
                     return new SnapshotsDeleted(request.Newest);
                 }

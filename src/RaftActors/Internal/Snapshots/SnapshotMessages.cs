@@ -57,7 +57,9 @@ internal sealed record PruneSnapshots(LogIndex Below, LogIndex? Except, LogIndex
 internal sealed record PruningBegun(LogIndex Newest) : ISnapshotReport;
 
 /// <summary>To the snapshot actor: delete what snapshots above this index have left that were never finished.</summary>
-internal sealed record DeleteUnfinishedSnapshots(LogIndex Newest, bool FindsContent);
+/// <param name="Newest">The snapshot that the journal has recorded.</param>
+/// <param name="IsOnDisk">Complete copies above it go too, because they are large. The answer says whether it has content.</param>
+internal sealed record DeleteUnfinishedSnapshots(LogIndex Newest, bool IsOnDisk);
 
 /// <summary>To the snapshot actor: delete the copies of a state on disk below this index, with at most one exception.</summary>
 internal sealed record DeleteExports(LogIndex Below, LogIndex? Except);

@@ -135,7 +135,7 @@ internal sealed class SnapshotStorage(
     public async Task<LogIndex> NewestBelowAsync(LogIndex index) => (await NewestPartBelowAsync(index).ConfigureAwait(false)).Index;
 
     /// <summary>Deletes the blocks of snapshots above <paramref name="newest"/> that never got a header, because a crash or a full disk ended them. Before a new one is begun.</summary>
-    public async Task DeleteUnfinishedAsync(LogIndex newest)
+    public async Task DeleteUnfinishedAsync(LogIndex newest, bool alsoFinished = false)
     {
         for (LogIndex index = Highest; index > newest;)
         {
@@ -144,6 +144,12 @@ internal sealed class SnapshotStorage(
             {
                 // The one behind it too: it was being written, and a store does not find what it cannot read.
                 await DeleteAsync(index, block + 2).ConfigureAwait(false);
+            }
+            else if (index > newest && alsoFinished)
+            {
+                // Without its header, the next round finds it unfinished.
+                await BeginAsync(index).ConfigureAwait(false);
+                index = await ExistsAsync(index).ConfigureAwait(false) ? index : index.Next;
             }
         }
     }
