@@ -185,7 +185,7 @@ public sealed record RaftOptions
 
     /// <summary>
     /// The maximum bytes of log that a leader keeps, beyond <see cref="ReservedEntries"/>, for members that get a snapshot or catch up
-    /// after one.
+    /// after one. Unless it is 0, a larger snapshot raises it to its own size.
     /// </summary>
     public long ReservedBytesForPeers { get; init; } = 1L << 30;
 

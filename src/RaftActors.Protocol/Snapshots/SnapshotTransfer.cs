@@ -34,7 +34,7 @@ internal sealed class SnapshotTransfer
             $"{snapshot} was taken, but this member has applied {_state.AppliedIndex}, and has {_state.Log.DurableIndex} on its disk.");
         LogIndex byCount = _state.Log.Gaps.Back(snapshot.Last.Index, _state.Options.ReservedEntries);
         LogIndex byBytes = _state.Log.FirstWithin(snapshot.Last.Index, Math.Max(bytes, _state.Options.ReservedBytes));
-        LogIndex target = NeededAsFallback(NeededByPeers(LogIndex.Max(byCount, byBytes)));
+        LogIndex target = NeededAsFallback(NeededByPeers(LogIndex.Max(byCount, byBytes), bytes));
         foreach (LogIndex reader in taken.Readers ?? [])
         {
             if (reader < target && reader >= _state.Log.Base.Index && _state.Log.BytesBehind(reader) <= taken.MaxReaderLag)
@@ -61,7 +61,7 @@ internal sealed class SnapshotTransfer
     /// A snapshot takes time to send, and the log goes on. If the log were then compacted to where the reserve ends, a member could be behind it each time that it has installed a snapshot, and get the next
     /// one, for as long as clients write. So a leader keeps what follows the snapshot that a member gets, until it has caught up: within a bound, and while the member answers.
     /// </summary>
-    private LogIndex NeededByPeers(LogIndex target)
+    private LogIndex NeededByPeers(LogIndex target, long snapshotBytes)
     {
         LogIndex needed = target;
         if (_state.Leadership is not { } leadership)
@@ -69,6 +69,8 @@ internal sealed class SnapshotTransfer
             return needed;
         }
 
+        // A large state takes long to send, and that much log is still cheaper than sending it again.
+        long bound = _state.Options.ReservedBytesForPeers == 0 ? 0 : Math.Max(_state.Options.ReservedBytesForPeers, snapshotBytes);
         foreach (PeerProgress peer in leadership.Peers)
         {
             if (!peer.IsBehindSnapshot)
@@ -83,7 +85,7 @@ internal sealed class SnapshotTransfer
             }
 
             bool isThere = _state.Now - peer.LastHeard <= _state.Options.ElectionTimeoutMax && peer is { IsLeaving: false, IsAnotherIncarnation: false };
-            if (isThere && behind >= _state.Log.Base.Index && _state.Log.BytesBehind(behind) <= _state.Options.ReservedBytesForPeers)
+            if (isThere && behind >= _state.Log.Base.Index && _state.Log.BytesBehind(behind) <= bound)
             {
                 needed = LogIndex.Min(needed, behind);
             }

@@ -58,6 +58,18 @@ public sealed class ReserveForPeersSpec
         Assert.Equal(19, Base(leader));
     }
 
+    [Theory]
+    [InlineData(600, 5)]
+    [InlineData(0, 19)]
+    public void Larger_snapshot_raises_the_bound_unless_that_is_zero(long reserved, long expectedBase)
+    {
+        CoreDriver leader = Installing(reserved);
+
+        Write(leader, 6, 20);
+        leader.Step(new RaftInput.SnapshotTaken(leader.Core.DescribeSnapshot(new LogIndex(19))!) { Bytes = 1 << 20 });
+        Assert.Equal(expectedBase, Base(leader));
+    }
+
     [Fact]
     public void Follower_keeps_nothing_for_others()
     {

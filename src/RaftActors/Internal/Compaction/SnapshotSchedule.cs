@@ -347,6 +347,11 @@ internal sealed partial class SnapshotSchedule(
     private void OnDisk(SnapshotOnDisk onDisk)
     {
         applying.SnapshotMismatch = null;
+        if (_isExporting)
+        {
+            _export!.Bytes = onDisk.Bytes;
+        }
+
         if (_isRewriting && onDisk.Info.Last.Index == Newest)
         {
             IsNewestUnusable = false;
@@ -358,7 +363,7 @@ internal sealed partial class SnapshotSchedule(
         _previous = Newest;
         _underWay = onDisk.Info.Last.Index;
         _stateBytes = onDisk.Bytes;
-        holder.Compact(new RaftInput.SnapshotTaken(onDisk.Info) { Bytes = onDisk.Bytes });
+        holder.Compact(new RaftInput.SnapshotTaken(onDisk.Info) { Bytes = _export?.Bytes ?? onDisk.Bytes });
         if (node.Core.Snapshot?.Last != onDisk.Info.Last)
         {
             End(new SnapshotFailed("the leader's snapshot came first"));
