@@ -94,7 +94,8 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
                 Context.Parent.Tell(new PruningBegun(prune.Newest));
                 break;
             case DeleteExports delete:
-                _ = PruneAsync(delete.Below, delete.Except).PipeTo(Context.Parent, Self, () => new SnapshotsDeleted(), _ => new SnapshotsDeleted());
+                _ = PruneAsync(delete.Below, delete.Except)
+                    .PipeTo(Context.Parent, Self, () => new SnapshotsDeleted(), _ => new SnapshotsDeleted());
                 break;
             case SnapshotExtension extension:
                 _extension = extension;
@@ -185,8 +186,9 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
         {
             try
             {
-                await _storage.Value.DeleteUnfinishedAsync(request.Newest).ConfigureAwait(false);
-                if (request.FindsContent && await _storage.Value.ExistsAsync(request.Newest).ConfigureAwait(false))
+                await _storage.Value.DeleteUnfinishedAsync(request.Newest, alsoFinished: request.IsOnDisk).ConfigureAwait(false);
+                if (request.IsOnDisk && request.Newest > LogIndex.Zero
+                    && await _storage.Value.ExistsAsync(request.Newest).ConfigureAwait(false))
                 {
                     return new SnapshotsDeleted(request.Newest);
                 }

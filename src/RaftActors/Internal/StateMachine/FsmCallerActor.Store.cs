@@ -24,7 +24,7 @@ internal sealed partial class FsmCallerActor
     private void Open(OpenStore open)
     {
         _position = new StorePosition(open.Journal.Identity, open.Journal.Incarnation, EntryId.Zero);
-        _folder = new StoreFolder(open.Folder);
+        _folder = _store!.UseFolder(open.Folder);
         string? why;
         try
         {
@@ -119,6 +119,21 @@ internal sealed partial class FsmCallerActor
         }
     }
 
+    /// <summary>A state on disk starts with version 1, so a command before that was not written for it. False if it has stopped.</summary>
+    private bool RequireSchema()
+    {
+        if (_store is not null && Rules.Version == 0)
+        {
+            Fail("the log cannot be applied", WrongKindOfState());
+        }
+
+        return _failure is null;
+    }
+
+    private NotSupportedException WrongKindOfState() => new(
+        $"it is of a state {(_store is null ? "on disk" : "in memory")}, and this state machine keeps its state "
+        + $"{(_store is null ? "in memory" : "on disk")}. A stream cannot change that: roll back, and copy its data into a new stream");
+
     private void NoteApplied(EntryBatch batch)
     {
         if (_store is not null)
@@ -161,12 +176,27 @@ internal sealed partial class FsmCallerActor
     {
         if (!capture.IsExport)
         {
-            return new SnapshotCaptured(_applied, null, _store!.SyncAsync());
+            return new SnapshotCaptured(_applied, null, SyncStoreAsync());
         }
 
         SnapshotWriteStream content = capture.Open(_applied);
         SnapshotContent.WriteStorePrefix(content, Rules);
-        return new SnapshotCaptured(_applied, content, Task.WhenAll(_store!.ExportAsync(content, _ending.Token), _store.SyncAsync()));
+        return new SnapshotCaptured(_applied, content, Task.WhenAll(_store!.ExportAsync(content, _ending.Token), SyncStoreAsync()));
+    }
+
+    /// <summary>A failure is recorded at once: an idle member might otherwise restart first, and trust the store again.</summary>
+    private async Task SyncStoreAsync()
+    {
+        IActorRef self = Self;
+        try
+        {
+            await _store!.SyncAsync().ConfigureAwait(false);
+        }
+        catch (StoreFailedException)
+        {
+            self.Tell(new StoreSyncFailed());
+            throw;
+        }
     }
 
     /// <summary>For failures outside of a batch: in a query, or in the engine's background work.</summary>
@@ -196,13 +226,18 @@ internal sealed partial class FsmCallerActor
     {
         try
         {
-            _store?.Dispose();
+            if (_store?.Failure is { IsDamage: true, InnerException: { } damage })
+            {
+                TryMarkDamaged(damage);
+            }
+
+            _store?.Close();
         }
         catch (Exception e)
         {
             LogLines.ShutdownFailed(_log, e, _definition.Id, _definition.NodeId);
         }
-
-        _folder?.Dispose();
     }
+
+    private sealed record StoreSyncFailed;
 }
