@@ -1,4 +1,7 @@
 using System.Data.Common;
+using RaftActors.Sqlite.Ado;
+using RaftActors.Sqlite.Files;
+using RaftActors.Sqlite.Sql;
 
 namespace RaftActors.Sqlite;
 
@@ -6,24 +9,34 @@ namespace RaftActors.Sqlite;
 /// The base class of a typed state machine whose state is a SQLite database. Implement <see cref="IStateMachine{TCommand}"/> and its
 /// handlers as for a state in memory, and run SQL on <see cref="Connection"/>.
 /// </summary>
+/// <remarks>
+/// A rejected command leaves no change. A statement that violates a constraint, or that is refused because it could differ between members,
+/// throws a <see cref="Microsoft.Data.Sqlite.SqliteException"/>, which rejects the command unless it is caught.
+/// </remarks>
 public abstract class SqliteStateMachine : IStateOnDisk
 {
-    private SqliteStore? _store;
+    private readonly StateConnection _connection = new();
 
     /// <summary>The version of the schema and the logic. Raise it for each change, and make that in <see cref="OnVersionRaised"/>.</summary>
     public virtual int StateMachineVersion => 1;
 
-    /// <summary>In a command, the connection with the open <see cref="Transaction"/>. In a query, one that can only read.</summary>
-    protected DbConnection Connection => (_store ?? throw new InvalidOperationException("The database is not open.")).Connection;
+    /// <summary>
+    /// The member's database, for Dapper or ADO.NET. It can write in a command, and only read in a query. It is always open, and is the
+    /// same object for the life of the state machine. Do not use it from other threads.
+    /// </summary>
+    protected DbConnection Connection => _connection;
 
-    /// <summary>The transaction of the current command. Commands of the connection use it even if they are not given it.</summary>
-    protected DbTransaction Transaction => _store?.Transaction ?? throw new InvalidOperationException("No command is being applied.");
+    /// <summary>The transaction of the current command. Statements use it even if they are not given it. RaftActors commits it.</summary>
+    /// <exception cref="InvalidOperationException">No command is being applied.</exception>
+    protected DbTransaction Transaction => _connection.Session?.Phase is Phase.Command or Phase.VersionRaise
+        ? _connection.Transaction
+        : throw new InvalidOperationException("No command is being applied.");
 
-    /// <summary>Creates or changes the schema. It runs once on every member, at the same point of the log.</summary>
+    /// <summary>Creates or changes the schema, which nothing else may. It runs once on every member, at the same point of the log.</summary>
     /// <param name="previous">The version of the schema so far; 0 for an empty database.</param>
     /// <param name="current">The version that it must have afterwards.</param>
     public abstract void OnVersionRaised(int previous, int current);
 
     /// <inheritdoc/>
-    IStateStore IStateOnDisk.OpenStore(string directory) => _store = new SqliteStore(directory);
+    IStateStore IStateOnDisk.OpenStore(string directory) => new SqliteStore(directory, _connection, StoreOptions.Default);
 }

@@ -1,125 +1,198 @@
 using Microsoft.Data.Sqlite;
+using Microsoft.Win32.SafeHandles;
+using RaftActors.Sqlite.Ado;
+using RaftActors.Sqlite.Files;
+using RaftActors.Sqlite.Native;
+using RaftActors.Sqlite.Sql;
 
 namespace RaftActors.Sqlite;
 
 /// <summary>One member's database.</summary>
 internal sealed class SqliteStore : IStateStore
 {
+    private readonly Lock _gate = new();
+    private readonly FailureLatch _failure = new();
+    private readonly CancellationTokenSource _closing = new();
     private readonly string _file;
-    private Exception? _failure;
+    private readonly StateConnection _connection;
+    private readonly StoreOptions _options;
 
-    public SqliteStore(string directory)
+    // Null during an import, and when it is disposed.
+    private OpenDatabase? _open;
+    private SafeFileHandle? _importing;
+    private bool _isInBatch;
+
+    public SqliteStore(string directory, StateConnection connection, StoreOptions options)
     {
-        _file = Path.Combine(directory, "state.db");
-        try
-        {
-            Open();
-        }
-        catch (SqliteException e) when (e.SqliteErrorCode is 11 or 26)
-        {
-            Connection.Dispose();
-            throw new InvalidDataException(e.Message, e);
-        }
+        (_file, _connection, _options) = (Path.GetFullPath(Path.Combine(directory, DatabaseFile.Name)), connection, options);
+        Open();
     }
 
-    public SqliteConnection Connection { get; private set; } = null!;
-
-    public SqliteTransaction? Transaction { get; private set; }
-
-    public ulong Digest => 0;
-
-    public Exception? Failure => _failure;
-
-    public void BeginBatch() => Transaction = Connection.BeginTransaction();
-
-    public void BeginCommand(EntryId id, DateTimeOffset now) => Run("SAVEPOINT command");
-
-    public void EndCommand(bool keepChanges) => Run(keepChanges ? "RELEASE command" : "ROLLBACK TO command; RELEASE command");
-
-    public void CommitBatch()
+    public ulong Digest => Call(0, static (store, open, _) =>
     {
-        Transaction!.Commit();
-        Transaction = null;
-    }
-
-    public Task SyncAsync()
-    {
-        Run("PRAGMA wal_checkpoint(FULL)");
-        return Task.CompletedTask;
-    }
-
-    public byte[]? Get(ReadOnlySpan<byte> key) => (byte[]?)Run("SELECT value FROM _raft WHERE key = $0", key.ToArray());
-
-    public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => Run("REPLACE INTO _raft VALUES ($0, $1)", key.ToArray(), value.ToArray());
-
-    public void Delete(ReadOnlySpan<byte> key) => Run("DELETE FROM _raft WHERE key = $0", key.ToArray());
-
-    public IReadOnlyList<KeyValuePair<byte[], byte[]>> Scan(ReadOnlySpan<byte> from, ReadOnlySpan<byte> before, int limit)
-    {
-        using SqliteCommand command =
-            Command("SELECT key, value FROM _raft WHERE key >= $0 AND key < $1 ORDER BY key LIMIT $2", [from.ToArray(), before.ToArray(), limit]);
-        using SqliteDataReader rows = command.ExecuteReader();
-        List<KeyValuePair<byte[], byte[]>> records = [];
-        while (rows.Read())
+        if (!store._isInBatch)
         {
-            records.Add(new((byte[])rows[0], (byte[])rows[1]));
+            open.NoticeForeignWrites();
+            open.Scrubber.StartIfDue();
         }
 
-        return records;
-    }
+        return open.Digest.Value + open.Scrubber.Drift;
+    });
+
+    public Exception? Failure => _failure.First;
+
+    public void BeginBatch() => Call(0, static (store, open, _) =>
+    {
+        open.Begin();
+        return store._isInBatch = true;
+    });
+
+    public void BeginCommand(EntryId id, DateTimeOffset now) => Begin(Phase.Command, id, now);
+
+    public void BeginVersionRaise(EntryId id, DateTimeOffset now) => Begin(Phase.VersionRaise, id, now);
+
+    public string? RejectionFor(Exception exception) => Failure is null ? Rejections.ReasonOf(exception) : null;
+
+    public void EndCommand(bool keepChanges) => Call(keepChanges, static (_, open, keep) =>
+    {
+        bool isRaise = open.Session.Phase == Phase.VersionRaise;
+        open.Session.End(keep);
+        if (isRaise && keep)
+        {
+            open.Scrubber.OnVersionRaised();
+        }
+
+        return true;
+    });
+
+    public void CommitBatch() => Call(0, static (store, open, _) =>
+    {
+        store.CheckBetweenCommands(open);
+        open.Commit();
+        return store._isInBatch = false;
+    });
+
+    public Task SyncAsync() => Call(0, static (_, open, _) => open.Checkpointer.SyncAsync());
+
+    public byte[]? Get(ReadOnlySpan<byte> key) => Call(key, static (_, open, k) => open.Records.Get(k));
+
+    public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => Call(new Spans(key, value), static (store, open, record) =>
+    {
+        store.CheckBetweenCommands(open);
+        open.Records.Put(record.First, record.Second);
+        return true;
+    });
+
+    public void Delete(ReadOnlySpan<byte> key) => Call(key, static (store, open, k) =>
+    {
+        store.CheckBetweenCommands(open);
+        open.Records.Delete(k);
+        return true;
+    });
+
+    public IReadOnlyList<KeyValuePair<byte[], byte[]>> Scan(ReadOnlySpan<byte> from, ReadOnlySpan<byte> before, int limit) =>
+        Call(new Spans(from, before, limit), static (_, open, range) => open.Records.Scan(range.First, range.Second, range.Limit));
 
     public async Task ExportAsync(Stream destination, CancellationToken cancellationToken)
     {
-        string copy = $"{_file}.export";
-        File.Delete(copy);
-        Run("VACUUM INTO $0", copy);
-        await using FileStream file = new(copy, FileMode.Open, FileAccess.Read, FileShare.None, 1 << 16, FileOptions.DeleteOnClose);
-        await file.CopyToAsync(destination, cancellationToken).ConfigureAwait(false);
+        Scrubber scrubber = Call(0, static (_, open, _) => open.Scrubber);
+        using CancellationTokenSource ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _closing.Token);
+        ReadView view = new(_file, _options, _failure, ending.Token);
+        await Transfer.ExportAsync(view, _file, destination, scrubber.Hasten, ending.Token).ConfigureAwait(false);
     }
 
     public async Task ImportAsync(Stream source, CancellationToken cancellationToken)
     {
-        Connection.Dispose();
-        await using (FileStream file = File.Create(_file))
+        using CancellationTokenSource ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _closing.Token);
+        using (SafeFileHandle file = BeginImport())
         {
-            await source.CopyToAsync(file, cancellationToken).ConfigureAwait(false);
+            await Transfer.ImportAsync(source, file, ending.Token).ConfigureAwait(false);
         }
 
-        Open();
+        await Background.RunAsync(Open).ConfigureAwait(false);
     }
 
-    public void Dispose() => Connection.Dispose();
+    public void Dispose()
+    {
+        // This closes the connections of exports and scrubs. The writer must be the last, or the WAL stays.
+        _closing.Cancel();
+        lock (_gate)
+        {
+            _importing?.Dispose();
+            _open?.Close(mayCheckpoint: true);
+            _open = null;
+        }
+    }
 
     private void Open()
     {
-        Connection = new SqliteConnection(new SqliteConnectionStringBuilder { DataSource = _file, Pooling = false }.ToString());
-        Connection.Open();
-        Run("PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL");
-        Run("CREATE TABLE IF NOT EXISTS _raft (key BLOB PRIMARY KEY, value BLOB NOT NULL) WITHOUT ROWID");
-    }
-
-    private object? Run(string sql, params object[] values)
-    {
-        using SqliteCommand command = Command(sql, values);
-        try
+        lock (_gate)
         {
-            return command.ExecuteScalar();
-        }
-        catch (SqliteException e)
-        {
-            throw _failure ??= e.SqliteErrorCode is 11 or 26 ? new InvalidDataException(e.Message, e) : e;
+            _closing.Token.ThrowIfCancellationRequested();
+            try
+            {
+                _open = new OpenDatabase(_file, _options, _gate, _failure, _closing.Token);
+                _connection.Session = _open.Session;
+            }
+            catch (SqliteException e)
+            {
+                throw _failure.Record(e);
+            }
         }
     }
 
-    private SqliteCommand Command(string sql, object[] values)
+    private SafeFileHandle BeginImport()
     {
-        SqliteCommand command = Connection.CreateCommand();
-        command.CommandText = sql;
-        for (int i = 0; i < values.Length; i++)
+        lock (_gate)
         {
-            command.Parameters.AddWithValue($"${i}", values[i]);
+            ObjectDisposedException.ThrowIf(_open is null, this);
+            _open.Close(mayCheckpoint: false);
+            _open = null;
+            File.Delete($"{_file}-wal");
+            File.Delete($"{_file}-shm");
+            return _importing = File.OpenHandle(_file, FileMode.Create, FileAccess.Write);
         }
+    }
 
-        return command;
+    private void Begin(Phase phase, EntryId id, DateTimeOffset now) => Call((phase, id, now), static (store, open, command) =>
+    {
+        store.CheckBetweenCommands(open);
+        open.Session.Begin(command.phase, command.id, command.now);
+        return true;
+    });
+
+    private void CheckBetweenCommands(OpenDatabase open)
+    {
+        if (!_isInBatch || open.Session.Phase != Phase.Reading)
+        {
+            throw new InvalidOperationException("The store needs an open batch, and no open command.");
+        }
+    }
+
+    private TResult Call<T, TResult>(T argument, Func<SqliteStore, OpenDatabase, T, TResult> call)
+        where T : allows ref struct
+    {
+        lock (_gate)
+        {
+            ObjectDisposedException.ThrowIf(_open is null, this);
+            _failure.ThrowIfSet();
+            try
+            {
+                return call(this, _open, argument);
+            }
+            catch (Exception e) when (e is SqliteException or OutOfMemoryException)
+            {
+                throw _failure.Record(e);
+            }
+        }
+    }
+
+    private readonly ref struct Spans(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second, int limit = 0)
+    {
+        public ReadOnlySpan<byte> First { get; } = first;
+
+        public ReadOnlySpan<byte> Second { get; } = second;
+
+        public int Limit { get; } = limit;
     }
 }

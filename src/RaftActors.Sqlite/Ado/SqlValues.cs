@@ -1,0 +1,97 @@
+using System.Data.Common;
+using System.Globalization;
+using System.Text;
+using Microsoft.Data.Sqlite;
+
+namespace RaftActors.Sqlite.Ado;
+
+/// <summary>
+/// Converts between the types of .NET and SQLite's long, double, string and bytes. The stored forms are those of Microsoft.Data.Sqlite,
+/// and nothing depends on the machine's culture or time zone.
+/// </summary>
+internal static class SqlValues
+{
+    private const double UnixEpochAsJulianDay = 2440587.5;
+    private const DateTimeStyles Universal = DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal;
+
+    private static readonly CultureInfo Invariant = CultureInfo.InvariantCulture;
+
+    public static object? ToStored(DbParameter parameter) => parameter.Value switch
+    {
+        null or DBNull => null,
+        string or long or double or byte[] => parameter.Value,
+        int number => (long)number,
+        bool flag => flag ? 1L : 0L,
+        float number => (double)number,
+        decimal number => number.ToString("0.0###########################", Invariant),
+        ulong number => (long)number,
+        Enum or byte or sbyte or short or ushort or uint => Convert.ToInt64(parameter.Value, Invariant),
+        var other => ToStored(other, (parameter as SqliteParameter)?.SqliteType),
+    };
+
+    public static T As<T>(object stored) => stored is T same ? same
+        : stored is DBNull ? throw new InvalidOperationException("The value is NULL. Check that with IsDBNull first.")
+        : (T)As(stored, Nullable.GetUnderlyingType(typeof(T)) ?? typeof(T));
+
+    /// <summary>The type of a column that has no value to go by.</summary>
+    public static Type TypeOf(string? declared) =>
+        declared is null ? typeof(byte[])
+        : Has(declared, "INT") ? typeof(long)
+        : Has(declared, "CHAR") || Has(declared, "CLOB") || Has(declared, "TEXT") ? typeof(string)
+        : Has(declared, "BLOB") ? typeof(byte[])
+        : Has(declared, "REAL") || Has(declared, "FLOA") || Has(declared, "DOUB") ? typeof(double)
+        : typeof(string);
+
+    private static bool Has(string declared, string part) => declared.Contains(part, StringComparison.OrdinalIgnoreCase);
+
+    private static object ToStored(object value, SqliteType? wanted) => (value, wanted) switch
+    {
+        (Guid id, SqliteType.Blob) => id.ToByteArray(),
+        (Guid id, _) => id.ToString().ToUpperInvariant(),
+        (char letter, SqliteType.Integer) => (long)letter,
+        (char letter, _) => letter.ToString(),
+        (DateTime time, SqliteType.Real) => JulianDayOf(time),
+        (DateTime time, _) => time.ToString(@"yyyy\-MM\-dd HH\:mm\:ss.FFFFFFF", Invariant),
+        (DateTimeOffset time, SqliteType.Real) => JulianDayOf(time.UtcDateTime),
+        (DateTimeOffset time, _) => time.ToString(@"yyyy\-MM\-dd HH\:mm\:ss.FFFFFFFzzz", Invariant),
+        (DateOnly day, SqliteType.Real) => JulianDayOf(day.ToDateTime(default)),
+        (DateOnly day, _) => day.ToString(@"yyyy\-MM\-dd", Invariant),
+        (TimeOnly time, _) => time.ToString(time.Ticks % TimeSpan.TicksPerSecond == 0 ? "HH:mm:ss" : "HH:mm:ss.fffffff", Invariant),
+        (TimeSpan span, SqliteType.Real) => span.TotalDays,
+        (TimeSpan span, _) => span.ToString("c", Invariant),
+        (Memory<byte> bytes, _) => bytes.ToArray(),
+        (ReadOnlyMemory<byte> bytes, _) => bytes.ToArray(),
+        _ => throw new InvalidOperationException($"SQLite has no type for a parameter of the type {value.GetType()}."),
+    };
+
+    private static object As(object stored, Type type) => stored switch
+    {
+        _ when type.IsEnum => Enum.ToObject(type, Convert.ToInt64(stored, Invariant)),
+        byte[] { Length: 16 } bytes when type == typeof(Guid) => new Guid(bytes),
+        byte[] bytes => As(Encoding.UTF8.GetString(bytes), type),
+        string text => Parse(text, type),
+        long number when type == typeof(ulong) => (ulong)number,
+        _ when type == typeof(DateTime) => TimeOf(stored),
+        _ when type == typeof(DateTimeOffset) => new DateTimeOffset(TimeOf(stored)),
+        _ when type == typeof(DateOnly) => DateOnly.FromDateTime(TimeOf(stored)),
+        _ when type == typeof(TimeSpan) => TimeSpan.FromDays(Convert.ToDouble(stored, Invariant)),
+        double number when type == typeof(long) || type == typeof(int) => Convert.ChangeType(Math.Truncate(number), type, Invariant),
+        _ => Convert.ChangeType(stored, type, Invariant),
+    };
+
+    private static object Parse(string text, Type type) =>
+        type == typeof(Guid) ? Guid.Parse(text)
+        : type == typeof(byte[]) ? Encoding.UTF8.GetBytes(text)
+        : type == typeof(decimal) ? decimal.Parse(text, NumberStyles.Number | NumberStyles.AllowExponent, Invariant)
+        : type == typeof(DateTime) ? DateTime.Parse(text, Invariant, Universal)
+        : type == typeof(DateTimeOffset) ? (object)DateTimeOffset.Parse(text, Invariant, DateTimeStyles.AssumeUniversal)
+        : type == typeof(DateOnly) ? DateOnly.Parse(text, Invariant)
+        : type == typeof(TimeOnly) ? TimeOnly.Parse(text, Invariant)
+        : type == typeof(TimeSpan) ? TimeSpan.Parse(text, Invariant)
+        : Convert.ChangeType(text, type, Invariant);
+
+    private static double JulianDayOf(DateTime time) => (time - DateTime.UnixEpoch).TotalDays + UnixEpochAsJulianDay;
+
+    private static DateTime TimeOf(object julianDay) =>
+        DateTime.UnixEpoch.AddMilliseconds(Math.Round((Convert.ToDouble(julianDay, Invariant) - UnixEpochAsJulianDay) * 86_400_000));
+}

@@ -1,0 +1,132 @@
+using System.Buffers;
+using System.Collections;
+using System.Data.Common;
+using System.Text;
+using Microsoft.Data.Sqlite;
+using RaftActors.Sqlite.Native;
+using RaftActors.Sqlite.Sql;
+using static RaftActors.Sqlite.Native.Sqlite3;
+
+namespace RaftActors.Sqlite.Ado;
+
+/// <summary>The parameters of a command.</summary>
+internal sealed class StateParameters : DbParameterCollection
+{
+    private readonly List<DbParameter> _items = [];
+
+    public override int Count => _items.Count;
+
+    public override object SyncRoot => _items;
+
+    public override int Add(object value)
+    {
+        _items.Add((DbParameter)value);
+        return _items.Count - 1;
+    }
+
+    public override void AddRange(Array values) => _items.AddRange(values.Cast<DbParameter>());
+
+    public override void Clear() => _items.Clear();
+
+    public override bool Contains(object value) => IndexOf(value) >= 0;
+
+    public override bool Contains(string value) => IndexOf(value) >= 0;
+
+    public override void CopyTo(Array array, int index) => ((ICollection)_items).CopyTo(array, index);
+
+    public override IEnumerator GetEnumerator() => _items.GetEnumerator();
+
+    public override int IndexOf(object value) => ((IList)_items).IndexOf(value);
+
+    public override int IndexOf(string parameterName) => _items.FindIndex(item => item.ParameterName == parameterName);
+
+    public override void Insert(int index, object value) => _items.Insert(index, (DbParameter)value);
+
+    public override void Remove(object value) => ((IList)_items).Remove(value);
+
+    public override void RemoveAt(int index) => _items.RemoveAt(index);
+
+    public override void RemoveAt(string parameterName) => _items.RemoveAt(Find(parameterName));
+
+    public void Bind(Session session, Statement statement)
+    {
+        for (int i = 0, at = -1; i < statement.Parameters.Length; i++)
+        {
+            at = statement.Parameters[i] is { } name && name[0] != '?' ? IndexAfter(at, name) : i;
+            if (at < 0 || at >= _items.Count)
+            {
+                throw new InvalidOperationException($"The parameter {statement.Parameters[i] ?? "?"} has no value.");
+            }
+
+            object? value = SqlValues.ToStored(_items[at]);
+            if (session.Phase != Phase.Reading && statement.DateModifiers.Contains(i) && StatementRules.IsLocalTime(value as string))
+            {
+                throw Rejections.Refusal(StatementRules.LocalTime);
+            }
+
+            try
+            {
+                Bind(session.Database, statement.Handle, i + 1, value);
+            }
+            catch (Exception e) when (e is SqliteException or OutOfMemoryException)
+            {
+                session.Classify(e);
+                throw;
+            }
+        }
+    }
+
+    protected override DbParameter GetParameter(int index) => _items[index];
+
+    protected override DbParameter GetParameter(string parameterName) => _items[Find(parameterName)];
+
+    protected override void SetParameter(int index, DbParameter value) => _items[index] = value;
+
+    protected override void SetParameter(string parameterName, DbParameter value) => _items[Find(parameterName)] = value;
+
+    private static void Bind(Database db, nint statement, int index, object? value)
+    {
+        switch (value)
+        {
+            case string text:
+                byte[] buffer = ArrayPool<byte>.Shared.Rent(Encoding.UTF8.GetByteCount(text));
+                db.Bind(statement, index, buffer.AsSpan(0, Encoding.UTF8.GetBytes(text, buffer)), isText: true);
+                ArrayPool<byte>.Shared.Return(buffer);
+                break;
+            case byte[] bytes:
+                db.Bind(statement, index, bytes);
+                break;
+            case long number:
+                db.Check(sqlite3_bind_int64(statement, index, number));
+                break;
+            case double number:
+                db.Check(double.IsNaN(number)
+                    ? throw ResultCodes.ExceptionOf(ResultCodes.Mismatch, "NaN cannot be stored")
+                    : sqlite3_bind_double(statement, index, number));
+                break;
+            default:
+                db.Check(sqlite3_bind_null(statement, index));
+                break;
+        }
+    }
+
+    // Parameters mostly come in the order of the text, so a long list takes linear time.
+    private int IndexAfter(int previous, string name)
+    {
+        for (int i = 1; i <= _items.Count; i++)
+        {
+            int at = (previous + i) % _items.Count;
+            string given = _items[at].ParameterName;
+            if (name.AsSpan(1).SequenceEqual(given) || name == given)
+            {
+                return at;
+            }
+        }
+
+        return -1;
+    }
+
+    private int Find(string parameterName) => IndexOf(parameterName) is >= 0 and var index
+        ? index
+        : throw new ArgumentException($"The command has no parameter {parameterName}.", nameof(parameterName));
+}

@@ -1,0 +1,293 @@
+using System.Collections;
+using System.Data;
+using System.Data.Common;
+using System.Globalization;
+using Microsoft.Data.Sqlite;
+using RaftActors.Sqlite.Sql;
+using static RaftActors.Sqlite.Native.Sqlite3;
+
+namespace RaftActors.Sqlite.Ado;
+
+/// <summary>Runs the statements of a command one after the other. Each row is copied, so the getters never touch native memory.</summary>
+internal sealed class StateReader : DbDataReader, IOpenReader
+{
+    private readonly Session _session;
+    private readonly StateParameters _parameters;
+    private readonly Script _script;
+    private int _nextStatement;
+    private Statement? _statement;
+    private bool _isStepping;
+    private bool _isClosed;
+    private int _changes = -1;
+
+    // Null if the statement has no rows. It gives the types of the columns until the first Read.
+    private object[]? _first;
+    private object[]? _row;
+    private bool _isBeforeFirst;
+    private Queue<object[]>? _buffered;
+    private SqliteException? _errorAfterBuffered;
+
+    public StateReader(Session session, string text, StateParameters parameters)
+    {
+        (_session, _parameters) = (session, parameters);
+        lock (session.Gate)
+        {
+            session.CheckAccess();
+            _script = session.Cache.Rent(text);
+            session.Add(this);
+            Advance();
+        }
+    }
+
+    public override int Depth => 0;
+
+    public override int FieldCount => _statement?.Columns.Length ?? 0;
+
+    public override bool HasRows => _first is not null;
+
+    public override bool IsClosed => _isClosed;
+
+    public override int RecordsAffected => _changes;
+
+    private Statement Current => _statement ?? throw new InvalidOperationException("The reader has no result.");
+
+    public override object this[int ordinal] => GetValue(ordinal);
+
+    public override object this[string name] => GetValue(GetOrdinal(name));
+
+    public override bool Read()
+    {
+        lock (_session.Gate)
+        {
+            CheckOpen();
+            _row = _isBeforeFirst ? _first : NextRow();
+            _isBeforeFirst = false;
+            return _row is not null;
+        }
+    }
+
+    public override bool NextResult()
+    {
+        lock (_session.Gate)
+        {
+            CheckOpen();
+            return Advance();
+        }
+    }
+
+    /// <summary>Runs the remaining statements, as other providers do.</summary>
+    public override void Close()
+    {
+        lock (_session.Gate)
+        {
+            try
+            {
+                while (!_isClosed && (_nextStatement < _script.Statements.Count || !_script.Rest.IsEmpty))
+                {
+                    NextResult();
+                }
+            }
+            finally
+            {
+                Abandon();
+            }
+        }
+    }
+
+    public void Abandon()
+    {
+        if (!_isClosed)
+        {
+            _isClosed = true;
+            EndStatement();
+            _session.Remove(this);
+            StatementCache.Return(_script);
+        }
+    }
+
+    public void Buffer()
+    {
+        try
+        {
+            while (Step() is { } row)
+            {
+                (_buffered ??= new()).Enqueue(row);
+            }
+        }
+        catch (SqliteException e)
+        {
+            _errorAfterBuffered = e;
+        }
+    }
+
+    public override string GetName(int ordinal) => Current.Columns[ordinal];
+
+    public override int GetOrdinal(string name)
+    {
+        string[] columns = Current.Columns;
+        return Array.IndexOf(columns, name) is >= 0 and var exact ? exact
+            : Array.FindIndex(columns, column => column.Equals(name, StringComparison.OrdinalIgnoreCase)) is >= 0 and var similar ? similar
+            : throw new ArgumentOutOfRangeException(nameof(name), name, "The result has no such column.");
+    }
+
+    public override Type GetFieldType(int ordinal) =>
+        (_row ?? _first)?[ordinal] is { } value and not DBNull ? value.GetType() : SqlValues.TypeOf(Current.DeclaredTypes[ordinal]);
+
+    public override string GetDataTypeName(int ordinal) => Current.DeclaredTypes[ordinal]?.Split('(')[0] ?? (_row ?? _first)?[ordinal] switch
+    {
+        long => "INTEGER",
+        double => "REAL",
+        string => "TEXT",
+        _ => "BLOB",
+    };
+
+    public override DataTable GetSchemaTable()
+    {
+        DataTable table = new("SchemaTable") { Locale = CultureInfo.InvariantCulture };
+        table.Columns.Add(SchemaTableColumn.ColumnName, typeof(string));
+        table.Columns.Add(SchemaTableColumn.ColumnOrdinal, typeof(int));
+        table.Columns.Add(SchemaTableColumn.ColumnSize, typeof(int));
+        table.Columns.Add(SchemaTableColumn.DataType, typeof(Type));
+        table.Columns.Add(SchemaTableColumn.AllowDBNull, typeof(bool));
+        for (int i = 0; i < FieldCount; i++)
+        {
+            table.Rows.Add(GetName(i), i, -1, GetFieldType(i), true);
+        }
+
+        return table;
+    }
+
+    public override object GetValue(int ordinal) => (_row ?? throw new InvalidOperationException("The reader is not on a row."))[ordinal];
+
+    public override int GetValues(object[] values)
+    {
+        int count = Math.Min(values.Length, FieldCount);
+        for (int i = 0; i < count; i++)
+        {
+            values[i] = GetValue(i);
+        }
+
+        return count;
+    }
+
+    public override T GetFieldValue<T>(int ordinal) => SqlValues.As<T>(GetValue(ordinal));
+
+    public override bool IsDBNull(int ordinal) => GetValue(ordinal) is DBNull;
+
+    public override bool GetBoolean(int ordinal) => GetFieldValue<bool>(ordinal);
+
+    public override byte GetByte(int ordinal) => GetFieldValue<byte>(ordinal);
+
+    public override char GetChar(int ordinal) => GetFieldValue<char>(ordinal);
+
+    public override DateTime GetDateTime(int ordinal) => GetFieldValue<DateTime>(ordinal);
+
+    public override decimal GetDecimal(int ordinal) => GetFieldValue<decimal>(ordinal);
+
+    public override double GetDouble(int ordinal) => GetFieldValue<double>(ordinal);
+
+    public override float GetFloat(int ordinal) => GetFieldValue<float>(ordinal);
+
+    public override Guid GetGuid(int ordinal) => GetFieldValue<Guid>(ordinal);
+
+    public override short GetInt16(int ordinal) => GetFieldValue<short>(ordinal);
+
+    public override int GetInt32(int ordinal) => GetFieldValue<int>(ordinal);
+
+    public override long GetInt64(int ordinal) => GetFieldValue<long>(ordinal);
+
+    public override string GetString(int ordinal) => GetFieldValue<string>(ordinal);
+
+    public override long GetBytes(int ordinal, long dataOffset, byte[]? buffer, int bufferOffset, int length) =>
+        Copy(GetFieldValue<byte[]>(ordinal), dataOffset, buffer, bufferOffset, length);
+
+    public override long GetChars(int ordinal, long dataOffset, char[]? buffer, int bufferOffset, int length) =>
+        Copy(GetString(ordinal).AsSpan(), dataOffset, buffer, bufferOffset, length);
+
+    public override IEnumerator GetEnumerator() => new DbEnumerator(this);
+
+    private static int Copy<T>(ReadOnlySpan<T> all, long from, T[]? buffer, int at, int length)
+    {
+        if (buffer is null)
+        {
+            return all.Length;
+        }
+
+        ReadOnlySpan<T> rest = all[(int)Math.Min(from, all.Length)..];
+        int count = Math.Min(length, rest.Length);
+        rest[..count].CopyTo(buffer.AsSpan(at));
+        return count;
+    }
+
+    private void CheckOpen()
+    {
+        if (_isClosed)
+        {
+            throw new InvalidOperationException("The reader is closed. It is valid only within the command or query that has opened it.");
+        }
+
+        _session.CheckAccess();
+    }
+
+    /// <summary>Runs statements up to the next that has columns. An error closes the reader.</summary>
+    private bool Advance()
+    {
+        try
+        {
+            for (EndStatement(); _session.StatementOf(_script, _nextStatement) is { } statement; EndStatement())
+            {
+                _nextStatement++;
+                _statement = statement;
+                _parameters.Bind(_session, statement);
+                if (!statement.Writes)
+                {
+                    _isStepping = true;
+                }
+                else if (_session.Write(statement, out _buffered) is >= 0 and var changes)
+                {
+                    _changes = Math.Max(_changes, 0) + changes;
+                }
+
+                (_first, _isBeforeFirst) = (NextRow(), true);
+                if (statement.Columns.Length > 0)
+                {
+                    return true;
+                }
+            }
+
+            return false;
+        }
+        catch
+        {
+            Abandon();
+            throw;
+        }
+    }
+
+    private object[]? NextRow() => _buffered is { Count: > 0 } ? _buffered.Dequeue() : _errorAfterBuffered is { } e ? throw e : Step();
+
+    private object[]? Step()
+    {
+        if (!_isStepping)
+        {
+            return null;
+        }
+
+        // After its end or an error, the statement would start again.
+        _isStepping = false;
+        object[]? row = _session.Read(Current);
+        _isStepping = row is not null;
+        return row;
+    }
+
+    private void EndStatement()
+    {
+        if (_statement is not null)
+        {
+            _ = sqlite3_reset(_statement.Handle);
+            _ = sqlite3_clear_bindings(_statement.Handle);
+        }
+
+        (_statement, _first, _row, _buffered, _errorAfterBuffered, _isStepping) = (null, null, null, null, null, false);
+    }
+}

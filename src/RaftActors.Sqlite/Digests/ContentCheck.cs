@@ -1,0 +1,53 @@
+using RaftActors.Sqlite.Native;
+
+namespace RaftActors.Sqlite.Digests;
+
+/// <summary>Reads a whole database, to find damage and changes that no command has made.</summary>
+internal static class ContentCheck
+{
+    // Comparing indexes with their tables reads at random, which is too slow once the file is not cached.
+    private const long MaxPagesForIndexes = 65536;
+
+    /// <summary>
+    /// Unless the connection is in a transaction, each table is read in one of its own, so that the WAL can restart between them.
+    /// </summary>
+    /// <returns>What the rows add up to, less the stored sums, and the tables that differ. Null if the schema has changed meanwhile.</returns>
+    /// <exception cref="InvalidDataException">The file's structure or the runtime's records are damaged.</exception>
+    public static (ulong Drift, List<string> Tables)? Run(Database db)
+    {
+        db.Execute("SAVEPOINT reading");
+        long version = db.Number("PRAGMA schema_version");
+        Schema schema = new(db);
+        string check = db.Number("PRAGMA page_count") <= MaxPagesForIndexes ? "integrity_check" : "quick_check";
+        Dictionary<string, TableSum> summed = schema.Tables.Values.ToDictionary(static table => table.Name, StringComparer.Ordinal);
+        (ulong Drift, List<string> Tables) found = (0, []);
+        foreach (string name in schema.Physical)
+        {
+            db.Execute("RELEASE reading; SAVEPOINT reading");
+            if (db.Number("PRAGMA schema_version") != version)
+            {
+                return null;
+            }
+
+            IEnumerable<string> findings = db.Query($"PRAGMA {check}({Database.Quote(name)})").Select(static row => (string)row[0]);
+            if (findings.FirstOrDefault(IsDamage) is { } what)
+            {
+                throw new InvalidDataException($"the table {name} is damaged: {string.Join(' ', what.Split('\n').Take(2))}");
+            }
+
+            ulong drift = summed.GetValueOrDefault(name)?.Compute(db) - TableSum.ReadStored(db).GetValueOrDefault(name) ?? 0;
+            if (drift != 0)
+            {
+                found.Drift += name != TableSum.Records ? drift : throw new InvalidDataException("the runtime's records are damaged");
+                found.Tables.Add(name);
+            }
+        }
+
+        db.Execute("RELEASE reading");
+        return found;
+    }
+
+    // A value that does not fit its column may be on every member alike, and they must not all discard their state. The sums cover it.
+    private static bool IsDamage(string message) =>
+        message != "ok" && !message.Contains(" value in ", StringComparison.Ordinal);
+}

@@ -1,0 +1,189 @@
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+using System.Text;
+using RaftActors.Sqlite.Native;
+using static RaftActors.Sqlite.Native.Sqlite3;
+
+namespace RaftActors.Sqlite.Digests;
+
+/// <summary>
+/// Keeps the sum of each table up to date with the pre-update hook, which sees every changed row: also those of triggers, cascades and
+/// REPLACE. The hook does not see rollbacks, so the caller reports them.
+/// </summary>
+internal sealed unsafe class ContentDigest
+{
+    private const int Delete = 9;
+    private const int Insert = 18;
+
+    private readonly Database _db;
+    private readonly nint _store;
+    private readonly List<(TableSum Table, ulong Sum)> _undo = [];
+    private Schema _schema = null!;
+    private int _statementStart;
+    private bool _hasNewSchema;
+    private bool _hasMissedRow;
+
+    public ContentDigest(Database db)
+    {
+        _db = db;
+        _store = db.Keep($"REPLACE INTO {TableSum.Records} VALUES (?, ?)");
+        Load();
+        _ = sqlite3_preupdate_hook(
+            db.Handle, (delegate* unmanaged[Cdecl]<nint, nint, int, byte*, byte*, long, long, void>)&OnChange, db.StateFor(this));
+    }
+
+    /// <summary>True while changes are ignored.</summary>
+    public bool IsPaused { get; set; }
+
+    /// <summary>The statement has written a row with the largest rowid, after which SQLite would choose rowids at random.</summary>
+    public bool HasLargestRowid { get; private set; }
+
+    public ulong Value
+    {
+        get
+        {
+            ulong digest = _schema.Hash;
+            foreach (TableSum table in _schema.Tables.Values)
+            {
+                digest += table.Name == TableSum.Records ? 0 : table.Sum;
+            }
+
+            return digest;
+        }
+    }
+
+    /// <summary>Forgets what is in memory. Only between batches.</summary>
+    public void Load()
+    {
+        _schema = new Schema(_db);
+        Dictionary<string, ulong> stored = TableSum.ReadStored(_db);
+        foreach (TableSum table in _schema.Tables.Values)
+        {
+            table.Sum = table.Stored = stored.GetValueOrDefault(table.Name);
+        }
+    }
+
+    /// <summary>The start of a command. No earlier change can be undone any more.</summary>
+    public Mark MarkCommand()
+    {
+        _undo.Clear();
+        return MarkStatement();
+    }
+
+    public Mark MarkStatement()
+    {
+        HasLargestRowid = false;
+        return new Mark(_schema, _statementStart = _undo.Count);
+    }
+
+    public void RollBack(Mark mark)
+    {
+        for (int i = _undo.Count - 1; i >= mark.Changes; i--)
+        {
+            _undo[i].Table.Sum = _undo[i].Sum;
+        }
+
+        _undo.RemoveRange(mark.Changes, _undo.Count - mark.Changes);
+        (_schema, _statementStart) = (mark.Schema, mark.Changes);
+    }
+
+    /// <summary>After each statement that changes the schema.</summary>
+    public void OnSchemaChanged()
+    {
+        Schema next = new(_db);
+        foreach (TableSum table in next.Tables.Values)
+        {
+            TableSum? earlier = _schema.Tables.GetValueOrDefault(table.Seed);
+            (table.Sum, table.IsStale) = earlier is { IsStale: false } && table.HashesLike(earlier) ? (earlier.Sum, false) : (0, true);
+        }
+
+        (_schema, _hasNewSchema) = (next, true);
+    }
+
+    /// <summary>At the end of a version raise, reads the tables that it has created or altered.</summary>
+    public void ComputeStale()
+    {
+        foreach (TableSum table in _schema.Tables.Values.Where(static table => table.IsStale))
+        {
+            (table.Sum, table.IsStale) = (table.Compute(_db), false);
+        }
+    }
+
+    /// <summary>Writes the sums into the open batch.</summary>
+    public void Store()
+    {
+        if (_hasMissedRow)
+        {
+            throw ResultCodes.ExceptionOf(ResultCodes.NoMemory, "out of memory, or a changed row could not be read");
+        }
+
+        IsPaused = true;
+        if (_hasNewSchema)
+        {
+            _db.Execute($"DELETE FROM {TableSum.Records} WHERE key < x''");
+        }
+
+        foreach (TableSum table in _schema.Tables.Values)
+        {
+            if (table.Sum != (_hasNewSchema ? 0 : table.Stored))
+            {
+                _db.Bind(_store, 1, Encoding.UTF8.GetBytes(table.Name), isText: true);
+                _db.Check(sqlite3_bind_int64(_store, 2, (long)table.Sum));
+                _db.Step(_store);
+            }
+
+            table.Stored = table.Sum;
+        }
+
+        (IsPaused, _hasNewSchema) = (false, false);
+    }
+
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
+    private static void OnChange(nint state, nint db, int operation, byte* schema, byte* table, long oldRowid, long newRowid)
+    {
+        ContentDigest digest = Database.Target<ContentDigest>(state);
+        try
+        {
+            digest.Apply(operation, MemoryMarshal.CreateReadOnlySpanFromNullTerminated(table), newRowid);
+        }
+        catch (OutOfMemoryException)
+        {
+            digest._hasMissedRow = true;
+        }
+    }
+
+    private void Apply(int operation, ReadOnlySpan<byte> name, long newRowid)
+    {
+        if (IsPaused || !_schema.Tables.TryGetValue(TableSum.SeedOf(name), out TableSum? table))
+        {
+            return;
+        }
+
+        HasLargestRowid |= operation != Delete && newRowid == long.MaxValue;
+        ulong? before = operation == Insert ? 0 : table.HashOfChanged(_db.Handle, isNew: false);
+        ulong? after = operation == Delete ? 0 : table.HashOfChanged(_db.Handle, isNew: true);
+        _hasMissedRow |= before is null || after is null;
+        if (!IsNoted(table))
+        {
+            _undo.Add((table, table.Sum));
+        }
+
+        table.Sum += after - before ?? 0;
+    }
+
+    private bool IsNoted(TableSum table)
+    {
+        for (int i = _statementStart; i < _undo.Count; i++)
+        {
+            if (_undo[i].Table == table)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>A point to roll back to.</summary>
+    public readonly record struct Mark(Schema Schema, int Changes);
+}

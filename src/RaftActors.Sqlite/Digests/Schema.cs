@@ -1,0 +1,53 @@
+using System.Text;
+using RaftActors.Sqlite.Native;
+
+namespace RaftActors.Sqlite.Digests;
+
+/// <summary>What the digest knows of a database's schema.</summary>
+internal sealed class Schema
+{
+    public Schema(Database db)
+    {
+        HashSet<string> hidden = new(StringComparer.Ordinal) { TableSum.Records, "sqlite_sequence" };
+        foreach (object[] row in db.Query("PRAGMA main.table_list"))
+        {
+            (string name, string type) = ((string)row[1], (string)row[2]);
+            if (type is "table" or "shadow")
+            {
+                Physical.Add(name);
+            }
+
+            if (type is "shadow")
+            {
+                hidden.Add(name);
+            }
+
+            // The other tables behind a virtual table hold its index, whose layout is not logical content.
+            if (type is "table" ? !name.StartsWith("sqlite_", StringComparison.Ordinal)
+                : type is "shadow" && name.EndsWith("_content", StringComparison.Ordinal))
+            {
+                TableSum table = new(db, name);
+                Tables.Add(table.Seed, table);
+            }
+        }
+
+        // By tokens, because line ends and indentation in the application's source differ between builds.
+        foreach (object[] row in db.Query("SELECT name, sql FROM sqlite_schema WHERE sql NOT NULL"))
+        {
+            if (!hidden.Contains((string)row[0]))
+            {
+                Hash += SqlTokens.Of(Encoding.UTF8.GetBytes((string)row[1]))
+                    .Aggregate(0UL, static (hash, token) => RowHash.Add(hash, Encoding.UTF8.GetBytes(token.TrimStart('"'))));
+            }
+        }
+    }
+
+    /// <summary>The tables that have a sum, including that of the runtime, by <see cref="TableSum.Seed"/>.</summary>
+    public Dictionary<ulong, TableSum> Tables { get; } = [];
+
+    /// <summary>The names of all tables that have pages.</summary>
+    public List<string> Physical { get; } = [];
+
+    /// <summary>Of the application's tables, indexes, views and triggers; 0 if there are none.</summary>
+    public ulong Hash { get; }
+}

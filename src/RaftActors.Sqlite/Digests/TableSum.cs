@@ -1,0 +1,96 @@
+using System.Text;
+using RaftActors.Sqlite.Native;
+using static RaftActors.Sqlite.Native.Sqlite3;
+
+namespace RaftActors.Sqlite.Digests;
+
+/// <summary>A table, and the sum of the hashes of its rows. Generated columns and an unnamed rowid do not count.</summary>
+internal sealed class TableSum
+{
+    /// <summary>The runtime's records have blobs as keys. Under a text as key, the table holds the sum of the table of that name.</summary>
+    public const string Records = "_raft";
+
+    private readonly (int Index, string Name, string? Default)[] _columns;
+
+    public TableSum(Database db, string name)
+    {
+        Name = name;
+        Seed = SeedOf(Encoding.UTF8.GetBytes(name));
+        _columns =
+        [
+            .. from column in db.Query($"PRAGMA table_xinfo({Database.Quote(name)})")
+               where column[6] is 0L
+               select ((int)(long)column[0], (string)column[1], column[4] as string),
+        ];
+    }
+
+    public string Name { get; }
+
+    public ulong Seed { get; }
+
+    public ulong Sum { get; set; }
+
+    /// <summary>What the database holds as <see cref="Sum"/>.</summary>
+    public ulong Stored { get; set; }
+
+    /// <summary>The sum is unknown until the end of the version raise that has created or altered the table.</summary>
+    public bool IsStale { get; set; }
+
+    public static ulong SeedOf(ReadOnlySpan<byte> name) => RowHash.Add(0, name);
+
+    /// <summary>The sums by the names of their tables. A table that has none has the sum 0.</summary>
+    public static Dictionary<string, ulong> ReadStored(Database db) =>
+        db.Query($"SELECT key, value FROM {Records} WHERE key < x''")
+            .Where(static row => row is [string, long])
+            .ToDictionary(static row => (string)row[0], static row => (ulong)(long)row[1], StringComparer.Ordinal);
+
+    /// <summary>True if every row has the hash that it had in that earlier form of the table.</summary>
+    public bool HashesLike(TableSum earlier) =>
+        _columns.AsSpan().StartsWith(earlier._columns) && _columns.Skip(earlier._columns.Length).All(static c => c.Default is null);
+
+    /// <summary>Within the pre-update hook, the hash of the row before or after the change. Null if memory has run out.</summary>
+    public unsafe ulong? HashOfChanged(nint db, bool isNew)
+    {
+        ulong hash = Seed;
+        for (int i = 0; i < _columns.Length; i++)
+        {
+            nint value;
+            int column = _columns[i].Index;
+            if ((isNew ? sqlite3_preupdate_new(db, column, &value) : sqlite3_preupdate_old(db, column, &value)) != ResultCodes.Ok)
+            {
+                return null;
+            }
+
+            hash = RowHash.Add(hash, i, value);
+        }
+
+        return hash;
+    }
+
+    /// <summary>Reads the whole table.</summary>
+    public ulong Compute(Database db)
+    {
+        string columns = string.Join(", ", _columns.Select(static column => Database.Quote(column.Name)));
+        nint rows = db.Prepare($"SELECT {columns} FROM {Database.Quote(Name)} {(Name == Records ? "WHERE key >= x''" : "NOT INDEXED")}");
+        try
+        {
+            ulong sum = 0;
+            while (db.Step(rows))
+            {
+                ulong hash = Seed;
+                for (int i = 0; i < _columns.Length; i++)
+                {
+                    hash = RowHash.Add(hash, i, sqlite3_column_value(rows, i));
+                }
+
+                sum += hash;
+            }
+
+            return sum;
+        }
+        finally
+        {
+            _ = sqlite3_finalize(rows);
+        }
+    }
+}

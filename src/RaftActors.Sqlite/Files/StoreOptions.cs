@@ -1,0 +1,22 @@
+namespace RaftActors.Sqlite.Files;
+
+/// <summary>The constants of a store. Only tests change them.</summary>
+internal sealed record StoreOptions
+{
+    public static StoreOptions Default { get; } = new();
+
+    /// <summary>The name of SQLite's file system; null for the operating system's.</summary>
+    public string? Vfs { get; init; }
+
+    /// <summary>A checkpoint starts at this many frames in the WAL of a small database, and at eight times as many in a large one.</summary>
+    public int CheckpointFrames { get; init; } = 1024;
+
+    /// <summary>Batches wait for a checkpoint once they have added this many frames since it started.</summary>
+    public int FramesDuringCheckpoint { get; init; } = 16384;
+
+    /// <summary>Up to this size, the content is checked at once when the store opens and when another program has written.</summary>
+    public long SmallBytes { get; init; } = 1 << 20;
+
+    /// <summary>The shortest time between two routine checks of the content.</summary>
+    public TimeSpan ScrubInterval { get; init; } = TimeSpan.FromMinutes(1);
+}

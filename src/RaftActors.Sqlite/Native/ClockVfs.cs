@@ -1,0 +1,42 @@
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+
+namespace RaftActors.Sqlite.Native;
+
+/// <summary>A file system with another clock. Every form of 'now' in SQL, also in defaults and triggers, asks the file system.</summary>
+internal static unsafe class ClockVfs
+{
+    private const long UnixEpochInJulianMilliseconds = 210_866_760_000_000;
+
+    private static readonly HashSet<string> Registered = [];
+
+    /// <summary>The time of the statement that this thread runs; null for the machine's clock.</summary>
+    [field: ThreadStatic]
+    public static DateTimeOffset? Now { get; set; }
+
+    /// <summary>Returns the name to open databases with.</summary>
+    /// <param name="original">The file system that does everything else; null for the operating system's.</param>
+    public static string Over(string? original)
+    {
+        string name = $"raftactors-clock-{original}";
+        lock (Registered)
+        {
+            if (!Registered.Contains(name))
+            {
+                Vfs* vfs = Vfs.CopyOf(original, name);
+                vfs->CurrentTime = &CurrentTime;
+                _ = Sqlite3.sqlite3_vfs_register(vfs, 0);
+                Registered.Add(name);
+            }
+        }
+
+        return name;
+    }
+
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
+    private static int CurrentTime(Vfs* vfs, long* time)
+    {
+        *time = (Now ?? DateTimeOffset.UtcNow).ToUnixTimeMilliseconds() + UnixEpochInJulianMilliseconds;
+        return ResultCodes.Ok;
+    }
+}

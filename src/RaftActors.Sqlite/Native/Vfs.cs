@@ -1,0 +1,66 @@
+using System.Runtime.InteropServices;
+
+namespace RaftActors.Sqlite.Native;
+
+/// <summary>The C structure <c>sqlite3_vfs</c>, version 3.</summary>
+[StructLayout(LayoutKind.Sequential)]
+internal unsafe struct Vfs
+{
+    public int Version;
+    public int FileBytes;
+    public int MaxPath;
+    public Vfs* Next;
+    public nint Name;
+    public nint Data;
+    public delegate* unmanaged[Cdecl]<Vfs*, byte*, VfsFile*, int, int*, int> Open;
+    public delegate* unmanaged[Cdecl]<Vfs*, byte*, int, int> Delete;
+    public delegate* unmanaged[Cdecl]<Vfs*, byte*, int, int*, int> Access;
+    public nint FullPath, DlOpen, DlError, DlSymbol, DlClose, Randomness, Sleep, CurrentDay, LastError;
+    public delegate* unmanaged[Cdecl]<Vfs*, long*, int> CurrentTime;
+    public nint SetSystemCall, GetSystemCall, NextSystemCall;
+
+    /// <summary>A copy under another name, to be changed and registered. It is never freed.</summary>
+    /// <param name="original">Null for the operating system's.</param>
+    /// <param name="name">The name of the copy.</param>
+    public static Vfs* CopyOf(string? original, string name)
+    {
+        Vfs* copy = (Vfs*)NativeMemory.Alloc((nuint)sizeof(Vfs));
+        fixed (byte* wanted = original is null ? null : Sqlite3.Utf8(original))
+        {
+            *copy = *Sqlite3.sqlite3_vfs_find(wanted);
+        }
+
+        copy->Name = Marshal.StringToCoTaskMemUTF8(name);
+        return copy;
+    }
+}
+
+/// <summary>The start of the C structure <c>sqlite3_file</c>.</summary>
+[StructLayout(LayoutKind.Sequential)]
+internal unsafe struct VfsFile
+{
+    public VfsMethods* Methods;
+
+    /// <summary>Belongs to the file system that has opened the file.</summary>
+    public nint State;
+}
+
+/// <summary>The C structure <c>sqlite3_io_methods</c>, version 3.</summary>
+[StructLayout(LayoutKind.Sequential)]
+internal unsafe struct VfsMethods
+{
+    public int Version;
+    public delegate* unmanaged[Cdecl]<VfsFile*, int> Close;
+    public delegate* unmanaged[Cdecl]<VfsFile*, byte*, int, long, int> Read;
+    public delegate* unmanaged[Cdecl]<VfsFile*, byte*, int, long, int> Write;
+    public delegate* unmanaged[Cdecl]<VfsFile*, long, int> Truncate;
+    public delegate* unmanaged[Cdecl]<VfsFile*, int, int> Sync;
+    public delegate* unmanaged[Cdecl]<VfsFile*, long*, int> Size;
+    public delegate* unmanaged[Cdecl]<VfsFile*, int, int> Lock;
+    public delegate* unmanaged[Cdecl]<VfsFile*, int, int> Unlock;
+    public delegate* unmanaged[Cdecl]<VfsFile*, int*, int> IsReserved;
+    public delegate* unmanaged[Cdecl]<VfsFile*, int, void*, int> Control;
+    public delegate* unmanaged[Cdecl]<VfsFile*, int> SectorSize;
+    public delegate* unmanaged[Cdecl]<VfsFile*, int> Characteristics;
+    public nint MapShared, LockShared, Barrier, UnmapShared, Fetch, Unfetch;
+}

@@ -1,0 +1,106 @@
+using RaftActors.Sqlite.Digests;
+using RaftActors.Sqlite.Files;
+using RaftActors.Sqlite.Native;
+using RaftActors.Sqlite.Sql;
+
+namespace RaftActors.Sqlite;
+
+/// <summary>The writing connection and everything that lives as long as it does. An import replaces all of that.</summary>
+internal sealed class OpenDatabase
+{
+    private readonly Database _db;
+    private readonly CancellationTokenSource _closing;
+    private readonly nint _begin;
+    private readonly nint _commit;
+    private readonly nint _dataVersion;
+    private long _knownDataVersion;
+
+    public OpenDatabase(string file, StoreOptions options, Lock gate, FailureLatch failure, CancellationToken closing)
+    {
+        _db = DatabaseFile.Open(file, options);
+        _closing = CancellationTokenSource.CreateLinkedTokenSource(closing);
+        try
+        {
+            (_begin, _commit, _dataVersion) = (_db.Keep("BEGIN IMMEDIATE"), _db.Keep("COMMIT"), _db.Keep("PRAGMA data_version"));
+            _knownDataVersion = DataVersion();
+            Digest = new ContentDigest(_db);
+            Session = new Session(_db, gate, Digest, failure);
+            Records = new RecordTable(_db);
+            Checkpointer = new Checkpointer(_db, file, options, failure);
+            Scrubber = new Scrubber(file, options, failure, _closing.Token);
+            Scrubber.OnOpened(Bytes());
+            failure.ThrowIfSet();
+        }
+        catch
+        {
+            Checkpointer?.Dispose();
+            _closing.Dispose();
+            _db.Dispose();
+            throw;
+        }
+    }
+
+    public ContentDigest Digest { get; }
+
+    public Session Session { get; }
+
+    public RecordTable Records { get; }
+
+    public Checkpointer Checkpointer { get; }
+
+    public Scrubber Scrubber { get; }
+
+    public void Begin()
+    {
+        Session.CloseReaders();
+        _db.Step(_begin);
+        NoticeForeignWrites();
+    }
+
+    public void Commit()
+    {
+        Session.CloseReaders();
+        Digest.Store();
+        _db.Step(_commit);
+        Checkpointer.OnCommitted();
+        Scrubber.StartIfDue();
+    }
+
+    /// <summary>Only while the batch has no changes.</summary>
+    public void NoticeForeignWrites()
+    {
+        long version = DataVersion();
+        if (version != _knownDataVersion)
+        {
+            _knownDataVersion = version;
+            Session.Cache.Clear();
+            Digest.Load();
+            Scrubber.OnForeignWrite(Bytes());
+        }
+    }
+
+    /// <param name="mayCheckpoint">True to leave a single file, if that is quick.</param>
+    public void Close(bool mayCheckpoint)
+    {
+        _closing.Cancel();
+        _closing.Dispose();
+        Session.Dispose();
+        Checkpointer.Dispose();
+        if (mayCheckpoint && Checkpointer.MayCheckpointOnClose)
+        {
+            _db.CheckpointOnClose();
+        }
+
+        _db.Dispose();
+    }
+
+    private long Bytes() => _db.Number("PRAGMA page_count") * _db.Number("PRAGMA page_size");
+
+    private long DataVersion()
+    {
+        _db.Step(_dataVersion);
+        long version = Sqlite3.sqlite3_value_int64(Sqlite3.sqlite3_column_value(_dataVersion, 0));
+        _ = Sqlite3.sqlite3_reset(_dataVersion);
+        return version;
+    }
+}

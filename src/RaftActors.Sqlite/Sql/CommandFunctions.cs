@@ -1,0 +1,114 @@
+using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+using RaftActors.Sqlite.Digests;
+using RaftActors.Sqlite.Native;
+using static RaftActors.Sqlite.Native.Sqlite3;
+
+namespace RaftActors.Sqlite.Sql;
+
+/// <summary>
+/// Replaces the SQL functions whose results depend on the member or on the connection's history with ones that depend only on the command.
+/// </summary>
+internal sealed unsafe class CommandFunctions
+{
+    private const int Utf8Innocuous = 1 | 0x200000;
+    private const int MaxBlobBytes = 1_000_000_000;
+
+    private static readonly string[] OfTheLibrary =
+        ["sqlite_version", "sqlite_source_id", "sqlite_compileoption_get", "sqlite_compileoption_used", "fts5_source_id", "fts3_tokenizer"];
+
+    private readonly Database _db;
+    private ulong _seed = (ulong)Random.Shared.NextInt64();
+    private long _changes;
+    private long _totalChanges;
+
+    public CommandFunctions(Database db)
+    {
+        _db = db;
+        nint state = db.StateFor(this);
+        Replace("random", 0, &RandomNumber);
+        Replace("randomblob", 1, &RandomBlob);
+        Replace("changes", 0, &Changes);
+        Replace("total_changes", 0, &TotalChanges);
+        foreach (string name in OfTheLibrary)
+        {
+            for (int arguments = 0; arguments <= 2; arguments++)
+            {
+                Replace(name, arguments, &Refuse);
+            }
+        }
+
+        void Replace(string name, int arguments, delegate* unmanaged[Cdecl]<nint, int, nint*, void> call)
+        {
+            fixed (byte* text = Utf8(name))
+            {
+                db.Check(sqlite3_create_function(db.Handle, text, arguments, Utf8Innocuous, state, call, 0, 0));
+            }
+        }
+    }
+
+    public void BeginCommand(EntryId id, DateTimeOffset now)
+    {
+        _seed = RowHash.Mix(RowHash.Mix(RowHash.Mix((ulong)id.Term.Value) ^ (ulong)id.Index.Value) ^ (ulong)now.UtcTicks);
+        (_changes, _totalChanges) = (0, 0);
+        sqlite3_set_last_insert_rowid(_db.Handle, 0);
+    }
+
+    public void OnChanged(int rows) => (_changes, _totalChanges) = (rows, _totalChanges + rows);
+
+    private static CommandFunctions Of(nint context) => Database.Target<CommandFunctions>(sqlite3_user_data(context));
+
+    // Like SQLite's own, it avoids the one number that abs() cannot take.
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
+    private static void RandomNumber(nint context, int count, nint* arguments) =>
+        sqlite3_result_int64(context, Math.Max((long)Of(context).Next(), -long.MaxValue));
+
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
+    private static void RandomBlob(nint context, int count, nint* arguments)
+    {
+        long length = Math.Max(1, sqlite3_value_int64(arguments[0]));
+        if (length > MaxBlobBytes)
+        {
+            sqlite3_result_error_toobig(context);
+            return;
+        }
+
+        try
+        {
+            CommandFunctions functions = Of(context);
+            byte[] bytes = new byte[length + sizeof(ulong)];
+            for (int at = 0; at < length; at += sizeof(ulong))
+            {
+                BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(at), functions.Next());
+            }
+
+            fixed (byte* start = bytes)
+            {
+                sqlite3_result_blob(context, start, (int)length, Transient);
+            }
+        }
+        catch (OutOfMemoryException)
+        {
+            sqlite3_result_error_nomem(context);
+        }
+    }
+
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
+    private static void Changes(nint context, int count, nint* arguments) => sqlite3_result_int64(context, Of(context)._changes);
+
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
+    private static void TotalChanges(nint context, int count, nint* arguments) => sqlite3_result_int64(context, Of(context)._totalChanges);
+
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
+    private static void Refuse(nint context, int count, nint* arguments)
+    {
+        ReadOnlySpan<byte> why = "functions that describe the SQLite library differ between members, and cannot be used"u8;
+        fixed (byte* text = why)
+        {
+            sqlite3_result_error(context, text, why.Length);
+        }
+    }
+
+    private ulong Next() => RowHash.Mix(_seed += 0x9E3779B97F4A7C15);
+}

@@ -1,0 +1,50 @@
+using static RaftActors.Sqlite.Native.Sqlite3;
+
+namespace RaftActors.Sqlite.Sql;
+
+/// <summary>A prepared statement of the application, and what <see cref="StatementRules"/> have found out about it.</summary>
+internal sealed unsafe class Statement(nint handle, string verb)
+{
+    public nint Handle { get; } = handle;
+
+    /// <summary>Its first keyword.</summary>
+    public string Verb { get; } = verb;
+
+    public bool Writes { get; } = sqlite3_stmt_readonly(handle) == 0;
+
+    public bool ChangesSchema { get; } = verb is "CREATE" or "DROP" or "ALTER" or "REINDEX";
+
+    /// <summary>With their prefixes; null for <c>?</c>.</summary>
+    public string?[] Parameters { get; } =
+        [.. Enumerable.Range(1, sqlite3_bind_parameter_count(handle)).Select(i => StringOf(sqlite3_bind_parameter_name(handle, i)))];
+
+    public string[] Columns { get; } =
+        [.. Enumerable.Range(0, sqlite3_column_count(handle)).Select(i => StringOf(sqlite3_column_name(handle, i)) ?? "")];
+
+    public string?[] DeclaredTypes { get; } =
+        [.. Enumerable.Range(0, sqlite3_column_count(handle)).Select(i => StringOf(sqlite3_column_decltype(handle, i)))];
+
+    public bool NeedsVersionRaise { get; set; }
+
+    /// <summary>Why only queries may run it; null if commands may too.</summary>
+    public string? WhyLocal { get; set; }
+
+    /// <summary>The indexes, from 0, of the parameters that are modifiers of a date function.</summary>
+    public int[] DateModifiers { get; set; } = [];
+
+    /// <summary>What <c>PRAGMA foreign_keys</c> asks for.</summary>
+    public bool? SetsForeignKeys { get; set; }
+
+    /// <exception cref="Microsoft.Data.Sqlite.SqliteException">It may not run in that phase.</exception>
+    public void Admit(Phase phase)
+    {
+        string? why = (ChangesSchema || NeedsVersionRaise) && phase != Phase.VersionRaise ? StatementRules.OnlyInVersionRaise
+            : phase != Phase.Reading ? WhyLocal
+            : Writes ? "The database can be changed only while a command is applied. Propose a command."
+            : null;
+        if (why is not null)
+        {
+            throw Rejections.Refusal(why);
+        }
+    }
+}

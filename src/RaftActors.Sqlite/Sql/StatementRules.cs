@@ -1,0 +1,238 @@
+using System.Globalization;
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+using Microsoft.Data.Sqlite;
+using RaftActors.Sqlite.Digests;
+using RaftActors.Sqlite.Native;
+using static RaftActors.Sqlite.Native.Sqlite3;
+
+namespace RaftActors.Sqlite.Sql;
+
+/// <summary>
+/// Prepares the application's statements, and refuses those that could end the batch, leave state in the connection or differ between
+/// members. These rules guard against mistakes; they are no sandbox.
+/// </summary>
+internal sealed unsafe class StatementRules
+{
+    public const string OnlyInVersionRaise = "The schema can be changed only in OnVersionRaised.";
+    public const string OwnTransaction =
+        "Each command is atomic, and RaftActors commits it. Do not begin or end transactions or savepoints; throw "
+        + "CommandRejectedException to undo a command.";
+
+    public const string LocalTime = "The modifiers 'localtime' and 'utc' depend on the member's time zone, so only queries may use them.";
+
+    private const string Reserved = $"The table {TableSum.Records} belongs to RaftActors.";
+    private const string Temporary = "Temporary tables, views and triggers are not replicated. Use WITH, or an ordinary table.";
+
+    private readonly Database _db;
+    private bool _isPreparing;
+    private bool _isSchemaChange;
+    private bool _writesSequence;
+    private string? _whyRefused;
+    private string? _whyLocal;
+
+    public StatementRules(Database db)
+    {
+        _db = db;
+        db.Check(sqlite3_set_authorizer(
+            db.Handle, (delegate* unmanaged[Cdecl]<nint, int, byte*, byte*, byte*, byte*, int>)&Authorize, db.StateFor(this)));
+    }
+
+    // The action codes of SQLite's authorizer.
+    private enum Access
+    {
+        CreateTemporaryIndex = 3,
+        CreateTemporaryView = 6,
+        Delete = 9,
+        Insert = 18,
+        Read = 20,
+        Update = 23,
+        CreateVirtualTable = 29,
+        Function = 31,
+    }
+
+    public static bool IsLocalTime(string? modifier) =>
+        "localtime".Equals(modifier, StringComparison.OrdinalIgnoreCase) || "utc".Equals(modifier, StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>Prepares the first statement of a zero-terminated text; null if there is none.</summary>
+    public Statement? Prepare(ReadOnlySpan<byte> sql, Phase phase, out int length)
+    {
+        length = 0;
+        if (SqlTokens.Of(sql, limit: 4) is not [string verb, ..] start)
+        {
+            return null;
+        }
+
+        // Before SQLite sees it, because many pragmas take effect when they are prepared.
+        if (WhyRefused(start, phase) is { } why)
+        {
+            throw Rejections.Refusal(why);
+        }
+
+        nint handle;
+        (_isSchemaChange, _writesSequence, _whyRefused, _whyLocal) = (verb is "CREATE" or "DROP" or "ALTER", false, null, null);
+        fixed (byte* text = sql)
+        {
+            byte* tail;
+            _isPreparing = true;
+            int code = sqlite3_prepare_v3(_db.Handle, text, sql.Length, 0, &handle, &tail);
+            _isPreparing = false;
+            Check(code);
+            length = (int)(tail - text);
+        }
+
+        List<string> tokens = SqlTokens.Of(sql[..length]);
+        Statement statement = new(handle, verb) { WhyLocal = _whyLocal, NeedsVersionRaise = _writesSequence };
+        if (WhyRefused(tokens, statement) is { } whyNot)
+        {
+            _ = sqlite3_finalize(handle);
+            throw Rejections.Refusal(whyNot);
+        }
+
+        FindDateModifiers(tokens, statement);
+        if (verb == "PRAGMA" && PragmaOf(tokens) is ["FOREIGN_KEYS", "=" or "(", string value, ..])
+        {
+            statement.SetsForeignKeys = SqlTokens.NameOf(value) is "ON" or "TRUE" or "YES" or "1";
+        }
+
+        return statement;
+    }
+
+    private static string[] PragmaOf(List<string> tokens) => [.. tokens.Skip(tokens is [_, _, ".", ..] ? 3 : 1).Select(SqlTokens.NameOf)];
+
+    private static string? WhyRefused(List<string> start, Phase phase) => start[0] switch
+    {
+        "BEGIN" or "COMMIT" or "END" or "ROLLBACK" or "SAVEPOINT" or "RELEASE" => OwnTransaction,
+        "ATTACH" or "DETACH" => "Other databases are not replicated, and cannot be attached.",
+        "VACUUM" or "ANALYZE" => $"{start[0]} cannot be used on a replicated database.",
+        "CREATE" when start is [_, "TEMP" or "TEMPORARY", ..] => Temporary,
+        "CREATE" or "DROP" or "ALTER" or "REINDEX" when phase != Phase.VersionRaise => OnlyInVersionRaise,
+        "EXPLAIN" when phase != Phase.Reading || start.Contains("PRAGMA") => "Only queries may use EXPLAIN, and not with a pragma.",
+        "PRAGMA" => PragmaOf(start).FirstOrDefault() switch
+        {
+            "FOREIGN_KEYS" or "LEGACY_ALTER_TABLE" => phase == Phase.VersionRaise ? null : OnlyInVersionRaise,
+            var name => DescribesSchema(name) ? null : $"PRAGMA {name?.ToLowerInvariant()} cannot be used on a replicated database.",
+        },
+        _ => null,
+    };
+
+    private static bool DescribesSchema(string? pragma) => pragma
+        is "TABLE_INFO" or "TABLE_XINFO" or "INDEX_LIST" or "INDEX_INFO" or "INDEX_XINFO" or "FOREIGN_KEY_LIST" or "FOREIGN_KEY_CHECK";
+
+    private static string? WhyRefused(List<string> tokens, Statement statement)
+    {
+        ReadOnlySpan<string> rest = CollectionsMarshal.AsSpan(tokens);
+        for (; !rest.IsEmpty; rest = rest[1..])
+        {
+            switch (rest)
+            {
+                case ["OR" or "CONFLICT", "ROLLBACK", ..] or ["RAISE", "(", "ROLLBACK", ..]:
+                    return "ROLLBACK as a conflict resolution would undo other commands too. Use ABORT.";
+                case ["INITIALLY", "DEFERRED", ..]:
+                    return "A deferred foreign key would be checked after several commands at once. Use an immediate one.";
+                case [string name, ..] when statement.ChangesSchema && IsReserved(SqlTokens.NameOf(name)):
+                    return Reserved;
+            }
+        }
+
+        return null;
+    }
+
+    private static bool IsReserved(string? table) => TableSum.Records.Equals(table, StringComparison.OrdinalIgnoreCase);
+
+    private static void FindDateModifiers(List<string> tokens, Statement statement)
+    {
+        // For each open parenthesis: whether it is that of a date function, and whether the tokens are among the modifiers of one.
+        Stack<(bool IsDate, bool IsModifier)> outer = new();
+        (bool IsDate, bool IsModifier) place = default;
+        int highest = 0;
+        for (int i = 1; i < tokens.Count; i++)
+        {
+            switch (tokens[i])
+            {
+                case "(":
+                    outer.Push(place);
+                    place.IsDate = tokens[i - 1].TrimStart('"') is "DATE" or "TIME" or "DATETIME" or "JULIANDAY" or "UNIXEPOCH" or "STRFTIME";
+                    break;
+                case ")":
+                    outer.TryPop(out place);
+                    break;
+                case ",":
+                    place.IsModifier |= place.IsDate;
+                    break;
+                case ['\'', .. string text] when place.IsModifier && IsLocalTime(text):
+                    statement.WhyLocal = LocalTime;
+                    break;
+                case ['@' or ':' or '$' or '?', ..] name:
+                    int number = name == "?" ? highest + 1
+                        : name[0] == '?' && int.TryParse(name.AsSpan(1), CultureInfo.InvariantCulture, out int given) ? given
+                        : highest < statement.Parameters.Length && statement.Parameters[highest] == name ? highest + 1
+                        : Array.IndexOf(statement.Parameters, name) + 1;
+                    highest = Math.Max(highest, number);
+                    statement.DateModifiers = place.IsModifier ? [.. statement.DateModifiers, number - 1] : statement.DateModifiers;
+                    break;
+            }
+        }
+    }
+
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
+    private static int Authorize(nint state, int action, byte* first, byte* second, byte* schema, byte* trigger)
+    {
+        StatementRules rules = Database.Target<StatementRules>(state);
+        if (!rules._isPreparing)
+        {
+            return ResultCodes.Ok;
+        }
+
+        rules.Note((Access)action, StringOf(first) ?? "", StringOf(second) ?? "", StringOf(schema));
+        return rules._whyRefused is null ? ResultCodes.Ok : ResultCodes.Error;
+    }
+
+    // It also sees what views and triggers do.
+    private void Note(Access access, string table, string detail, string? schema)
+    {
+        switch (access)
+        {
+            case >= Access.CreateTemporaryIndex and <= Access.CreateTemporaryView:
+            case Access.Insert or Access.CreateVirtualTable when schema == "temp":
+                _whyRefused = Temporary;
+                break;
+            case Access.Read or Access.Insert or Access.Update or Access.Delete when IsReserved(table):
+                _whyRefused = Reserved;
+                break;
+            case Access.Insert or Access.Update or Access.Delete when table == "sqlite_sequence":
+                _writesSequence = true;
+                break;
+            case Access.Read when table.ToUpperInvariant() is ['P', 'R', 'A', 'G', 'M', 'A', '_', .. string name] && !DescribesSchema(name):
+                _whyRefused = $"{table} cannot be used on a replicated database.";
+                break;
+            case Access.Read when table == "sqlite_master" && detail == "rootpage" && !_isSchemaChange:
+                _whyLocal = "Page numbers may differ between members, so only queries may read rootpage.";
+                break;
+            case Access.Function when detail is "optimize":
+                _whyRefused = "optimize() writes within a SELECT. Use the INSERT command of the full-text index.";
+                break;
+        }
+    }
+
+    private void Check(int code)
+    {
+        try
+        {
+            _db.Check(code);
+        }
+        catch (SqliteException e) when (ResultCodes.IsOfStatement(e) && _whyRefused is not null)
+        {
+            throw Rejections.Refusal(_whyRefused);
+        }
+        catch (SqliteException e) when (e.SqliteErrorCode == ResultCodes.TooBig || IsOverLimit(e.Message))
+        {
+            // A list in a client's command can cause these. Other errors are bugs, or say that this member's schema was tampered with.
+            Rejections.Marked(e);
+            throw;
+        }
+
+        static bool IsOverLimit(string message) =>
+            message.Contains("'too many ", StringComparison.Ordinal) || message.Contains(" is too large", StringComparison.Ordinal);
+    }
+}
