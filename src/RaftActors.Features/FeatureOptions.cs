@@ -3,6 +3,13 @@ namespace RaftActors.Features;
 /// <summary>The stream's settings of the same names.</summary>
 internal sealed record FeatureOptions
 {
+    public const long DefaultIdempotencyBytes = 128 << 20;
+    public const long DefaultTimerBytes = 256 << 20;
+
+    // Keys and timers share one section of a snapshot, which is loaded into one array.
+    private const long MaxTableBytesInMemory = 512 << 20;
+    private const long DefaultTableBytesOnDisk = 16L << 30;
+
     public required TimeSpan HeartbeatInterval { get; init; }
 
     public required TimeSpan ElectionTimeoutMin { get; init; }
@@ -19,13 +26,26 @@ internal sealed record FeatureOptions
 
     public required TimeSpan IdempotencyKeyRetention { get; init; }
 
-    public required long MaxIdempotencyBytes { get; init; }
+    /// <summary>Null for <c>auto</c>.</summary>
+    public required long? MaxIdempotencyBytes { get; init; }
 
-    public required long MaxTimerBytes { get; init; }
+    /// <summary>Null for <c>auto</c>.</summary>
+    public required long? MaxTimerBytes { get; init; }
 
     public required int MaxEntrySize { get; init; }
 
     public required int MaxBatchEntries { get; init; }
 
     public required long MaxBatchBytes { get; init; }
+
+    /// <summary>What to tell a user whose keys or timers have reached their limit.</summary>
+    public static string HowToRaiseLimit(bool isOnDisk) =>
+        isOnDisk ? "raise the limit" : "raise the limit (up to 512MiB in memory) or keep the state on disk";
+
+    public long KeyLimit(bool isOnDisk) => Limit(MaxIdempotencyBytes, DefaultIdempotencyBytes, isOnDisk);
+
+    public long TimerLimit(bool isOnDisk) => Limit(MaxTimerBytes, DefaultTimerBytes, isOnDisk);
+
+    private static long Limit(long? set, long inMemory, bool isOnDisk) =>
+        isOnDisk ? set ?? DefaultTableBytesOnDisk : Math.Min(set ?? inMemory, MaxTableBytesInMemory);
 }

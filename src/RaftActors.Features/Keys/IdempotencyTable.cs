@@ -10,7 +10,7 @@ namespace RaftActors.Features.Keys;
 /// Stored after the timers as: count 4, then for each key: time 8, digest of the command 8, key, reply (<see cref="TableFormat"/>). Only
 /// time removes keys. Sizes must not, because a reply may have another size on a member that runs another build. The outlines are in
 /// section 6, which release 0.3.0 skips: count 4 and the distinct outlines, then for each key its outline's number from 1 as a varint,
-/// or 0.
+/// or 0. For a state on disk, see <see cref="KeysOnDisk"/>.
 /// </remarks>
 internal sealed class IdempotencyTable : FeatureTable
 {
@@ -18,20 +18,22 @@ internal sealed class IdempotencyTable : FeatureTable
     private const int MaxSharedOutlines = 1024;
     private const byte OutlinesSection = 6;
 
-    private readonly Dictionary<string, Record> _byKey = new(StringComparer.Ordinal);
-    private readonly Queue<Record> _byAge = new();
-
     // A stream has few kinds of commands, so its keys share their outlines.
     private readonly HashSet<string> _outlines = new(StringComparer.Ordinal);
-    private long _bytes;
-    private ulong _digest;
+    private KeyStorage _keys = new KeysInMemory();
+
+    // The mark of the oldest key. Whatever has expired before it is taken off the sums, without being read.
+    private KeyMark _oldest = KeyMark.OfNoKey;
+    private (long Excess, long Number, long Time)? _blocking;
     private long? _published;
 
     public override EnvelopeKind Kind => EnvelopeKind.Idempotent;
 
-    public override ulong Digest => _digest;
+    public override ulong Digest => _keys.Next.DigestBefore - _oldest.DigestBefore;
 
-    public Record? Find(string key) => _byKey.GetValueOrDefault(key);
+    private bool IsOnDisk => _keys is KeysOnDisk;
+
+    public Record? Find(string key) => _keys.Find(key);
 
     /// <summary>The instance of this outline that the keys share.</summary>
     public string Share(ReadOnlySpan<char> outline)
@@ -52,10 +54,10 @@ internal sealed class IdempotencyTable : FeatureTable
 
     public void Add(Record record)
     {
-        _byKey.Add(record.Key, record);
-        _byAge.Enqueue(record);
-        _bytes += record.Size;
-        _digest += record.Digest;
+        KeyMark mark = _keys.Next with { Time = record.Time };
+        _oldest = _keys.First == _keys.End ? mark : _oldest;
+        _keys.Add(record, mark);
+        _keys.Next = new(long.MaxValue, mark.BytesBefore + record.Size, mark.DigestBefore + record.Digest);
     }
 
     /// <summary>The key of an admitted command has to be added when its reply is known.</summary>
@@ -67,12 +69,12 @@ internal sealed class IdempotencyTable : FeatureTable
             : (envelope.Flags & CommandEnvelope.KeysFull) == 0 ? null
             : new NotApplied.Overloaded(
                 "the idempotency keys have reached max-idempotency-bytes. New keys are accepted as older ones expire "
-                + "(idempotency-key-retention)");
+                + $"(idempotency-key-retention). Shorten that, or {FeatureOptions.HowToRaiseLimit(IsOnDisk)}");
     }
 
     public override void Publish(EffectQueue effects, FeatureOptions options)
     {
-        long? blockedBy = BlockedBy(options.MaxIdempotencyBytes);
+        long? blockedBy = BlockedBy(options.KeyLimit(IsOnDisk));
         if (blockedBy != _published)
         {
             effects.Post(new KeysChanged(_published = blockedBy));
@@ -81,20 +83,24 @@ internal sealed class IdempotencyTable : FeatureTable
 
     public override void Save(SectionWriter sections)
     {
+        Record[] records = ((KeysInMemory)_keys).ToArray();
         if (sections.Has(TimeTable.Section))
         {
-            sections.Write(TimeTable.Section, Write);
+            sections.Write(TimeTable.Section, to => to.Write(records.Length));
+            sections.WriteEach(TimeTable.Section, () => records, Write);
         }
 
-        if (_byAge.Any(r => r.Outline is not null))
-        {
-            sections.Write(OutlinesSection, WriteOutlines);
-        }
+        Lazy<OrderedDictionary<string, int>> numbers = new(() => NumberOutlines(records));
+        sections.Write(OutlinesSection, to => WriteOutlines(to, numbers.Value));
+        sections.WriteEach(
+            OutlinesSection,
+            () => numbers.Value.Count == 0 ? [] : records,
+            (to, record) => to.Write7BitEncodedInt(record.Outline is null ? 0 : numbers.Value[record.Outline]));
     }
 
     public override void Load(SectionReader sections, LogIndex snapshot)
     {
-        ExpireUpTo(long.MaxValue);
+        Use(new KeysInMemory());
 #if RAFT_MUTANTS
         if (Protocol.Mutants.Active == Mutant.KeysAreNotRestored)
         {
@@ -117,64 +123,95 @@ internal sealed class IdempotencyTable : FeatureTable
         }
     }
 
+    public override void Open(IRecordStore records, LogIndex applied) => Use(new KeysOnDisk(records));
+
+    public override void Flush() => ((KeysOnDisk)_keys).Flush();
+
+    private static void Write(BinaryWriter to, Record record)
+    {
+        to.Write(record.Time);
+        to.Write(record.Command);
+        to.Write(record.Key);
+        to.WriteBlock(record.Reply);
+    }
+
+    private static OrderedDictionary<string, int> NumberOutlines(Record[] records)
+    {
+        OrderedDictionary<string, int> numbers = new(StringComparer.Ordinal);
+        foreach (string outline in records.Select(r => r.Outline).OfType<string>())
+        {
+            numbers.TryAdd(outline, numbers.Count + 1);
+        }
+
+        return numbers;
+    }
+
+    private static void WriteOutlines(BinaryWriter to, OrderedDictionary<string, int> numbers)
+    {
+        if (numbers.Count > 0)
+        {
+            to.Write(numbers.Count);
+        }
+
+        foreach (string outline in numbers.Keys)
+        {
+            to.Write(outline);
+        }
+    }
+
+    private void Use(KeyStorage keys) =>
+        (_keys, _oldest, _blocking) = (keys, keys.First == keys.End ? keys.Next : keys.MarkOf(keys.First), null);
+
     private void ExpireUpTo(long time)
     {
-        while (_byAge.TryPeek(out Record? oldest) && oldest.Time <= time)
+        if (_oldest.Time <= time && _keys.First < _keys.End)
         {
-            _byAge.Dequeue();
-            _byKey.Remove(oldest.Key);
-            _bytes -= oldest.Size;
-            _digest -= oldest.Digest;
+            (long first, _oldest) = FirstBeyond(_keys.First, time, long.MaxValue);
+            _keys.RemoveBefore(first);
         }
     }
 
     /// <summary>The time of the newest key that has to expire before the table is below the limit; null if it is below.</summary>
     private long? BlockedBy(long maxBytes)
     {
-        (long bytes, long? time) = (_bytes, null);
-        foreach (Record record in _byAge)
+        long excess = _keys.Next.BytesBefore - maxBytes;
+        if (excess < _oldest.BytesBefore || _keys.First == _keys.End)
         {
-            if (bytes < maxBytes)
+            return null;
+        }
+
+        if (_blocking?.Excess != excess)
+        {
+            long from = _blocking is { } last && last.Excess < excess ? Math.Max(last.Number, _keys.First) : _keys.First;
+            long number = FirstBeyond(from, long.MaxValue, excess).Number - 1;
+            _blocking = (excess, number, _keys.MarkOf(number).Time);
+        }
+
+        return _blocking.Value.Time;
+    }
+
+    /// <summary>
+    /// The first key whose mark is beyond one of two bounds, or the end. The search starts after a key that is within both, and reads
+    /// twice the logarithm of the distance.
+    /// </summary>
+    private (long Number, KeyMark Mark) FirstBeyond(long within, long time, long bytes)
+    {
+        (long Number, KeyMark Mark) beyond = (_keys.End, _keys.Next);
+        for (long step = 1; within + 1 < beyond.Number;)
+        {
+            long number = within + Math.Min(step, (beyond.Number - within) / 2);
+            KeyMark mark = _keys.MarkOf(number);
+            if (mark.Time > time || mark.BytesBefore > bytes)
             {
-                break;
+                beyond = (number, mark);
             }
-
-            (bytes, time) = (bytes - record.Size, record.Time);
+            else
+            {
+                (within, step) = (number, 2 * (number - within));
+            }
         }
 
-        return time;
-    }
-
-    private void Write(BinaryWriter to)
-    {
-        to.Write(_byAge.Count);
-        foreach (Record record in _byAge)
-        {
-            to.Write(record.Time);
-            to.Write(record.Command);
-            to.Write(record.Key);
-            to.WriteBlock(record.Reply);
-        }
-    }
-
-    private void WriteOutlines(BinaryWriter to)
-    {
-        OrderedDictionary<string, int> numbers = new(StringComparer.Ordinal);
-        foreach (string outline in _byAge.Select(r => r.Outline).OfType<string>())
-        {
-            numbers.TryAdd(outline, numbers.Count + 1);
-        }
-
-        to.Write(numbers.Count);
-        foreach (string outline in numbers.Keys)
-        {
-            to.Write(outline);
-        }
-
-        foreach (Record record in _byAge)
-        {
-            to.Write7BitEncodedInt(record.Outline is null ? 0 : numbers[record.Outline]);
-        }
+        return beyond;
     }
 
     /// <summary>A key. A member that has loaded it from a snapshot of 0.3.0 lacks its outline, so members do not compare that.</summary>

@@ -14,6 +14,12 @@ internal sealed class IneffectiveEntries
     private long _knownAfter;
     private IneffectiveView? _view;
 
+    /// <summary>They are complete after this index.</summary>
+    public LogIndex KnownAfter => new(_knownAfter);
+
+    /// <summary>Gets each index that is added, for a state on disk.</summary>
+    public List<long>? Added { get; set; }
+
     /// <summary>The same instance until something changes. Taking it copies nothing.</summary>
     public IneffectiveView View
     {
@@ -39,6 +45,7 @@ internal sealed class IneffectiveEntries
 
         Array.Copy(_indexes, position, _indexes, position + 1, _count++ - position);
         (_indexes[position], _view) = (index.Value, null);
+        Added?.Add(index.Value);
     }
 
     /// <summary>No subscription can start before this index any more.</summary>
@@ -51,30 +58,42 @@ internal sealed class IneffectiveEntries
         }
     }
 
-    public void Write(BinaryWriter to)
+    /// <summary>Writes ascending indexes that follow a base.</summary>
+    public static void Write(BinaryWriter to, long after, ReadOnlySpan<long> indexes)
     {
-        to.Write(_knownAfter);
-        to.Write(_count);
-        long previous = _knownAfter;
-        foreach (long index in _indexes.AsSpan(0, _count))
+        to.Write(after);
+        to.Write(indexes.Length);
+        foreach (long index in indexes)
         {
-            to.Write7BitEncodedInt64(index - previous);
-            previous = index;
+            to.Write7BitEncodedInt64(index - after);
+            after = index;
         }
+    }
+
+    /// <summary>Adds the indexes to a list, and returns their base.</summary>
+    public static long Read(BinaryReader from, List<long> indexes)
+    {
+        long after = from.ReadInt64();
+        for (long left = from.ReadInt32(), index = after; left > 0; left--)
+        {
+            indexes.Add(index += from.Read7BitEncodedInt64());
+        }
+
+        return after;
     }
 
     /// <param name="from">Null for a snapshot of an earlier release, which says nothing about the entries that it covers.</param>
     /// <param name="snapshot">The snapshot's index.</param>
     public void Load(BinaryReader? from, LogIndex snapshot)
     {
-        _knownAfter = from?.ReadInt64() ?? snapshot.Value;
         List<long> indexes = [];
-        for (long left = from?.ReadInt32() ?? 0, index = _knownAfter; left > 0; left--)
-        {
-            indexes.Add(index += from!.Read7BitEncodedInt64());
-        }
+        Load(from is null ? snapshot.Value : Read(from, indexes), indexes);
+    }
 
-        Replace([.. indexes]);
+    public void Load(long knownAfter, List<long> ascending)
+    {
+        _knownAfter = knownAfter;
+        Replace([.. ascending]);
     }
 
     private void Replace(ReadOnlySpan<long> indexes, int capacity = 0)

@@ -10,4 +10,6 @@ internal sealed class IneffectiveView(ReadOnlyMemory<long> indexes, LogIndex kno
     public List<long> Within(LogIndex first, LogIndex last) => [.. indexes.Span[CountUpTo(first.Previous)..CountUpTo(last)]];
 
     public int CountUpTo(LogIndex index) => indexes.Span.BinarySearch(index.Value) is var found && found < 0 ? ~found : found + 1;
+
+    public void Write(BinaryWriter to) => IneffectiveEntries.Write(to, knownAfter.Value, indexes.Span);
 }

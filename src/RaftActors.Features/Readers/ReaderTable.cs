@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text;
 using RaftActors.Features.Commands;
 using RaftActors.Features.Tables;
 
@@ -7,6 +8,8 @@ namespace RaftActors.Features.Readers;
 /// <summary>The named readers of a stream, and the entries that subscriptions leave out.</summary>
 /// <remarks>
 /// Snapshot sections: 4 the readers, if there are any: count 4, then name and position 8 of each; 5 the <see cref="IneffectiveEntries"/>.
+/// On disk, each reader is a record: <see cref="RecordKeys.Readers"/> and the name in UTF-8, with the position 8 as its value. See also
+/// <see cref="IneffectiveRecords"/>.
 /// </remarks>
 internal sealed class ReaderTable : FeatureTable
 {
@@ -16,6 +19,8 @@ internal sealed class ReaderTable : FeatureTable
     private const byte IneffectiveSection = 5;
 
     private ReaderState _published = ReaderState.Empty;
+    private IRecordStore? _records;
+    private IneffectiveRecords? _storedIneffective;
 
     /// <inheritdoc cref="ReaderState.Positions"/>
     public ImmutableSortedDictionary<string, long> Positions { get; private set; } = ReaderState.Empty.Positions;
@@ -39,7 +44,17 @@ internal sealed class ReaderTable : FeatureTable
                 + $"'{Positions.MinBy(r => r.Value).Key}', which has the lowest position");
         }
 
-        Positions = position < 0 ? Positions.Remove(name) : Positions.SetItem(name, position);
+        if (position < 0)
+        {
+            Positions = Positions.Remove(name);
+            _records?.Delete(RecordKeys.Of(RecordKeys.Readers, name));
+        }
+        else
+        {
+            Positions = Positions.SetItem(name, position);
+            _records?.PutNumbers(RecordKeys.Of(RecordKeys.Readers, name), [position]);
+        }
+
         return new NotApplied.Recorded();
     }
 
@@ -53,12 +68,12 @@ internal sealed class ReaderTable : FeatureTable
 
     public override void Save(SectionWriter sections)
     {
-        if (!Positions.IsEmpty)
+        if (Positions is { IsEmpty: false } positions)
         {
-            sections.Write(ReadersSection, WritePositions);
+            sections.Write(ReadersSection, to => Write(to, positions));
         }
 
-        sections.Write(IneffectiveSection, Ineffective.Write);
+        sections.Write(IneffectiveSection, Ineffective.View.Write);
     }
 
     public override void Load(SectionReader sections, LogIndex snapshot)
@@ -73,10 +88,23 @@ internal sealed class ReaderTable : FeatureTable
         Ineffective.Load(sections.Open(IneffectiveSection), snapshot);
     }
 
-    private void WritePositions(BinaryWriter to)
+    public override void Open(IRecordStore records, LogIndex applied)
     {
-        to.Write(Positions.Count);
-        foreach ((string name, long position) in Positions)
+        (_records, Positions) = (records, Positions.Clear());
+        foreach ((byte[] key, byte[] value) in records.All(RecordKeys.Readers))
+        {
+            Positions = Positions.SetItem(Encoding.UTF8.GetString(key.AsSpan(1)), records.NumberIn(value, 0));
+        }
+
+        _storedIneffective = IneffectiveRecords.Open(records, Ineffective);
+    }
+
+    public override void Flush() => _storedIneffective!.Flush();
+
+    private static void Write(BinaryWriter to, ImmutableSortedDictionary<string, long> positions)
+    {
+        to.Write(positions.Count);
+        foreach ((string name, long position) in positions)
         {
             to.Write(name);
             to.Write(position);

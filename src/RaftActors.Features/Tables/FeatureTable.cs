@@ -22,10 +22,17 @@ internal abstract class FeatureTable
     /// <summary>Posts what the node has to know, if that has changed.</summary>
     public abstract void Publish(EffectQueue effects, FeatureOptions options);
 
+    /// <summary>Captures its content for the snapshot of a state in memory.</summary>
     public abstract void Save(SectionWriter sections);
 
     /// <summary>Replaces its content.</summary>
     public abstract void Load(SectionReader sections, LogIndex snapshot);
+
+    /// <summary>Replaces its content with that of a state on disk. It may then write there whenever it is changed by an entry.</summary>
+    public abstract void Open(IRecordStore records, LogIndex applied);
+
+    /// <summary>Writes what the store still lacks, in the open batch.</summary>
+    public abstract void Flush();
 
     protected static void RequireStamp(in CommandEnvelope envelope)
     {

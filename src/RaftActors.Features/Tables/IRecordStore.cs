@@ -12,4 +12,7 @@ internal interface IRecordStore
 
     /// <summary>The first records whose key is at least <paramref name="from"/> and less than <paramref name="before"/>.</summary>
     IReadOnlyList<KeyValuePair<byte[], byte[]>> Scan(ReadOnlySpan<byte> from, ReadOnlySpan<byte> before, int limit);
+
+    /// <summary>What to throw for a record that is missing or cannot be read. That is the store's failure, never a command's.</summary>
+    Exception Damaged(InvalidDataException cause) => cause;
 }

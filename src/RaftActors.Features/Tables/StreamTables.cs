@@ -8,7 +8,6 @@ internal sealed class StreamTables
 {
     private readonly FeatureTable[] _tables = FeatureRegistry.CreateTables();
     private readonly TimeTable _time;
-    private IRecordStore? _records;
 
     public StreamTables() => _time = Get<TimeTable>();
 
@@ -56,31 +55,21 @@ internal sealed class StreamTables
         }
     }
 
-    public List<SnapshotSection> Save()
+    /// <summary>The content as it is now. Nothing is encoded yet, and that may happen on another thread.</summary>
+    public SectionWriter Capture()
     {
         SectionWriter sections = new();
         Array.ForEach(_tables, table => table.Save(sections));
-        return sections.ToList();
+        return sections;
     }
+
+    public List<SnapshotSection> Save() => Capture().ToList();
 
     /// <summary>The state is on disk: replaces the content with the records of that store, and keeps it there from now on.</summary>
-    /// <exception cref="InvalidDataException">A record is damaged.</exception>
-    public void Open(IRecordStore records, LogIndex applied)
-    {
-        _records = records;
-        Load([.. records.Scan([RecordKeys.Tables], [RecordKeys.Tables + 1], 256).Select(r => new SnapshotSection(r.Key[1], r.Value))], applied);
-    }
+    public void Open(IRecordStore records, LogIndex applied) => Array.ForEach(_tables, table => table.Open(records, applied));
 
     /// <summary>Writes what has changed, in the open batch.</summary>
-    public void Flush()
-    {
-        for (byte kind = 3; kind <= 6; kind++)
-        {
-            _records!.Delete([RecordKeys.Tables, kind]);
-        }
-
-        Save().ForEach(section => _records!.Put([RecordKeys.Tables, section.Kind], section.Bytes.Span));
-    }
+    public void Flush() => Array.ForEach(_tables, static table => table.Flush());
 
     /// <exception cref="InvalidDataException">A section is damaged.</exception>
     public void Load(List<SnapshotSection> sections, LogIndex snapshot)

@@ -1,4 +1,3 @@
-using System.Text;
 using RaftActors.Features.Commands;
 using RaftActors.Features.Tables;
 using RaftActors.Features.Time;
@@ -8,44 +7,52 @@ namespace RaftActors.Features.Timers;
 /// <summary>The pending timers of a stream, in the order in which they fire.</summary>
 /// <remarks>
 /// Stored after the <see cref="TimeTable"/> as: last id 8, count 4, then for each timer: id 8, due 8, key, command
-/// (<see cref="TableFormat"/>).
+/// (<see cref="TableFormat"/>). For a state on disk, see <see cref="TimersOnDisk"/>.
 /// </remarks>
 internal sealed class TimerTable : FeatureTable
 {
-    private const int Overhead = 64;
+    // In memory, the timers that may stand in the way of a snapshot: some by key, and a range of ids that nobody has checked.
+    private readonly HashSet<string> _suspects = new(StringComparer.Ordinal);
+    private (long After, long UpTo) _unchecked;
 
-    private readonly Dictionary<string, Timer> _byKey = new(StringComparer.Ordinal);
-    private readonly SortedSet<Timer> _byDue =
-        new(Comparer<Timer>.Create(static (a, b) => a.Due != b.Due ? a.Due.CompareTo(b.Due) : a.Id.CompareTo(b.Id)));
-
+    private TimerStorage _timers = new TimersInMemory();
+    private WithheldTimers _withheld = new();
     private TimersChanged _published = new(null, IsFull: false);
-    private long _lastId;
-    private long _bytes;
-    private ulong _digest;
 
     public override EnvelopeKind Kind => EnvelopeKind.Timer;
 
     /// <summary>Without the commands, whose bytes may differ between healthy members. The leader's bytes are the ones applied.</summary>
-    public override ulong Digest => _digest;
+    public override ulong Digest => _timers.Digest;
 
     /// <summary>The id of the timer that was scheduled last. Ids rise.</summary>
-    public long LastId => _lastId;
+    public long LastId => _timers.LastId;
 
-    public bool Contains(string key) => _byKey.ContainsKey(key);
+    public bool IsOnDisk => _timers is TimersOnDisk;
+
+    public bool Contains(string key) => _timers.Find(key) is not null;
 
     public void Schedule(string key, long due, byte[] command)
     {
+        ScheduleChecked(key, due, command, null);
+        _unchecked.UpTo = LastId;
+    }
+
+    /// <summary>Schedules a command that has been compared with the finalized build. See <see cref="PendingTimer.Fallback"/>.</summary>
+    public void ScheduleChecked(string key, long due, byte[] command, byte[]? fallback)
+    {
         Cancel(key);
-        Add(new Timer(++_lastId, due, key, command));
+        Add(new PendingTimer(++_timers.LastId, due, key, command, fallback));
+        if (fallback is not null && !IsOnDisk)
+        {
+            _suspects.Add(key);
+        }
     }
 
     public void Cancel(string key)
     {
-        if (_byKey.Remove(key, out Timer? timer))
+        if (_timers.Find(key) is var (order, size))
         {
-            _byDue.Remove(timer);
-            _bytes -= timer.Size;
-            _digest -= timer.Digest;
+            Remove(key, order, size);
         }
     }
 
@@ -53,22 +60,27 @@ internal sealed class TimerTable : FeatureTable
     public override NotApplied? Admit(in CommandEnvelope envelope, long time)
     {
         RequireStamp(envelope);
-        bool fires = _byKey.TryGetValue(envelope.Key, out Timer? timer) && timer.Id == envelope.Number && timer.Due <= time;
+        if (_timers.Find(envelope.Key) is not var (order, size))
+        {
+            return new NotApplied.Obsolete();
+        }
+
+        bool fires = order.Id == envelope.Number && order.Due <= time;
 #if RAFT_MUTANTS
-        fires |= Protocol.Mutants.Active == Mutant.ReplacedTimerFires && timer is not null;
+        fires |= Protocol.Mutants.Active == Mutant.ReplacedTimerFires;
 #endif
         if (!fires)
         {
             return new NotApplied.Obsolete();
         }
 
-        Cancel(envelope.Key);
+        Remove(envelope.Key, order, size);
         return null;
     }
 
     public override void Publish(EffectQueue effects, FeatureOptions options)
     {
-        (long? nextDue, bool isFull) = (_byDue.Min?.Due, _bytes >= options.MaxTimerBytes);
+        (long? nextDue, bool isFull) = (_timers.Earliest?.Due, _timers.Bytes >= options.TimerLimit(IsOnDisk));
         if (nextDue != _published.NextDue || isFull != _published.IsFull)
         {
             effects.Post(_published = new TimersChanged(nextDue, isFull));
@@ -76,10 +88,74 @@ internal sealed class TimerTable : FeatureTable
     }
 
     /// <summary>The entries that fire the earliest due timers, without their stamps. The timers stay until these are applied.</summary>
-    public List<byte[]> Collect(long now, int maxEntries, long maxBytes, long maxId = long.MaxValue)
+    /// <remarks>On disk, a timer with a fallback is left out: it may be from a build that was rolled back.</remarks>
+    public List<byte[]> Collect(long now, int maxEntries, long maxBytes, long maxId = long.MaxValue) =>
+        Batch(_timers.Due(now, default).Where(t => t.Id <= maxId && (t.Fallback is null || !IsOnDisk)), maxEntries, maxBytes);
+
+    /// <summary>The same with the commands that a judge gives, and without the timers that it withholds.</summary>
+    public List<byte[]> Collect(long now, int maxEntries, long maxBytes, object? rules, WithheldTimers.Judge judge, out string? whyWithheld)
+    {
+        List<byte[]> entries = Batch(_withheld.Others(_timers, now, rules, judge), maxEntries, maxBytes);
+        whyWithheld = _withheld.Why;
+        return entries;
+    }
+
+    /// <summary>
+    /// The first objection to a timer of a state in memory. Those that came from a snapshot, were scheduled as readable, or have passed
+    /// before are not asked about: every later finalized build reads what an earlier one did.
+    /// </summary>
+    public string? FindObjection(Func<PendingTimer, string?> objection)
+    {
+        TimersInMemory timers = (TimersInMemory)_timers;
+        if (_unchecked is var (after, upTo) && upTo > after)
+        {
+            _suspects.UnionWith(timers.Due(long.MaxValue, default).Where(t => t.Id > after && t.Id <= upTo).Select(t => t.Key));
+            _unchecked = (LastId, LastId);
+        }
+
+        foreach (string key in _suspects)
+        {
+            if (objection(timers[key]) is { } found)
+            {
+                return found;
+            }
+
+            _suspects.Remove(key);
+        }
+
+        return null;
+    }
+
+    public override void Save(SectionWriter sections)
+    {
+        if (sections.Has(TimeTable.Section))
+        {
+            TimersInMemory timers = (TimersInMemory)_timers;
+            (long lastId, int count, Lazy<PendingTimer[]> sorted) = (LastId, timers.Count, timers.Capture());
+            sections.Write(TimeTable.Section, to => to.Write(lastId));
+            sections.Write(TimeTable.Section, to => to.Write(count));
+            sections.WriteEach(TimeTable.Section, () => sorted.Value, Write);
+        }
+    }
+
+    public override void Load(SectionReader sections, LogIndex snapshot)
+    {
+        BinaryReader? from = sections.Open(TimeTable.Section);
+        Use(new TimersInMemory { LastId = from?.ReadInt64() ?? 0 });
+        for (int left = from?.ReadInt32() ?? 0; left > 0; left--)
+        {
+            Add(new PendingTimer(from!.ReadInt64(), from.ReadInt64(), from.ReadString(), from.ReadBlock()));
+        }
+    }
+
+    public override void Open(IRecordStore records, LogIndex applied) => Use(new TimersOnDisk(records));
+
+    public override void Flush() => ((TimersOnDisk)_timers).Flush();
+
+    private static List<byte[]> Batch(IEnumerable<PendingTimer> timers, int maxEntries, long maxBytes)
     {
         List<byte[]> entries = [];
-        foreach (Timer timer in _byDue.TakeWhile(t => t.Due <= now).Where(t => t.Id <= maxId).Take(maxEntries))
+        foreach (PendingTimer timer in timers.Take(maxEntries))
         {
             maxBytes -= timer.Size;
             if (maxBytes < 0 && entries.Count > 0)
@@ -87,57 +163,42 @@ internal sealed class TimerTable : FeatureTable
                 break;
             }
 
-            entries.Add(CommandEnvelope.Wrap(EnvelopeKind.Timer, timer.Id, timer.Key, timer.Command));
+            entries.Add(timer.ToEntry());
         }
 
         return entries;
     }
 
-    public override void Save(SectionWriter sections)
+    private static void Write(BinaryWriter to, PendingTimer timer)
     {
-        if (sections.Has(TimeTable.Section))
+        to.Write(timer.Id);
+        to.Write(timer.Due);
+        to.Write(timer.Key);
+        to.WriteBlock(timer.Command);
+    }
+
+    private void Use(TimerStorage timers)
+    {
+        (_timers, _withheld, _unchecked) = (timers, new(), (timers.LastId, timers.LastId));
+        _suspects.Clear();
+    }
+
+    private void Add(PendingTimer timer)
+    {
+        _timers.Add(timer);
+        _timers.Bytes += timer.Size;
+        _timers.Digest += TableFormat.DigestOf(timer.Key, timer.Id, timer.Due);
+        _withheld.OnScheduled(timer.Order);
+    }
+
+    private void Remove(string key, TimerOrder order, int size)
+    {
+        _timers.Remove(key, order);
+        _timers.Bytes -= size;
+        _timers.Digest -= TableFormat.DigestOf(key, order.Id, order.Due);
+        if (_suspects.Count > 0)
         {
-            sections.Write(TimeTable.Section, Write);
+            _suspects.Remove(key);
         }
-    }
-
-    public override void Load(SectionReader sections, LogIndex snapshot)
-    {
-        _byKey.Clear();
-        _byDue.Clear();
-        BinaryReader? from = sections.Open(TimeTable.Section);
-        (_lastId, _bytes, _digest) = (from?.ReadInt64() ?? 0, 0, 0);
-        for (int left = from?.ReadInt32() ?? 0; left > 0; left--)
-        {
-            Add(new Timer(from!.ReadInt64(), from.ReadInt64(), from.ReadString(), from.ReadBlock()));
-        }
-    }
-
-    private void Write(BinaryWriter to)
-    {
-        to.Write(_lastId);
-        to.Write(_byDue.Count);
-        foreach (Timer timer in _byDue)
-        {
-            to.Write(timer.Id);
-            to.Write(timer.Due);
-            to.Write(timer.Key);
-            to.WriteBlock(timer.Command);
-        }
-    }
-
-    private void Add(Timer timer)
-    {
-        _byKey.Add(timer.Key, timer);
-        _byDue.Add(timer);
-        _bytes += timer.Size;
-        _digest += timer.Digest;
-    }
-
-    private sealed record Timer(long Id, long Due, string Key, byte[] Command)
-    {
-        public int Size => Overhead + Encoding.UTF8.GetByteCount(Key) + Command.Length;
-
-        public ulong Digest => TableFormat.DigestOf(Key, Id, Due);
     }
 }

@@ -28,6 +28,9 @@ internal sealed class ClientSession(ulong id, TimeSpan timeout, int maxResults, 
     /// <summary>Bytes of the results.</summary>
     public long Bytes { get; set; }
 
+    /// <summary>The serials whose results were added, changed or removed; null unless it is among the table's tracked changes.</summary>
+    public HashSet<ulong>? ChangedSerials { get; set; }
+
     public TimeSpan ExpiresAt => ActiveAt + Timeout;
 
     /// <summary>Remembers that a command is applied now; the lowest serial makes room, be it this one.</summary>
@@ -35,10 +38,12 @@ internal sealed class ClientSession(ulong id, TimeSpan timeout, int maxResults, 
     {
         RememberedResult result = new(this, serial, entry);
         Results.Add(serial, result);
+        ChangedSerials?.Add(serial);
         while (Results.Count > MaxResults)
         {
             RememberedResult lowest = Results.GetValueAtIndex(0);
             Results.RemoveAt(0);
+            ChangedSerials?.Add(lowest.Serial);
             Bytes -= lowest.Result.Length;
 #if RAFT_MUTANTS
             if (Mutants.Active == Mutant.OldSerialsAreForgotten)
@@ -60,6 +65,7 @@ internal sealed class ClientSession(ulong id, TimeSpan timeout, int maxResults, 
             return;
         }
 
+        ChangedSerials?.Add(result.Serial);
         if (bytes.Length > MaxResultBytes)
         {
             result.IsForgotten = true;
@@ -76,6 +82,7 @@ internal sealed class ClientSession(ulong id, TimeSpan timeout, int maxResults, 
                 Bytes -= lowest.Result.Length;
                 lowest.Result = default;
                 lowest.IsForgotten = true;
+                ChangedSerials?.Add(lowest.Serial);
             }
         }
     }

@@ -8,10 +8,11 @@ namespace RaftActors.Protocol;
 // number of results 4; per result, in order of serials: serial 8, term 8, index 8, flags 1 (1 forgotten), reserved 3, length 4, result. Equal tables give equal bytes.
 public sealed partial class SessionTable
 {
+    internal const int SessionBytes = 56;
+    internal const int ResultBytes = 32;
+
     private const byte FormatVersion = 1;
     private const int HeaderBytes = 16;
-    private const int SessionBytes = 56;
-    private const int ResultBytes = 32;
     private const byte FlagFresh = 1;
     private const byte FlagForgotten = 1;
 
@@ -29,6 +30,47 @@ public sealed partial class SessionTable
         return EncodeAll();
     }
 
+    /// <summary>Writes a session without its results.</summary>
+    internal static void Write(ClientSession session, Span<byte> at)
+    {
+        BinaryPrimitives.WriteUInt64LittleEndian(at, session.Id);
+        BinaryPrimitives.WriteInt64LittleEndian(at[8..], Milliseconds(session.Timeout));
+        BinaryPrimitives.WriteInt64LittleEndian(at[16..], Milliseconds(session.ActiveAt));
+        BinaryPrimitives.WriteInt64LittleEndian(at[24..], session.LastUse.Value);
+        at[32] = session.IsFresh ? FlagFresh : (byte)0;
+        BinaryPrimitives.WriteInt32LittleEndian(at[36..], session.MaxResults);
+        BinaryPrimitives.WriteInt32LittleEndian(at[40..], session.MaxResultBytes);
+        BinaryPrimitives.WriteUInt64LittleEndian(at[44..], session.Floor);
+        BinaryPrimitives.WriteInt32LittleEndian(at[52..], session.Results.Count);
+    }
+
+    internal static void Write(RememberedResult result, Span<byte> at)
+    {
+        BinaryPrimitives.WriteUInt64LittleEndian(at, result.Serial);
+        BinaryPrimitives.WriteInt64LittleEndian(at[8..], result.Id.Term.Value);
+        BinaryPrimitives.WriteInt64LittleEndian(at[16..], result.Id.Index.Value);
+        at[24] = result.IsForgotten ? FlagForgotten : (byte)0;
+        BinaryPrimitives.WriteInt32LittleEndian(at[28..], result.Result.Length);
+        result.Result.Span.CopyTo(at[ResultBytes..]);
+    }
+
+    /// <summary>A table of sessions that were stored one by one, each followed by its results. Null if one is damaged.</summary>
+    internal static SessionTable? Assemble(TimeSpan logTime, (TimeSpan, TimeSpan) deadlines, IEnumerable<byte[]> sessions)
+    {
+        SessionTable table = new() { LogTime = logTime };
+        foreach (byte[] session in sessions)
+        {
+            ReadOnlySpan<byte> at = session;
+            if (!table.TryReadSession(ref at) || !at.IsEmpty)
+            {
+                return null;
+            }
+        }
+
+        (table._nextExpiry, table._nextFresh) = deadlines;
+        return table;
+    }
+
     private byte[] EncodeAll()
     {
         long size = HeaderBytes;
@@ -44,24 +86,11 @@ public sealed partial class SessionTable
         Span<byte> at = bytes.AsSpan(HeaderBytes);
         foreach (ClientSession session in _sessions.Values)
         {
-            BinaryPrimitives.WriteUInt64LittleEndian(at, session.Id);
-            BinaryPrimitives.WriteInt64LittleEndian(at[8..], Milliseconds(session.Timeout));
-            BinaryPrimitives.WriteInt64LittleEndian(at[16..], Milliseconds(session.ActiveAt));
-            BinaryPrimitives.WriteInt64LittleEndian(at[24..], session.LastUse.Value);
-            at[32] = session.IsFresh ? FlagFresh : (byte)0;
-            BinaryPrimitives.WriteInt32LittleEndian(at[36..], session.MaxResults);
-            BinaryPrimitives.WriteInt32LittleEndian(at[40..], session.MaxResultBytes);
-            BinaryPrimitives.WriteUInt64LittleEndian(at[44..], session.Floor);
-            BinaryPrimitives.WriteInt32LittleEndian(at[52..], session.Results.Count);
+            Write(session, at);
             at = at[SessionBytes..];
             foreach (RememberedResult result in session.Results.Values)
             {
-                BinaryPrimitives.WriteUInt64LittleEndian(at, result.Serial);
-                BinaryPrimitives.WriteInt64LittleEndian(at[8..], result.Id.Term.Value);
-                BinaryPrimitives.WriteInt64LittleEndian(at[16..], result.Id.Index.Value);
-                at[24] = result.IsForgotten ? FlagForgotten : (byte)0;
-                BinaryPrimitives.WriteInt32LittleEndian(at[28..], result.Result.Length);
-                result.Result.Span.CopyTo(at[ResultBytes..]);
+                Write(result, at);
                 at = at[(ResultBytes + result.Result.Length)..];
             }
         }

@@ -45,6 +45,15 @@ public sealed partial class SessionTable
     /// <summary>Bytes of those.</summary>
     public long RememberedBytes => _sessions.Values.Sum(static s => s.Bytes);
 
+    /// <summary>
+    /// Gets each session that is opened, changed or removed, for a state on disk. It is added again only after its
+    /// <see cref="ClientSession.ChangedSerials"/> were reset.
+    /// </summary>
+    internal List<ClientSession>? Changed { get; set; }
+
+    /// <summary>What <see cref="NextClock"/> is made of. It depends on the history, and may be earlier than the sessions need.</summary>
+    internal (TimeSpan Expiry, TimeSpan Fresh) Deadlines => (_nextExpiry, _nextFresh);
+
     /// <summary>Whether a session is open.</summary>
     public bool IsOpen(ulong sessionId) => _sessions.ContainsKey(sessionId);
 
@@ -82,6 +91,7 @@ public sealed partial class SessionTable
     public void Complete(RememberedResult command, ReadOnlyMemory<byte> result)
     {
         ArgumentNullException.ThrowIfNull(command);
+        Track(command.Session);
         command.Session.Keep(command, result);
     }
 
@@ -116,6 +126,7 @@ public sealed partial class SessionTable
                 // The entry tells the time itself.
                 kept.LastUse = index;
                 kept.ActiveAt = LogTime;
+                Track(kept);
                 break;
         }
 
@@ -131,12 +142,14 @@ public sealed partial class SessionTable
 
         ClientSession session = new((ulong)index.Value, limits.Timeout, limits.MaxResults, limits.MaxResultBytes) { LastUse = index, ActiveAt = LogTime };
         _sessions.Add(session.Id, session);
+        Track(session);
         _nextExpiry = Min(_nextExpiry, session.ExpiresAt);
     }
 
     private void Use(ClientSession session, LogIndex index)
     {
         session.LastUse = index;
+        Track(session);
         if (!session.IsFresh)
         {
             session.IsFresh = true;
@@ -153,6 +166,7 @@ public sealed partial class SessionTable
         {
             session.IsFresh = false;
             session.ActiveAt = LogTime;
+            Track(session);
         }
 
         _fresh.Clear();
@@ -165,6 +179,7 @@ public sealed partial class SessionTable
         foreach (ClientSession session in _sessions.Values.Where(s => s.ExpiresAt <= LogTime).ToArray())
         {
             _sessions.Remove(session.Id);
+            Track(session);
         }
 
         // Up to here it may have been too early, because uses only put expiry off.
@@ -174,6 +189,7 @@ public sealed partial class SessionTable
     private void Remove(ClientSession session)
     {
         _sessions.Remove(session.Id);
+        Track(session);
         if (session.IsFresh)
         {
             _fresh.Remove(session);
@@ -183,6 +199,15 @@ public sealed partial class SessionTable
         {
             _nextExpiry = TimeSpan.MaxValue;
             _nextFresh = TimeSpan.MaxValue;
+        }
+    }
+
+    private void Track(ClientSession session)
+    {
+        if (Changed is not null && session.ChangedSerials is null)
+        {
+            session.ChangedSerials = [];
+            Changed.Add(session);
         }
     }
 

@@ -15,4 +15,7 @@ internal sealed class SettingAttribute(string? key = null) : Attribute
 
     /// <summary>A number of bytes, such as 1MiB.</summary>
     public bool IsSize { get; init; }
+
+    /// <summary>The size may be <c>auto</c>, which leaves the property as it is.</summary>
+    public bool AllowsAuto { get; init; }
 }

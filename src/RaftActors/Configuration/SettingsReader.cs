@@ -14,7 +14,10 @@ internal sealed class SettingsReader(Config config, string section)
         T settings = Activator.CreateInstance<T>();
         foreach ((PropertyInfo property, SettingAttribute setting, string key) in Declared<T>.Settings)
         {
-            property.SetValue(settings, Read(property.PropertyType, setting, key));
+            if (!setting.AllowsAuto || Text(key) != "auto")
+            {
+                property.SetValue(settings, Read(property.PropertyType, setting, key));
+            }
         }
 
         return settings;
@@ -37,12 +40,14 @@ internal sealed class SettingsReader(Config config, string section)
         return value >= TimeSpan.Zero && value.TotalMilliseconds < int.MaxValue ? value : throw Bad(key, Allowed);
     }
 
-    public long Size(string key, long min, long max)
+    public long Size(string key, long min, long max, bool allowsAuto = false)
     {
         string allowed = max == long.MaxValue
             ? $"must be a size of at least {min} bytes, such as 1MiB"
             : $"must be a size from {min} to {max} bytes, such as 1MiB";
-        return ScalarText.TryReadSize(Text(key), out long value) && value >= min && value <= max ? value : throw Bad(key, allowed);
+        return ScalarText.TryReadSize(Text(key), out long value) && value >= min && value <= max
+            ? value
+            : throw Bad(key, allowsAuto ? $"{allowed}, or auto" : allowed);
     }
 
     public int Count(string key, int min = 1)
@@ -80,7 +85,7 @@ internal sealed class SettingsReader(Config config, string section)
         : type == typeof(double) ? Fraction(key)
         : type == typeof(string) ? Text(key)
         : type.IsEnum ? Choice(type, key)
-        : setting.IsSize ? Convert.ChangeType(Size(key, setting.Min, setting.Max), type, CultureInfo.InvariantCulture)
+        : setting.IsSize ? Convert.ChangeType(Size(key, setting.Min, setting.Max, setting.AllowsAuto), type, CultureInfo.InvariantCulture)
         : Count(key, (int)setting.Min);
 
     private T Read<T>(string key, string allowed, Func<T> get)

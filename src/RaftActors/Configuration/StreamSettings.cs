@@ -13,6 +13,10 @@ public sealed record StreamSettings
 {
     private const int MaxCompressionLevel = 22;
 
+    // Null for auto.
+    private readonly long? _maxIdempotencyBytes;
+    private readonly long? _maxTimerBytes;
+
     /// <summary><c>election-timeout-min</c>.</summary>
     [Setting]
     public required TimeSpan ElectionTimeoutMin { get; init; }
@@ -308,13 +312,21 @@ public sealed record StreamSettings
     [Setting]
     public TimeSpan IdempotencyKeyRetention { get; init; }
 
-    /// <summary><c>max-idempotency-bytes</c>.</summary>
-    [Setting(IsSize = true, Max = 1 << 29)]
-    public long MaxIdempotencyBytes { get; init; }
+    /// <summary><c>max-idempotency-bytes</c>. For <c>auto</c>, it returns the limit of a state in memory.</summary>
+    [Setting(IsSize = true, AllowsAuto = true)]
+    public long MaxIdempotencyBytes
+    {
+        get => _maxIdempotencyBytes ?? FeatureOptions.DefaultIdempotencyBytes;
+        init => _maxIdempotencyBytes = value;
+    }
 
-    /// <summary><c>max-timer-bytes</c>.</summary>
-    [Setting(IsSize = true, Max = 1 << 29)]
-    public long MaxTimerBytes { get; init; }
+    /// <summary><c>max-timer-bytes</c>. For <c>auto</c>, it returns the limit of a state in memory.</summary>
+    [Setting(IsSize = true, AllowsAuto = true)]
+    public long MaxTimerBytes
+    {
+        get => _maxTimerBytes ?? FeatureOptions.DefaultTimerBytes;
+        init => _maxTimerBytes = value;
+    }
 
     /// <summary><c>snapshot-reserved-for-readers</c>.</summary>
     [Setting(IsSize = true, Min = 0)]
@@ -476,8 +488,8 @@ public sealed record StreamSettings
         SnapshotRetryInterval = SnapshotRetryInterval,
         SnapshotTimeout = SnapshotTimeout,
         IdempotencyKeyRetention = IdempotencyKeyRetention,
-        MaxIdempotencyBytes = MaxIdempotencyBytes,
-        MaxTimerBytes = MaxTimerBytes,
+        MaxIdempotencyBytes = _maxIdempotencyBytes,
+        MaxTimerBytes = _maxTimerBytes,
         MaxEntrySize = MaxEntrySize,
         MaxBatchEntries = MaxBatchEntries,
         MaxBatchBytes = MaxBatchBytes,

@@ -26,17 +26,16 @@ internal static class SnapshotContent
     /// <summary>Writes what comes before the state machine's bytes.</summary>
     public static void WritePrefix(Stream to, SessionTable sessions, LogRules? rules = null, List<SnapshotSection>? further = null)
     {
-        // What only tells the time is worth keeping too: time never goes back.
-        byte[] table = sessions.Count == 0 && sessions.LogTime == TimeSpan.Zero ? [] : sessions.Encode();
-        SnapshotSection[] sections = [new(Sessions, table), new(Rules, rules is { IsNone: false } ? rules.Encode() : []), .. further ?? []];
-        sections = Array.FindAll(sections, s => s.Bytes.Length > 0);
-        to.Write(Head(1, sections.Sum(s => SectionSize + s.Bytes.Length)));
-        foreach ((byte kind, ReadOnlyMemory<byte> bytes) in sections)
+        IEnumerable<EncodedSection> sections = [.. SectionsOf(sessions, rules), .. (further ?? []).Select(s => Whole(s.Kind, s.Bytes))];
+        foreach (ReadOnlyMemory<byte> piece in Prefix(sections))
         {
-            to.Write(Head(kind, bytes.Length));
-            to.Write(bytes.Span);
+            to.Write(piece.Span);
         }
     }
+
+    /// <summary>The same bytes, but the tables are encoded when the stream stores its first block, beside the state machine.</summary>
+    public static void DeferPrefix(SnapshotWriteStream to, SessionTable sessions, LogRules rules, SectionWriter? tables) =>
+        to.Prepend(Prefix(SectionsOf(sessions, rules).Concat(tables?.Encode() ?? [])));
 
     /// <summary>Writes what comes before the export of a state on disk.</summary>
     public static void WriteStorePrefix(Stream to, LogRules rules) => WritePrefix(to, new SessionTable(), rules, [new(OnDisk, new byte[] { 1 })]);
@@ -91,6 +90,31 @@ internal static class SnapshotContent
         first.AsSpan(0, read).CopyTo(part);
         await from.ReadExactlyAsync(part.AsMemory(read)).ConfigureAwait(false);
         return Read(part, onRules, further);
+    }
+
+    // What only tells the time is worth keeping too: time never goes back.
+    private static EncodedSection[] SectionsOf(SessionTable sessions, LogRules? rules) =>
+    [
+        Whole(Sessions, sessions.Count == 0 && sessions.LogTime == TimeSpan.Zero ? [] : sessions.Encode()),
+        Whole(Rules, rules is { IsNone: false } ? rules.Encode() : []),
+    ];
+
+    private static EncodedSection Whole(byte kind, ReadOnlyMemory<byte> bytes) => new(kind, bytes.Length, [bytes]);
+
+    private static IEnumerable<ReadOnlyMemory<byte>> Prefix(IEnumerable<EncodedSection> all)
+    {
+        EncodedSection[] sections = [.. all.Where(section => section.Length > 0)];
+
+        // A larger one could not be loaded, and Sum throws for it.
+        yield return Head(1, sections.Sum(section => checked(SectionSize + (int)section.Length)));
+        foreach (EncodedSection section in sections)
+        {
+            yield return Head(section.Kind, section.Length);
+            foreach (ReadOnlyMemory<byte> piece in section.Pieces)
+            {
+                yield return piece;
+            }
+        }
     }
 
     private static byte[] Head(byte first, long length)

@@ -1,3 +1,4 @@
+using RaftActors.Internal.Dispatch;
 using RaftActors.Persistence;
 
 namespace RaftActors.Internal.Snapshots;
@@ -13,6 +14,7 @@ internal sealed class SnapshotWriteStream(SnapshotStorage storage, LogIndex snap
     private int _used;
     private long _length;
     private Exception? _failure;
+    private IEnumerable<ReadOnlyMemory<byte>>? _prefix;
 
     public SnapshotSink Sink { get; } = new(storage, snapshot);
 
@@ -30,24 +32,18 @@ internal sealed class SnapshotWriteStream(SnapshotStorage storage, LogIndex snap
         set => throw new NotSupportedException();
     }
 
+    /// <summary>
+    /// Puts bytes before all that is written. They are enumerated when the first block is stored, off the actors' threads, and do not count
+    /// for <see cref="Length"/>.
+    /// </summary>
+    public void Prepend(IEnumerable<ReadOnlyMemory<byte>> prefix) => _prefix = prefix;
+
     public override void Write(byte[] buffer, int offset, int count) => Write(buffer.AsSpan(offset, count));
 
     public override void Write(ReadOnlySpan<byte> buffer)
     {
         _length += buffer.Length;
-        while (!buffer.IsEmpty)
-        {
-            int taken = Math.Min(buffer.Length, _block.Length - _used);
-            buffer[..taken].CopyTo(_block.AsSpan(_used));
-            buffer = buffer[taken..];
-            _used += taken;
-            if (_used == _block.Length)
-            {
-                _full.Enqueue(_block);
-                _block = new byte[blockBytes];
-                _used = 0;
-            }
-        }
+        Fill(buffer);
     }
 
     public override async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
@@ -75,6 +71,7 @@ internal sealed class SnapshotWriteStream(SnapshotStorage storage, LogIndex snap
     /// <summary>Stores the rest, and then the header: from here on the snapshot exists.</summary>
     public async Task<StoredSnapshotHeader> CompleteAsync(SnapshotInfo info)
     {
+        await StoreFullAsync(isLast: true).ConfigureAwait(false);
         if (_used > 0)
         {
             _full.Enqueue(_block[.._used]);
@@ -85,7 +82,24 @@ internal sealed class SnapshotWriteStream(SnapshotStorage storage, LogIndex snap
         return await Sink.CompleteAsync(info).ConfigureAwait(false);
     }
 
-    private async Task StoreFullAsync()
+    private void Fill(ReadOnlySpan<byte> buffer)
+    {
+        while (!buffer.IsEmpty)
+        {
+            int taken = Math.Min(buffer.Length, _block.Length - _used);
+            buffer[..taken].CopyTo(_block.AsSpan(_used));
+            buffer = buffer[taken..];
+            _used += taken;
+            if (_used == _block.Length)
+            {
+                _full.Enqueue(_block);
+                _block = new byte[blockBytes];
+                _used = 0;
+            }
+        }
+    }
+
+    private async Task StoreFullAsync(bool isLast = false)
     {
         if (_failure is { } before)
         {
@@ -95,6 +109,12 @@ internal sealed class SnapshotWriteStream(SnapshotStorage storage, LogIndex snap
 
         try
         {
+            if (_prefix is { } prefix && (isLast || _full.Count > 0))
+            {
+                _prefix = null;
+                await StoreWithPrefixAsync(prefix).ConfigureAwait(false);
+            }
+
             while (_full.TryDequeue(out byte[]? block))
             {
                 await Sink.AppendAsync(block).ConfigureAwait(false);
@@ -104,6 +124,26 @@ internal sealed class SnapshotWriteStream(SnapshotStorage storage, LogIndex snap
         {
             _failure = e;
             throw;
+        }
+    }
+
+    /// <summary>What was written so far is cut into blocks again, so that all but the last are full.</summary>
+    private async Task StoreWithPrefixAsync(IEnumerable<ReadOnlyMemory<byte>> prefix)
+    {
+        await Scheduling.LeaveActorThread();
+        Queue<byte[]> written = new([.. _full, _block[.._used]]);
+        _full.Clear();
+        _used = 0;
+        foreach (ReadOnlyMemory<byte> piece in prefix)
+        {
+            Fill(piece.Span);
+            await StoreFullAsync().ConfigureAwait(false);
+        }
+
+        while (written.TryDequeue(out byte[]? block))
+        {
+            Fill(block);
+            await StoreFullAsync().ConfigureAwait(false);
         }
     }
 }

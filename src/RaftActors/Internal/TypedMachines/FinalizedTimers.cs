@@ -1,12 +1,15 @@
-using RaftActors.Features.Commands;
 using RaftActors.Features.Timers;
 using RaftActors.Internal.Codecs;
 
 namespace RaftActors.Internal.TypedMachines;
 
-/// <summary>The commands of timers during a deployment. They reach the disk in a snapshot, and in the log when they fire.</summary>
+/// <summary>
+/// The commands of timers during a deployment. They reach the disk in a snapshot or in the store of a state on disk, and in the log when
+/// they fire.
+/// </summary>
 /// <remarks>
-/// Scheduling is never refused for this reason: the previous build accepts the same entry, and may have acknowledged it long ago.
+/// Scheduling is never refused for this reason: the previous build accepts the same entry, and may have acknowledged it long ago. A state
+/// in memory defers its snapshots instead. A state on disk cannot, so it stores a <see cref="PendingTimer.Fallback"/> for that build.
 /// </remarks>
 internal static class FinalizedTimers
 {
@@ -14,59 +17,75 @@ internal static class FinalizedTimers
     public static byte[] ToStore(byte[] command, MachineCodec codec) =>
         codec.Form is null ? command : TryRewrite(command, codec, isExact: true, out _) ?? command;
 
+    /// <summary>Schedules the command under the finalized names if that loses nothing; otherwise as it is, with a fallback.</summary>
+    public static void Schedule(TimerTable timers, MachineCodec codec, string key, long due, byte[] command)
+    {
+        if (codec.Form is not { IsRecorded: true })
+        {
+            timers.Schedule(key, due, ToStore(command, codec));
+        }
+        else if (TryRewrite(command, codec, isExact: true, out _) is { } exact)
+        {
+            timers.ScheduleChecked(key, due, exact, fallback: null);
+        }
+        else
+        {
+            timers.ScheduleChecked(key, due, command, TryRewrite(command, codec, isExact: false, out _) ?? []);
+        }
+    }
+
     /// <summary>Why the finalized build could not fire the timers of a snapshot; null if it could.</summary>
-    public static string? Lack(TimerTable timers, MachineCodec codec) => timers.Collect(long.MaxValue, int.MaxValue, long.MaxValue)
-        .Select(entry => TryRewrite(entry, codec, isExact: true, out string? lack) == entry
+    /// <remarks>Without a recorded schema, nothing is known to be lacking.</remarks>
+    public static string? Lack(TimerTable timers, MachineCodec codec) => codec.Form is not { IsRecorded: true }
+        ? null
+        : timers.FindObjection(timer => TryRewrite(timer.Command, codec, isExact: true, out string? lack) == timer.Command
             ? null
-            : $"cannot read the timer '{CommandEnvelope.Read(entry).Key}'{(lack is null ? null : $": it {lack}")}")
-        .FirstOrDefault(lack => lack is not null);
+            : $"cannot read the timer '{timer.Key}'{(lack is null ? null : $": it {lack}")}");
 
     /// <summary>
     /// The entries that fire due timers. A command loses the members that the finalized build lacks, as it would if that build led. One
     /// that it has no form for waits.
     /// </summary>
     public static List<byte[]> Collect(
-        TimerTable timers, MachineCodec codec, long now, int maxEntries, long maxBytes, out string? whyWithheld)
+        TimerTable timers, MachineCodec codec, long now, int maxEntries, long maxBytes, out string? whyWithheld) =>
+        timers.Collect(now, maxEntries, maxBytes, codec.Form, (timer, out why) => ToFire(timer, codec, out why), out whyWithheld);
+
+    private static byte[]? ToFire(PendingTimer timer, MachineCodec codec, out string? why)
     {
-        whyWithheld = null;
-        List<byte[]> due = timers.Collect(now, maxEntries, maxBytes);
+        why = null;
+        byte[] command = timer.Command;
+        if (timer.Fallback is { } fallback && WhyUnreadable(command, codec) is { } unreadable)
+        {
+            if (fallback.Length == 0)
+            {
+                why = $"the timer '{timer.Key}' was scheduled by a build that has been rolled back, and waits for one that can read its "
+                    + $"command: {unreadable}";
+                return null;
+            }
+
+            command = fallback;
+        }
+
         if (codec.Form is null)
         {
-            return due;
+            return command;
         }
 
-        List<byte[]> entries = [];
-        foreach (byte[] entry in due.Concat(Others()))
-        {
-            if (TryRewrite(entry, codec, isExact: false, out string? lack) is not { } readable)
-            {
-                string key = CommandEnvelope.Read(entry).Key;
-                whyWithheld ??= $"the timer '{key}' waits until the deployment is finalized: the previous build {lack}";
-            }
-            else if ((maxBytes -= readable.Length) < 0 && entries.Count > 0)
-            {
-                break;
-            }
-            else
-            {
-                entries.Add(readable);
-            }
+        byte[]? readable = TryRewrite(command, codec, isExact: false, out string? lack);
+        why = readable is null ? $"the timer '{timer.Key}' waits until the deployment is finalized: the previous build {lack}" : null;
+        return readable;
+    }
 
-            if (entries.Count == due.Count)
-            {
-                break;
-            }
+    private static string? WhyUnreadable(byte[] command, MachineCodec codec)
+    {
+        try
+        {
+            codec.Rewrite(command, form: null);
+            return null;
         }
-
-        return entries;
-
-        // Those that wait must not hold up the later ones.
-        IEnumerable<byte[]> Others()
+        catch (Exception e) when (e is not OutOfMemoryException)
         {
-            foreach (byte[] entry in timers.Collect(now, int.MaxValue, long.MaxValue).Skip(due.Count))
-            {
-                yield return entry;
-            }
+            return e.Message;
         }
     }
 

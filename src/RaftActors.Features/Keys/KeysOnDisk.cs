@@ -1,0 +1,120 @@
+using RaftActors.Features.Tables;
+using Record = RaftActors.Features.Keys.IdempotencyTable.Record;
+
+namespace RaftActors.Features.Keys;
+
+/// <summary>The idempotency keys of a state on disk. None is held in memory.</summary>
+/// <remarks>
+/// <para>
+/// <see cref="RecordKeys.KeysByAge"/>, number: the <see cref="KeyMark"/> (time 8, bytes 8, digest 8), digest of the command 8, reply,
+/// outline (empty for none). <see cref="RecordKeys.KeysByName"/>, key in UTF-8: its number 8. <see cref="Summary.Keys"/>: the first
+/// number, the next number, the two sums of all keys, the first number that is not deleted by age, the first that may be left by name,
+/// and what that will be after the sweep under way. <see cref="Summary.KeySweep"/>: the record key at which it continues, if any.
+/// </para>
+/// <para>
+/// Removing keys only raises the first number, so it takes the same time for one key as for millions. Each batch deletes some of the
+/// records below it, in proportion to the keys that it has added; members may differ in that. Names are deleted by a sweep in their own
+/// order. That changes many on one page of a B-tree, whereas the order of age would rewrite a page for each.
+/// </para>
+/// </remarks>
+internal sealed class KeysOnDisk : KeyStorage
+{
+    private const int MinDeletions = 32;
+
+    // A sweep starts when a quarter as many keys have expired as are left, and reads this many names for each new key.
+    private const int SweepPace = 8;
+
+    private readonly IRecordStore _records;
+    private readonly SummaryRecord _summary;
+    private long _deletedByAge;
+    private long _deletedByName;
+    private long _sweepGoal;
+    private byte[]? _sweepAt;
+
+    public KeysOnDisk(IRecordStore records)
+    {
+        (_records, _summary, _sweepAt) = (records, new(records, Summary.Keys, 7), records.Get(SweepKey));
+        (First, End, Next) = (_summary[0], _summary[1], new(long.MaxValue, _summary[2], (ulong)_summary[3]));
+        (_deletedByAge, _deletedByName, _sweepGoal) = (_summary[4], _summary[5], _summary[6]);
+    }
+
+    private static ReadOnlySpan<byte> SweepKey => [RecordKeys.Summaries, (byte)Summary.KeySweep];
+
+    public override Record? Find(string key) =>
+        _records.Get(RecordKeys.Of(RecordKeys.KeysByName, key)) is { } name && _records.NumberIn(name, 0) is var number && number >= First
+            ? Read(number, key)
+            : null;
+
+    public override KeyMark MarkOf(long number)
+    {
+        byte[] value = ValueOf(number);
+        return new(_records.NumberIn(value, 0), _records.NumberIn(value, 1), (ulong)_records.NumberIn(value, 2));
+    }
+
+    public override void Add(Record record, KeyMark mark)
+    {
+        _records.PutNumbers(RecordKeys.Of(RecordKeys.KeysByName, record.Key), [End]);
+        _records.Put(RecordKeys.Of(RecordKeys.KeysByAge, End++), (record, mark), static (to, key) =>
+        {
+            to.Write(key.mark.Time);
+            to.Write(key.mark.BytesBefore);
+            to.Write(key.mark.DigestBefore);
+            to.Write(key.record.Command);
+            to.WriteBlock(key.record.Reply);
+            to.Write(key.record.Outline ?? string.Empty);
+        });
+    }
+
+    public override void RemoveBefore(long number) => First = number;
+
+    public void Flush()
+    {
+        int added = (int)(End - _summary[1]);
+        for (long end = Math.Min(First, _deletedByAge + MinDeletions + (2 * added)); _deletedByAge < end; _deletedByAge++)
+        {
+            _records.Delete(RecordKeys.Of(RecordKeys.KeysByAge, _deletedByAge));
+        }
+
+        if (_sweepAt is null && First - _deletedByName > (End - First) / 4)
+        {
+            (_sweepAt, _sweepGoal) = ([RecordKeys.KeysByName], First);
+        }
+
+        if (_sweepAt is not null)
+        {
+            Sweep(MinDeletions + (SweepPace * added));
+        }
+
+        _summary.Write([First, End, Next.BytesBefore, (long)Next.DigestBefore, _deletedByAge, _deletedByName, _sweepGoal]);
+    }
+
+    private void Sweep(int limit)
+    {
+        IReadOnlyList<KeyValuePair<byte[], byte[]>> names = _records.Scan(_sweepAt, [RecordKeys.KeysByName + 1], limit);
+        foreach ((byte[] name, byte[] value) in names)
+        {
+            if (_records.NumberIn(value, 0) < First)
+            {
+                _records.Delete(name);
+            }
+        }
+
+        if (names.Count == limit)
+        {
+            _records.Put(SweepKey, _sweepAt = RecordKeys.After(names[^1].Key));
+        }
+        else
+        {
+            _records.Delete(SweepKey);
+            (_sweepAt, _deletedByName) = (null, _sweepGoal);
+        }
+    }
+
+    private byte[] ValueOf(long number) => _records.Get(RecordKeys.Of(RecordKeys.KeysByAge, number)) ?? throw _records.Damage("is missing");
+
+    private Record Read(long number, string key) => _records.Read(ValueOf(number), from =>
+    {
+        KeyMark mark = new(from.ReadInt64(), from.ReadInt64(), from.ReadUInt64());
+        return new Record(mark.Time, from.ReadUInt64(), key, from.ReadBlock(), from.ReadString() is [_, ..] outline ? outline : null);
+    });
+}
