@@ -5,7 +5,8 @@ namespace RaftActors.Features.Readers;
 /// <summary>The <see cref="IneffectiveEntries"/> of a state on disk, as records of its store. They are all in memory too.</summary>
 /// <remarks>
 /// Each record holds consecutive ones. Its key is <see cref="RecordKeys.Ineffective"/> and the first index; its value is as in a snapshot,
-/// with the first index as the base. <see cref="Summary.Ineffective"/>: the index after which they are known. Those up to there are garbage.
+/// with the first index as the base. <see cref="Summary.Ineffective"/>: the first index from which they are known. Earlier ones are
+/// garbage. A store without that record says nothing about the entries that it covers.
 /// </remarks>
 internal sealed class IneffectiveRecords
 {
@@ -25,18 +26,19 @@ internal sealed class IneffectiveRecords
         (_records, _entries, _summary) = (records, entries, new(records, Summary.Ineffective, 1));
 
     /// <summary>Replaces the entries with the stored ones, and follows their changes.</summary>
-    public static IneffectiveRecords Open(IRecordStore records, IneffectiveEntries entries)
+    public static IneffectiveRecords Open(IRecordStore records, IneffectiveEntries entries, LogIndex applied)
     {
         IneffectiveRecords stored = new(records, entries);
+        long knownAfter = stored._summary[0] == 0 ? applied.Value : stored._summary[0] - 1;
         List<long> all = [];
         foreach ((_, byte[] value) in records.All(RecordKeys.Ineffective))
         {
             stored.CloseNewest();
             records.Read(value, from => IneffectiveEntries.Read(from, stored._newest));
-            all.AddRange(stored._newest.Where(index => index > stored._summary[0]));
+            all.AddRange(stored._newest.Where(index => index > knownAfter));
         }
 
-        entries.Load(stored._summary[0], all);
+        entries.Load(knownAfter, all);
         entries.Added = stored._added;
         return stored;
     }
@@ -65,7 +67,7 @@ internal sealed class IneffectiveRecords
         }
 
         _added.Clear();
-        _summary.Write([knownAfter]);
+        _summary.Write([knownAfter + 1]);
     }
 
     private static byte[] KeyOf(long first) => RecordKeys.Of(RecordKeys.Ineffective, first);

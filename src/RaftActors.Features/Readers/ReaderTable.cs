@@ -96,7 +96,7 @@ internal sealed class ReaderTable : FeatureTable
             Positions = Positions.SetItem(Encoding.UTF8.GetString(key.AsSpan(1)), records.NumberIn(value, 0));
         }
 
-        _storedIneffective = IneffectiveRecords.Open(records, Ineffective);
+        _storedIneffective = IneffectiveRecords.Open(records, Ineffective, applied);
     }
 
     public override void Flush() => _storedIneffective!.Flush();
