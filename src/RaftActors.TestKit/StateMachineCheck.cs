@@ -12,6 +12,7 @@ public static class StateMachineCheck
     /// <summary>
     /// Applies commands to several instances of a state machine, through the serialization that a stream uses. After each command, one
     /// instance restarts from a snapshot and one installs that snapshot over an older state. Results, answers and states must all agree.
+    /// For a state on disk, each instance has a temporary store: one reopens it, and one replaces it with a copy.
     /// </summary>
     /// <typeparam name="TCommand">The base type of all commands.</typeparam>
     /// <typeparam name="TResult">What a command returns.</typeparam>

@@ -15,7 +15,7 @@ public sealed partial class LocalCluster
 
     /// <summary>
     /// Advances time until all running members have applied the same entries, and compares their states by
-    /// <see cref="IStateMachine.StateHash"/>. Call it when faults are healed.
+    /// <see cref="IStateMachine.StateHash"/>, and states on disk also by their digests. Call it when faults are healed.
     /// </summary>
     /// <param name="limit">How much virtual time may pass; null for a minute.</param>
     /// <exception cref="LocalClusterException">They do not reach the same index, or their states differ.</exception>
@@ -26,7 +26,7 @@ public sealed partial class LocalCluster
         {
             List<StreamStatus> statuses = Participants(needsHash: true);
             LogIndex last = statuses.Max(s => s.LastEntry.Index);
-            if (statuses.TrueForAll(s => s.CommitIndex == last && (s.AppliedIndex == last || IsLogOnly(s))))
+            if (statuses.TrueForAll(s => s.CommitIndex == last && (s.AppliedIndex == last || IsLogOnly(s))) && TryAddDigests(statuses))
             {
                 statuses.RemoveAll(IsLogOnly);
                 if (statuses.Select(s => s.StateHash).Distinct().Count() > 1)

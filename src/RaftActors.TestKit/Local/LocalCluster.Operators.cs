@@ -29,6 +29,7 @@ public sealed partial class LocalCluster
         LocalMember wiped = WithoutProcess(member);
         Note(member, "disk replaced by an empty one");
         wiped.Store.Wipe();
+        FolderImage.Delete(StateDirectoryOf(member));
         Mirror.Wiped(member);
         wiped.Joins = true;
         wiped.Membership = StreamMembership.Empty;
@@ -39,7 +40,7 @@ public sealed partial class LocalCluster
     public DiskCopy CopyDisk(NodeId member)
     {
         Note(member, "disk copied");
-        return MemberOf(member).Store.Copy(Mirror.DiskOf(member));
+        return MemberOf(member).Store.Copy(Mirror.DiskOf(member), FolderImage.Of(StateDirectoryOf(member)));
     }
 
     /// <summary>
@@ -53,6 +54,7 @@ public sealed partial class LocalCluster
         LocalMember member = WithoutProcess(copy.Member);
         Note(copy.Member, "disk restored from an old copy");
         member.Store.PutBack(copy);
+        copy.State.WriteTo(StateDirectoryOf(copy.Member));
         Mirror.PutBack(copy.Member, copy.Image);
     }
 

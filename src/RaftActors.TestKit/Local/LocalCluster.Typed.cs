@@ -35,8 +35,7 @@ public sealed partial class LocalCluster
     /// <summary>Proposes a command at a member; the answer arrives as time advances.</summary>
     /// <param name="member">The member.</param>
     /// <param name="command">The command.</param>
-    public ClusterCall<ProposalAnswer> BeginPropose(NodeId member, object command) =>
-        BeginPropose(member, CodecOf(member).EncodeCommand(command, CommandsOf(member)));
+    public ClusterCall<ProposalAnswer> BeginPropose(NodeId member, object command) => BeginPropose(member, Encode(member, command));
 
     /// <summary>Asks the state machine at a member and advances time until there is an answer.</summary>
     /// <typeparam name="TAnswer">The answer type of the query.</typeparam>
@@ -59,6 +58,8 @@ public sealed partial class LocalCluster
     public T TypedStateMachine<T>(NodeId member)
         where T : class =>
         MemberOf(member).TypedStateMachine as T ?? throw Error($"member {member} has no typed state machine of type {typeof(T).Name} yet");
+
+    internal byte[] Encode(NodeId member, object command) => CodecOf(member).EncodeCommand(command, CommandsOf(member));
 
     private IStateMachine MakeStateMachine(LocalMember member, ActorSystem system) => _options.TypedStateMachine is { } typed
         ? TypedStreams.StateMachineOf(system, () => member.TypedStateMachine = typed(member.Id))()

@@ -102,7 +102,7 @@ public sealed partial class LocalCluster : IDisposable
     public T StateMachine<T>(NodeId member)
         where T : IStateMachine => MemberOf(member).StateMachine is T machine ? machine : throw Error($"member {member} has no state machine of type {typeof(T).Name} yet");
 
-    /// <summary>Stops all members.</summary>
+    /// <summary>Stops all members, and deletes their states on disk.</summary>
     public void Dispose()
     {
         if (_disposed)
@@ -115,6 +115,8 @@ public sealed partial class LocalCluster : IDisposable
         {
             End(member);
         }
+
+        FolderImage.Delete(_stateRoot);
     }
 
     /// <inheritdoc/>
@@ -123,7 +125,7 @@ public sealed partial class LocalCluster : IDisposable
     internal LocalMember MemberOf(NodeId id) =>
         _members.TryGetValue(id, out LocalMember? member) ? member : throw new ArgumentException($"There is no member {id}; members are {string.Join(", ", _members.Keys)}.", nameof(id));
 
-    internal void Note(NodeId member, string text) => Trace.Add(Now, _steps, member, text);
+    internal void Note(NodeId member, string text) => Trace.Add(Now, _steps, member, WithoutStateRoot(text));
 
     internal LocalClusterException Error(string message, Exception? cause = null) => new(
         $"""
@@ -189,7 +191,9 @@ public sealed partial class LocalCluster : IDisposable
                 {
                     // A node that is restarted within the same process applies again from the beginning.
                     member.LastApplied = LogIndex.Zero;
-                    return member.StateMachine = MakeStateMachine(member, system);
+                    member.StateMachine = MakeStateMachine(member, system);
+                    AdoptStore(run, member.StateMachine);
+                    return member.StateMachine;
                 },
                 Settings = _options.Settings,
                 Observer = _options.Observer?.Invoke(member.Id) ?? new AppliedObserver(run),

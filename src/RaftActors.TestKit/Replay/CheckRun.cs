@@ -17,11 +17,19 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
 
     private const string NotReplaced = "A member that installed a snapshot differs. Load must replace the state, not add to it.";
 
+    private const string NotReopened = "A member that restarted differs. Keep the whole state in the store, and none of it in fields.";
+
+    private const string NotImported =
+        "A member that received a copy of the store differs. Keep the whole state in the store, and none of it in fields.";
+
     private const string NotReplayed =
         "Replaying the old commands no longer gives what the earlier version stored. Keep the old logic for old entries with "
         + "StateMachineVersion, and do not depend on GetHashCode. If that version was never deployed, delete the sample.";
 
-    private readonly List<IStateMachine<TCommand, TResult>> _running = [];
+    private const int FollowerBatch = 3;
+
+    private readonly List<Replica<TCommand, TResult>> _running = [];
+    private DirectoryInfo? _stores;
     private MachineCodec? _codec;
     private string _where = "At the start";
 
@@ -43,32 +51,43 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
         }
         finally
         {
-            _running.ForEach(machine => machine.OnShutdown());
+            _running.ForEach(replica => replica.Stop());
+            _stores?.Delete(recursive: true);
         }
     }
 
-    private Replica<TCommand, TResult> Start(int version = 0)
+    private Replica<TCommand, TResult> Start(int version = 0, string? storeFolder = null)
     {
         IStateMachine<TCommand, TResult> machine = create();
-        if (_running.Exists(other => ReferenceEquals(other, machine)))
+        if (_running.Exists(other => ReferenceEquals(other.Machine, machine)))
         {
             throw Mistake("The factory must create a new state machine for each call.");
         }
 
-        _running.Add(machine);
         _codec ??= new MachineCodec(objects, machine.GetType(), typeof(TCommand), typeof(TResult));
-        Replica<TCommand, TResult> replica = new(machine, _codec);
+        Replica<TCommand, TResult> replica =
+            new(machine, _codec, machine is IStateOnDisk onDisk ? new ReplicaStore(onDisk, storeFolder ?? NewStoreFolder()) : null);
+        _running.Add(replica);
         replica.Raise(0, version);
         return replica;
     }
+
+    private string NewStoreFolder() =>
+        Path.Combine((_stores ??= Directory.CreateTempSubdirectory("raft-check-")).FullName, Path.GetRandomFileName());
 
     private async Task<StoredSample> CheckCommandsAsync(TCommand[] commands)
     {
         Replica<TCommand, TResult> first = Start();
         int version = first.Machine.StateMachineVersion;
+        if (first.Disk is not null && version < 1)
+        {
+            throw Mistake($"StateMachineVersion is {version}. A state on disk needs 1 or more, so that OnVersionRaised can set it up.");
+        }
+
         first.Raise(0, version);
         Replica<TCommand, TResult> second = Start(version), follower = Start(version);
         Replica<TCommand, TResult> restarted = Start(version), lagging = Start(version);
+        (string notRestored, string notReplaced) = first.Disk is null ? (NotRestored, NotReplaced) : (NotReopened, NotImported);
         List<StoredSample.Step> steps = [];
         foreach ((int step, TCommand command) in commands.Index())
         {
@@ -86,23 +105,23 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
             steps.Add(new(ObjectCodec.Describe(entry), entry, result));
             Compare("The result", result, second.Apply(entry, step, version), NotDeterministic);
             await CompareAsync(first, second, NotDeterministic).ConfigureAwait(false);
-            follower.Apply(entry, step, version, hasCaller: false);
+            follower.Apply(entry, step, version, hasCaller: false, endsBatch: (commands.Length - step - 1) % FollowerBatch == 0);
             await CompareAsync(first, follower, NotDeterministic).ConfigureAwait(false);
             if (ObjectCodec.IsRejection(result) && before != (first.Digest, first.Machine.StateHash()))
             {
                 throw Mistake("The command was rejected, but it changed the state. Validate before you change anything.");
             }
 
-            Compare("The result", result, restarted.Apply(entry, step, version), NotRestored);
+            Compare("The result", result, restarted.Apply(entry, step, version), notRestored);
             if (await restarted.SaveAsync().ConfigureAwait(false) is { } snapshot)
             {
-                _running.RemoveAll(machine => ReferenceEquals(machine, restarted.Machine));
-                restarted.Machine.OnShutdown();
-                restarted = Start();
-                await restarted.LoadAsync(snapshot).ConfigureAwait(false);
-                await CompareAsync(first, restarted, NotRestored).ConfigureAwait(false);
+                _running.Remove(restarted);
+                restarted.Stop();
+                restarted = Start(storeFolder: restarted.Disk?.Folder);
+                await (restarted.Disk is null ? restarted.LoadAsync(snapshot) : Task.CompletedTask).ConfigureAwait(false);
+                await CompareAsync(first, restarted, notRestored).ConfigureAwait(false);
                 await lagging.LoadAsync(snapshot).ConfigureAwait(false);
-                await CompareAsync(first, lagging, NotReplaced).ConfigureAwait(false);
+                await CompareAsync(first, lagging, notReplaced).ConfigureAwait(false);
             }
         }
 
@@ -168,6 +187,11 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
         ulong? digest = expected.Digest;
         if (digest != actual.Digest)
         {
+            if (expected.Disk is not null)
+            {
+                throw Mistake($"{cause} The data in the store differs.");
+            }
+
             byte[]? one = await expected.SaveAsync().ConfigureAwait(false), other = await actual.SaveAsync().ConfigureAwait(false);
             throw Mistake($"{cause} The state {ValueFormat.Contrast(one, other)}.");
         }
@@ -178,7 +202,8 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
             throw Mistake($"{cause} StateHash() differs.");
         }
 
-        foreach (byte[] query in queries.Select(objects.EncodeQuery))
+        // Queries come between batches.
+        foreach (byte[] query in actual.Disk is { IsInBatch: true } ? [] : queries.Select(objects.EncodeQuery))
         {
             byte[] answer = expected.Answer(query);
             if (digest != expected.Digest || hash != expected.Machine.StateHash())

@@ -6,34 +6,57 @@ using RaftActors.Internal.Values;
 namespace RaftActors.TestKit.Replay;
 
 /// <summary>One instance of the state machine under test. Everything enters and leaves it as bytes, as in a stream.</summary>
-internal sealed class Replica<TCommand, TResult>(IStateMachine<TCommand, TResult> machine, MachineCodec codec)
+internal sealed class Replica<TCommand, TResult>(IStateMachine<TCommand, TResult> machine, MachineCodec codec, ReplicaStore? disk)
     where TCommand : notnull
 {
+    // Stored samples depend on this time.
+    private static readonly DateTimeOffset Start = new(2000, 1, 1, 0, 0, 0, TimeSpan.Zero);
+
     public IStateMachine<TCommand, TResult> Machine => machine;
 
-    public ulong? Digest => machine is IObjectSnapshots state and not IStreamedSnapshots ? codec.Digest(state.SaveObject) : null;
+    /// <summary>Null for a state in memory.</summary>
+    public ReplicaStore? Disk => disk;
+
+    public ulong? Digest =>
+        disk?.Store.Digest ?? (machine is IObjectSnapshots state and not IStreamedSnapshots ? codec.Digest(state.SaveObject) : null);
 
     public void Raise(int from, int to)
     {
         if (to > from)
         {
+            disk?.EnsureBatch();
+            disk?.Store.BeginVersionRaise(new EntryId(new Term(1), LogIndex.Zero), Start.UtcTicks);
             machine.OnVersionRaised(from, to);
+            disk?.Store.EndCommand(keepChanges: true);
+            disk?.Commit();
         }
     }
 
     /// <summary>Without a caller, the reply may be empty.</summary>
-    public byte[] Apply(byte[] command, int step, int version, bool hasCaller = true) => Reply(() =>
+    public byte[] Apply(byte[] command, int step, int version, bool hasCaller = true, bool endsBatch = true)
     {
-        // Stored samples depend on these times. Timers are checked when they are scheduled, but never fire.
-        long time = new DateTimeOffset(2000, 1, 1, 0, 0, 0, TimeSpan.Zero).AddSeconds(step).UtcTicks;
-        return new ApplyContext(new TimerTable(), codec, Handlers.IsTimed(machine.GetType()))
-            .Apply(machine, command, new EntryId(new Term(1), new LogIndex(step + 1)), version, hasCaller, time);
-    });
+        // Timers are checked when they are scheduled, but never fire.
+        ApplyContext context = new(new TimerTable(), codec, Handlers.IsTimed(machine.GetType()), disk?.Store);
+        EntryId id = new(new Term(1), new LogIndex(step + 1));
+        disk?.EnsureBatch();
+        byte[] reply = Reply(() => context.Apply(machine, command, id, version, hasCaller, Start.AddSeconds(step).UtcTicks));
+        if (endsBatch)
+        {
+            disk?.Commit();
+        }
+
+        return reply;
+    }
 
     public byte[] Answer(byte[] query) => Reply(() => codec.EncodeAnswer(machine.Query(codec.DecodeQuery(query)), [ValueFormat.Kind]));
 
     public async Task<byte[]?> SaveAsync()
     {
+        if (disk is not null)
+        {
+            return await disk.ExportAsync().ConfigureAwait(false);
+        }
+
         if (machine is not IStreamedSnapshots streamed)
         {
             return machine is IObjectSnapshots state ? codec.EncodeState(state.SaveObject(), exact: true) : null;
@@ -46,6 +69,12 @@ internal sealed class Replica<TCommand, TResult>(IStateMachine<TCommand, TResult
 
     public async Task LoadAsync(byte[] snapshot)
     {
+        if (disk is not null)
+        {
+            await disk.ImportAsync(snapshot).ConfigureAwait(false);
+            return;
+        }
+
         if (machine is IStreamedSnapshots streamed)
         {
             using MemoryStream source = new(snapshot, writable: false);
@@ -55,6 +84,14 @@ internal sealed class Replica<TCommand, TResult>(IStateMachine<TCommand, TResult
 
         (machine as IObjectSnapshots ?? throw new NotSupportedException("The state machine no longer loads snapshots."))
             .LoadObject(codec.DecodeState(snapshot));
+    }
+
+    public void Stop()
+    {
+        using (disk)
+        {
+            machine.OnShutdown();
+        }
     }
 
     private static byte[] Reply(Func<byte[]> call)

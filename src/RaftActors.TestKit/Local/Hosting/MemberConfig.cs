@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Akka.Configuration;
 
 namespace RaftActors.TestKit.Local;
@@ -39,6 +40,7 @@ internal static class MemberConfig
             raft-actors {
               random-seed = "{{seed}}"
               clock = monotonic
+              state-directory = {{JsonSerializer.Serialize(run.Cluster.StateDirectoryOf(run.Member.Id))}}
               remoting.transport = "{{Name<LocalTransport>()}}"
               journal.plugin = "raft-actors-testkit.journal"
               journal.snapshot-plugin = "raft-actors-testkit.snapshots"

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Dispatch;
+using RaftActors.Internal.Stores;
 
 namespace RaftActors.TestKit.Local;
 
@@ -44,6 +45,9 @@ internal sealed class MemberRun
     public IActorRef? Receiver { get; set; }
 
     public Dictionary<NodeId, IActorRef> ReturnPaths { get; } = [];
+
+    /// <summary>The states on disk. The actor system is abandoned at the end, so nobody else would close their files.</summary>
+    public List<MemberStore> Stores { get; } = [];
 
     public int Ready
     {
@@ -124,5 +128,6 @@ internal sealed class MemberRun
         }
 
         Runs.TryRemove(Key, out _);
+        Stores.ForEach(store => store.Close());
     }
 }

@@ -11,12 +11,14 @@ public sealed class DiskCopy
         NodeId member,
         Dictionary<string, (ImmutableArray<LocalJournalStore.StoredEvent> Events, long Highest)> events,
         Dictionary<string, SortedDictionary<long, LocalSnapshotStore.StoredSnapshot>> snapshots,
-        SimulatedJournal image)
+        SimulatedJournal image,
+        FolderImage state)
     {
         Member = member;
         Events = events;
         Snapshots = snapshots;
         Image = image;
+        State = state;
     }
 
     /// <summary>Whose disk it is.</summary>
@@ -28,4 +30,7 @@ public sealed class DiskCopy
 
     /// <summary>The same as the invariants see it.</summary>
     internal SimulatedJournal Image { get; }
+
+    /// <summary>Empty for a state in memory.</summary>
+    internal FolderImage State { get; }
 }

@@ -21,6 +21,12 @@ internal sealed class LocalJournalStore(LocalCluster cluster, NodeId member, Clu
 
     public TimeSpan ExtraDelay { get; set; }
 
+    /// <summary>The operating system's error number of a write that fails; 0 for none in particular.</summary>
+    public int Error { get; set; }
+
+    /// <summary>Is told before each change of the journal or the snapshots. If it returns false, a deletion does not happen.</summary>
+    public Func<string, bool> OnChange { get; set; } = static _ => true;
+
     public int Pending => _pending.Count;
 
     private LocalSnapshotStore Snapshots => _snapshots ??= new LocalSnapshotStore(cluster, member, ClusterRandom.For(cluster.Seed, 200 + member.Value), this);
@@ -47,6 +53,7 @@ internal sealed class LocalJournalStore(LocalCluster cluster, NodeId member, Clu
             return;
         }
 
+        OnChange("write to the journal");
         PendingWrite pending = new(request, events);
         _pending.Add(pending);
         cluster.Note(member, $"journal: write of {events.Count} events, {events.Sum(e => e.Bytes.Length)}B");
@@ -77,11 +84,18 @@ internal sealed class LocalJournalStore(LocalCluster cluster, NodeId member, Clu
     public void Delete(DeleteMessagesTo request)
     {
         Events stored = Of(request.PersistenceId);
-        stored.List.RemoveAll(e => e.SequenceNr <= request.ToSequenceNr);
+        if (OnChange("delete from the journal"))
+        {
+            stored.List.RemoveAll(e => e.SequenceNr <= request.ToSequenceNr);
+        }
+
         request.PersistentActor.Tell(new DeleteMessagesSuccess(request.ToSequenceNr), ActorRefs.NoSender);
     }
 
     public Task<object> Ask(MemberRun run, object request, TimeSpan timeout) => Snapshots.Ask(run, request, timeout);
+
+    public IOException FailureOf(string what) =>
+        Error == 0 ? new($"The {what} of member {member} fails.") : new($"The {what} of member {member} fails.", Error);
 
     public TimeSpan NextDelay(ClusterRandom source) => ExtraDelay + source.Between(options.MinDelay, options.MaxDelay);
 
@@ -133,8 +147,8 @@ internal sealed class LocalJournalStore(LocalCluster cluster, NodeId member, Clu
     }
 
     /// <summary>What is on the disk now.</summary>
-    public DiskCopy Copy(SimulatedJournal image) =>
-        new(member, _events.ToDictionary(e => e.Key, e => (e.Value.List.ToImmutableArray(), e.Value.Highest)), Snapshots.Copy(), image);
+    public DiskCopy Copy(SimulatedJournal image, FolderImage state) => new(
+        member, _events.ToDictionary(e => e.Key, e => (e.Value.List.ToImmutableArray(), e.Value.Highest)), Snapshots.Copy(), image, state);
 
     /// <summary>An earlier copy takes the place of everything.</summary>
     public void PutBack(DiskCopy copy)
@@ -197,6 +211,7 @@ internal sealed class LocalJournalStore(LocalCluster cluster, NodeId member, Clu
             return;
         }
 
+        OnChange("sync the journal");
         JournalFault fault = Fault;
         if (fault == JournalFault.None || (fault == JournalFault.Fail && random.Chance(0.5)))
         {
@@ -204,7 +219,7 @@ internal sealed class LocalJournalStore(LocalCluster cluster, NodeId member, Clu
         }
 
         cluster.Note(member, fault == JournalFault.None ? "journal: written" : $"journal: {fault}");
-        Answer(write.Request, fault, fault == JournalFault.None ? null : new IOException($"The journal of member {member} fails."));
+        Answer(write.Request, fault, fault == JournalFault.None ? null : FailureOf("journal"));
     }
 
     private static void Answer(WriteMessages request, JournalFault fault, Exception? cause)

@@ -28,7 +28,7 @@ internal sealed class LocalSnapshotStore(LocalCluster cluster, NodeId member, Cl
                 case SaveSnapshot save:
                     return Save(run, save, timeout);
                 case DeleteSnapshot delete:
-                    Of(delete.Metadata.PersistenceId).Remove(delete.Metadata.SequenceNr);
+                    Delete(Of(delete.Metadata.PersistenceId), delete.Metadata.SequenceNr);
                     return Task.FromResult<object>(new DeleteSnapshotSuccess(delete.Metadata));
                 case DeleteSnapshots delete:
                     Delete(delete.PersistenceId, delete.Criteria);
@@ -145,6 +145,7 @@ internal sealed class LocalSnapshotStore(LocalCluster cluster, NodeId member, Cl
                 return;
             }
 
+            disk.OnChange("save a snapshot block");
             object? failure = null;
             lock (_gate)
             {
@@ -155,7 +156,7 @@ internal sealed class LocalSnapshotStore(LocalCluster cluster, NodeId member, Cl
                 }
                 else
                 {
-                    failure = new SaveSnapshotFailure(request.Metadata, new IOException($"The snapshot store of member {member} fails."));
+                    failure = new SaveSnapshotFailure(request.Metadata, disk.FailureOf("snapshot store"));
                 }
             }
 
@@ -175,7 +176,15 @@ internal sealed class LocalSnapshotStore(LocalCluster cluster, NodeId member, Cl
         SortedDictionary<long, StoredSnapshot> snapshots = Of(persistenceId);
         foreach (StoredSnapshot snapshot in snapshots.Values.Where(s => Matches(s.Metadata, criteria)).ToList())
         {
-            snapshots.Remove(snapshot.Metadata.SequenceNr);
+            Delete(snapshots, snapshot.Metadata.SequenceNr);
+        }
+    }
+
+    private void Delete(SortedDictionary<long, StoredSnapshot> snapshots, long number)
+    {
+        if (snapshots.ContainsKey(number) && disk.OnChange("delete a snapshot block"))
+        {
+            snapshots.Remove(number);
         }
     }
 
