@@ -12,6 +12,18 @@ internal static class ToolInternals
     public static Task<RepairAnswer> SkipAllAsync(IStreamOperator remote, LogIndex index, string words, CancellationToken token) =>
         ((RemoteStreamOperator)remote).SkipAllAsync(index, words, token);
 
+    /// <inheritdoc cref="RaftAdmin.DownloadBackupAsync"/>
+    public static Task<IReadOnlyList<StreamBackup>> BackupAsync(
+        RaftAdmin admin,
+        string node,
+        string system,
+        string path,
+        StreamId[]? streams,
+        TimeSpan timeout,
+        IProgress<BackupProgress> progress,
+        Action<string?> onCopying,
+        CancellationToken token) => admin.DownloadBackupAsync(node, system, path, streams, timeout, progress, onCopying, token);
+
     /// <inheritdoc cref="RepairAnswer.Confirmation"/>
     public static string? ConfirmationOf(RepairAnswer answer) => answer.Confirmation;
 

@@ -29,6 +29,10 @@ public sealed record BootstrapOptions
     /// then it must be given and support snapshots. Members that are prepared with the same index must be given the same state.
     /// <see cref="IStateMachine.OnShutdown"/> is called at the end.
     /// </summary>
+    /// <remarks>
+    /// An <see cref="IStateOnDisk"/> gets an empty, temporary store and one call of <c>OnVersionRaised</c>, from 0 to its version. Create
+    /// the schema and copy the existing data there. The stream starts with that version in force.
+    /// </remarks>
     public Func<IStateMachine>? StateMachine { get; init; }
 
     /// <summary>Overrides of <c>raft-actors.stream-defaults</c>, of which <c>snapshot-block-bytes</c> and <c>snapshot-timeout</c> matter here; null for none.</summary>

@@ -73,7 +73,9 @@ public interface IStreamOperator
     /// Replaces this member's state with a fresh snapshot of the leader's; without snapshots, the member replays its log. It keeps its
     /// log and its vote, and does not serve meanwhile.
     /// </summary>
-    /// <param name="timeout">How long the copy may take; null for 10 minutes.</param>
+    /// <param name="timeout">
+    /// How long the copy may take; null for 10 minutes. For a state on disk only the wait ends then, and the rebuild continues.
+    /// </param>
     /// <param name="cancellationToken">Stops waiting, not the rebuild.</param>
     Task<RepairAnswer> RebuildAsync(TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
         throw new NotSupportedException($"{GetType().Name} does not implement {nameof(RebuildAsync)}.");

@@ -7,6 +7,7 @@ using RaftActors.Internal.Databases;
 using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Streams;
+using RaftActors.Internal.TypedMachines;
 
 namespace RaftActors;
 
@@ -145,6 +146,15 @@ public static class RaftBootstrap
     {
         IStateMachine machine = definition.StateMachine();
         string key = $"stream {definition.Id}.state";
+        if (machine is ITypedMachine { Store: not null })
+        {
+            throw new RaftConfigurationException(
+                key,
+                null,
+                $"cannot be read from a file, because {name} keeps its state on disk. Call RaftBootstrap.RunAsync with a state machine "
+                + "that copies the data in OnVersionRaised");
+        }
+
         try
         {
             await machine.LoadSnapshotAsync(state, cancellationToken).ConfigureAwait(false);

@@ -17,6 +17,7 @@ internal sealed class BackupOutput : IProgress<BackupProgress>, IDisposable
     private readonly string _waiting;
     private readonly Timer _timer;
     private volatile BackupProgress? _latest;
+    private volatile string? _copying;
 
     /// <param name="activity">What is done to a stream, such as "restoring".</param>
     /// <param name="waiting">What happens before and between the streams.</param>
@@ -80,12 +81,19 @@ internal sealed class BackupOutput : IProgress<BackupProgress>, IDisposable
 
     public void Report(BackupProgress value) => _latest = value;
 
+    /// <summary>What a node says while it copies a state on disk; null when none does.</summary>
+    public void ShowCopying(string? text) => _copying = text;
+
     public void Dispose() => _timer.Dispose();
 
     private string Describe(BackupProgress? progress)
     {
         string state = _waiting;
-        if (progress is (var stream, var done) && done < stream.Bytes)
+        if (_copying is { } copying)
+        {
+            state = TerminalText.Short(copying);
+        }
+        else if (progress is (var stream, var done) && done < stream.Bytes)
         {
             string name = TerminalText.Short(stream.Name ?? stream.Id.ToString());
             state = string.Create(CultureInfo.InvariantCulture, $"{_activity} stream {name}: {done / MiB:0} of {stream.Bytes / MiB:0} MiB");

@@ -38,7 +38,8 @@ internal sealed class CatchUp
 
     /// <summary>
     /// A snapshot, with the log that readers hold, may take longer than the time limit. Each further block is progress. Before the first
-    /// one the leader reads all of that log, and the member only has to answer.
+    /// one the leader reads all of that log, and the member only has to answer. The same holds afterwards while it takes no entries,
+    /// because it still loads the snapshot or applies what was written meanwhile.
     /// </summary>
     public void NoteSnapshot(PeerProgress? peer, TimeSpan now)
     {
@@ -46,7 +47,8 @@ internal sealed class CatchUp
         {
             (_snapshotBytes, _progressAt) = (peer.SnapshotBytesStored, now);
         }
-        else if (peer is { AwaitsFirstBlock: true } && peer.LastHeard > _progressAt)
+        else if (peer is { AwaitsFirstBlock: true } or { State: PeerState.Replicating, Flow.IsBusy: true, Installing.Index.Value: > 0 }
+            && peer.LastHeard > _progressAt)
         {
             _progressAt = peer.LastHeard;
         }

@@ -8,7 +8,7 @@ using RaftActors.Internal.Timing;
 namespace RaftActors.Administration;
 
 /// <summary>The asking side of <see cref="BackupRequests"/>: an operator, or a node that backs up the whole cluster.</summary>
-internal sealed class BackupDownload(ActorSystem system, Address node, TimeSpan timeout)
+internal sealed class BackupDownload(ActorSystem system, Address node, TimeSpan timeout, Action<string?>? onCopying)
 {
     /// <summary>Requests in flight, so that the round-trip time does not limit the throughput.</summary>
     private const int Window = 8;
@@ -25,7 +25,8 @@ internal sealed class BackupDownload(ActorSystem system, Address node, TimeSpan 
         AdminReply begun = await AskAsync(BackupRequests.Begin(streams), cancellationToken).ConfigureAwait(false);
         if (streams is null && BackupRequests.KnowsNoCluster(begun))
         {
-            await new ClusterBackup(system, node, timeout).WriteAsync(to, cancellationToken).ConfigureAwait(false);
+            ClusterBackup cluster = new(system, node, timeout) { OnCopying = onCopying };
+            await cluster.WriteAsync(to, cancellationToken).ConfigureAwait(false);
             return;
         }
 
@@ -44,6 +45,7 @@ internal sealed class BackupDownload(ActorSystem system, Address node, TimeSpan 
         }
         finally
         {
+            onCopying?.Invoke(null);
             await reading.CancelAsync().ConfigureAwait(false);
 
             // Awaited, so that it leaves before a tool exits. If it is lost, the node drops the backup after its idle timeout.
@@ -87,6 +89,7 @@ internal sealed class BackupDownload(ActorSystem system, Address node, TimeSpan 
                 throw new BackupException($"A part of the backup was lost on its way from {node}. Run the backup again.");
             }
 
+            onCopying?.Invoke(reply.Lines is [_, _, { Length: > 0 } copying, ..] ? copying : null);
             received += reply.Data.Length;
             await to.WriteAsync(reply.Data, cancellationToken).ConfigureAwait(false);
             if (state == BackupRequests.Last)

@@ -10,6 +10,7 @@ namespace RaftActors.Administration;
 /// <remarks>
 /// <c>backup begin all|STREAM,..</c> is answered with an id. <c>backup read ID BYTES</c> is answered with the next bytes of the file as
 /// the reply's data, and two lines: their offset, and <c>more</c> or <c>last</c>. The data is empty while the node prepares a stream.
+/// Such a reply may have a third line, which tells the operator how the copy of a state on disk proceeds.
 /// <c>backup end ID</c> releases the backup, complete or not. Listed streams must run on this node. <c>cluster</c> in place of <c>all</c>
 /// also stands for all streams of the cluster, but lets the file lack some, which tools of release 0.3.0 would not notice.
 /// </remarks>
@@ -46,13 +47,13 @@ internal sealed class BackupRequests(ActorSystem system, RaftStreams streams)
     public static string End(string id) => $"{Verb} end {id}";
 
     /// <exception cref="BackupException">A stream does not run here, or there is none.</exception>
-    public BackupSource Source(StreamId[] chosen)
+    public BackupSource Source(StreamId[] chosen, Action<string?>? onCopying = null)
     {
         RaftStream[] found = [.. chosen.Distinct().Select(id => streams.TryGetStream(id, out RaftStream? stream)
             ? stream
             : throw new BackupException($"Stream {id} does not run on this node."))];
         return found.Length > 0
-            ? new BackupSource(system, streams.Environment, Pins, found, streams.Catalogs)
+            ? new BackupSource(system, streams.Environment, Pins, found, streams.Catalogs) { OnCopying = onCopying }
             : throw new BackupException("There is no stream to back up.");
     }
 
@@ -62,8 +63,9 @@ internal sealed class BackupRequests(ActorSystem system, RaftStreams streams)
         {
             return words switch
             {
-                [_, "begin", All or Cluster] => Open(new ClusterBackup(system, streams) { MayHaveGaps = words[2] == Cluster }.WriteAsync),
-                [_, "begin", var list] when TryReadIds(list) is { } ids => Open(Source(ids).WriteAsync),
+                [_, "begin", All or Cluster] => Open(onCopying =>
+                    new ClusterBackup(system, streams) { MayHaveGaps = words[2] == Cluster, OnCopying = onCopying }.WriteAsync),
+                [_, "begin", var list] when TryReadIds(list) is { } ids => Open(onCopying => Source(ids, onCopying).WriteAsync),
                 [_, "read", var id, var size] when int.TryParse(size, CultureInfo.InvariantCulture, out int bytes) && bytes > 0 =>
                     await ReadAsync(id, bytes).ConfigureAwait(false),
                 [_, "end", var id] => Close(id),
@@ -93,7 +95,7 @@ internal sealed class BackupRequests(ActorSystem system, RaftStreams streams)
     }
 
     // Only the supervisor's turn gets here, so the count cannot rise meanwhile.
-    private AdminReply Open(Func<PipeWriter, CancellationToken, Task> produce)
+    private AdminReply Open(Func<Action<string?>, Func<PipeWriter, CancellationToken, Task>> create)
     {
         if (_open.Count >= MaxOpen)
         {
@@ -101,7 +103,7 @@ internal sealed class BackupRequests(ActorSystem system, RaftStreams streams)
         }
 
         string id = Guid.NewGuid().ToString("N");
-        _open[id] = new OutgoingBackup(produce, system.Scheduler, IdleTimeout, () => Close(id));
+        _open[id] = new OutgoingBackup(create, system.Scheduler, IdleTimeout, () => Close(id));
         return new AdminReply(true, [id]);
     }
 
@@ -114,7 +116,8 @@ internal sealed class BackupRequests(ActorSystem system, RaftStreams streams)
 
         int limit = Math.Min(bytes, streams.Environment.Transport.MaxFrameBytes - ReplyBytes);
         (long offset, byte[] data, bool isLast) = await backup.ReadAsync(limit, MaxWait).ConfigureAwait(false);
-        return new AdminReply(true, [offset.ToString(CultureInfo.InvariantCulture), isLast ? Last : "more"]) { Data = data };
+        string[] copying = data.Length == 0 && backup.Copying is { } text ? [text] : [];
+        return new AdminReply(true, [offset.ToString(CultureInfo.InvariantCulture), isLast ? Last : "more", .. copying]) { Data = data };
     }
 
     private AdminReply Close(string id)

@@ -29,7 +29,19 @@ public sealed partial class RaftAdmin
         IEnumerable<StreamId>? streams = null,
         TimeSpan? timeout = null,
         IProgress<BackupProgress>? progress = null,
-        CancellationToken cancellationToken = default)
+        CancellationToken cancellationToken = default) =>
+        DownloadBackupAsync(nodeAddress, systemName, path, streams, timeout, progress, null, cancellationToken);
+
+    /// <summary><see cref="BackupAsync"/> with a listener for <see cref="BackupSource.OnCopying"/>.</summary>
+    internal Task<IReadOnlyList<StreamBackup>> DownloadBackupAsync(
+        string nodeAddress,
+        string systemName,
+        string path,
+        IEnumerable<StreamId>? streams,
+        TimeSpan? timeout,
+        IProgress<BackupProgress>? progress,
+        Action<string?>? onCopying,
+        CancellationToken cancellationToken)
     {
         ArgumentException.ThrowIfNullOrEmpty(nodeAddress);
         ArgumentException.ThrowIfNullOrEmpty(path);
@@ -40,7 +52,7 @@ public sealed partial class RaftAdmin
         async Task DownloadAsync(PipeWriter to, CancellationToken token)
         {
             Address node = await ReachAsync(nodeAddress, systemName, wait, "", token).ConfigureAwait(false);
-            await new BackupDownload(_system, node, wait).RunAsync(chosen, to, token).ConfigureAwait(false);
+            await new BackupDownload(_system, node, wait, onCopying).RunAsync(chosen, to, token).ConfigureAwait(false);
         }
     }
 }

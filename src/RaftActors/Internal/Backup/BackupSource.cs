@@ -1,17 +1,20 @@
 using System.IO.Pipelines;
 using Akka.Actor;
+using RaftActors.Features.Tables;
+using RaftActors.Features.Versions;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.MemberState;
 using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.Subscriptions;
+using RaftActors.Internal.Timing;
 using RaftActors.Persistence;
 
 namespace RaftActors.Internal.Backup;
 
 /// <summary>
 /// Produces the backup of streams that run on this node, one after the other. Each is a snapshot if the state machine gives one, and
-/// the committed entries that the snapshot does not cover: none, some or the whole log.
+/// the committed entries that the snapshot does not cover: none, some or the whole log. A state on disk is always a copy.
 /// </summary>
 internal sealed class BackupSource(
     ActorSystem system, NodeEnvironment environment, SnapshotPins pins, RaftStream[] streams, IReadOnlyList<CatalogKey> catalogs)
@@ -25,6 +28,9 @@ internal sealed class BackupSource(
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly Guid _id = Guid.NewGuid();
+
+    /// <summary>Hears, in words, how the copy of a state on disk proceeds, and null when it ends. No byte is written meanwhile.</summary>
+    public Action<string?>? OnCopying { get; init; }
 
     private TimeSpan Now => environment.Clock.Now;
 
@@ -58,9 +64,13 @@ internal sealed class BackupSource(
         DateTimeOffset takenAt = environment.Clock.Date;
         LogIndex needed = await ReadIndexAsync(stream, cancellation).ConfigureAwait(false);
         Lazy<SnapshotStorage> storage = SnapshotStorage.Of(stream.Link, environment, system);
-        using IDisposable pin = pins.Hold(SnapshotStorage.IdOf(PersistenceIds.Of(stream.Id, stream.NodeId)));
-        using Contents contents = await TryReuseSnapshotAsync(stream, storage, needed, cancellation).ConfigureAwait(false)
-            ?? await WithNewSnapshotAsync(stream, storage, needed, cancellation).ConfigureAwait(false);
+        using IDisposable hold = stream.Link.Status.IsOnDisk
+            ? await CopyStoreAsync(stream, needed, cancellation).ConfigureAwait(false)
+            : pins.Hold(SnapshotStorage.IdOf(PersistenceIds.Of(stream.Id, stream.NodeId)));
+        using Contents contents = hold is StoreCopy copy
+            ? await OpenCopyAsync(stream, storage.Value, copy.Index, cancellation).ConfigureAwait(false)
+            : await TryReuseSnapshotAsync(stream, storage, needed, cancellation).ConfigureAwait(false)
+                ?? await WithNewSnapshotAsync(stream, storage, needed, cancellation).ConfigureAwait(false);
         (StreamStatus status, StoredSnapshotHeader? snapshot, CommittedLog log) = contents;
         if (snapshot is not null)
         {
@@ -90,11 +100,49 @@ internal sealed class BackupSource(
         await log.CopyAsync(writer, cancellation).ConfigureAwait(false);
         if (snapshot is not null)
         {
-            await new SnapshotSource(storage.Value, snapshot).CopyAsync(writer.WriteSnapshotAsync, cancellation).ConfigureAwait(false);
+            Throttle throttle = new(environment.Clock, hold is StoreCopy ? stream.Link.Settings.SnapshotBytesPerSecond : 0);
+            await new SnapshotSource(storage.Value, snapshot).CopyAsync(WriteBlockAsync, cancellation).ConfigureAwait(false);
+
+            async Task WriteBlockAsync(ReadOnlyMemory<byte> block)
+            {
+                await throttle.WaitAsync(block.Length, cancellation).ConfigureAwait(false);
+                await writer.WriteSnapshotAsync(block).ConfigureAwait(false);
+            }
         }
 
         return backup;
     }
+
+    private async Task<StoreCopy> CopyStoreAsync(RaftStream stream, LogIndex needed, CancellationToken cancellation)
+    {
+        // A stream that was founded a moment ago has no schema yet, and nothing to copy.
+        await StatusAsync(stream, static s => s.EffectiveVersion > 0, cancellation).ConfigureAwait(false);
+        try
+        {
+            return await StoreCopy.TakeAsync(stream, needed, OnCopying, cancellation).ConfigureAwait(false);
+        }
+        finally
+        {
+            OnCopying?.Invoke(null);
+        }
+    }
+
+    /// <summary>The member may have taken snapshots and raised its version since the copy began, so the status is corrected.</summary>
+    private async Task<Contents> OpenCopyAsync(RaftStream stream, SnapshotStorage storage, LogIndex index, CancellationToken cancellation)
+    {
+        StreamStatus status = await StatusAsync(stream, s => s.CommitIndex >= index, cancellation).ConfigureAwait(false);
+        StoredSnapshotHeader header = await storage.LoadHeaderAsync(index).WaitAsync(cancellation).ConfigureAwait(false);
+        LogRules rules = LogRules.None;
+        List<SnapshotSection> sections = [];
+        await SnapshotContent.ReadPrefixAsync(new SnapshotReadStream(storage, header), found => rules = found, sections)
+            .WaitAsync(cancellation).ConfigureAwait(false);
+        return SnapshotContent.IsOfStore(sections)
+            ? new Contents(status with { SnapshotIndex = index, EffectiveVersion = rules.Version }, header, LogOf(stream, index, index))
+            : throw new BackupException($"snapshot {index} holds no copy of its state on disk");
+    }
+
+    private CommittedLog LogOf(RaftStream stream, LogIndex after, LogIndex last) =>
+        new(system, environment.JournalPlugin, PersistenceIds.Of(stream.Id, stream.NodeId), after.Next, last);
 
     /// <summary>
     /// Saving a large state stalls its state machine and may take as much memory again, so its newest snapshot is used when the entries
@@ -157,7 +205,7 @@ internal sealed class BackupSource(
         return new Contents(
             status,
             snapshot == LogIndex.Zero ? null : await storage.Value.LoadHeaderAsync(snapshot).WaitAsync(cancellation).ConfigureAwait(false),
-            new CommittedLog(system, environment.JournalPlugin, PersistenceIds.Of(stream.Id, stream.NodeId), snapshot.Next, last));
+            LogOf(stream, snapshot, last));
     }
 
     /// <summary>An index that covers every acknowledged write, confirmed by a quorum. Waits for an election that is under way.</summary>

@@ -57,6 +57,9 @@ internal sealed class ClusterBackup
     /// <summary>False to fail if a stream is missing, for a reader that would not notice.</summary>
     public bool MayHaveGaps { get; init; } = true;
 
+    /// <inheritdoc cref="BackupSource.OnCopying"/>
+    public Action<string?>? OnCopying { get; init; }
+
     /// <exception cref="BackupException">No stream could be copied.</exception>
     public async Task WriteAsync(PipeWriter to, CancellationToken cancellation)
     {
@@ -210,7 +213,7 @@ internal sealed class ClusterBackup
         bool hasBegun = false;
         try
         {
-            return await BackupPipe.ReadAsync((to, stop) => _survey.FetchAsync(replica, to, stop), ReadAsync, cancellation)
+            return await BackupPipe.ReadAsync((to, stop) => _survey.FetchAsync(replica, to, OnCopying, stop), ReadAsync, cancellation)
                 .ConfigureAwait(false);
         }
         catch (RaftActorsException) when (hasBegun)

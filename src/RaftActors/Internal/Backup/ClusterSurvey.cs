@@ -67,9 +67,10 @@ internal sealed class ClusterSurvey(ActorSystem system, RaftStreams? local, Addr
     }
 
     /// <summary>Writes a backup of this one replica.</summary>
-    public Task FetchAsync(SurveyedReplica replica, PipeWriter to, CancellationToken cancellation) => replica.Address is { } node
-        ? new BackupDownload(system, node, timeout).RunAsync([replica.Stream], to, cancellation)
-        : local!.Backups.Source([replica.Stream]).WriteAsync(to, cancellation);
+    public Task FetchAsync(SurveyedReplica replica, PipeWriter to, Action<string?>? onCopying, CancellationToken cancellation) =>
+        replica.Address is { } node
+            ? new BackupDownload(system, node, timeout, onCopying).RunAsync([replica.Stream], to, cancellation)
+            : local!.Backups.Source([replica.Stream], onCopying).WriteAsync(to, cancellation);
 
     // An address may have passed to a node of another cluster, for instance the one that this cluster was restored from.
     private static bool IsForeign(SurveyedReplica[] theirs, SurveyedReplica[] own)

@@ -15,14 +15,16 @@ internal sealed class OutgoingBackup : IDisposable
     private readonly ICancelable _idleCheck;
     private Task _lastRead = Task.CompletedTask;
     private long _offset;
+    private volatile string? _copying;
     private int _idleChecks;
     private bool _isDisposed;
 
-    public OutgoingBackup(Func<PipeWriter, CancellationToken, Task> produce, IScheduler scheduler, TimeSpan idleTimeout, Action onIdle)
+    public OutgoingBackup(
+        Func<Action<string?>, Func<PipeWriter, CancellationToken, Task>> create, IScheduler scheduler, TimeSpan idleTimeout, Action onIdle)
     {
         const int ChecksPerTimeout = 4;
         _time = ITimerSource.Of(scheduler);
-        _bytes = BackupPipe.Start(produce, _stop.Token).Bytes;
+        _bytes = BackupPipe.Start(create(text => _copying = text), _stop.Token).Bytes;
         _idleCheck = scheduler.Advanced.ScheduleRepeatedlyCancelable(idleTimeout / ChecksPerTimeout, idleTimeout / ChecksPerTimeout, () =>
         {
             if (Interlocked.Increment(ref _idleChecks) > ChecksPerTimeout)
@@ -31,6 +33,9 @@ internal sealed class OutgoingBackup : IDisposable
             }
         });
     }
+
+    /// <summary>The latest text of <see cref="BackupSource.OnCopying"/>.</summary>
+    public string? Copying => _copying;
 
     /// <summary>The next bytes, or none if there are none within <paramref name="wait"/>. Reads are served in the order of calls.</summary>
     /// <exception cref="BackupException">Producing the backup has failed.</exception>

@@ -6,6 +6,8 @@ using RaftActors.Internal.MemberState;
 using RaftActors.Internal.Node;
 using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Snapshots;
+using RaftActors.Internal.Stores;
+using RaftActors.Internal.TypedMachines;
 
 namespace RaftActors.Internal.Bootstrap;
 
@@ -112,6 +114,7 @@ internal sealed class BootstrapActor : UntypedActor
 
     private async Task SaveAsync()
     {
+        string? states = StoreFolder.RootOf(Context.System, new RaftSettings(Context.System.Settings.Config), _databases.SnapshotPlugin);
         IActorRef store = Akka.Persistence.Persistence.Instance.Apply(Context.System).SnapshotStoreFor(_databases.SnapshotPlugin);
         SnapshotStorage storage = new(store, $"{PersistenceIds.Of(_options.Id, _options.NodeId)}-snapshots", _stream.SnapshotTimeout);
         if (await storage.NewestBelowAsync(SnapshotStorage.Highest).ConfigureAwait(false) is var present && present > LogIndex.Zero)
@@ -128,8 +131,19 @@ internal sealed class BootstrapActor : UntypedActor
                 throw new NotSupportedException("the state machine does not support snapshots");
             }
 
-            SnapshotContent.WritePrefix(content, new SessionTable());
-            await machine.SaveSnapshotAsync(content, _cancellation).ConfigureAwait(false);
+            if (machine is ITypedMachine { Store: not null })
+            {
+                string folder = states is null
+                    ? throw new NotSupportedException("the state machine keeps its state on disk. Set raft-actors.state-directory")
+                    : Path.Combine(StoreFolder.PathOf(states, _options.Id, _options.NodeId), "bootstrap");
+                await StoreBootstrap.SaveAsync(machine, folder, Last, content, _cancellation).ConfigureAwait(false);
+            }
+            else
+            {
+                SnapshotContent.WritePrefix(content, new SessionTable());
+                await machine.SaveSnapshotAsync(content, _cancellation).ConfigureAwait(false);
+            }
+
             await content.CompleteAsync(new SnapshotInfo(Last, _membership)).ConfigureAwait(false);
         }
         catch (Exception)

@@ -11,6 +11,9 @@ internal sealed class PendingSnapshot : PendingRequest<SnapshotAnswer>
     /// <summary>That copy is kept until this task has ended.</summary>
     public Task? UsedUntil { get; init; }
 
+    /// <summary>Hears now and then how many bytes are copied. Called by the node's actor, so it must return at once.</summary>
+    public Action<long>? OnCopied { get; init; }
+
     public override void Abandon(string reason, RefusalCode code) => Answer(new SnapshotFailed(reason));
 
     public override void TimeOut() => Answer(new SnapshotFailed("the request timed out"));

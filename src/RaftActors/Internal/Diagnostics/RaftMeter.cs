@@ -97,7 +97,12 @@ internal static class RaftMeter
     public static void SnapshotTaken(StreamContext member, TimeSpan duration, long bytes)
     {
         SnapshotDuration.Record(duration.TotalSeconds, member.Tags);
-        SnapshotSize.Record(bytes, member.Tags);
+
+        // A state on disk that was only synced has no size.
+        if (bytes > 0)
+        {
+            SnapshotSize.Record(bytes, member.Tags);
+        }
     }
 
     public static void LeaderChanged(StreamContext member) => LeaderChanges.Add(1, member.Tags);

@@ -41,6 +41,7 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
         {
             case StateMachineReady ready:
                 machine.Learn(ready);
+                node.Link.Status.IsOnDisk = ready.Traits.IsOnDisk;
                 break;
             case MachineReports reports:
                 _beforeStart.AddRange(reports.Inputs);

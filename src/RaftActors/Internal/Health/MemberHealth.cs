@@ -12,6 +12,7 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
     private StreamHealth _logged = StreamHealth.Healthy;
     private bool _loggedThatItServes = true;
     private LogIndex _leaderHad;
+    private LogIndex _receiving;
     private bool _leaderMet;
     private bool _hasCaughtUp;
 
@@ -49,7 +50,7 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
     /// <summary>Another leader: what that one has committed is not known yet.</summary>
     public void OnNewLeader()
     {
-        _leaderMet = false;
+        (_leaderMet, _receiving) = (false, LogIndex.Zero);
         disk.OnNewLeader();
     }
 
@@ -72,9 +73,14 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
                 LogChange();
             }
         }
-        else if (received.Message is InstallSnapshot install && !_leaderMet)
+        else if (received.Message is InstallSnapshot { Snapshot.Last.Index: var snapshot })
         {
-            _leaderHad = install.Snapshot.Last.Index;
+            _leaderHad = _leaderMet ? LogIndex.Max(_leaderHad, snapshot) : snapshot;
+            if (snapshot > node.Core.CommitIndex)
+            {
+                // A large state takes minutes to receive and load, and no read is answered meanwhile.
+                (_receiving, _hasCaughtUp) = (snapshot, false);
+            }
         }
     }
 
@@ -128,8 +134,10 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
                 && core.TermAt(core.AppliedIndex) == core.Term);
     }
 
-    private string WhyBehind() => _leaderHad > node.Core.AppliedIndex
-        ? $"this member has applied {node.Core.AppliedIndex}, and the leader had committed {_leaderHad} at first contact"
+    private string WhyBehind() =>
+        _receiving > node.Core.AppliedIndex ? $"this member is receiving or loading the leader's state at index {_receiving}"
+        : _leaderHad > node.Core.AppliedIndex
+            ? $"this member has applied {node.Core.AppliedIndex}, and the leader had committed {_leaderHad} at first contact"
         : $"this member has applied {node.Core.AppliedIndex} of the {node.Core.LastEntry.Index} entries in its log since it started";
 
     private string WithConflicts(string reason) =>

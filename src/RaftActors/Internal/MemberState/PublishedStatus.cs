@@ -25,6 +25,9 @@ internal sealed class PublishedStatus(StreamContext stream)
     /// <summary>What the frames of this member say about itself. Set by the node before it sends anything.</summary>
     public FrameIdentity Identity { get; set; }
 
+    /// <summary>The state machine keeps its state on disk. Set by the node before it takes requests.</summary>
+    public bool IsOnDisk { get; set; }
+
     /// <summary>This member takes in no writes while it leads.</summary>
     public bool IsReadOnly => Volatile.Read(ref _readOnly) != 0;
 

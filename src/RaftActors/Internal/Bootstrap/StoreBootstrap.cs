@@ -1,0 +1,63 @@
+using RaftActors.Features.Tables;
+using RaftActors.Features.Versions;
+using RaftActors.Internal.Snapshots;
+using RaftActors.Internal.StateMachine;
+using RaftActors.Internal.Stores;
+using RaftActors.Internal.TypedMachines;
+
+namespace RaftActors.Internal.Bootstrap;
+
+/// <summary>
+/// The first snapshot of a state on disk. The state machine fills a temporary store in the raise from version 0, and the snapshot is a
+/// copy of that store. The member imports it at its first start, as after a restore.
+/// </summary>
+internal static class StoreBootstrap
+{
+    /// <param name="machine">A typed state machine with a store.</param>
+    /// <param name="folder">The temporary store's. It is deleted before and afterwards.</param>
+    /// <param name="last">The entry that the snapshot stands for.</param>
+    /// <param name="content">Gets the snapshot.</param>
+    /// <param name="cancellation">Cancels the copy.</param>
+    public static async Task SaveAsync(IStateMachine machine, string folder, EntryId last, Stream content, CancellationToken cancellation)
+    {
+        ITypedMachine typed = (ITypedMachine)machine;
+
+        // With the version in force, the stream does not create the schema a second time.
+        LogRules rules = new(MachineDescription.Of(machine).Version, LogRules.CurrentFormat, []) { Schema = typed.Schema };
+        MemberStore store = typed.Store!;
+        try
+        {
+            await Task.Factory.StartNew(Fill, cancellation, TaskCreationOptions.LongRunning, TaskScheduler.Default).ConfigureAwait(false);
+            SnapshotContent.WriteStorePrefix(content, rules);
+            await store.ExportAsync(content, cancellation).ConfigureAwait(false);
+        }
+        finally
+        {
+            store.Dispose();
+            Delete();
+        }
+
+        void Fill()
+        {
+            Delete();
+            Directory.CreateDirectory(folder);
+            store.Open(folder);
+            store.BeginBatch();
+
+            // No clock, because every member must get the same state.
+            store.BeginCommand(last, time: 0);
+            machine.OnVersionRaised(0, rules.Version);
+            store.EndCommand(keepChanges: true);
+            store.Put([RecordKeys.Rules], rules.Encode());
+            store.CommitBatch(new StorePosition(default, 0, last));
+        }
+
+        void Delete()
+        {
+            if (Directory.Exists(folder))
+            {
+                StoreFolder.Delete(folder);
+            }
+        }
+    }
+}
