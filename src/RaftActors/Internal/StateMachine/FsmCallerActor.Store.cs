@@ -24,7 +24,7 @@ internal sealed partial class FsmCallerActor
     private void Open(OpenStore open)
     {
         _position = new StorePosition(open.Journal.Identity, open.Journal.Incarnation, EntryId.Zero);
-        _folder = new StoreFolder(open.Folder);
+        _folder = _store!.UseFolder(open.Folder);
         string? why;
         try
         {
@@ -119,6 +119,21 @@ internal sealed partial class FsmCallerActor
         }
     }
 
+    /// <summary>A state on disk starts with version 1, so a command before that was not written for it. False if it has stopped.</summary>
+    private bool RequireSchema()
+    {
+        if (_store is not null && Rules.Version == 0)
+        {
+            Fail("the log cannot be applied", WrongKindOfState());
+        }
+
+        return _failure is null;
+    }
+
+    private NotSupportedException WrongKindOfState() => new(
+        $"it is of a state {(_store is null ? "on disk" : "in memory")}, and this state machine keeps its state "
+        + $"{(_store is null ? "in memory" : "on disk")}. A stream cannot change that: roll back, and copy its data into a new stream");
+
     private void NoteApplied(EntryBatch batch)
     {
         if (_store is not null)
@@ -196,13 +211,11 @@ internal sealed partial class FsmCallerActor
     {
         try
         {
-            _store?.Dispose();
+            _store?.Close();
         }
         catch (Exception e)
         {
             LogLines.ShutdownFailed(_log, e, _definition.Id, _definition.NodeId);
         }
-
-        _folder?.Dispose();
     }
 }
