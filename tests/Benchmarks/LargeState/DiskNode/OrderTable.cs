@@ -1,4 +1,5 @@
 using System.Buffers.Text;
+using System.Runtime.InteropServices;
 using Dapper;
 using RaftActors;
 using RaftActors.Sqlite;
@@ -30,11 +31,7 @@ public sealed class OrderTable
 
     public bool Apply(Fill command)
     {
-        // Random text, so that no layer can compress the state away.
-        byte[] details = new byte[command.Count * DetailsLength];
-        int randomBytes = details.Length / 4 * 3;
-        new Random(command.FirstId).NextBytes(details.AsSpan(0, randomBytes));
-        Base64.EncodeToUtf8InPlace(details, randomBytes, out _);
+        byte[] details = RandomText(command.FirstId, command.Count * DetailsLength);
         const string Sql = """
             WITH RECURSIVE ids (id) AS (SELECT @FirstId UNION ALL SELECT id + 1 FROM ids WHERE id + 1 < @FirstId + @Count)
             INSERT INTO orders
@@ -47,4 +44,21 @@ public sealed class OrderTable
     }
 
     public long Answer(LastId query) => Connection.ExecuteScalar<long>("SELECT coalesce(max(id), 0) FROM orders");
+
+    /// <summary>No layer can compress this away. It uses SplitMix64, because a seeded <see cref="Random"/> would slow the fill.</summary>
+    private static byte[] RandomText(int seed, int length)
+    {
+        byte[] text = new byte[length];
+        ulong state = (ulong)seed << 32;
+        foreach (ref ulong word in MemoryMarshal.Cast<byte, ulong>(text.AsSpan()))
+        {
+            word = state += 0x9E3779B97F4A7C15;
+            word = (word ^ (word >> 30)) * 0xBF58476D1CE4E5B9;
+            word = (word ^ (word >> 27)) * 0x94D049BB133111EB;
+            word ^= word >> 31;
+        }
+
+        Base64.EncodeToUtf8InPlace(text, length / 4 * 3, out _);
+        return text;
+    }
 }
