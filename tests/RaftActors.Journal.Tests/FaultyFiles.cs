@@ -7,6 +7,7 @@ internal sealed class FaultyFiles : IFileSystem
 {
     private readonly FileSystem _real = FileSystem.Instance;
     private int _refused;
+    private int _listed;
 
     public bool FailSync { get; set; }
 
@@ -29,6 +30,9 @@ internal sealed class FaultyFiles : IFileSystem
     /// <summary>How many files could not be made for <see cref="NoSpace"/>.</summary>
     public int Refused => Volatile.Read(ref _refused);
 
+    /// <summary>How many names all listings have returned.</summary>
+    public int Listed => Volatile.Read(ref _listed);
+
     /// <summary>The next write of a segment stops after so many bytes.</summary>
     public int? ShortWrite { get; set; }
 
@@ -46,7 +50,12 @@ internal sealed class FaultyFiles : IFileSystem
 
     public void CreateDirectory(string path) => _real.CreateDirectory(path);
 
-    public IReadOnlyList<string> List(string directory, string prefix = "") => _real.List(directory, prefix);
+    public IReadOnlyList<string> List(string directory)
+    {
+        IReadOnlyList<string> paths = _real.List(directory);
+        Interlocked.Add(ref _listed, paths.Count);
+        return paths;
+    }
 
     public IStorageFile Open(string path, StorageMode mode)
     {

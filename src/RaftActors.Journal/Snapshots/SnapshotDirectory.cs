@@ -10,12 +10,14 @@ internal readonly record struct SnapshotEntry(string Path, long SequenceNr, long
 
 /// <summary>
 /// The files: one folder per persistence id, one file per snapshot, named by number and time. A file gets its name when its content is
-/// durable, so a crash leaves the previous snapshots and at most a temporary file.
+/// durable, so a crash leaves the previous snapshots and at most a temporary file. One call at a time.
 /// </summary>
 internal sealed class SnapshotDirectory(IFileSystem files, string root, bool fsync)
 {
     private const string Extension = ".snap";
     private const string TemporaryExtension = ".tmp";
+
+    private readonly Dictionary<string, FolderIndex> _indexes = new(StringComparer.Ordinal);
 
     public void Save(SnapshotHeader header, ReadOnlySpan<byte> payload)
     {
@@ -36,9 +38,11 @@ internal sealed class SnapshotDirectory(IFileSystem files, string root, bool fsy
             }
 
             files.Rename(temporary, path);
+            _indexes.GetValueOrDefault(folder)?.Add(new SnapshotEntry(path, header.SequenceNr, header.Ticks));
         }
         catch
         {
+            _indexes.Remove(folder);
             TryDelete(temporary);
             throw;
         }
@@ -51,27 +55,14 @@ internal sealed class SnapshotDirectory(IFileSystem files, string root, bool fsy
 
     /// <summary>The snapshots of the persistence id, newest first.</summary>
     /// <param name="persistenceId">The persistence id.</param>
-    /// <param name="only">
-    /// The only sequence number that is asked for, if it is one. A stream keeps thousands of blocks in one folder, and asks for each by its
-    /// number: the names of all others would be most of the work.
-    /// </param>
+    /// <param name="only">The only sequence number that is asked for, if it is one.</param>
     public List<SnapshotEntry> Find(string persistenceId, long? only = null)
     {
+        // Only a listing may say that a snapshot is missing: an operator may have put it back.
         string folder = Folder(persistenceId);
-        if (!Directory.Exists(folder))
-        {
-            return [];
-        }
-
-        List<SnapshotEntry> found = [];
-        foreach (string path in files.List(folder, only is { } number ? Prefix(number) : string.Empty))
-        {
-            if (Parse(path) is { } entry)
-            {
-                found.Add(entry);
-            }
-        }
-
+        List<SnapshotEntry> found = Indexed(folder, only) is [_, ..] known && known.TrueForAll(entry => File.Exists(entry.Path))
+            ? known
+            : List(folder, only);
         found.Sort((a, b) => (b.SequenceNr, b.Ticks).CompareTo((a.SequenceNr, a.Ticks)));
         return found;
     }
@@ -87,16 +78,19 @@ internal sealed class SnapshotDirectory(IFileSystem files, string root, bool fsy
 
     public void Delete(string persistenceId, Func<SnapshotEntry, bool> which, long? only = null)
     {
+        // The place of each block is cleared before it is saved, so there is usually nothing to delete.
+        string folder = Folder(persistenceId);
         bool deleted = false;
-        foreach (SnapshotEntry entry in Find(persistenceId, only).Where(which))
+        foreach (SnapshotEntry entry in (Indexed(folder, only) is [] ? [] : Find(persistenceId, only)).Where(which))
         {
             files.Delete(entry.Path);
+            _indexes.GetValueOrDefault(folder)?.Remove(entry);
             deleted = true;
         }
 
         if (deleted && fsync)
         {
-            files.SyncDirectory(Folder(persistenceId));
+            files.SyncDirectory(folder);
         }
     }
 
@@ -115,6 +109,26 @@ internal sealed class SnapshotDirectory(IFileSystem files, string root, bool fsy
                 TryDelete(path);
             }
         }
+    }
+
+    private List<SnapshotEntry>? Indexed(string folder, long? only) =>
+        only is { } number ? _indexes.GetValueOrDefault(folder)?.Find(number) : null;
+
+    private List<SnapshotEntry> List(string folder, long? only)
+    {
+        _indexes.Remove(folder);
+        List<SnapshotEntry> all = Directory.Exists(folder) ? [.. files.List(folder).Select(Parse).OfType<SnapshotEntry>()] : [];
+        if (only is null)
+        {
+            return all;
+        }
+
+        if (all.Count >= FolderIndex.MinFiles)
+        {
+            _indexes[folder] = new FolderIndex(all);
+        }
+
+        return all.FindAll(entry => entry.SequenceNr == only);
     }
 
     // Readable where the id allows, and different for different ids in any case.

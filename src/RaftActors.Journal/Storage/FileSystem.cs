@@ -14,7 +14,7 @@ internal sealed class FileSystem : IFileSystem
 
     public void CreateDirectory(string path) => DiskSync.CreateFolder(path, OwnerDirectory, SyncDirectory);
 
-    public IReadOnlyList<string> List(string directory, string prefix = "") => Directory.GetFiles(directory, prefix + "*");
+    public IReadOnlyList<string> List(string directory) => Directory.GetFiles(directory);
 
     public IStorageFile Open(string path, StorageMode mode) => new StorageFile(path, OpenStream(path, mode));
 

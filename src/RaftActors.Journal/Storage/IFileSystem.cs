@@ -5,8 +5,8 @@ internal interface IFileSystem
 {
     void CreateDirectory(string path);
 
-    /// <summary>The full paths of the files in the directory whose names begin so.</summary>
-    IReadOnlyList<string> List(string directory, string prefix = "");
+    /// <summary>The full paths of the files in the directory.</summary>
+    IReadOnlyList<string> List(string directory);
 
     IStorageFile Open(string path, StorageMode mode);
 
