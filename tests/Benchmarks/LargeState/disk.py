@@ -7,7 +7,7 @@ import argparse, contextlib, os, re, shutil, statistics, sys, tempfile, time
 
 sys.dont_write_bytecode = True
 from postgresql import PostgreSql, find_programs
-from service import Failure, Service, build, duration, run_main, say, size, table
+from service import Failure, Service, build, committed, duration, run_main, say, size, table
 
 ROW_BYTES = 1024
 LOADS = {"insert": "inserts", "update": "updates of random keys", "keyed": "inserts with idempotency keys"}
@@ -111,7 +111,7 @@ class Run:
 
     def fetch(self):
         if self.service.leader().status()["commit"] < COMPACTED_AFTER:
-            self.load("lengthening the log", "insert", lambda _, __, now: now[0]["commit"] >= COMPACTED_AFTER)
+            self.load("lengthening the log", "insert", lambda _, __, now: committed(now) >= COMPACTED_AFTER)
         self.compact()
         victim = self.service.followers()[0]
         victim.kill()
@@ -126,7 +126,7 @@ class Run:
         reached_at = {}
 
         def is_full(seconds, before, now):
-            count = now[0]["commit"] - before[0]["commit"]
+            count = committed(now) - committed(before)
             if seconds - reached_at.setdefault(count // 100, seconds) > 20:
                 raise Failure(f"No more than about {count:,} keys are accepted.")
             return count >= self.o.keys

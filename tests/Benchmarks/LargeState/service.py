@@ -68,6 +68,10 @@ def free_ports(count):
     return list(ports)
 
 
+def committed(statuses):
+    return max(status["commit"] for status in statuses)
+
+
 def wait_until(condition, what, seconds, pause=0.05):
     began = said = time.monotonic()
     while not (value := condition()):
@@ -247,7 +251,7 @@ class Service:
                 break
             if time.monotonic() - said > 10:
                 said = time.monotonic()
-                say(f"  {name}: {now[0]['commit'] - before[0]['commit']:,} entries and {snapshots} snapshots so far")
+                say(f"  {name}: {committed(now) - committed(before):,} entries and {snapshots} snapshots so far")
         result = self.stop_load()
         result.update(
             complete=complete, snapshots=snapshots, comparisons=len(verified) - 1,

@@ -13,16 +13,15 @@ internal sealed class SnapshotCounter : IDisposable
     {
         _listener.InstrumentPublished = (instrument, listener) =>
         {
-            if (instrument.Name == "raftactors.snapshot.size")
+            if (instrument.Name is "raftactors.snapshot.duration" or "raftactors.snapshot.size")
             {
                 listener.EnableMeasurementEvents(instrument);
             }
         };
-        _listener.SetMeasurementEventCallback<long>((_, bytes, _, _) =>
-        {
-            Volatile.Write(ref _bytes, bytes);
-            Interlocked.Increment(ref _count);
-        });
+
+        // The sync of a state on disk has a duration, but no size.
+        _listener.SetMeasurementEventCallback<double>((_, _, _, _) => Interlocked.Increment(ref _count));
+        _listener.SetMeasurementEventCallback<long>((_, bytes, _, _) => Volatile.Write(ref _bytes, bytes));
         _listener.Start();
     }
 
