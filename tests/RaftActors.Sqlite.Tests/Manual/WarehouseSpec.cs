@@ -1,0 +1,30 @@
+using RaftActors.Hosting;
+using RaftActors.Tests.Shared;
+
+namespace RaftActors.Sqlite.Tests.Manual;
+
+/// <summary>The programs of docs/SQLITE.md, on a node.</summary>
+public sealed class WarehouseSpec
+{
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task Violated_constraint_must_reject_the_command_and_leave_the_stream_running(int version)
+    {
+        await using HostCluster cluster = new(
+            1, streams: akka => _ = version == 1 ? akka.WithRaftStream<Warehouse>("stock") : akka.WithRaftStream<SecondWarehouse>("stock"));
+        await cluster.StartAllAsync();
+        await cluster.ElectAsync();
+        await cluster.System(1).GetRaftStream("stock").UntilAsync(status => status.EffectiveVersion == version);
+        RaftStream<IStockCommand> stock = cluster.System(1).GetRaftStream<IStockCommand>("stock");
+        Assert.Equal(5, await stock.ProposeOnceAsync("delivery", new Receive("nail", 5)));
+
+        Assert.Contains("Too few of nail.", await RejectionAsync(new Ship("nail", 6)), StringComparison.Ordinal);
+        Assert.Contains("FOREIGN KEY constraint failed", await RejectionAsync(new Ship("screw", 1)), StringComparison.Ordinal);
+        Assert.Equal(1, await stock.ProposeOnceAsync("shipment", new Ship("nail", 2)));
+        Assert.Equal(3, await Elections.RetryAsync(() => stock.QueryAsync(new StockOf("nail"))));
+
+        async Task<string> RejectionAsync(Ship ship) =>
+            (await Assert.ThrowsAsync<CommandRejectedException>(() => stock.ProposeAsync(ship))).Message;
+    }
+}
