@@ -17,7 +17,7 @@ public abstract class SqliteStateMachine : IStateOnDisk
 {
     private readonly StateConnection _connection = new();
 
-    /// <summary>The version of the schema and the logic. Raise it for each change, and make that in <see cref="OnVersionRaised"/>.</summary>
+    /// <summary>The version of the schema and the logic. Raise it for each change; see <see cref="OnVersionRaised"/>.</summary>
     public virtual int StateMachineVersion => 1;
 
     /// <summary>
@@ -32,7 +32,7 @@ public abstract class SqliteStateMachine : IStateOnDisk
         ? _connection.Transaction
         : throw new InvalidOperationException("No command is being applied.");
 
-    /// <summary>Creates or changes the schema, which nothing else may. It runs once on every member, at the same point of the log.</summary>
+    /// <summary>Creates or changes the schema, which nothing else may. Every member runs it once, at the same log index.</summary>
     /// <param name="previous">The version of the schema so far; 0 for an empty database.</param>
     /// <param name="current">The version that it must have afterwards.</param>
     public abstract void OnVersionRaised(int previous, int current);

@@ -49,6 +49,8 @@ internal sealed class StateReader : DbDataReader, IOpenReader
 
     public override int RecordsAffected => _changes;
 
+    private object[]? Sample => _row ?? _first;
+
     private Statement Current => _statement ?? throw new InvalidOperationException("The reader has no result.");
 
     public override object this[int ordinal] => GetValue(ordinal);
@@ -131,9 +133,9 @@ internal sealed class StateReader : DbDataReader, IOpenReader
     }
 
     public override Type GetFieldType(int ordinal) =>
-        (_row ?? _first)?[ordinal] is { } value and not DBNull ? value.GetType() : SqlValues.TypeOf(Current.DeclaredTypes[ordinal]);
+        Sample?[ordinal] is { } value and not DBNull ? value.GetType() : SqlValues.TypeOf(Current.DeclaredTypes[ordinal]);
 
-    public override string GetDataTypeName(int ordinal) => Current.DeclaredTypes[ordinal]?.Split('(')[0] ?? (_row ?? _first)?[ordinal] switch
+    public override string GetDataTypeName(int ordinal) => Current.DeclaredTypes[ordinal]?.Split('(')[0] ?? Sample?[ordinal] switch
     {
         long => "INTEGER",
         double => "REAL",

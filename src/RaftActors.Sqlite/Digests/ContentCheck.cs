@@ -11,7 +11,7 @@ internal static class ContentCheck
     /// <summary>
     /// Unless the connection is in a transaction, each table is read in one of its own, so that the WAL can restart between them.
     /// </summary>
-    /// <returns>What the rows add up to, less the stored sums, and the tables that differ. Null if the schema has changed meanwhile.</returns>
+    /// <returns>What the rows add up to, less the stored sums, and the tables that differ. Null after a change of the schema.</returns>
     /// <exception cref="InvalidDataException">The file's structure or the runtime's records are damaged.</exception>
     public static (ulong Drift, List<string> Tables)? Run(Database db)
     {

@@ -1,6 +1,6 @@
 namespace RaftActors.Sqlite.Files;
 
-/// <summary>Runs work that waits for the disk on a thread that ends with it. No pool thread blocks, and an idle store has no thread.</summary>
+/// <summary>Runs work that waits for the disk on a thread that ends with it. No pool thread blocks, and an idle store has none.</summary>
 internal static class Background
 {
     private const TaskCreationOptions Options = TaskCreationOptions.LongRunning | TaskCreationOptions.DenyChildAttach;

@@ -24,7 +24,7 @@ internal sealed class Checkpointer : IDisposable
     private readonly StoreOptions _options;
     private readonly FailureLatch _failure;
 
-    // The result says whether the writer should copy the rest.
+    // The result is false if a reader has held it up.
     private Task<bool>? _round;
     private volatile int _frames;
     private volatile int _copied;
@@ -66,8 +66,9 @@ internal sealed class Checkpointer : IDisposable
         int frames = _frames;
         if (frames < _framesBefore)
         {
-            (_copied, _waitAt) = (0, int.MaxValue);
+            // The WAL has restarted.
             AdaptToSize();
+            (_copied, _waitAt) = (0, _threshold + _options.FramesDuringCheckpoint);
         }
 
         _framesBefore = frames;
@@ -82,9 +83,10 @@ internal sealed class Checkpointer : IDisposable
         }
         else if (_round.IsCompleted || frames >= _waitAt)
         {
-            bool hasCaughtUp = _round.GetAwaiter().GetResult();
+            // The reader that has held up a pass may have been the writer itself, at the end of a commit.
+            bool isNear = _round.GetAwaiter().GetResult() || frames - _copied <= 2 * _options.FramesDuringCheckpoint;
             _round = null;
-            if (hasCaughtUp && frames >= _startAt && _failure.First is null)
+            if (isNear && frames >= _startAt && _failure.First is null)
             {
                 _copied = _writer.Checkpoint()?.Copied ?? _copied;
             }

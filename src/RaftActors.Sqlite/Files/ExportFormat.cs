@@ -71,5 +71,6 @@ internal sealed class ExportFormat
 
     private static InvalidDataException Damaged() => new("the copy of the state is damaged or incomplete");
 
-    private uint Checksum(ReadOnlySpan<byte> record) => Castagnoli.Finish(_checksum = Castagnoli.Append(_checksum, record[..^sizeof(uint)]));
+    private uint Checksum(ReadOnlySpan<byte> record) =>
+        Castagnoli.Finish(_checksum = Castagnoli.Append(_checksum, record[..^sizeof(uint)]));
 }

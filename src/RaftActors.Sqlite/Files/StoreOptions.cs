@@ -8,7 +8,7 @@ internal sealed record StoreOptions
     /// <summary>The name of SQLite's file system; null for the operating system's.</summary>
     public string? Vfs { get; init; }
 
-    /// <summary>A checkpoint starts at this many frames in the WAL of a small database, and at eight times as many in a large one.</summary>
+    /// <summary>A checkpoint starts at this many frames in the WAL of a small database, and up to eight times later in a large one.</summary>
     public int CheckpointFrames { get; init; } = 1024;
 
     /// <summary>Batches wait for a checkpoint once they have added this many frames since it started.</summary>

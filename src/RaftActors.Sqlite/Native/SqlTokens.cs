@@ -2,7 +2,7 @@ using System.Text;
 
 namespace RaftActors.Sqlite.Native;
 
-/// <summary>Splits SQL as SQLite's tokenizer does, as far as the rules and the digest need it. Comments and white space are dropped.</summary>
+/// <summary>Splits SQL as SQLite does, as far as the rules and the digest need it. Comments and white space are dropped.</summary>
 internal static class SqlTokens
 {
     /// <summary>

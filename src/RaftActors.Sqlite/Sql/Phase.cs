@@ -1,6 +1,6 @@
 namespace RaftActors.Sqlite.Sql;
 
-/// <summary>What the state machine is doing. Each phase may run what the one before may, unless the result differs between members.</summary>
+/// <summary>What the state machine is doing. It decides which statements may run.</summary>
 internal enum Phase
 {
     /// <summary>A query, or any other callback.</summary>

@@ -152,7 +152,8 @@ internal sealed unsafe class StatementRules
             {
                 case "(":
                     outer.Push(place);
-                    place.IsDate = tokens[i - 1].TrimStart('"') is "DATE" or "TIME" or "DATETIME" or "JULIANDAY" or "UNIXEPOCH" or "STRFTIME";
+                    place.IsDate = tokens[i - 1].TrimStart('"')
+                        is "DATE" or "TIME" or "DATETIME" or "JULIANDAY" or "UNIXEPOCH" or "STRFTIME";
                     break;
                 case ")":
                     outer.TryPop(out place);

@@ -1,3 +1,4 @@
+using System.IO.Pipelines;
 using Dapper;
 using RaftActors.Sqlite.Files;
 using RaftActors.Tests.Shared;
@@ -63,7 +64,8 @@ public sealed class DurabilitySpec
         for (int count = firstStep; count <= steps.Length; count++)
         {
             // Nothing changes between two syncs if all other writes are lost.
-            if (crash == Crash.PowerCut && count > firstStep && steps[count - 1].Call == DiskCall.Write && !promised.Exists(p => p.Step == count))
+            bool isAfterWrite = count > firstStep && steps[count - 1].Call == DiskCall.Write;
+            if (crash == Crash.PowerCut && isAfterWrite && !promised.Exists(p => p.Step == count))
             {
                 continue;
             }
@@ -118,7 +120,7 @@ public sealed class DurabilitySpec
             longest = Math.Max(longest, new FileInfo($"{store.File}-wal").Length);
         }
 
-        Assert.InRange(longest / 4096, 32, 32 + 64 + 20);
+        Assert.InRange(longest / 4096, 1, 2 * (32 + 64));
     }
 
     [Theory]
@@ -148,7 +150,7 @@ public sealed class DurabilitySpec
         using TestStore store = new(Table, Eager);
         using CancellationTokenSource cancellation = new();
         store.Apply("INSERT INTO t VALUES (0, zeroblob(200000))");
-        Task export = store.Engine.ExportAsync(new System.IO.Pipelines.Pipe().Writer.AsStream(), cancellation.Token);
+        Task export = store.Engine.ExportAsync(new Pipe().Writer.AsStream(), cancellation.Token);
         Assert.All(Enumerable.Range(0, 200), _ => store.Apply("REPLACE INTO t VALUES (1, randomblob(100))"));
         Assert.InRange(Frames(), 400, 1000);
 

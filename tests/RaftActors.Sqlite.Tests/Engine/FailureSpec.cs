@@ -157,7 +157,8 @@ public sealed class FailureSpec
         bytes.AsSpan(4096 * 200, 4096 * 3).Fill(0xFF);
         await File.WriteAllBytesAsync(store.File, bytes);
 
-        using TestStore damaged = new(null, finder == "scrub" ? TestStore.Options with { ScrubInterval = TimeSpan.Zero } : null, store.Folder);
+        using TestStore damaged = new(
+            null, finder == "scrub" ? TestStore.Options with { ScrubInterval = TimeSpan.Zero } : null, store.Folder);
         Assert.Null(damaged.Engine.Failure);
         await Record.ExceptionAsync(() => finder switch
         {

@@ -59,7 +59,8 @@ public sealed class ProviderSpec : IDisposable
     [Fact]
     public async Task Dapper_must_write_and_read()
     {
-        Item[] items = [.. Enumerable.Range(1, 3).Select(i => new Item { Id = i, Name = $"n{i}", Price = i / 4m, At = TestStore.Now.DateTime })];
+        Item[] items =
+            [.. Enumerable.Range(1, 3).Select(i => new Item { Id = i, Name = $"n{i}", Price = i / 4m, At = TestStore.Now.DateTime })];
         items[1].Weight = 2.5;
         _store.Batch(() => _store.Command(
             () => Assert.Equal(3, _store.Sql.Execute("INSERT INTO t VALUES (@Id, @Name, @Price, @At, @Weight)", items))));

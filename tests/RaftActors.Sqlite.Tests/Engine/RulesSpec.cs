@@ -97,11 +97,12 @@ public sealed class RulesSpec : IDisposable
     public void Harmless_statement_must_not_be_mistaken(string sql) => Assert.Null(_store.Apply(sql, new { zone = "utc" }));
 
     [Fact]
-    public void Bug_in_the_SQL_must_not_pass_for_a_rejection() => Assert.Throws<SqliteException>(() => _store.Apply("SELECT * FROM absent"));
+    public void Bug_in_the_SQL_must_not_pass_for_a_rejection() =>
+        Assert.Throws<SqliteException>(() => _store.Apply("SELECT * FROM absent"));
 
     [Fact]
-    public void List_that_is_too_long_must_reject_the_command() =>
-        Assert.Contains("too many", _store.Apply($"SELECT 1 IN (?{string.Concat(Enumerable.Repeat(",?", 33_000))})"), StringComparison.Ordinal);
+    public void List_that_is_too_long_must_reject_the_command() => Assert.Contains(
+        "too many", _store.Apply($"SELECT 1 IN (?{string.Concat(Enumerable.Repeat(",?", 33_000))})"), StringComparison.Ordinal);
 
     [Fact]
     public void Only_a_command_may_write()
@@ -109,7 +110,8 @@ public sealed class RulesSpec : IDisposable
         const string Insert = "INSERT INTO t (v) VALUES (random())";
         _store.Apply(Insert);
 
-        Assert.Contains("only while a command", Assert.Throws<SqliteException>(() => Sql.Execute(Insert)).Message, StringComparison.Ordinal);
+        Exception refusal = Assert.Throws<SqliteException>(() => Sql.Execute(Insert));
+        Assert.Contains("only while a command", refusal.Message, StringComparison.Ordinal);
         _store.Batch(() => Assert.Throws<SqliteException>(() => Sql.Execute(Insert)));
         Assert.Equal("1", _store.Text("SELECT count(*) FROM t WHERE datetime('now', 'localtime') NOT NULL"));
         Assert.Null(_store.Engine.Failure);

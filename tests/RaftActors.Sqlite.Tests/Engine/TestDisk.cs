@@ -155,7 +155,9 @@ internal sealed unsafe class TestDisk : IDisposable
 
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int Truncate(VfsFile* file, long size) =>
-        Note(Files[(nint)file].Path, new(DiskCall.Truncate, "", size)) is not 0 and var error ? error : Original(file)->Truncate(file, size);
+        Note(Files[(nint)file].Path, new(DiskCall.Truncate, "", size)) is not 0 and var error
+            ? error
+            : Original(file)->Truncate(file, size);
 
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int Sync(VfsFile* file, int flags) => Note(Files[(nint)file].Path, new(DiskCall.Sync, ""));
