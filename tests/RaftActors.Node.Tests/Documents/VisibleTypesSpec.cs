@@ -18,7 +18,7 @@ public sealed class VisibleTypesSpec
     private static readonly Type[] OneOfEachPackage =
     [
         typeof(RaftStream), typeof(RaftCore), typeof(RaftNodeOptions), typeof(RaftJournal), typeof(RaftTransport), typeof(LocalCluster),
-        typeof(Dcf.Dcf), typeof(Coordination.RaftLocks), typeof(FormerNameAttribute),
+        typeof(Dcf.Dcf), typeof(Coordination.RaftLocks), typeof(FormerNameAttribute), typeof(Sqlite.SqliteStateMachine),
     ];
 
     [Fact]
