@@ -21,12 +21,12 @@ public sealed class SnapshotSpacingSpec
     [Theory]
     [InlineData(60L << 20)]
     [InlineData(2L << 30)]
-    public void Large_state_must_wait_for_a_log_of_about_its_size_and_each_member_for_another(long stateBytes)
+    public void Large_state_must_wait_for_a_log_of_about_half_its_size_and_each_member_for_another(long stateBytes)
     {
         long[] entries = [.. Enumerable.Range(0, 3).Select(member => EntriesUntilDue(Settings(""), stateBytes, member / 3.0))];
 
-        Assert.All(entries, count => Assert.InRange(count * EntryBytes / (double)stateBytes, 0.7, 1.01));
-        Assert.All(entries.Zip(entries.Skip(1)), pair => Assert.InRange(pair.Second / (double)pair.First, 0.8, 0.9));
+        Assert.All(entries, count => Assert.InRange(count * EntryBytes / (double)stateBytes, 0.35, 0.61));
+        Assert.All(entries.Zip(entries.Skip(1)), pair => Assert.InRange(pair.Second / (double)pair.First, 0.7, 0.85));
     }
 
     [Theory]

@@ -12,6 +12,7 @@ internal static class SnapshotThresholds
     public const long DefaultSmallAfter = 64 << 20;
 
     private const long DefaultBytes = 256 << 20;
+    private const double LogToState = 0.6;
 
     /// <param name="settings">The stream's.</param>
     /// <param name="entries">Applied since the newest snapshot.</param>
@@ -23,13 +24,13 @@ internal static class SnapshotThresholds
     {
         double part = 1 - (settings.SnapshotSpread * draw);
 
-        // Thresholds that were set are kept to. With the defaults, a large state waits until the log is about as large: the cost for each
-        // write is then constant, and a replay takes about as long as loading the snapshot.
+        // Thresholds that were set are kept to. With the defaults, a large state waits until the log is about half as large: the cost for
+        // each write is then constant, and a replay takes about as long as loading the snapshot.
         if (settings is { SnapshotEveryEntries: DefaultEntries, SnapshotEveryBytes: DefaultBytes })
         {
             // Each member has its own period, so that they rarely save a large state at the same time.
-            bytes = (long)(bytes * (1 + (rank / 2)));
-            if (bytes < stateBytes)
+            (entries, bytes) = ((long)(entries * (1 + rank)), (long)(bytes * (1 + rank)));
+            if (bytes < stateBytes * LogToState)
             {
                 return false;
             }
