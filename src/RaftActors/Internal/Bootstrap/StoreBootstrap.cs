@@ -45,7 +45,7 @@ internal static class StoreBootstrap
             store.BeginBatch();
 
             // No clock, because every member must get the same state.
-            store.BeginCommand(last, time: 0);
+            store.BeginVersionRaise(last, time: 0);
             machine.OnVersionRaised(0, rules.Version);
             store.EndCommand(keepChanges: true);
             store.Put([RecordKeys.Rules], rules.Encode());

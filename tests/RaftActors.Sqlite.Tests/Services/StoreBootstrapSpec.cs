@@ -1,0 +1,75 @@
+using Dapper;
+using Microsoft.Data.Sqlite;
+using RaftActors.Configuration;
+using RaftActors.Hosting;
+using RaftActors.Tests.Shared;
+
+namespace RaftActors.Sqlite.Tests.Services;
+
+/// <summary>Founding a stream with the data of an existing database.</summary>
+public sealed class StoreBootstrapSpec
+{
+    [Fact]
+    public async Task Bootstrap_must_found_a_stream_with_what_the_first_raise_has_copied()
+    {
+        await using ShopCluster cluster = ShopCluster.Of<Shop>(2, "state-check-interval = 100ms");
+        string existing = $"Data Source={cluster.Folder.File("existing.db")};Pooling=false";
+        using (SqliteConnection database = new(existing))
+        {
+            database.Execute("CREATE TABLE orders (total INTEGER); INSERT INTO orders VALUES (1), (10)");
+        }
+
+        cluster.Prepare = system => RaftBootstrap.RunAsync(system, new BootstrapOptions
+        {
+            Id = RaftStreamOptions.IdOf(ShopCluster.Stream),
+            NodeId = new RaftSettings(system.Settings.Config).NodeId,
+            Members = cluster.Members,
+            LastLogIndex = new LogIndex(1),
+            StateMachine = TypedStreams.StateMachineOf(system, () => new ShopImport(existing)),
+        });
+        await cluster.StartAllAsync();
+        await cluster.ElectAsync();
+        await cluster.SellAsync(1, 100);
+
+        Assert.Equal(111, await cluster.SoldAsync(2));
+        StreamStatus status = await cluster.Member(2).UntilAsync(status => status.VerifiedIndex > LogIndex.Zero);
+        Assert.Equal((1, false), (status.EffectiveVersion, status.IsRollbackPossible));
+        Assert.Equal("store", Path.GetFileName(Assert.Single(Directory.GetDirectories(cluster.StatesOf(1).Single()))));
+    }
+
+    [Fact]
+    public async Task Bootstrap_must_leave_nothing_behind_when_the_copy_fails()
+    {
+        await using ShopCluster cluster = ShopCluster.Of<Shop>(1);
+        cluster.Prepare = async system =>
+        {
+            BootstrapException failure = await Assert.ThrowsAsync<BootstrapException>(() => RaftBootstrap.RunAsync(system, new()
+            {
+                Id = RaftStreamOptions.IdOf(ShopCluster.Stream),
+                NodeId = new NodeId(1),
+                Members = cluster.Members,
+                LastLogIndex = new LogIndex(1),
+                StateMachine = TypedStreams.StateMachineOf(system, () => new ShopImport("Data Source=:memory:")),
+            }));
+            Assert.Contains("no such table: orders", failure.Message, StringComparison.Ordinal);
+            Assert.Empty(Directory.GetFileSystemEntries(cluster.StatesOf(1).Single()));
+        };
+        await cluster.StartAllAsync();
+
+        await cluster.SellAsync(1, 1);
+        Assert.Equal(1, await cluster.SoldAsync(1));
+    }
+
+    private sealed class ShopImport(string existing) : Shop(new ShopBuild())
+    {
+        public override void OnVersionRaised(int previous, int current)
+        {
+            base.OnVersionRaised(previous, current);
+            using SqliteConnection source = new(existing);
+            foreach (long total in source.Query<long>("SELECT total FROM orders ORDER BY rowid", buffered: false))
+            {
+                Connection.Execute("INSERT INTO sales (amount, note) VALUES (@total, 'imported')", new { total });
+            }
+        }
+    }
+}
