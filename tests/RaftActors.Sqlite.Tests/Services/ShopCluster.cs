@@ -19,15 +19,15 @@ internal sealed class ShopCluster : HostCluster
     private readonly Deployment _deployment;
 
     private ShopCluster(
-        int founders, string settings, Deployment deployment, Action<IServiceCollection>? services, Action<AkkaConfigurationBuilder>? streams)
+        int founders, string settings, Deployment deployment, Action<IServiceCollection>? add, Action<AkkaConfigurationBuilder>? streams)
         : base(
             founders,
             builder =>
             {
                 int node = int.Parse(builder.Configuration["Raft:NodeId"]!, CultureInfo.InvariantCulture);
                 builder.Services.AddSingleton(deployment.Builds.GetValueOrDefault(node, new ShopBuild()));
-                builder.Services.AddSingleton(deployment.DiskOf(node));
-                services?.Invoke(builder.Services);
+                builder.Services.AddSingleton(deployment.DiskOf(node)).AddHealthChecks();
+                add?.Invoke(builder.Services);
             },
             akka =>
             {

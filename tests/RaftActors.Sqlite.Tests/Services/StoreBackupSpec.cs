@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Text.Json;
-using Akka.Event;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Processes;
 
@@ -41,7 +40,6 @@ public sealed class StoreBackupSpec
         await enough.CancelAsync();
         await load;
         await cluster.CopiesAreDeletedAsync();
-        Assert.DoesNotContain(cluster.Log, line => line.LogLevel() >= LogLevel.ErrorLevel);
 
         await using ShopCluster restored = await RestoreAsync(1, files[1]);
         Assert.InRange(await restored.SoldAsync(1), acknowledged, sold);

@@ -92,7 +92,8 @@ public sealed partial class StoreRepairSpec
         await cluster.StopAsync(leader);
         await cluster.RestartAsync(survivor);
 
-        Assert.IsType<RecoveryForcedHere>(await cluster.Member(survivor).ForceRecoveryAsync([new NodeId((uint)survivor)]));
+        await Poll.UntilAsync(
+            () => cluster.Member(survivor).ForceRecoveryAsync([new NodeId((uint)survivor)]), answer => answer is RecoveryForcedHere);
         await cluster.SellAsync(survivor, 10);
         await cluster.RestartAsync(survivor);
         await cluster.StartAsync(4);

@@ -51,13 +51,17 @@ public sealed class StoreVersionSpec
         await cluster.SellAsync(1, 1);
         await cluster.RestartAsync(1, Next with { FailsToMigrate = true });
         await cluster.SellAsync(1, 1);
-        Task finalization = RaftStreams.Get(cluster.System(1)).FinalizeDeploymentAsync();
-        StreamStatus failed = await cluster.Member(1).UntilAsync(status => status.Health == StreamHealth.Failed);
+        StreamStatus failed = await Poll.UntilAsync(
+            async () =>
+            {
+                await RaftStreams.Get(cluster.System(1)).FinalizeDeploymentAsync(TimeSpan.FromSeconds(1));
+                return await cluster.Member(1).GetStatusAsync();
+            },
+            status => status.Health == StreamHealth.Failed);
         Assert.Contains("misspelled", failed.HealthReason, StringComparison.Ordinal);
 
         // The column cannot be added twice.
         await cluster.RestartAsync(1, Next);
-        await finalization.ConfigureAwait(ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.SuppressThrowing);
         Assert.Equal(2, await Elections.RetryAsync(() => cluster.Shop(1).QueryAsync(new Tax())));
     }
 
