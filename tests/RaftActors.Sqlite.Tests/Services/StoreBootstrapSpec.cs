@@ -12,7 +12,9 @@ public sealed class StoreBootstrapSpec
     [Fact]
     public async Task Bootstrap_must_found_a_stream_with_what_the_first_raise_has_copied()
     {
-        await using ShopCluster cluster = ShopCluster.Of<Shop>(2, "state-check-interval = 100ms");
+        // The first comparison waits for an election timeout, and nothing here minds an election.
+        await using ShopCluster cluster =
+            ShopCluster.Of<Shop>(2, "state-check-interval = 100ms, election-timeout-min = 400ms, election-timeout-max = 800ms");
         string existing = $"Data Source={cluster.Folder.File("existing.db")};Pooling=false";
         using (SqliteConnection database = new(existing))
         {
