@@ -56,9 +56,10 @@ internal sealed class StoreCopy : IDisposable
         onProgress?.Invoke(activity);
 
         // An unanswered request would delay the node's stop, and start a copy that nobody reads.
-        using CancellationTokenRegistration withdrawal = cancellation.Register(request.TimeOut);
+        CancellationTokenRegistration withdrawal = cancellation.Register(request.TimeOut);
         stream.Link.Gate.Hand(request);
         SnapshotAnswer answer = await request.Task.ConfigureAwait(false);
+        withdrawal.Unregister();
         cancellation.ThrowIfCancellationRequested();
         return answer is SnapshotCompleted completed
             ? completed.Index
