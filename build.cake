@@ -133,7 +133,7 @@ Task("Docs").Does(() =>
 {
     CleanDirectories(new[] { "artifacts/api", "artifacts/api-assemblies", "artifacts/docs" });
     // Between them, these bring every library and what it depends on.
-    foreach (var name in new[] { "Node", "Dcf" })
+    foreach (var name in new[] { "Node", "Dcf", "Sqlite" })
     {
         Dotnet($"build src/RaftActors.{name} -c {configuration} -v quiet -nologo -clp:NoSummary");
         CopyFiles($"src/RaftActors.{name}/bin/{configuration}/net10.0/*.{{dll,xml}}", "artifacts/api-assemblies");

@@ -65,8 +65,9 @@ internal sealed partial class SnapshotSchedule
         {
             AnswerExports(new SnapshotCompleted(Newest));
         }
-        else if (_export.MayBegin && node.Core.AppliedIndex >= Newest)
+        else if ((_export.MayBegin || _exportRequests.Exists(static r => r.UsedUntil is not null)) && node.Core.AppliedIndex >= Newest)
         {
+            // Members ask again and again after a failure. A backup is repeated by an operator, who may just have freed the disk.
             Begin(isRewriting: node.Core.AppliedIndex == Newest, isExport: true);
         }
 
@@ -116,6 +117,7 @@ internal sealed partial class SnapshotSchedule
         if (_exporting is { Written.IsCompleted: false } captured)
         {
             _export!.ShowProgress(captured);
+            _exportRequests.ForEach(request => request.OnCopied?.Invoke(captured.Content!.Length));
         }
 
         ContinueExports();

@@ -5,6 +5,7 @@ using RaftActors.Features.Messaging;
 using RaftActors.Features.Rebuilds;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.MemberState;
+using RaftActors.Internal.Timing;
 using RaftActors.Internal.Wire;
 
 namespace RaftActors.Internal.Snapshots;
@@ -48,6 +49,7 @@ internal sealed class SnapshotFetch(FetchSnapshot request, StreamContext member,
         try
         {
             SnapshotSink sink = new(storage.Value, Index);
+            Throttle throttle = new(clock, member.Settings.SnapshotBytesPerSecond);
             StateBlock? block;
             do
             {
@@ -62,6 +64,7 @@ internal sealed class SnapshotFetch(FetchSnapshot request, StreamContext member,
                 }
 
                 await sink.AppendAsync(block.Data).ConfigureAwait(false);
+                await throttle.WaitAsync(block.Data.Length, _cancelled.Token).ConfigureAwait(false);
                 _cancelled.Token.ThrowIfCancellationRequested();
             }
             while (sink.Blocks < block.Blocks);

@@ -35,7 +35,10 @@ internal sealed partial class FsmCallerActor
 
             if (_store is not null)
             {
-                Context.Parent.Tell(CaptureStore(capture));
+                // A stream with a snapshot no longer counts as new, so its commands would not wait for the schema.
+                Context.Parent.Tell(Rules.Version > 0
+                    ? CaptureStore(capture)
+                    : new SnapshotNotTaken("the stream is still being founded", null, Never: false));
                 return;
             }
 

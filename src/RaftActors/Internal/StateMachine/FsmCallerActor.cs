@@ -481,7 +481,7 @@ internal sealed partial class FsmCallerActor : UntypedActor
         }
         else if (cause is NewerVersionNeededException)
         {
-            string what = suspects is null ? "the snapshot" : $"entry {suspects.From}";
+            string what = suspects is not null ? $"entry {suspects.From}" : _store is null ? "the snapshot" : "the state on disk";
             Stop(StreamHealth.NeedsUpgrade, $"{what} needs a newer version of the application: {cause.Message}", cause, suspects);
         }
         else
