@@ -1,7 +1,7 @@
 namespace RaftActors.Features.Tables;
 
 /// <summary>Ordered records beside a state on disk, committed in the same transaction. Keys are compared byte by byte.</summary>
-/// <remarks>Reads see the open batch. Writes are allowed only inside a batch, and never between the start and the end of a command.</remarks>
+/// <remarks>Reads see the open batch. Writes are allowed only inside a batch, and never during a command.</remarks>
 internal interface IRecordStore
 {
     byte[]? Get(ReadOnlySpan<byte> key);

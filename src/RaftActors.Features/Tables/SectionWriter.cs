@@ -14,7 +14,8 @@ internal sealed class SectionWriter
 
     public bool Has(byte kind) => _sections.ContainsKey(kind);
 
-    public void Write(byte kind, Action<BinaryWriter> write) => WriteEach<Action<BinaryWriter>>(kind, () => [write], static (to, one) => one(to));
+    public void Write(byte kind, Action<BinaryWriter> write) =>
+        WriteEach<Action<BinaryWriter>>(kind, () => [write], static (to, one) => one(to));
 
     public void WriteEach<T>(byte kind, Func<IEnumerable<T>> items, Action<BinaryWriter, T> write)
     {

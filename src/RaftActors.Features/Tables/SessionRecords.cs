@@ -107,7 +107,9 @@ internal sealed class SessionRecords(IRecordStore records)
         foreach ((byte[] key, byte[] value) in records.All(RecordKeys.Sessions))
         {
             bool isSession = key.Length == 1 + sizeof(long);
-            long id = isSession || key.Length == 1 + (2 * sizeof(long)) ? RecordKeys.NumberIn(key, 0) : throw records.Damage("has a bad key");
+            long id = isSession || key.Length == 1 + (2 * sizeof(long))
+                ? RecordKeys.NumberIn(key, 0)
+                : throw records.Damage("has a bad key");
             if (id != current)
             {
                 if (bytes.Count > 0)

@@ -76,8 +76,8 @@ internal sealed class TimersOnDisk : TimerStorage
         }
     }
 
-    private PendingTimer Read(TimerOrder order, byte[] value) => _records.Read(
-        value, from => new PendingTimer(order.Id, order.Due, from.ReadString(), from.ReadBlock(), from.ReadBoolean() ? from.ReadBlock() : null));
+    private PendingTimer Read(TimerOrder order, byte[] value) => _records.Read(value, from =>
+        new PendingTimer(order.Id, order.Due, from.ReadString(), from.ReadBlock(), from.ReadBoolean() ? from.ReadBlock() : null));
 
     private TimerOrder OrderIn(byte[] key) => key.Length == 1 + (2 * sizeof(long))
         ? new(RecordKeys.NumberIn(key, 0), RecordKeys.NumberIn(key, 1))

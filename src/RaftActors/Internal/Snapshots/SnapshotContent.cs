@@ -38,7 +38,8 @@ internal static class SnapshotContent
         to.Prepend(Prefix(SectionsOf(sessions, rules).Concat(tables?.Encode() ?? [])));
 
     /// <summary>Writes what comes before the export of a state on disk.</summary>
-    public static void WriteStorePrefix(Stream to, LogRules rules) => WritePrefix(to, new SessionTable(), rules, [new(OnDisk, new byte[] { 1 })]);
+    public static void WriteStorePrefix(Stream to, LogRules rules) =>
+        WritePrefix(to, new SessionTable(), rules, [new(OnDisk, new byte[] { 1 })]);
 
     /// <summary>Whether an export of a state on disk follows these sections.</summary>
     public static bool IsOfStore(List<SnapshotSection> further) => further.Exists(static section => section.Kind == OnDisk);
@@ -105,7 +106,7 @@ internal static class SnapshotContent
     {
         EncodedSection[] sections = [.. all.Where(section => section.Length > 0)];
 
-        // A larger one could not be loaded, and Sum throws for it.
+        // Sections beyond 2 GiB could not be loaded, so the sum is meant to throw for them.
         yield return Head(1, sections.Sum(section => checked(SectionSize + (int)section.Length)));
         foreach (EncodedSection section in sections)
         {
