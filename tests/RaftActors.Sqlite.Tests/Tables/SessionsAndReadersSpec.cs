@@ -54,14 +54,12 @@ public sealed class SessionsAndReadersSpec
         int leader = await cluster.LeaderAsync();
         int lagging = (leader % 3) + 1;
         await cluster.BookAsync(lagging, 3);
+
+        // A new reader waits for the answers of all members; one that moves on does not.
+        await HoldAsync();
         await cluster.StopAsync(lagging);
         await cluster.BookAsync(leader, 3);
-        (_, LogIndex start) = await Elections.RetryAsync(() => cluster.Ledger(leader).QueryWithIndexAsync(new Total()));
-        await Elections.RetryAsync(async () =>
-        {
-            await cluster.Ledger(leader).HoldLogAsync("reader", start);
-            return true;
-        });
+        LogIndex start = await HoldAsync();
         await Once("a", 10);
         await Assert.ThrowsAsync<CommandRejectedException>(() => Once("rejected", -1));
         await Once("a", 10);
@@ -83,6 +81,13 @@ public sealed class SessionsAndReadersSpec
                 .Select(applied => ((Book)applied.Command).Amount).Take(3).ToArrayAsync(limit.Token);
             Assert.Equal([10, 20, 30], amounts);
         }
+
+        Task<LogIndex> HoldAsync() => Elections.RetryAsync(async () =>
+        {
+            (_, LogIndex applied) = await cluster.Ledger(leader).QueryWithIndexAsync(new Total());
+            await cluster.Ledger(leader).HoldLogAsync("reader", applied);
+            return applied;
+        });
 
         Task<long> Once(string key, long amount) =>
             Elections.RetryAsync(() => cluster.Ledger(leader).ProposeOnceAsync(key, new Book(key, amount)));
