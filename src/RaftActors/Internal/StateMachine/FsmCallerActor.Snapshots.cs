@@ -55,7 +55,7 @@ internal sealed partial class FsmCallerActor
 
             CheckRollback(_machine);
             SnapshotWriteStream content = capture.Open(index);
-            SnapshotContent.WritePrefix(content, _sessions, Rules, _features.Tables?.Save());
+            SnapshotContent.DeferPrefix(content, _sessions, Rules, _features.Tables?.Capture());
             Task written = _machine.SaveSnapshotAsync(content, _ending.Token);
             Context.Parent.Tell(new SnapshotCaptured(index, content, _machine is ITypedMachine ? WatchAsync(written) : written));
         }

@@ -2,7 +2,6 @@ using Akka.Actor;
 using RaftActors.Features.Tables;
 using RaftActors.Features.Versions;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.Sessions;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.Stores;
 

@@ -120,6 +120,8 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
     public IReadOnlyList<KeyValuePair<byte[], byte[]>> Scan(ReadOnlySpan<byte> from, ReadOnlySpan<byte> before, int limit) =>
         Call(new Spans(from, before, limit), static (engine, range) => engine.Scan(range.First, range.Second, range.Limit));
 
+    public Exception Damaged(InvalidDataException cause) => new StoreFailedException(_failure ??= cause);
+
     public void Dispose()
     {
         (IStateStore? engine, _engine, _failure) = (_engine, null, null);

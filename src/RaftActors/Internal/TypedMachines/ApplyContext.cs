@@ -1,3 +1,4 @@
+using RaftActors.Features;
 using RaftActors.Features.Commands;
 using RaftActors.Features.Timers;
 using RaftActors.Internal.Codecs;
@@ -89,7 +90,8 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
 
         if (_areTimersFull && !timers.Contains(key))
         {
-            throw Refusal(key, "the pending timers have reached max-timer-bytes.");
+            throw Refusal(
+                key, $"the pending timers have reached max-timer-bytes. Wait, or {FeatureOptions.HowToRaiseLimit(timers.IsOnDisk)}.");
         }
 
         _changes.Add((key, now + Math.Clamp(delay.Ticks, -now, DateTimeOffset.MaxValue.UtcTicks - now), Encode(key, command)));
@@ -124,7 +126,7 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
         string? why = bytes.Length > MaxCommandBytes ? $"its command has {bytes.Length} bytes, and the limit is {MaxCommandBytes}."
             : required > Version ? $"its command requires state machine version {required}, but the effective version is {Version}."
             : codec.WhyUnhandled(bytes);
-        return why is null ? FinalizedTimers.ToStore(bytes, codec) : throw Refusal(key, why);
+        return why is null ? bytes : throw Refusal(key, why);
     }
 
     private void ChangeTimers()
@@ -137,7 +139,7 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
             }
             else
             {
-                timers.Schedule(key, due, command);
+                FinalizedTimers.Schedule(timers, codec, key, due, command);
             }
         }
     }

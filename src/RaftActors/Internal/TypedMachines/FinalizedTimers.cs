@@ -13,16 +13,12 @@ namespace RaftActors.Internal.TypedMachines;
 /// </remarks>
 internal static class FinalizedTimers
 {
-    /// <summary>The command under the finalized names if that loses nothing; otherwise as it is.</summary>
-    public static byte[] ToStore(byte[] command, MachineCodec codec) =>
-        codec.Form is null ? command : TryRewrite(command, codec, isExact: true, out _) ?? command;
-
     /// <summary>Schedules the command under the finalized names if that loses nothing; otherwise as it is, with a fallback.</summary>
     public static void Schedule(TimerTable timers, MachineCodec codec, string key, long due, byte[] command)
     {
         if (codec.Form is not { IsRecorded: true })
         {
-            timers.Schedule(key, due, ToStore(command, codec));
+            timers.Schedule(key, due, codec.Form is null ? command : TryRewrite(command, codec, isExact: true, out _) ?? command);
         }
         else if (TryRewrite(command, codec, isExact: true, out _) is { } exact)
         {
