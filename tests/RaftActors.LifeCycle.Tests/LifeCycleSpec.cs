@@ -34,6 +34,11 @@ public sealed class LifeCycleSpec
         "15 1 automatic 25 Add Add LoseDisk:60");
 
     [Fact]
+    public Task A_state_on_disk_gets_through_deployments_repairs_and_the_loss_of_its_stores() => RunPlansAsync(
+        "16 4 manual 25 disk Deploy:3+Churn Backup RollBack:0 FinishDeployment Skip:0 Replace:0 Restore:1",
+        "17 4 automatic 25 disk LoseStores:0 LoseStores:5+Crash LoseStores:10 LoseStores:15+Churn Rebuild");
+
+    [Fact]
     public Task A_service_keeps_its_promises_through_random_lives() => RunAsync(
         "--seed", Environment.GetEnvironmentVariable("RAFT_SEED") ?? "1",
         "--seeds", Environment.GetEnvironmentVariable("RAFT_SEEDS") ?? "4");

@@ -13,21 +13,20 @@ internal static class AppHost
 {
     public const string SystemName = "shop";
 
-    public static IHost Create(string appSettings, Build build, ILoggerProvider log, Action<LeaderContext> onLeading)
+    public static IHost Create(string appSettings, Build build, bool isOnDisk, ILoggerProvider log, Action<LeaderContext> onLeading)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Configuration.AddJsonFile(appSettings);
         builder.Logging.AddProvider(log);
         builder.Services.AddSingleton<IHostLifetime, NoSignals>().AddSingleton(build).AddSingleton<MemoryFault>().AddSingleton(onLeading);
-        if (build.HasNewTypes)
+        Action<HostApplicationBuilder> add = (build.HasNewTypes, isOnDisk) switch
         {
-            Add<Second.Ledger, Second.ILedgerCommand, Second.Client>(builder);
-        }
-        else
-        {
-            Add<First.Ledger, First.ILedgerCommand, First.Client>(builder);
-        }
-
+            (false, false) => Add<First.Ledger, First.ILedgerCommand, First.Client>,
+            (false, true) => Add<First.LedgerOnDisk, First.ILedgerCommand, First.Client>,
+            (true, false) => Add<Second.Ledger, Second.ILedgerCommand, Second.Client>,
+            (true, true) => Add<Second.LedgerOnDisk, Second.ILedgerCommand, Second.Client>,
+        };
+        add(builder);
         builder.Services.AddRaftLocks().AddRaftLeaderService<Fenced>(IAppClient.Orders).AddRaftLeaderService<Fenced>(IAppClient.Catalog);
         return builder.Build();
     }

@@ -9,14 +9,21 @@ internal abstract class Book(Build build, MemoryFault fault) : IAnswer<Entries, 
 {
     public int StateMachineVersion => build.Version;
 
+    /// <summary>Holds the list and the fees if the state is on disk.</summary>
+    protected Database? Database { get; private set; }
+
     protected List<long> Numbers { get; set; } = [];
 
     /// <summary>Depends on the effective version, so the members' states differ if they disagree about it.</summary>
     protected long Fees { get; set; }
 
-    public long[] Answer(Entries query) => [.. Numbers];
+    public long[] Answer(Entries query) => Database?.Numbers() ?? [.. Numbers];
 
-    public int Answer(EntryCount query) => Numbers.Count;
+    public int Answer(EntryCount query) => Database?.Count() ?? Numbers.Count;
+
+    public void OnVersionRaised(int previous, int current) => Database?.OnVersionRaised(previous, current);
+
+    protected IStateStore OpenDatabase(string directory) => (Database ??= new Database()).Open(directory);
 
     protected int Add(long number, IApplyContext context)
     {
@@ -25,7 +32,13 @@ internal abstract class Book(Build build, MemoryFault fault) : IAnswer<Entries, 
             throw new InvalidOperationException("This build has a bug.");
         }
 
-        Fees += context.Version + (fault.Strikes(number) ? 1000 : 0);
+        int fee = context.Version + (fault.Strikes(number) ? 1000 : 0);
+        if (Database is not null)
+        {
+            return Database.Add(number, fee, context.Version);
+        }
+
+        Fees += fee;
         Numbers.Add(number);
         return Numbers.Count;
     }

@@ -15,7 +15,7 @@ internal static class First
 
     internal sealed record State(List<long> Ids, long Fees);
 
-    internal sealed class Ledger(Build build, MemoryFault fault) : Book(build, fault), IStateMachine<ILedgerCommand>, ISnapshotOf<State>,
+    internal abstract class Handlers(Build build, MemoryFault fault) : Book(build, fault), IStateMachine<ILedgerCommand>,
         ITimedApply<Append, int>, ITimedApply<Remind, int>, ITimedApply<PlantBugs, int>, ITimedApply<Explode, int>
     {
         public int Apply(Append command, IApplyContext context) => Add(command.Id, context);
@@ -25,10 +25,18 @@ internal static class First
         public int Apply(PlantBugs command, IApplyContext context) => SetTimers(command.Id, command.Count, new Explode(), context);
 
         public int Apply(Explode command, IApplyContext context) => throw new DivideByZeroException();
+    }
 
+    internal sealed class Ledger(Build build, MemoryFault fault) : Handlers(build, fault), ISnapshotOf<State>
+    {
         public State Save() => new([.. Numbers], Fees);
 
         public void Load(State state) => (Numbers, Fees) = (state.Ids, state.Fees);
+    }
+
+    internal sealed class LedgerOnDisk(Build build, MemoryFault fault) : Handlers(build, fault), IStateOnDisk
+    {
+        public IStateStore OpenStore(string directory) => OpenDatabase(directory);
     }
 
     internal sealed class Client(IServiceProvider services) : AppClient<ILedgerCommand>(services)

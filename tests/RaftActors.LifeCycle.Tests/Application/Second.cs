@@ -19,10 +19,10 @@ internal static class Second
 
     internal sealed record State([property: FormerName("Ids")] List<long> Numbers, long Fees, int Bonuses);
 
-    internal sealed class Ledger(Build build, MemoryFault fault) : Book(build, fault), IStateMachine<ILedgerCommand>, ISnapshotOf<State>,
+    internal abstract class Handlers(Build build, MemoryFault fault) : Book(build, fault), IStateMachine<ILedgerCommand>,
         ITimedApply<Post, int>, ITimedApply<Remind, int>, ITimedApply<PlantBugs, int>, ITimedApply<Explode, int>, ITimedApply<Bonus, int>
     {
-        private int _bonuses;
+        protected int Bonuses { get; set; }
 
         public int Apply(Post command, IApplyContext context) => Add(command.Number, context);
 
@@ -34,13 +34,21 @@ internal static class Second
 
         public int Apply(Bonus command, IApplyContext context)
         {
-            _bonuses++;
+            Bonuses++;
             return Add(command.Number, context);
         }
+    }
 
-        public State Save() => new([.. Numbers], Fees, _bonuses);
+    internal sealed class Ledger(Build build, MemoryFault fault) : Handlers(build, fault), ISnapshotOf<State>
+    {
+        public State Save() => new([.. Numbers], Fees, Bonuses);
 
-        public void Load(State state) => (Numbers, Fees, _bonuses) = (state.Numbers, state.Fees, state.Bonuses);
+        public void Load(State state) => (Numbers, Fees, Bonuses) = (state.Numbers, state.Fees, state.Bonuses);
+    }
+
+    internal sealed class LedgerOnDisk(Build build, MemoryFault fault) : Handlers(build, fault), IStateOnDisk
+    {
+        public IStateStore OpenStore(string directory) => OpenDatabase(directory);
     }
 
     internal sealed class Client(IServiceProvider services) : AppClient<ILedgerCommand>(services)

@@ -104,6 +104,7 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
 
     public Machine NewMachine(MemoryDisk disk)
     {
+        disk.States ??= NewFile("states");
         _machines.Add(new Machine(Network, disk));
         return _machines[^1];
     }

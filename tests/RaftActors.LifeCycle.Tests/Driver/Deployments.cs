@@ -9,7 +9,7 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
 {
     private Build? _candidate;
 
-    public Build Finalized { get; private set; } = new(HasNewTypes: false, Version: 0);
+    public Build Finalized { get; private set; } = new(HasNewTypes: false, Version: cluster.Plan.IsOnDisk ? 1 : 0);
 
     /// <summary>A node that joins must not be the only one with the previous build: the others may have finalized without it.</summary>
     public Build ForNodeBeside(IEnumerable<ServiceNode> others) =>

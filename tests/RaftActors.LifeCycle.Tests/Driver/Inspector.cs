@@ -93,7 +93,9 @@ internal sealed class Inspector(Cluster cluster, Clients clients, Outbox outbox)
             HealthReport health = await node.Get<HealthCheckService>().CheckHealthAsync();
             StreamId[] stray =
             [
-                .. node.Disk.Events.Where(e => e.Value.Count > 0).Select(e => PersistenceIds.StreamOf(e.Key))
+                .. node.Disk.Events.Where(e => e.Value.Count > 0).Select(e => e.Key)
+                    .Concat(node.Disk.StateFolders.Select(folder => Path.GetFileName(folder)))
+                    .Select(PersistenceIds.StreamOf)
                     .Except(streams.Select(s => s.Stream)),
             ];
             if (streams.Length != expected || stray.Length > 0 || health.Status == HealthStatus.Unhealthy)

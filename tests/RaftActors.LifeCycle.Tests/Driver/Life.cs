@@ -109,6 +109,7 @@ internal sealed class Life
             Procedure.Replace => _nodes.ReplaceAsync(pick),
             Procedure.MoveNode => _nodes.MoveAsync(pick),
             Procedure.LoseDisk => _nodes.LoseDiskAsync(pick),
+            Procedure.LoseStores => _nodes.LoseStoresAsync(pick),
             Procedure.LoseTwoNodes => _nodes.LoseTwoAsync(pick),
             Procedure.Skip => _repairs.SkipAsync(pick),
             Procedure.Rebuild => _repairs.RebuildAsync(pick),

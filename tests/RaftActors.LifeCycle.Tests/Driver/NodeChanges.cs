@@ -1,5 +1,6 @@
 using RaftActors.LifeCycle.Tests.Model;
 using RaftActors.LifeCycle.Tests.Virtual;
+using RaftActors.TestKit.Local;
 
 namespace RaftActors.LifeCycle.Tests.Driver;
 
@@ -63,6 +64,40 @@ internal sealed class NodeChanges(Cluster cluster, Tool tool, Deployments deploy
         await tool.DoAsync($"members remove --node {Any} --all-streams --id {node.Id}");
         await node.StopAsync(kill: false);
         await AddAsync(cluster.NewNode(node.Id, deployments.ForNodeBeside(cluster.Nodes), node.Address));
+    }
+
+    /// <summary>
+    /// A node finds its stores missing, overwritten, outdated, or exchanged between its streams. The operator does nothing about it.
+    /// </summary>
+    public async Task LoseStoresAsync(int pick)
+    {
+        await GrowAndSettleAsync(3);
+        ServiceNode node = cluster.Nodes[pick / 4 % cluster.Nodes.Count];
+        Dictionary<string, FolderImage> earlier = [];
+        await node.RestartAsync(kill: true, whileDown: () => earlier = node.Disk.StateFolders.ToDictionary(NameOf, ImageOf));
+        await EventLoop.DelayAsync(10);
+        await node.RestartAsync(kill: true, whileDown: () =>
+        {
+            string[] folders = [.. node.Disk.StateFolders.Order(StringComparer.Ordinal)];
+            FolderImage[] now = [.. folders.Select(ImageOf)];
+            foreach ((int i, string folder) in folders.Index())
+            {
+                FolderImage image = (pick % 4) switch
+                {
+                    0 => new([]),
+                    1 => new(now[i].Files.SetItems(now[i].Files.Keys.Select(name => KeyValuePair.Create(name, Noise())))),
+                    2 => earlier.GetValueOrDefault(NameOf(folder), now[i]),
+                    _ => now[(i + 1) % now.Length],
+                };
+                image.WriteTo(Path.Combine(folder, "store"));
+            }
+        });
+
+        static string NameOf(string folder) => Path.GetFileName(folder);
+
+        static FolderImage ImageOf(string folder) => FolderImage.Of(Path.Combine(folder, "store"));
+
+        byte[] Noise() => cluster.Random.GetItems<byte>([0, 1, 13, 255], 8192);
     }
 
     public async Task LoseTwoAsync(int pick)

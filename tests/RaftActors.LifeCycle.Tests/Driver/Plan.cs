@@ -28,6 +28,7 @@ internal enum Procedure
     Recover,
     ReaderLeaves,
     ReaderReturns,
+    LoseStores,
 }
 
 /// <summary>What else happens while a procedure runs.</summary>
@@ -57,22 +58,28 @@ internal sealed record Step(Procedure Procedure, int Pick, Disturbance Disturban
         $"{Procedure}:{Pick}{(Disturbance == Disturbance.None ? "" : $"+{Disturbance}".Replace(", ", "+", StringComparison.Ordinal))}";
 }
 
-/// <summary>The life of one service. Its text is <c>SEED NODES automatic|manual SNAPSHOT-EVERY STEP...</c>.</summary>
-internal sealed record Plan(int Seed, int Nodes, bool IsManual, int SnapshotEvery, ImmutableArray<Step> Steps)
+/// <summary>The life of one service. Its text is <c>SEED NODES automatic|manual SNAPSHOT-EVERY [disk] STEP...</c>.</summary>
+internal sealed record Plan(int Seed, int Nodes, bool IsManual, int SnapshotEvery, bool IsOnDisk, ImmutableArray<Step> Steps)
 {
     private const int Length = 10;
 
     // Those that others depend on come more often.
-    private static readonly Procedure[] Weighted =
-        [.. Enum.GetValues<Procedure>(), Procedure.RollBack, Procedure.Backup, Procedure.Restore, Procedure.Replace];
+    private static readonly Procedure[] InMemory =
+    [
+        .. Enum.GetValues<Procedure>().Except([Procedure.LoseStores]),
+        Procedure.RollBack, Procedure.Backup, Procedure.Restore, Procedure.Replace,
+    ];
+
+    private static readonly Procedure[] OnDisk = [.. InMemory, Procedure.LoseStores, Procedure.LoseStores, Procedure.LoseStores];
 
     public static Plan Draw(int seed)
     {
         Random random = new(seed);
         Disturbance[] faults = [Disturbance.None, Disturbance.None, Disturbance.Crash, Disturbance.Partition, Disturbance.KillTool];
-        return new(seed, 3 + random.Next(3), random.Next(2) == 0, random.GetItems([25, 25, 100, 100_000], 1)[0],
+        bool isOnDisk = seed % 2 == 0;
+        return new(seed, 3 + random.Next(3), random.Next(2) == 0, random.GetItems([25, 25, 100, 100_000], 1)[0], isOnDisk,
         [
-            .. random.GetItems(Weighted, Length).Select(procedure => new Step(
+            .. random.GetItems(isOnDisk ? OnDisk : InMemory, Length).Select(procedure => new Step(
                 procedure, random.Next(120), random.GetItems(faults, 1)[0] | (random.Next(3) == 0 ? Disturbance.Churn : 0))),
         ]);
     }
@@ -80,7 +87,8 @@ internal sealed record Plan(int Seed, int Nodes, bool IsManual, int SnapshotEver
     public static Plan Parse(string text)
     {
         string[] words = text.Split(' ', StringSplitOptions.RemoveEmptyEntries);
-        return new(Number(0), Number(1), words[2] == "manual", Number(3), [.. words[4..].Select(Step.Parse)]);
+        bool isOnDisk = words[4..] is ["disk", ..];
+        return new(Number(0), Number(1), words[2] == "manual", Number(3), isOnDisk, [.. words[(isOnDisk ? 5 : 4)..].Select(Step.Parse)]);
 
         int Number(int at) => int.Parse(words[at], CultureInfo.InvariantCulture);
     }
@@ -90,5 +98,6 @@ internal sealed record Plan(int Seed, int Nodes, bool IsManual, int SnapshotEver
         .Concat(Enumerable.Range(0, Steps.Length).Where(i => Steps[i].Disturbance != Disturbance.None)
             .Select(i => this with { Steps = Steps.SetItem(i, Steps[i] with { Disturbance = Disturbance.None }) }));
 
-    public override string ToString() => $"{Seed} {Nodes} {(IsManual ? "manual" : "automatic")} {SnapshotEvery} {string.Join(' ', Steps)}";
+    public override string ToString() =>
+        $"{Seed} {Nodes} {(IsManual ? "manual" : "automatic")} {SnapshotEvery} {(IsOnDisk ? "disk " : "")}{string.Join(' ', Steps)}";
 }

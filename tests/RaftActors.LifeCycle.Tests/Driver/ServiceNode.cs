@@ -59,12 +59,13 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
     public Task StopAsync(bool kill) => InTurnAsync(() => StopNowAsync(kill));
 
     /// <summary>A node that is down stays down.</summary>
-    public Task RestartAsync(bool kill, double downSeconds = 0.2, Build? next = null) => InTurnAsync(async () =>
+    public Task RestartAsync(bool kill, double downSeconds = 0.2, Build? next = null, Action? whileDown = null) => InTurnAsync(async () =>
     {
         if (IsRunning)
         {
             await StopNowAsync(kill);
             await EventLoop.DelayAsync(downSeconds);
+            whileDown?.Invoke();
             Build = next ?? Build;
             await StartNowAsync();
         }
@@ -89,7 +90,7 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
         Machine machine = Machine = cluster.NewMachine(Disk);
         machine.IsPartitioned = IsIsolated;
         string settings = cluster.WriteSettings(machine, this);
-        IHost host = AppHost.Create(settings, Build, cluster.Trace.LogOf(id, machine), leader =>
+        IHost host = AppHost.Create(settings, Build, cluster.Plan.IsOnDisk, cluster.Trace.LogOf(id, machine), leader =>
         {
             if (!machine.IsKilled)
             {

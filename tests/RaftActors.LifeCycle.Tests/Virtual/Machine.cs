@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Text.Json;
 using Akka.Actor;
 
 namespace RaftActors.LifeCycle.Tests.Virtual;
@@ -27,13 +28,15 @@ internal sealed class Machine
 
     public Machine(Network network, MemoryDisk disk)
     {
-        (Network, Disk) = (network, disk);
+        (Network, Disk, States) = (network, disk, disk.States);
         All[_number] = this;
     }
 
     public Network Network { get; }
 
     public MemoryDisk Disk { get; }
+
+    public string? States { get; }
 
     /// <summary>The process may still run, but nothing that it does reaches its disk or the network.</summary>
     public bool IsKilled => _isKilled;
@@ -54,6 +57,7 @@ internal sealed class Machine
         akka.remote.dot-netty.tcp.transport-class = "{{NameOf<MemoryTransport>()}}"
         akka.remote.retry-gate-closed-for = 2ms
         raft-actors.journal { plugin = life-cycle.journal, snapshot-plugin = life-cycle.snapshots }
+        raft-actors.state-directory = {{JsonSerializer.Serialize(States)}}
         life-cycle.journal { class = "{{NameOf<DiskPlugin>()}}", plugin-dispatcher = akka.actor.default-dispatcher }
         life-cycle.snapshots { class = "{{NameOf<DiskPlugin>()}}", plugin-dispatcher = akka.actor.default-dispatcher }
         {{string.Join('\n', Dispatchers.Select(d => $"{d}.type = \"{NameOf<LoopDispatcher>()}\""))}}
@@ -63,6 +67,11 @@ internal sealed class Machine
 
     public void Kill()
     {
+        if (!_isKilled && Disk.States == States)
+        {
+            Disk.DetachStates();
+        }
+
         _isKilled = true;
         Network.Unplug(this);
     }

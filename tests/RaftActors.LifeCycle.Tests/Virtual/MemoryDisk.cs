@@ -1,3 +1,5 @@
+using RaftActors.TestKit.Local;
+
 namespace RaftActors.LifeCycle.Tests.Virtual;
 
 /// <summary>A node's journal and snapshots, as bytes by persistence id and sequence number. Used on the event loop only.</summary>
@@ -6,6 +8,37 @@ internal sealed class MemoryDisk
     public Dictionary<string, Shelf> Events { get; } = [];
 
     public Dictionary<string, Shelf> Snapshots { get; } = [];
+
+    /// <summary>The real folder for states on disk. Null until a process has used this disk.</summary>
+    public string? States { get; set; }
+
+    /// <summary>The folder of each member that has a state on disk.</summary>
+    public string[] StateFolders => Directory.Exists(States) ? Directory.GetDirectories(States) : [];
+
+    /// <summary>A killed process goes on for a while, and holds its files. So it keeps the folder, and the disk gets a copy.</summary>
+    public void DetachStates()
+    {
+        if (StateFolders.Length == 0)
+        {
+            States = null;
+            return;
+        }
+
+        FolderImage? image = null;
+        while (image is null)
+        {
+            try
+            {
+                image = FolderImage.Of(States!);
+            }
+            catch (IOException e) when (e is FileNotFoundException or DirectoryNotFoundException)
+            {
+                // A deleted stream's folder is being removed on the thread pool.
+            }
+        }
+
+        image.WriteTo(States = Path.Combine(Path.GetDirectoryName(States)!, Path.GetRandomFileName()));
+    }
 
     internal sealed record Item(byte[] Bytes, int Serializer, string Manifest, string Writer);
 

@@ -1,0 +1,34 @@
+using Dapper;
+using RaftActors.LifeCycle.Tests.Virtual;
+using RaftActors.Sqlite;
+using RaftActors.TestKit.Local;
+
+namespace RaftActors.LifeCycle.Tests.Application;
+
+/// <summary>A <see cref="Book"/> in SQLite. Every version adds a column, so a command fails if the schema is behind it.</summary>
+internal sealed class Database : SqliteStateMachine
+{
+    public IStateStore Open(string directory) =>
+        new SteppedStore(((IStateOnDisk)this).OpenStore(directory), done => EventLoop.Instance.After(TimeSpan.FromMilliseconds(2), done));
+
+    public override void OnVersionRaised(int previous, int current)
+    {
+        if (previous == 0)
+        {
+            Connection.Execute("CREATE TABLE entries (place INTEGER PRIMARY KEY, number INTEGER NOT NULL)");
+        }
+
+        for (int version = previous + 1; version <= current; version++)
+        {
+            Connection.Execute($"ALTER TABLE entries ADD COLUMN fee{version} INTEGER");
+            Connection.Execute($"UPDATE entries SET fee{version} = 0 WHERE place % 2 = 0");
+        }
+    }
+
+    public int Add(long number, int fee, int version) => Connection.ExecuteScalar<int>(
+        $"INSERT INTO entries (number, fee{version}) VALUES (@number, @fee) RETURNING place", new { number, fee });
+
+    public long[] Numbers() => [.. Connection.Query<long>("SELECT number FROM entries ORDER BY place")];
+
+    public int Count() => Connection.ExecuteScalar<int>("SELECT count(*) FROM entries");
+}
