@@ -35,8 +35,8 @@ public sealed class LifeCycleSpec
 
     [Fact]
     public Task A_state_on_disk_gets_through_deployments_repairs_and_the_loss_of_its_stores() => RunPlansAsync(
-        "16 4 manual 25 disk Deploy:3+Churn Backup RollBack:0 FinishDeployment Skip:0 Replace:0 Restore:1",
-        "17 4 automatic 25 disk LoseStores:0 LoseStores:5+Crash LoseStores:10 LoseStores:15+Churn Rebuild");
+        "16 4 manual 25 disk Deploy:3+Churn Backup RollBack:0 FinishDeployment Skip:0 Replace:0 Rebuild Restore:4 "
+        + "LoseStores:0 LoseStores:5+Crash LoseStores:10 LoseStores:15+Churn");
 
     [Fact]
     public Task A_service_keeps_its_promises_through_random_lives() => RunAsync(

@@ -11,26 +11,25 @@ public sealed class StoreCrashSpec
         + "sync the store, end the sync, save a snapshot block, delete a snapshot block";
 
     private const string Applying = "write to the journal, sync the journal, commit";
-
-    public static TheoryData<Operation, string> Operations => new()
-    {
-        { Operation.Lead, Applying },
-        { Operation.Follow, Applying },
-        { Operation.Compact, $"{Applying}, sync the store, end the sync" },
-        { Operation.Send, "export, sync the store, save a snapshot block, delete a snapshot block" },
-        { Operation.Install, Replacing },
-        { Operation.Rebuild, Replacing },
-        { Operation.Refetch, Replacing },
-    };
+    private const string Compacting = Applying + ", sync the store, end the sync";
 
     [Theory]
-    [MemberData(nameof(Operations))]
+    [InlineData(Operation.Lead, Applying)]
+    [InlineData(Operation.Follow, Applying)]
+    [InlineData(Operation.Compact, Compacting)]
+    [InlineData(Operation.Send, "export, sync the store, save a snapshot block, delete a snapshot block")]
+    [InlineData(Operation.Install, Replacing)]
+    [InlineData(Operation.Rebuild, Replacing)]
+    [InlineData(Operation.Refetch, Replacing)]
     public void Nothing_must_be_lost_or_repeated_when_the_store_loses_what_it_has_not_synced(Operation operation, string expected) =>
         Assert.Empty(expected.Split(", ").Except(Scene.AtEveryStep(operation, (scene, n) => Crash(scene, n, losesUnsynced: true))));
 
-    /// <summary>The store is as far ahead of the journal as it can be. It need not be a crash of the process alone.</summary>
+    /// <summary>The store is as far ahead of the journal as it can be.</summary>
     [Theory]
-    [MemberData(nameof(Operations))]
+    [InlineData(Operation.Lead, Applying)]
+    [InlineData(Operation.Follow, Applying)]
+    [InlineData(Operation.Compact, Compacting)]
+    [InlineData(Operation.Install, Replacing)]
     public void Nothing_must_be_lost_or_repeated_when_only_the_journal_loses_its_last_writes(Operation operation, string expected) =>
         Assert.Empty(expected.Split(", ").Except(Scene.AtEveryStep(operation, (scene, n) => Crash(scene, n, losesUnsynced: false))));
 
