@@ -4,7 +4,7 @@ using RaftActors.TestKit.Tests.Replicas;
 
 namespace RaftActors.TestKit.Tests.Stores;
 
-/// <summary>A cluster just before one member's <see cref="Operation"/>, with unsynced batches, a session, keys and a pending timer.</summary>
+/// <summary>A cluster just before one member's <see cref="Operation"/>, with unsynced batches, a session, keys and a timer.</summary>
 internal sealed class Scene : IDisposable
 {
     private readonly Operation _operation;

@@ -33,7 +33,7 @@ public sealed class StoreCrashSpec
     public void Nothing_must_be_lost_or_repeated_when_only_the_journal_loses_its_last_writes(Operation operation, string expected) =>
         Assert.Empty(expected.Split(", ").Except(Scene.AtEveryStep(operation, (scene, n) => Crash(scene, n, losesUnsynced: false))));
 
-    /// <summary>An actor's turn cannot be cut short. So the folder is recorded at the step, and put back when that turn has ended.</summary>
+    /// <summary>An actor's turn cannot be cut short. So the folder is recorded at the step, and put back after that turn.</summary>
     private static string? Crash(Scene scene, int at, bool losesUnsynced)
     {
         (string Step, FolderImage Files)? cut = null;
