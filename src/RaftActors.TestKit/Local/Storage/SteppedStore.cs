@@ -76,7 +76,7 @@ internal sealed class SteppedStore(IStateStore engine, Action<Action> afterDiskD
     {
         Task<Task> begun = new(call);
         begun.RunSynchronously(TaskScheduler.Default);
-        Task task = begun.IsCompletedSuccessfully ? begun.Result : begun;
+        Task task = begun.Unwrap();
         Task.WaitAny(task);
         return task;
     }
