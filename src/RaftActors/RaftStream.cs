@@ -115,9 +115,14 @@ public sealed partial class RaftStream : IStreamOperator
     internal Task<StreamStatus> ProbeAsync(CancellationToken cancellationToken = default) =>
         RequestStatus(computesHash: false).Task.WaitAsync(cancellationToken);
 
-    internal PendingStatus RequestStatus(bool computesHash)
+    internal PendingStatus RequestStatus(bool computesHash, bool wantsDigest = false)
     {
-        PendingStatus request = new(_link) { Deadline = _clock.Now + StatusTimeout, ComputesHash = computesHash };
+        PendingStatus request = new(_link)
+        {
+            Deadline = _clock.Now + StatusTimeout,
+            ComputesHash = computesHash,
+            WantsDigest = wantsDigest,
+        };
 
         // Not counted among the open requests: an overloaded stream can still be looked at.
         _link.Gate.Hand(request);

@@ -15,7 +15,8 @@ public sealed partial class LocalCluster
 
     /// <summary>
     /// Advances time until all running members have applied the same entries, and compares their states by
-    /// <see cref="IStateMachine.StateHash"/>, and states on disk also by their digests. Call it when faults are healed.
+    /// <see cref="IStateMachine.StateHash"/>. A typed state machine without one is compared by the digest of its snapshot or its store.
+    /// Call it when faults are healed.
     /// </summary>
     /// <param name="limit">How much virtual time may pass; null for a minute.</param>
     /// <exception cref="LocalClusterException">They do not reach the same index, or their states differ.</exception>
@@ -26,7 +27,7 @@ public sealed partial class LocalCluster
         {
             List<StreamStatus> statuses = Participants(needsHash: true);
             LogIndex last = statuses.Max(s => s.LastEntry.Index);
-            if (statuses.TrueForAll(s => s.CommitIndex == last && (s.AppliedIndex == last || IsLogOnly(s))) && TryAddDigests(statuses))
+            if (statuses.TrueForAll(s => s.CommitIndex == last && (s.AppliedIndex == last || IsLogOnly(s))))
             {
                 statuses.RemoveAll(IsLogOnly);
                 if (statuses.Select(s => s.StateHash).Distinct().Count() > 1)
@@ -84,6 +85,10 @@ public sealed partial class LocalCluster
     private static bool IsBehind(StreamStatus status, LogIndex index) => (IsLogOnly(status) ? status.CommitIndex : status.AppliedIndex) < index;
 
     /// <summary>Who runs and, as the leader has it, belongs to the stream; others get nothing of it.</summary>
+    /// <summary>Two builds may keep equal states in different shapes, but their stores have the same schema.</summary>
+    private bool HasComparableDigests() =>
+        _hasStores || _members.Values.Where(m => m.IsRunning).Select(m => m.TypedStateMachine?.GetType()).Distinct().Count() == 1;
+
     private List<StreamStatus> Participants(bool needsHash = false)
     {
         List<StreamStatus> statuses =

@@ -108,7 +108,7 @@ public sealed partial class LocalCluster
         ClusterCall<StreamStatus> call = Begin<StreamStatus>(
             member,
             "status",
-            stream => (request = stream.RequestStatus(computesHash: true)).Task,
+            stream => (request = stream.RequestStatus(computesHash: true, wantsDigest: needsHash && HasComparableDigests())).Task,
             reason => new StreamStatus { Stream = Stream, Node = member, Health = StreamHealth.Stopped, FailureReason = reason },
             _ => { });
         StreamStatus status = Wait(call);

@@ -28,28 +28,4 @@ public sealed partial class LocalCluster
 
     /// <summary>The folder's name differs between runs with the same seed, and the trace must not.</summary>
     private string WithoutStateRoot(string text) => _hasStores ? text.Replace(_stateRoot, "state", StringComparison.Ordinal) : text;
-
-    /// <summary>
-    /// Adds the digests of the stores to the members' state hashes. False if a member has moved on since it has told its status.
-    /// </summary>
-    private bool TryAddDigests(List<StreamStatus> statuses)
-    {
-        for (int i = 0; i < statuses.Count; i++)
-        {
-            StreamStatus status = statuses[i];
-            if (IsLogOnly(status) || MemberOf(status.Node).StateMachine is not ITypedMachine { Store: { } store } machine)
-            {
-                continue;
-            }
-
-            if (store is not { IsOpen: true, Failure: null } || store.Position?.Applied.Index != status.AppliedIndex)
-            {
-                return false;
-            }
-
-            statuses[i] = status with { StateHash = status.StateHash + machine.Tables.Digest + store.Digest };
-        }
-
-        return true;
-    }
 }

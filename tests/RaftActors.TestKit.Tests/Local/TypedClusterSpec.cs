@@ -21,7 +21,33 @@ public sealed class TypedClusterSpec
     }
 
     [Fact]
+    public void States_without_a_hash_must_be_compared_by_their_snapshots()
+    {
+        using LocalCluster cluster = new(members: 3, () => new SavedWords(), seed: 1);
+        cluster.Propose<int>(cluster.WaitForLeader(), "one");
+        cluster.AssertAllAppliedEqual();
+
+        cluster.TypedStateMachine<SavedWords>(new NodeId(2)).Load(["other"]);
+        Assert.Contains("states differ", Assert.Throws<LocalClusterException>(() => cluster.AssertAllAppliedEqual()).Message);
+    }
+
+    [Fact]
     public void There_must_be_one_state_machine() => Assert.Throws<ArgumentException>(() => new LocalCluster(new LocalClusterOptions()));
+
+    private sealed class SavedWords : IStateMachine<string, int>, ISnapshotOf<List<string>>
+    {
+        private List<string> _said = [];
+
+        public int Apply(string command)
+        {
+            _said.Add(command);
+            return _said.Count;
+        }
+
+        public List<string> Save() => _said;
+
+        public void Load(List<string> state) => _said = state;
+    }
 
     private sealed class Words : IStateMachine<string, int>
     {

@@ -3,6 +3,7 @@ using RaftActors.Features.Keys;
 using RaftActors.Features.Tables;
 using RaftActors.Features.Timers;
 using RaftActors.Features.Versions;
+using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.Stores;
 using RaftActors.Tests.Tables;
 
@@ -47,6 +48,19 @@ public sealed class RecordFormatSpec
     public void Records_must_be_written_as_frozen()
     {
         Assert.Equal(Frozen, Written().Records!.Content.Select(r => (Convert.ToHexString(r.Key), Convert.ToHexString(r.Value))));
+    }
+
+    [Fact]
+    public async Task Start_of_a_copy_must_be_written_and_read_as_frozen()
+    {
+        const string Prefix = "010000001A000000" + "0200000009000000" + "010000000100000000" + "0800000001000000" + "01";
+        using MemoryStream written = new();
+        SnapshotContent.WriteStorePrefix(written, new LogRules(1, 1, []));
+        Assert.Equal(Prefix, Convert.ToHexString(written.ToArray()));
+
+        List<SnapshotSection> sections = [];
+        await SnapshotContent.ReadPrefixAsync(new MemoryStream(Convert.FromHexString(Prefix)), further: sections);
+        Assert.True(SnapshotContent.IsOfStore(sections));
     }
 
     [Fact]

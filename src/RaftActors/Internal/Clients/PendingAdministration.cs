@@ -9,6 +9,9 @@ internal sealed class PendingStatus(StreamLink link) : PendingRequest<StreamStat
     /// <summary>False for a probe, which runs none of the application's code.</summary>
     public bool ComputesHash { get; init; }
 
+    /// <summary>A typed state machine gives the digest that members compare. Only for virtual time, where that is done at once.</summary>
+    public bool WantsDigest { get; init; }
+
     /// <summary>What the state machine threw when it hashed its state for this request.</summary>
     public Exception? HashFailure { get; set; }
 

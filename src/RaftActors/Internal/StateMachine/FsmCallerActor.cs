@@ -390,7 +390,10 @@ internal sealed partial class FsmCallerActor : UntypedActor
         {
             try
             {
-                hash = _machine.StateHash();
+                hash = request.WantsDigest && _machine is ITypedMachine { CanDigest: true } typed
+                    && typed.DigestAsync(_ending.Token) is { IsCompletedSuccessfully: true } digest
+                    ? digest.Result
+                    : _machine.StateHash();
             }
             catch (Exception e)
             {
