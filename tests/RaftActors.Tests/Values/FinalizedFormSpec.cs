@@ -64,6 +64,21 @@ public sealed class FinalizedFormSpec(Codecs codecs) : IClassFixture<Codecs>
         Assert.Contains("Call.Fax", Assert.Throws<NotFinalizedException>(() => codec.EncodeState(new New.Call("1"), exact: true)).Message);
     }
 
+    [Fact]
+    public void Widened_list_must_be_judged_by_the_items_that_it_had_when_it_was_captured()
+    {
+        MachineCodec codec = Deployed();
+        New.Order order = new([], null, [4], 5);
+
+        SavedState narrow = codec.SaveState(order, exact: true);
+        order.Sizes[0] = long.MaxValue;
+        SavedState wide = codec.SaveState(order, exact: true);
+
+        Assert.Equal([4], ((Old.Order)codecs.For<Old.IOrder>().DecodeState(Codecs.Finish(narrow))).Sizes);
+        order.Sizes.Clear();
+        Assert.Contains("Order.Sizes with a type", Assert.Throws<NotFinalizedException>(() => Codecs.Finish(wide)).Message);
+    }
+
     [Theory]
     [InlineData("""Call {"Number":"1","Fax":"2"}""", """Call {"Phone":"1"}""")]
     [InlineData("""Set[Int32] {"To":1}""", """Set[Int32] {"Value":1}""")]

@@ -67,15 +67,24 @@ internal sealed class FinalizedForm
     }
 
     /// <summary>Whether a member that the finalized build declares with another type can hold this value there.</summary>
-    public bool Fits(object? value, string declared)
+    public bool Fits(object? value, string declared, GraphCapture? capture)
     {
         string type = declared.TrimEnd('?');
         return value is null ? type != declared
             : type == TypeText.Of(value.GetType(), EntryOf).TrimEnd('?')
                 || TypeText.HoldsInteger(type, value)
                 || Find(value.GetType())?.Bases.Any(entry => type == FormattableString.Invariant($"#{entry}")) == true
-                || (type is ['[', .. var item, ']'] && value is IList items && items.Cast<object?>().All(one => Fits(one, item)));
+                || (type is ['[', .. var item, ']'] && value is IList list
+                    && ItemsOf(list, capture)?.Cast<object?>().All(one => Fits(one, item, capture)) == true);
     }
+
+    // Commands may be changing the list itself. Null if it is not written as its items, like a wrapper, which is written as its fields.
+    private static IEnumerable? ItemsOf(IList list, GraphCapture? capture) => Shape.OfInstance(list.GetType()) switch
+    {
+        ArrayShape or CollectionShape { Keys: null } => capture?.ItemsOf(list) ?? list,
+        ObjectShape { Collection: not null } => (IEnumerable?)capture?.CopyOf(list) ?? list,
+        _ => null,
+    };
 
     private static string? FormerNameOf(Type definition)
     {

@@ -97,7 +97,7 @@ internal sealed class Translation(FinalizedForm form, ValueUse use)
                 continue;
             }
 
-            if (members[i]?.OtherType is { } type && !form.Fits(own.Field.GetValue(value), type))
+            if (members[i]?.OtherType is { } type && !form.Fits(own.Field.GetValue(value), type, writer.Capture))
             {
                 Lack ??= $"declares {Display(own.Name)} with a type that cannot hold this value";
             }
