@@ -33,6 +33,7 @@ public sealed class CapturedStateSpec(Codecs codecs) : IClassFixture<Codecs>
         Survives(ImmutableDictionary.Create<int, Account>().Add(1, new()), v => v[1].Balance++);
         Survives(new Box<ImmutableArray<Account>[]>([[new()], default]), v => v.Value[0][0].Balance++);
         Survives(new Box<ICounter>(new Counter()), v => v.Value.Add());
+        Survives(new Box<ICounter>(new Replaced(1)), v => v.Value.Add());
         Survives(new[] { new Counter() }, v => v[0].Add());
         Survives(new Account { Visits = new Counter() }, v => v.Visits = null);
         Survives(new[] { (1, new Account()) }, v => v[0].Item2.Balance++);
@@ -211,6 +212,13 @@ public sealed class CapturedStateSpec(Codecs codecs) : IClassFixture<Codecs>
         public int Count { get; private set; }
 
         public void Add() => Count++;
+    }
+
+    private struct Replaced(int count) : ICounter
+    {
+        public int Count { get; } = count;
+
+        public void Add() => this = new(Count + 1);
     }
 
     private record Animal;

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Reflection;
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 
 namespace RaftActors.Internal.Values.Captures;
@@ -29,7 +30,7 @@ internal sealed class CapturePlan
         if (Shape is ObjectShape owner)
         {
             FieldInfo[] stored = Array.ConvertAll(owner.Members, m => m.Field);
-            Changing = [.. stored.Where(f => !f.IsInitOnly).Select(CapturedField.FactoryFor)];
+            Changing = [.. stored.Where(CanBeAssigned).Select(CapturedField.FactoryFor)];
             Leading = [.. stored.Where(f => !IsFixed(f.FieldType)).Select(f => (f, f.FieldType.IsValueType ? Slot.Struct : Slot.Field))];
         }
         else if (Shape is CollectionShape or ArrayShape)
@@ -69,6 +70,10 @@ internal sealed class CapturePlan
     public static bool IsImmutableCollection(Shape shape) =>
         shape is CollectionShape && shape.Type.Namespace is "System.Collections.Immutable" or "System.Collections.Frozen";
 
+    // A method of a struct that is not read-only can assign "this", and with it the read-only fields.
+    private static bool CanBeAssigned(FieldInfo field) =>
+        !field.IsInitOnly || (field.DeclaringType is { IsValueType: true } owner && !owner.IsDefined(typeof(IsReadOnlyAttribute)));
+
     private static bool IsFixed(Type declared, HashSet<Type> seen)
     {
         declared = Nullable.GetUnderlyingType(declared) ?? declared;
@@ -80,7 +85,7 @@ internal sealed class CapturePlan
         // A refused value is refused for its type alone.
         EnumShape or DefaultComparerShape or RefusedShape => true,
         ObjectShape shape => shape.IsPlain && shape.Members.All(m =>
-            (m.Field.IsInitOnly || (type.IsValueType && !isBoxed)) && m.Shape is not JsonNetShape && IsFixed(m.Field.FieldType, seen)),
+            (!CanBeAssigned(m.Field) || (type.IsValueType && !isBoxed)) && m.Shape is not JsonNetShape && IsFixed(m.Field.FieldType, seen)),
         CollectionShape shape => IsImmutableCollection(shape) && shape.Keys is null && shape.Parts.All(p => IsFixed(p.Type, seen)),
         Shape shape => shape == Scalars.Find(type) && shape is not DefinedShape && !shape.HasIdentity
             && type != typeof(Memory<byte>) && type != typeof(ReadOnlyMemory<byte>) && type != typeof(JsonElement),
