@@ -138,6 +138,20 @@ public sealed class CapturedStateSpec(Codecs codecs) : IClassFixture<Codecs>
     }
 
     [Fact]
+    public void Slices_of_a_shared_item_must_be_copied_once()
+    {
+        Blob blob = new(new byte[20_000], new int[5000], [.. Enumerable.Repeat(new Animal(), 2500)]);
+        List<Blob> state = [.. Enumerable.Repeat(blob, Many)];
+        Survives(state, _ => blob.Bytes.Span[0] = (byte)++blob.Numbers.Span[0]);
+
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        Assert.NotNull(codecs.Objects.Values.Capture(state, Shape.Any));
+
+        // A copy for each reference would take 60 MB for each member.
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 10_000_000);
+    }
+
+    [Fact]
     public void Large_state_that_does_not_read_back_must_be_refused_alike()
     {
         List<object> Around(object odd) => [.. Filler(), odd, .. Filler()];
@@ -229,6 +243,8 @@ public sealed class CapturedStateSpec(Codecs codecs) : IClassFixture<Codecs>
     }
 
     private sealed record Bank(Dictionary<int, Account> Open, List<Cell<int>> Journal, SortedDictionary<int, Account> Watched);
+
+    private sealed record Blob(Memory<byte> Bytes, Memory<int> Numbers, ImmutableArray<Animal> Animals);
 
     private sealed class Account
     {

@@ -129,7 +129,7 @@ internal sealed class GraphCapture
         return _last!;
     }
 
-    private bool IsNew(object value) => value is ValueType || Track(value);
+    private bool IsNew(object value) => value is ValueType ? CopyOf(value) is null : Track(value);
 
     private bool Track(object value) => (_visited ??= new(ReferenceEqualityComparer.Instance)).Add(value);
 
@@ -164,7 +164,7 @@ internal sealed class GraphCapture
     private void VisitCollection(object value, ItemCopier items, CapturedInstances instances)
     {
         CapturePlan plan = instances.Plan;
-        bool isTracked = value is not (ValueType or ICollection { Count: <= UntrackedItems }) || plan.Events.Length > 0;
+        bool isTracked = value is ValueType or not ICollection { Count: <= UntrackedItems } || plan.Events.Length > 0;
         if (isTracked && !IsNew(value))
         {
             return;
@@ -180,7 +180,8 @@ internal sealed class GraphCapture
             return;
         }
 
-        if (copy is not null && !isImmutable)
+        // A struct has no identity to track, so only its copy shows that it was visited.
+        if (copy is not null && (!isImmutable || (value is ValueType && copy.Length > UntrackedItems)))
         {
             HasMadeParts |= plan.Shape.Type != instances.Type;
             Save(value, copy, instances);
