@@ -1,6 +1,7 @@
 using Akka.Actor;
 using RaftActors.Features.Tables;
 using RaftActors.Features.Versions;
+using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.Stores;
@@ -19,6 +20,8 @@ internal sealed partial class FsmCallerActor
     private bool _isStoreForeign;
 
     private static ReadOnlySpan<byte> RulesKey => [RecordKeys.Rules];
+
+    private bool LacksSchema => _store is not null && Rules.Version == 0;
 
     private void Open(OpenStore open)
     {
@@ -121,12 +124,25 @@ internal sealed partial class FsmCallerActor
     /// <summary>A state on disk starts with version 1, so a command before that was not written for it. False if it has stopped.</summary>
     private bool RequireSchema()
     {
-        if (_store is not null && Rules.Version == 0)
+        if (LacksSchema)
         {
             Fail("the log cannot be applied", WrongKindOfState());
         }
 
         return _failure is null;
+    }
+
+    /// <summary>A new stream has a leader before it has a schema, and the application's queries would find no tables.</summary>
+    private bool AwaitsSchema(RunReads reads) => LacksSchema
+        && Array.Exists(reads.Reads, static read => !read.IsBarrier && !read.Request.Span.SequenceEqual(ObjectCodec.SchemaQuery.Span));
+
+    /// <summary>A member that nobody has added yet may wait for the schema for ever.</summary>
+    private void ForgetExpiredReads()
+    {
+        if (LacksSchema)
+        {
+            _held.RemoveAll(static held => Array.TrueForAll(held.Reads, static read => read.IsAnswered));
+        }
     }
 
     private NotSupportedException WrongKindOfState() => new(

@@ -103,12 +103,13 @@ internal sealed partial class FsmCallerActor : UntypedActor
                 Apply(apply.Runs);
                 break;
             case RunReads reads:
-                if (_applied >= reads.Index || _failure is not null)
+                if (MayRun(reads))
                 {
                     Run(reads.Reads);
                 }
                 else
                 {
+                    ForgetExpiredReads();
                     _held.Add(reads);
                 }
 
@@ -213,7 +214,11 @@ internal sealed partial class FsmCallerActor : UntypedActor
                     return;
                 }
 
-                _leadership.Begin(_machine!, run.Batch.Term);
+                // The entry that founds a state on disk follows, and comes here too.
+                if (!LacksSchema)
+                {
+                    _leadership.Begin(_machine!, run.Batch.Term);
+                }
             }
 
             TellMembership(run);
@@ -327,6 +332,8 @@ internal sealed partial class FsmCallerActor : UntypedActor
         return (users, protocol, sessions);
     }
 
+    private bool MayRun(RunReads reads) => _failure is not null || (_applied >= reads.Index && !AwaitsSchema(reads));
+
     private void RunHeld()
     {
         if (_held.Count == 0)
@@ -336,7 +343,7 @@ internal sealed partial class FsmCallerActor : UntypedActor
 
         for (int i = 0; i < _held.Count;)
         {
-            if (_applied >= _held[i].Index || _failure is not null)
+            if (MayRun(_held[i]))
             {
                 Run(_held[i].Reads);
                 _held.RemoveAt(i);
