@@ -52,6 +52,13 @@ public sealed class StoreRefusalSpec
         Assert.Equal(7, await Elections.RetryAsync(() => Ledger(cluster).QueryAsync(new Total())));
     }
 
+    [Fact]
+    public async Task Class_that_keeps_its_state_in_both_places_must_be_refused()
+    {
+        await using HostCluster cluster = new(1, streams: akka => akka.WithRaftStream<LedgerInBoth>("ledger"));
+        Assert.Contains("would never be saved", await WhyNotServingAsync(cluster), StringComparison.Ordinal);
+    }
+
     private static void Register(AkkaConfigurationBuilder akka, bool isOnDisk) =>
         _ = isOnDisk ? akka.WithRaftStream<Ledger>("ledger") : akka.WithRaftStream<LedgerInMemory>("ledger");
 
@@ -67,6 +74,21 @@ public sealed class StoreRefusalSpec
         StreamStatus status = await cluster.System(1).GetRaftStream("ledger").UntilAsync(s => s.IsReady || s.FailureReason is not null);
         await cluster.StopAsync(1);
         return status.FailureReason;
+    }
+
+    internal sealed class LedgerInBoth : SqliteStateMachine, IStateMachine<Book>, ISnapshotOf<long>, IApply<Book, long>
+    {
+        private long _total;
+
+        public override void OnVersionRaised(int previous, int current)
+        {
+        }
+
+        public long Apply(Book command) => _total += command.Amount;
+
+        public long Save() => _total;
+
+        public void Load(long state) => _total = state;
     }
 
     internal sealed class LedgerInMemory

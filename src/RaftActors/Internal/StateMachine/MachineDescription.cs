@@ -25,6 +25,14 @@ internal static class MachineDescription
                 $"StateMachineVersion is {version}. A state on disk needs 1 or more, so that OnVersionRaised can set up the store.");
         }
 
+        if (typed is { Store: not null, MachineType: var type }
+            && (type.IsAssignableTo(typeof(IObjectSnapshots)) || type.IsAssignableTo(typeof(IStreamedSnapshots))))
+        {
+            throw new InvalidOperationException(
+                $"{type.Name} keeps its state on disk, so its own snapshots would never be saved or loaded. "
+                + $"Keep all state in the store, and do not implement ISnapshotOf or {nameof(IStreamedSnapshots)}.");
+        }
+
         return version < 0 ? throw new InvalidOperationException($"StateMachineVersion is {version}; it must be 0 or more.") : new()
         {
             SupportsSnapshots = machine.SupportsSnapshots,
