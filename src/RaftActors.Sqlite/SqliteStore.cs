@@ -51,7 +51,13 @@ internal sealed class SqliteStore : IStateStore
 
     public void BeginVersionRaise(EntryId id, DateTimeOffset now) => Begin(Phase.VersionRaise, id, now);
 
-    public string? RejectionFor(Exception exception) => Failure is null ? Rejections.ReasonOf(exception) : null;
+    public string? RejectionFor(Exception exception)
+    {
+        // A handler is synchronous, so it waits for Dapper's asynchronous methods.
+        Exception cause = exception is AggregateException all ? all.Flatten().InnerException ?? all : exception;
+        _open?.Session.OnUncaught(cause);
+        return Failure is null ? Rejections.ReasonOf(cause) : null;
+    }
 
     public void EndCommand(bool keepChanges) => Call(keepChanges, static (_, open, keep) =>
     {

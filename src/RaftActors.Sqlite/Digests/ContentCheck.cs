@@ -1,3 +1,4 @@
+using Microsoft.Data.Sqlite;
 using RaftActors.Sqlite.Native;
 
 namespace RaftActors.Sqlite.Digests;
@@ -29,8 +30,7 @@ internal static class ContentCheck
                 return null;
             }
 
-            IEnumerable<string> findings = db.Query($"PRAGMA {check}({Database.Quote(name)})").Select(static row => (string)row[0]);
-            if (findings.FirstOrDefault(IsDamage) is { } what)
+            if (FindDamage(db, check, name) is { } what)
             {
                 throw new InvalidDataException($"the table {name} is damaged: {string.Join(' ', what.Split('\n').Take(2))}");
             }
@@ -45,6 +45,19 @@ internal static class ContentCheck
 
         db.Execute("RELEASE reading");
         return found;
+    }
+
+    private static string? FindDamage(Database db, string check, string table)
+    {
+        try
+        {
+            return db.Query($"PRAGMA {check}({Database.Quote(table)})").Select(static row => (string)row[0]).FirstOrDefault(IsDamage);
+        }
+        catch (SqliteException e) when (e.SqliteErrorCode == ResultCodes.Error)
+        {
+            // The check computes generated columns, and one that was added later may fail for an old row. The sums cover that table.
+            return null;
+        }
     }
 
     // A value that does not fit its column may be on every member alike, and they must not all discard their state. The sums cover it.

@@ -22,6 +22,7 @@ internal sealed unsafe class ContentDigest
     private int _statementStart;
     private bool _hasNewSchema;
     private bool _hasMissedRow;
+    private bool _mayHaveStale;
 
     public ContentDigest(Database db)
     {
@@ -97,12 +98,18 @@ internal sealed unsafe class ContentDigest
             (table.Sum, table.IsStale) = earlier is { IsStale: false } && table.HashesLike(earlier) ? (earlier.Sum, false) : (0, true);
         }
 
-        (_schema, _hasNewSchema) = (next, true);
+        (_schema, _hasNewSchema, _mayHaveStale) = (next, true, true);
     }
 
-    /// <summary>At the end of a version raise, reads the tables that it has created or altered.</summary>
+    /// <summary>At the end of a command or version raise, reads the tables whose sums it has left unknown.</summary>
     public void ComputeStale()
     {
+        if (!_mayHaveStale)
+        {
+            return;
+        }
+
+        _mayHaveStale = false;
         foreach (TableSum table in _schema.Tables.Values.Where(static table => table.IsStale))
         {
             (table.Sum, table.IsStale) = (table.Compute(_db), false);
@@ -163,6 +170,7 @@ internal sealed unsafe class ContentDigest
         ulong? before = operation == Insert ? 0 : table.HashOfChanged(_db.Handle, isNew: false);
         ulong? after = operation == Delete ? 0 : table.HashOfChanged(_db.Handle, isNew: true);
         _hasMissedRow |= before is null || after is null;
+        _mayHaveStale |= table.IsStale;
         if (!IsNoted(table))
         {
             _undo.Add((table, table.Sum));

@@ -10,6 +10,9 @@ internal sealed class TableSum
     /// <summary>The runtime's records have blobs as keys. Under a text as key, the table holds the sum of the table of that name.</summary>
     public const string Records = "_raft";
 
+    // SQLite's one constant NULL, which it returns wherever a value does not exist.
+    private static readonly nint Absent = sqlite3_column_value(0, 0);
+
     private readonly (int Index, string Name, string? Default)[] _columns;
 
     public TableSum(Database db, string name)
@@ -33,7 +36,7 @@ internal sealed class TableSum
     /// <summary>What the database holds as <see cref="Sum"/>.</summary>
     public ulong Stored { get; set; }
 
-    /// <summary>The sum is unknown until the end of the version raise that has created or altered the table.</summary>
+    /// <summary>The sum is unknown until the end of the command or version raise, which then reads the table.</summary>
     public bool IsStale { get; set; }
 
     public static ulong SeedOf(ReadOnlySpan<byte> name) => RowHash.Add(0, name);
@@ -61,6 +64,8 @@ internal sealed class TableSum
                 return null;
             }
 
+            // "INSERT INTO a SELECT * FROM b" copies rows as they are stored, so those that are older than a column lack its default.
+            IsStale |= value == Absent && _columns[i].Default is not null;
             hash = RowHash.Add(hash, i, value);
         }
 

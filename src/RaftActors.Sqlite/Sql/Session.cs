@@ -26,6 +26,10 @@ internal sealed class Session : IDisposable
     private bool _hasSuspendedForeignKeys;
     private bool _isDisposed;
 
+    // The corruption that a full-text index has reported in this command, and whether the command has let that exception pass.
+    private SqliteException? _indexError;
+    private bool _isIndexErrorUncaught;
+
     public Session(Database db, Lock gate, ContentDigest digest, FailureLatch failure)
     {
         (Database, Gate, _digest, _failure) = (db, gate, digest, failure);
@@ -46,6 +50,7 @@ internal sealed class Session : IDisposable
     {
         CloseReaders();
         (Phase, _now, _thread, _hasWritten) = (phase, now, Environment.CurrentManagedThreadId, false);
+        (_indexError, _isIndexErrorUncaught) = (null, false);
         _start = _digest.MarkCommand();
         _functions.BeginCommand(id, now);
     }
@@ -55,6 +60,12 @@ internal sealed class Session : IDisposable
         CloseReaders();
         bool isRaise = Phase == Phase.VersionRaise;
         (Phase, _now) = (Phase.Reading, null);
+        if (_indexError is not null && (keepChanges || !_isIndexErrorUncaught))
+        {
+            // The cause may be this member's disk after all, so no result may depend on it.
+            throw _indexError;
+        }
+
         object? orphans = isRaise ? EndVersionRaise(keepChanges) : null;
         if (_hasWritten)
         {
@@ -71,7 +82,12 @@ internal sealed class Session : IDisposable
         {
             throw new InvalidOperationException($"OnVersionRaised has left rows in the table {orphans} that violate a foreign key.");
         }
+
+        _digest.ComputeStale();
     }
+
+    /// <summary>The command has thrown this.</summary>
+    public void OnUncaught(Exception exception) => _isIndexErrorUncaught |= exception == _indexError;
 
     /// <summary>Throws unless this thread may use the connection now.</summary>
     public void CheckAccess()
@@ -193,6 +209,12 @@ internal sealed class Session : IDisposable
         {
             Rejections.Marked(e);
         }
+        else if (error is SqliteException { SqliteExtendedErrorCode: ResultCodes.CorruptVirtualTable } ofIndex
+            && (Phase == Phase.Reading || Database.IsInTransaction))
+        {
+            // Mostly a bug that every member meets. As the store's failure it would stop them all, with no entry to skip.
+            _indexError ??= ofIndex;
+        }
         else
         {
             _failure.Record(error);
@@ -269,11 +291,6 @@ internal sealed class Session : IDisposable
         if (mustCheck && Database.Query("SELECT \"table\" FROM pragma_foreign_key_check LIMIT 1") is [[var table]])
         {
             return table;
-        }
-
-        if (keepChanges)
-        {
-            _digest.ComputeStale();
         }
 
         return null;

@@ -26,7 +26,7 @@ internal sealed unsafe class StatementRules
 
     private readonly Database _db;
     private bool _isPreparing;
-    private bool _isSchemaChange;
+    private string _verb = "";
     private bool _writesSequence;
     private string? _whyRefused;
     private string? _whyLocal;
@@ -70,7 +70,7 @@ internal sealed unsafe class StatementRules
         }
 
         nint handle;
-        (_isSchemaChange, _writesSequence, _whyRefused, _whyLocal) = (verb is "CREATE" or "DROP" or "ALTER", false, null, null);
+        (_verb, _writesSequence, _whyRefused, _whyLocal) = (verb, false, null, null);
         fixed (byte* text = sql)
         {
             byte* tail;
@@ -204,10 +204,13 @@ internal sealed unsafe class StatementRules
             case Access.Insert or Access.Update or Access.Delete when table == "sqlite_sequence":
                 _writesSequence = true;
                 break;
+            case Access.Read when table == "pragma_quick_check" && _verb == "ALTER":
+                // SQLite itself checks the existing rows against a new column this way.
+                break;
             case Access.Read when table.ToUpperInvariant() is ['P', 'R', 'A', 'G', 'M', 'A', '_', .. string name] && !DescribesSchema(name):
                 _whyRefused = $"{table} cannot be used on a replicated database.";
                 break;
-            case Access.Read when table == "sqlite_master" && detail == "rootpage" && !_isSchemaChange:
+            case Access.Read when table == "sqlite_master" && detail == "rootpage" && _verb is not ("CREATE" or "DROP" or "ALTER"):
                 _whyLocal = "Page numbers may differ between members, so only queries may read rootpage.";
                 break;
             case Access.Function when detail is "optimize":
