@@ -81,15 +81,16 @@ internal sealed class MachineCodec
 
     public object DecodeState(ReadOnlyMemory<byte> state) => Decode(state, _state, ValueUse.State);
 
-    public byte[] EncodeResult(object? result, ReadOnlySpan<byte> command) =>
-        _codec.EncodeReply(result, _result, command, "The command was applied, but its result cannot be returned.", Form);
+    public byte[] EncodeResult(object? result, ReadOnlySpan<byte> command, Func<Exception, string?>? whyRejected = null) =>
+        _codec.EncodeReply(result, _result, command, "The command was applied, but its result cannot be returned.", Form, whyRejected);
 
     /// <summary>
     /// The last step of applying a command. Encoding can run the application's code, such as a lazy sequence, and that code can change the
     /// state. So a result that nobody wants is left out only if it is plain data, and is otherwise encoded as on every other member.
     /// </summary>
-    public byte[] Complete<TResult>(TResult result, ReadOnlySpan<byte> command, bool isWanted) =>
-        !isWanted && (_areResultsPlain || _codec.Values.IsPlainReply(result, command)) ? [] : EncodeResult(result, command);
+    public byte[] Complete<TResult>(
+        TResult result, ReadOnlySpan<byte> command, bool isWanted, Func<Exception, string?>? whyRejected = null) =>
+        !isWanted && (_areResultsPlain || _codec.Values.IsPlainReply(result, command)) ? [] : EncodeResult(result, command, whyRejected);
 
     public byte[] EncodeAnswer(object? answer, ReadOnlySpan<byte> query) =>
         _codec.EncodeReply(answer, Shape.Any, query, "The answer to the query cannot be returned.", Form);

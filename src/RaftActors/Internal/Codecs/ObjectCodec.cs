@@ -77,7 +77,13 @@ internal sealed class ObjectCodec(ExtendedActorSystem system)
     public byte[] EncodeQuery(object? query) => Values.Encode(query, Shape.Any, ValueUse.Request);
 
     /// <summary>A result or answer, in a format that the sender of the request reads. A failure is encoded too.</summary>
-    public byte[] EncodeReply(object? reply, Shape declared, ReadOnlySpan<byte> request, string ifItFails, FinalizedForm? form = null)
+    public byte[] EncodeReply(
+        object? reply,
+        Shape declared,
+        ReadOnlySpan<byte> request,
+        string ifItFails,
+        FinalizedForm? form = null,
+        Func<Exception, string?>? whyRejected = null)
     {
         try
         {
@@ -86,10 +92,12 @@ internal sealed class ObjectCodec(ExtendedActorSystem system)
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             // The body of a handler that is an iterator runs only now.
-            return RejectionIn(e) is { } rejection
-                ? EncodeRejection(rejection.Message)
+            return (RejectionIn(e)?.Message ?? ReasonIn(e)) is { } reason
+                ? EncodeRejection(reason)
                 : [Failure, .. Encoding.UTF8.GetBytes($"{ifItFails} {e.Message}")];
         }
+
+        string? ReasonIn(Exception? failure) => failure is null ? null : whyRejected?.Invoke(failure) ?? ReasonIn(failure.InnerException);
     }
 
     /// <exception cref="CommandRejectedException">The bytes are a rejection.</exception>

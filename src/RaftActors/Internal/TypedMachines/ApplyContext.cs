@@ -14,6 +14,7 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
 
     // A change without a command is a cancellation.
     private readonly List<(string Key, long Due, byte[]? Command)> _changes = [];
+    private readonly Func<Exception, string?>? _whyRejected = store is null ? null : store.RejectionFor;
     private long? _time;
     private bool _areTimersFull;
     private bool _isApplying;
@@ -53,7 +54,7 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
                 : machine is ITimedStateMachine<TCommand, TResult> timed ? timed.Apply(command, this)
                 : Handlers.TryApplyTimed(machine, command, this, out object? handled) ? (TResult)handled!
                 : machine.Apply(command, id, version);
-            reply = codec.Complete(result, encoded.Span, isWanted);
+            reply = codec.Complete(result, encoded.Span, isWanted, _whyRejected);
         }
         catch (CommandRejectedException e)
         {
