@@ -55,7 +55,8 @@ internal sealed class StateParameters : DbParameterCollection
             at = statement.Parameters[i] is { } name && name[0] != '?' ? IndexAfter(at, name) : i;
             if (at < 0 || at >= _items.Count)
             {
-                throw new InvalidOperationException($"The parameter {statement.Parameters[i] ?? "?"} has no value.");
+                throw new InvalidOperationException(
+                    $"The parameter {statement.Parameters[i] ?? "?"} has no value. The names of parameters are case-sensitive.");
             }
 
             object? value = SqlValues.ToStored(_items[at]);
