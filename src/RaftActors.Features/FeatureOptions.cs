@@ -38,6 +38,10 @@ internal sealed record FeatureOptions
 
     public required long MaxBatchBytes { get; init; }
 
+    public required int SnapshotReservedEntries { get; init; }
+
+    public required long SnapshotReservedForReaders { get; init; }
+
     /// <summary>What to tell a user whose keys or timers have reached their limit.</summary>
     public static string HowToRaiseLimit(bool isOnDisk) =>
         isOnDisk ? "raise the limit" : "raise the limit (up to 512MiB in memory) or keep the state on disk";
@@ -45,6 +49,10 @@ internal sealed record FeatureOptions
     public long KeyLimit(bool isOnDisk) => Limit(MaxIdempotencyBytes, DefaultIdempotencyBytes, isOnDisk);
 
     public long TimerLimit(bool isOnDisk) => Limit(MaxTimerBytes, DefaultTimerBytes, isOnDisk);
+
+    /// <summary>The bytes of events that a member keeps. The minimum serves readers that hardly lag, whatever the setting.</summary>
+    public long EventLimit(bool isOnDisk) =>
+        Math.Max(16 << 20, isOnDisk ? SnapshotReservedForReaders : Math.Min(SnapshotReservedForReaders / 4, MaxTableBytesInMemory));
 
     private static long Limit(long? set, long inMemory, bool isOnDisk) =>
         isOnDisk ? set ?? DefaultTableBytesOnDisk : Math.Min(set ?? inMemory, MaxTableBytesInMemory);

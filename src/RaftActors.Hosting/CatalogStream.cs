@@ -95,6 +95,31 @@ public sealed class CatalogStream<TCommand>
         IQuery<TAnswer> query, ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellationToken = default) =>
         QueryAsync<TAnswer>((object)query, consistency, cancellationToken);
 
+    /// <inheritdoc cref="RaftStream{TCommand, TResult}.WaitForAsync"/>
+    /// <exception cref="StreamNotFoundException">The stream was deleted.</exception>
+    public Task<TAnswer> WaitForAsync<TAnswer>(
+        IQuery<TAnswer> query, Func<TAnswer, bool> condition, CancellationToken cancellationToken = default) =>
+        _host.Router.WaitForAsync(Id.Value, Name, query, condition, cancellationToken);
+
+    /// <inheritdoc cref="RaftStream{TCommand, TResult}.QueryWithIndexAsync{TAnswer}(IQuery{TAnswer}, CancellationToken)"/>
+    /// <exception cref="StreamNotFoundException">The stream was deleted.</exception>
+    public Task<(TAnswer Answer, LogIndex Index)> QueryWithIndexAsync<TAnswer>(
+        IQuery<TAnswer> query, CancellationToken cancellationToken = default) =>
+        _host.Router.QueryWithIndexAsync(Id.Value, Name, query, cancellationToken);
+
+    /// <summary>
+    /// The commands that took effect after an index, with their events, in order and without gaps. It follows the replicas as they move,
+    /// and waits while none answers. Once the host has begun to stop, it continues for at most <c>stop-timeout</c>.
+    /// </summary>
+    /// <param name="after">The index of the last command that the reader has processed; zero for all commands.</param>
+    /// <param name="cancellationToken">Ends the subscription.</param>
+    /// <exception cref="LogCompactedException">The log no longer has the next command, or a restore has lost the index.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">The index is beyond the end of the stream.</exception>
+    /// <exception cref="StreamNotFoundException">The stream was deleted.</exception>
+    public IAsyncEnumerable<AppliedCommand<TCommand>> SubscribeAsync(
+        LogIndex after = default, CancellationToken cancellationToken = default) =>
+        _host.Router.SubscribeAsync<TCommand>(Id.Value, Name, after, cancellationToken);
+
     /// <inheritdoc/>
     public override string ToString() => $"{_host.Link.Name}/{Name}";
 

@@ -75,6 +75,13 @@ public sealed class RaftCatalog<TCommand>
                 async limit => await OpenAsync((await Link.ReadAsync(limit).ConfigureAwait(false)).Find(name), limit).ConfigureAwait(false),
                 cancellationToken);
 
+    /// <summary>Like <see cref="FindAsync"/>, for a stream that is expected to exist.</summary>
+    /// <param name="name">The stream's name.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <exception cref="StreamNotFoundException">There is no such stream.</exception>
+    public async Task<CatalogStream<TCommand>> GetAsync(string name, CancellationToken cancellationToken = default) =>
+        await FindAsync(name, cancellationToken).ConfigureAwait(false) ?? throw _host.Router.NotFound(name);
+
     /// <summary>Finds a stream in this node's copy of the catalog, which may lack the latest changes. Never waits.</summary>
     /// <param name="name">The stream's name.</param>
     /// <param name="stream">The stream.</param>

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using RaftActors.Features.Commands;
 using RaftActors.Hosting.Catalog;
 using RaftActors.Hosting.Leaders;
 
@@ -20,15 +21,49 @@ public static class RaftLeaderServiceExtensions
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
 
         // Registering it twice must not run it twice.
-        (Type Service, string Name) key = (typeof(TService), name);
-        return services.Any(s => key.Equals(s.ServiceKey))
-            ? services
-            : services
-                .AddKeyedScoped<ILeaderService, TService>(key)
-                .AddSingleton<IHostedService>(provider => new LeaderServiceHost(
-                    provider.GetRequiredService<ActorSystem>(),
-                    provider.GetRequiredService<IServiceScopeFactory>(),
-                    key,
-                    (provider as IKeyedServiceProvider)?.GetKeyedService<CatalogHost>(key.Item2)?.Link));
+        LeaderServiceKey key = new(typeof(TService), name);
+        return services.Any(s => key.Equals(s.ServiceKey)) ? services : services.AddKeyedScoped<ILeaderService, TService>(key).AddHost(key);
     }
+
+    /// <summary>
+    /// Gives a handler every command that takes effect, with its events: on the leader, in order, and at least once. The stream stores the
+    /// reader's position and keeps its log for it. A new reader starts with the oldest command that all members still have.
+    /// </summary>
+    /// <typeparam name="THandler">An <see cref="IRaftReader{TCommand}"/>. The container creates one, in a scope, for each call.</typeparam>
+    /// <param name="services">The application's services.</param>
+    /// <param name="name">The stream's name; or a catalog's, to read each of its streams.</param>
+    /// <param name="reader">The name under which the position is stored: 1 to 256 bytes in UTF-8. Another name is a new reader.</param>
+    /// <exception cref="ArgumentException">The handler is no reader, or the name is not allowed or is taken by another handler.</exception>
+    public static IServiceCollection AddRaftReader<THandler>(this IServiceCollection services, string name, string reader)
+        where THandler : class
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        ArgumentException.ThrowIfNullOrWhiteSpace(name);
+        CommandEnvelope.CheckKey(reader, "A reader's name", nameof(reader));
+        Type[] contracts =
+            [.. typeof(THandler).GetInterfaces().Where(i => i.IsGenericType && i.GetGenericTypeDefinition() == typeof(IRaftReader<>))];
+        if (contracts is not [Type contract])
+        {
+            throw new ArgumentException($"{typeof(THandler).Name} must implement IRaftReader<TCommand> once.", nameof(THandler));
+        }
+
+        LeaderServiceKey key = new(typeof(THandler), name, reader);
+        if (services.Select(s => s.ServiceKey).OfType<LeaderServiceKey>().FirstOrDefault(k => k with { Service = key.Service } == key)
+            is { } known)
+        {
+            return known == key
+                ? services
+                : throw new ArgumentException($"Reader '{reader}' of '{name}' is already handled by {known.Service.Name}.", nameof(reader));
+        }
+
+        Type loop = typeof(DurableReader<>).MakeGenericType(contract.GenericTypeArguments);
+        return services.AddKeyedScoped(contract, key, typeof(THandler)).AddKeyedScoped(typeof(ILeaderService), key, loop).AddHost(key);
+    }
+
+    private static IServiceCollection AddHost(this IServiceCollection services, LeaderServiceKey key) =>
+        services.AddSingleton<IHostedService>(provider => new LeaderServiceHost(
+            provider.GetRequiredService<ActorSystem>(),
+            provider.GetRequiredService<IServiceScopeFactory>(),
+            key,
+            (provider as IKeyedServiceProvider)?.GetKeyedService<CatalogHost>(key.Name)?.Link));
 }

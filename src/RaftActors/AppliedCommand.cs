@@ -5,4 +5,8 @@ namespace RaftActors;
 /// <param name="Index">Its log index, the same on every member. Subscribe after it to continue.</param>
 /// <param name="Command">The command, which a client has proposed or a timer has fired.</param>
 /// <param name="Time">Its <see cref="IApplyContext.Now"/>; null if it has no idempotency key and the state machine uses no time.</param>
-public sealed record AppliedCommand<TCommand>(LogIndex Index, TCommand Command, DateTimeOffset? Time);
+public sealed record AppliedCommand<TCommand>(LogIndex Index, TCommand Command, DateTimeOffset? Time)
+{
+    /// <summary>What its handler passed to <see cref="IApplyContext.Emit"/>, in that order.</summary>
+    public IReadOnlyList<IRaftEvent> Events { get; init; } = [];
+}

@@ -1,7 +1,7 @@
 namespace RaftActors;
 
-/// <summary>The replicated time and timers of a stream, for one call of <c>Apply</c>. The same on every member and in replays.</summary>
-/// <remarks>Changes to timers take effect when <c>Apply</c> returns, and not at all if it rejects the command.</remarks>
+/// <summary>The replicated time, timers and events of a stream, for one call of <c>Apply</c>. The same on every member.</summary>
+/// <remarks>Timers and events take effect when <c>Apply</c> returns, and not at all if it rejects the command.</remarks>
 public interface IApplyContext
 {
     /// <summary>The command's term and log index.</summary>
@@ -33,4 +33,12 @@ public interface IApplyContext
     /// <summary>Cancels a timer, if it is pending. Its command is then never applied, even if it is already due.</summary>
     /// <param name="key">The timer's key.</param>
     void Cancel(string key);
+
+    /// <summary>
+    /// Tells readers what the command did. They get it in <see cref="AppliedCommand{TCommand}.Events"/>. An event of a new type is left out
+    /// until its deployment is finalized, because members of the previous build do not emit it.
+    /// </summary>
+    /// <param name="emitted">The event. It is serialized at once.</param>
+    /// <exception cref="RaftSerializationException">It cannot be stored. Like any other bug, that stops the state machine.</exception>
+    void Emit(IRaftEvent emitted) => throw new NotSupportedException($"{GetType().Name} does not take events.");
 }

@@ -4,7 +4,8 @@ namespace RaftActors;
 
 /// <summary>
 /// A state machine whose commands and queries declare their own result types. It implements <see cref="IApply{TCommand, TResult}"/> for
-/// each command and <see cref="IAnswer{TQuery, TAnswer}"/> for each query. The stream does not start if a command has no handler.
+/// each command, or <see cref="IApply{TCommand}"/> for one without a result, and <see cref="IAnswer{TQuery, TAnswer}"/> for each query.
+/// The stream does not start if a command has no handler.
 /// </summary>
 /// <typeparam name="TCommand">The base type of all commands.</typeparam>
 public interface IStateMachine<in TCommand> : IStateMachine<TCommand, object?>

@@ -1,6 +1,6 @@
 namespace RaftActors;
 
-/// <summary>An <see cref="IApply{TCommand, TResult}"/> that needs the replicated time or timers.</summary>
+/// <summary>An <see cref="IApply{TCommand, TResult}"/> that needs the replicated time, timers or events.</summary>
 /// <typeparam name="TCommand">The command, or a base type of several.</typeparam>
 /// <typeparam name="TResult">The result type that the command declares.</typeparam>
 public interface ITimedApply<TCommand, TResult> : IApply<TCommand, TResult>

@@ -9,8 +9,8 @@ namespace RaftActors;
 public partial class RaftStream<TCommand, TResult>
 {
     /// <summary>
-    /// The commands that took effect after an index, in order and without gaps: first from this member's log, then as they are applied.
-    /// Rejected, repeated and skipped commands are left out. Nothing is read ahead but one page, so a slow reader slows nobody else.
+    /// The commands that took effect after an index, with their events, in order and without gaps: first from this member's log, then as
+    /// they are applied. Rejected, repeated and skipped commands are left out. Only one page is read ahead, so a slow reader slows nobody.
     /// </summary>
     /// <remarks>
     /// It waits while the member restarts or applies nothing. It ends when the stream is stopped on this node. Once the host has begun to
@@ -27,10 +27,11 @@ public partial class RaftStream<TCommand, TResult>
         LogIndex after = default, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(after.Value, nameof(after));
-        Subscription subscription = new(await _stream.WaitAsync(cancellationToken).ConfigureAwait(false), after);
+        RaftStream stream = await _stream.WaitAsync(cancellationToken).ConfigureAwait(false);
+        Subscription subscription = new(stream, after, PageContent.CommandsAndEvents);
         while (await subscription.NextPageAsync(cancellationToken).ConfigureAwait(false) is { } page)
         {
-            foreach ((LogIndex index, CommandEnvelope entry) in page.Commands())
+            foreach (AppliedEntry entry in page.Commands())
             {
                 cancellationToken.ThrowIfCancellationRequested();
                 if (subscription.IsOver)
@@ -38,8 +39,7 @@ public partial class RaftStream<TCommand, TResult>
                     yield break;
                 }
 
-                TCommand command = Subscription.Decode<TCommand>(_codec, index, entry.Command);
-                yield return new(index, command, entry.Time is { } time ? new DateTimeOffset(time, TimeSpan.Zero) : null);
+                yield return entry.Decode<TCommand>(_codec);
             }
         }
     }
@@ -68,6 +68,26 @@ public partial class RaftStream<TCommand, TResult>
         QueryWithIndexAsync<TAnswer>((object)query, cancellationToken);
 
     /// <summary>
+    /// Returns the first answer to a linearizable query that satisfies a condition. The query is repeated only when the stream has
+    /// changed, so an answer that holds for a moment can be missed. It waits through elections and outages until it is cancelled.
+    /// </summary>
+    /// <typeparam name="TAnswer">The answer type of the query.</typeparam>
+    /// <param name="query">The query. It should be cheap: on a busy stream it runs up to 20 times a second.</param>
+    /// <param name="condition">Runs on this node.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <exception cref="CommandRejectedException">The state machine refused the query.</exception>
+    /// <exception cref="QueryFailedException">The query cannot be answered here, or this node is stopping.</exception>
+    public async Task<TAnswer> WaitForAsync<TAnswer>(
+        IQuery<TAnswer> query, Func<TAnswer, bool> condition, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(query);
+        ArgumentNullException.ThrowIfNull(condition);
+        byte[] data = _codec.EncodeQuery(query);
+        LocalWatch watch = new(await _stream.WaitAsync(cancellationToken).ConfigureAwait(false), _codec);
+        return await watch.WaitForAsync(data, condition, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>
     /// Makes all members keep their log after an index for a named reader, also while that reader is down, up to
     /// <c>snapshot-reserved-for-readers</c>. Members that join later get those commands, and so do backups. This is a write: repeat it
     /// now and then as the reader advances, not for each command.
@@ -80,7 +100,7 @@ public partial class RaftStream<TCommand, TResult>
     public Task HoldLogAsync(string reader, LogIndex after, CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(after.Value, nameof(after));
-        return RecordReaderAsync(reader, after.Value, cancellationToken);
+        return RecordReaderAsync(reader, after.Value, Term.Zero, cancellationToken);
     }
 
     /// <summary>Forgets a reader of <see cref="HoldLogAsync"/>, if there is one. The next snapshot compacts the log as usual.</summary>
@@ -88,9 +108,10 @@ public partial class RaftStream<TCommand, TResult>
     /// <param name="cancellationToken">Stops waiting.</param>
     /// <exception cref="ProposalFailedException">It may not have been recorded. It is safe to repeat.</exception>
     public Task ReleaseLogAsync(string reader, CancellationToken cancellationToken = default) =>
-        RecordReaderAsync(reader, CommandEnvelope.Released, cancellationToken);
+        RecordReaderAsync(reader, CommandEnvelope.Released, Term.Zero, cancellationToken);
 
-    private async Task RecordReaderAsync(string reader, long position, CancellationToken cancellationToken)
+    /// <summary>Holds or releases the log. With a term, the position of a former leader cannot overwrite that of its successor.</summary>
+    internal async Task RecordReaderAsync(string reader, long position, Term term, CancellationToken cancellationToken)
     {
         CommandEnvelope.CheckKey(reader, "A reader's name", nameof(reader));
         byte[] data = CommandEnvelope.Wrap(EnvelopeKind.Reader, position, reader, []);
@@ -98,7 +119,8 @@ public partial class RaftStream<TCommand, TResult>
         await Subscription.RefuseIfLostAsync(stream, new LogIndex(position), cancellationToken).ConfigureAwait(false);
         bool isNew = position != CommandEnvelope.Released
             && await stream.CheckHoldAsync(reader, new LogIndex(position), LogIndex.Zero, cancellationToken).ConfigureAwait(false);
-        ProposalAnswer answer = await stream.ProposeAsync(data, null, cancellationToken).ConfigureAwait(false);
+        ProposeOptions options = new() { ExpectedTerm = term };
+        ProposalAnswer answer = await stream.ProposeAsync(data, options, cancellationToken).ConfigureAwait(false);
         TypedAnswers.ResultOf<object?>(_codec, answer);
         if (isNew && answer is ProposalCommitted recorded)
         {

@@ -1,7 +1,9 @@
+using System.Runtime.CompilerServices;
 using Akka.Actor;
 using RaftActors.Configuration;
 using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Sessions;
+using RaftActors.Internal.Subscriptions;
 
 namespace RaftActors;
 
@@ -40,6 +42,54 @@ public static class StreamClient
         ObjectCodec codec = new((ExtendedActorSystem)system);
         codec.Check(typeof(TCommand));
         return Akka.Actor.Props.Create(() => new StreamClientActor(typeof(TCommand), options, codec, null));
+    }
+
+    /// <inheritdoc cref="RaftStream{TCommand, TResult}.WaitForAsync"/>
+    /// <param name="client">A stream client in this process.</param>
+    /// <param name="query">The query. It should be cheap: on a busy stream it runs up to 20 times a second.</param>
+    /// <param name="condition">Runs on this node.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    public static async Task<TAnswer> WaitForAsync<TAnswer>(
+        this IActorRef client, IQuery<TAnswer> query, Func<TAnswer, bool> condition, CancellationToken cancellationToken = default)
+    {
+        RemoteWatch watch = await ClientWatches.OfAsync(client, cancellationToken).ConfigureAwait(false);
+        return await watch.WaitForAsync(query, condition, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Runs a linearizable query, and also returns the index after which a subscription continues that state.</summary>
+    /// <typeparam name="TAnswer">The answer type of the query.</typeparam>
+    /// <param name="client">A stream client in this process.</param>
+    /// <param name="query">The query.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <exception cref="CommandRejectedException">The state machine refused it.</exception>
+    /// <exception cref="QueryFailedException">It was not answered.</exception>
+    public static async Task<(TAnswer Answer, LogIndex Index)> QueryWithIndexAsync<TAnswer>(
+        this IActorRef client, IQuery<TAnswer> query, CancellationToken cancellationToken = default)
+    {
+        RemoteWatch watch = await ClientWatches.OfAsync(client, cancellationToken).ConfigureAwait(false);
+        return await watch.QueryWithIndexAsync(query, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// The commands that took effect after an index, with their events, in order and without gaps. It reads from any member that answers,
+    /// waits while none does, and ends when the client stops.
+    /// </summary>
+    /// <typeparam name="TCommand">The base type of all commands.</typeparam>
+    /// <param name="client">A stream client in this process.</param>
+    /// <param name="after">The index of the last command that the reader has processed; zero for all commands.</param>
+    /// <param name="cancellationToken">Ends the subscription.</param>
+    /// <exception cref="LogCompactedException">The log no longer has the next command, or a restore has lost the index.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">The index is beyond the end of the stream.</exception>
+    /// <exception cref="QueryFailedException">The members cannot serve subscriptions.</exception>
+    public static async IAsyncEnumerable<AppliedCommand<TCommand>> SubscribeAsync<TCommand>(
+        this IActorRef client, LogIndex after = default, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+        where TCommand : notnull
+    {
+        RemoteWatch watch = await ClientWatches.OfAsync(client, cancellationToken).ConfigureAwait(false);
+        await foreach (AppliedCommand<TCommand> applied in watch.SubscribeAsync<TCommand>(after, cancellationToken).ConfigureAwait(false))
+        {
+            yield return applied;
+        }
     }
 }
 

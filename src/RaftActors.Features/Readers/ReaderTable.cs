@@ -5,11 +5,11 @@ using RaftActors.Features.Tables;
 
 namespace RaftActors.Features.Readers;
 
-/// <summary>The named readers of a stream, and the entries that subscriptions leave out.</summary>
+/// <summary>The named readers of a stream, and what its log does not tell them: which entries took no effect, and the events.</summary>
 /// <remarks>
-/// Snapshot sections: 4 the readers, if there are any: count 4, then name and position 8 of each; 5 the <see cref="IneffectiveEntries"/>.
-/// On disk, each reader is a record: <see cref="RecordKeys.Readers"/> and the name in UTF-8, with the position 8 as its value. See also
-/// <see cref="IneffectiveRecords"/>.
+/// Snapshot sections: 4 the readers, if there are any: count 4, then name and position 8 of each; 5 the <see cref="IneffectiveEntries"/>;
+/// 9 the <see cref="EmittedEvents"/>. On disk, each reader is a record: <see cref="RecordKeys.Readers"/> and the name in UTF-8, with the
+/// position 8 as its value. See also <see cref="IneffectiveRecords"/>.
 /// </remarks>
 internal sealed class ReaderTable : FeatureTable
 {
@@ -26,6 +26,8 @@ internal sealed class ReaderTable : FeatureTable
     public ImmutableSortedDictionary<string, long> Positions { get; private set; } = ReaderState.Empty.Positions;
 
     public IneffectiveEntries Ineffective { get; } = new();
+
+    public EmittedEvents Events { get; } = new();
 
     public override EnvelopeKind Kind => EnvelopeKind.Reader;
 
@@ -58,11 +60,32 @@ internal sealed class ReaderTable : FeatureTable
         return new NotApplied.Recorded();
     }
 
+    /// <summary>The log has been compacted up to this index.</summary>
+    public void ForgetUpTo(LogIndex index)
+    {
+        Ineffective.ForgetUpTo(index);
+        Events.ForgetUpTo(index);
+    }
+
     public override void Publish(EffectQueue effects, FeatureOptions options)
     {
-        if (_published.Positions != Positions || _published.Ineffective != Ineffective.View)
+        Events.Options = options;
+        if (_records is null)
         {
-            effects.Post(_published = new ReaderState(Positions, Ineffective.View));
+            Events.Trim(Positions);
+        }
+
+        if (_published.EventsAfter < Events.KnownAfter)
+        {
+            foreach ((string name, long position) in Positions.Where(r => r.Value >= _published.EventsAfter && r.Value < Events.KnownAfter))
+            {
+                EventLogLines.ReaderLeftBehind(effects, name, position, options.EventLimit(_records is not null));
+            }
+        }
+
+        if (_published.Positions != Positions || _published.Ineffective != Ineffective.View || _published.EventsAfter != Events.KnownAfter)
+        {
+            effects.Post(_published = new ReaderState(Positions, Ineffective.View, Events.KnownAfter));
         }
     }
 
@@ -74,6 +97,7 @@ internal sealed class ReaderTable : FeatureTable
         }
 
         sections.Write(IneffectiveSection, Ineffective.View.Write);
+        Events.Save(sections, Positions);
     }
 
     public override void Load(SectionReader sections, LogIndex snapshot)
@@ -86,6 +110,7 @@ internal sealed class ReaderTable : FeatureTable
         }
 
         Ineffective.Load(sections.Open(IneffectiveSection), snapshot);
+        Events.Load(sections);
     }
 
     public override void Open(IRecordStore records, LogIndex applied)
@@ -97,9 +122,14 @@ internal sealed class ReaderTable : FeatureTable
         }
 
         _storedIneffective = IneffectiveRecords.Open(records, Ineffective, applied);
+        Events.Open(records);
     }
 
-    public override void Flush() => _storedIneffective!.Flush();
+    public override void Flush()
+    {
+        _storedIneffective!.Flush();
+        Events.Flush(Positions);
+    }
 
     private static void Write(BinaryWriter to, ImmutableSortedDictionary<string, long> positions)
     {

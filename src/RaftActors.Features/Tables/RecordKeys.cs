@@ -22,6 +22,7 @@ internal static class RecordKeys
     public const byte TimersByKey = 7;
     public const byte KeysByAge = 8;
     public const byte KeysByName = 9;
+    public const byte Events = 10;
 
     public static byte[] Of(byte kind, params ReadOnlySpan<long> numbers)
     {

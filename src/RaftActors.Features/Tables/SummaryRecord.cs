@@ -45,4 +45,5 @@ internal enum Summary : byte
     Timers = 3,
     Keys = 4,
     KeySweep = 5,
+    Events = 6,
 }

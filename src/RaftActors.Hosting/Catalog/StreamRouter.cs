@@ -7,6 +7,7 @@ using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Retries;
 using RaftActors.Internal.Sessions;
+using RaftActors.Internal.Subscriptions;
 using RaftActors.Internal.Values;
 
 namespace RaftActors.Hosting.Catalog;
@@ -15,7 +16,7 @@ namespace RaftActors.Hosting.Catalog;
 /// Sends commands and queries to the streams of a catalog, wherever they are. Each stream that is used gets a
 /// <see cref="StreamClientActor"/>, which is told when the stream moves or a node is away. Thread-safe.
 /// </summary>
-internal sealed class StreamRouter(CatalogLink catalog, Type commands)
+internal sealed class StreamRouter(CatalogLink catalog, Type commands, CancellationToken stopping)
 {
     private static readonly StreamClientOptions Defaults = new() { Stream = default, Members = [] };
 
@@ -24,6 +25,9 @@ internal sealed class StreamRouter(CatalogLink catalog, Type commands)
     private readonly Shape _commands = Shape.Of(commands);
     private readonly Lock _gate = new();
     private long _updatedAt;
+
+    // As long as a subscription to a local replica lasts.
+    private CancellationToken WatchesEnd => field == default ? field = EndOfWatches() : field;
 
     /// <summary>Encodes the command before it returns, so the caller may then change it.</summary>
     /// <exception cref="StreamNotFoundException">The stream was deleted.</exception>
@@ -62,6 +66,20 @@ internal sealed class StreamRouter(CatalogLink catalog, Type commands)
         };
         return TypedAnswers.AnswerOf<T>(_codec, await SendAsync(id, name, call, cancellationToken).ConfigureAwait(false));
     }
+
+    /// <exception cref="StreamNotFoundException">The stream was deleted.</exception>
+    public Task<T> WaitForAsync<T>(uint id, string name, IQuery<T> query, Func<T, bool> condition, CancellationToken cancellationToken) =>
+        WatchOf(id, name).WaitForAsync(query, condition, cancellationToken);
+
+    /// <inheritdoc cref="WaitForAsync"/>
+    public Task<(T Answer, LogIndex Index)> QueryWithIndexAsync<T>(uint id, string name, IQuery<T> query, CancellationToken cancellation) =>
+        WatchOf(id, name).QueryWithIndexAsync(query, cancellation);
+
+    /// <inheritdoc cref="WaitForAsync"/>
+    public IAsyncEnumerable<AppliedCommand<T>> SubscribeAsync<T>(uint id, string name, LogIndex after, CancellationToken cancellation) =>
+        WatchOf(id, name).SubscribeAsync<T>(after, cancellation);
+
+    public StreamNotFoundException NotFound(string name) => new(default, $"Catalog '{catalog.Name}' has no stream '{name}'.");
 
     /// <summary>Tells the clients where their streams are now, and stops those of deleted streams.</summary>
     public void Update()
@@ -107,6 +125,31 @@ internal sealed class StreamRouter(CatalogLink catalog, Type commands)
         bool IsDeleted() => catalog.View.State.Find(id) is null;
     }
 
+    // Without a client the stream is deleted, which the watch's first call reports.
+    private RemoteWatch WatchOf(uint id, string name)
+    {
+        lock (_gate)
+        {
+            return ClientOf(id) is { } client ? client.Watch ??= Create() : Create();
+        }
+
+        RemoteWatch Create() => new(_codec, Defaults.Timeout, (call, token) => SendAsync(id, name, call, token), WatchesEnd);
+    }
+
+    private CancellationToken EndOfWatches()
+    {
+        // Never disposed: it has no timer, and watches hold its token.
+        CancellationTokenSource end = new();
+        _ = Task.WhenAny(AfterStopTimeoutAsync(), catalog.System.WhenTerminated).ContinueWith(_ => end.Cancel(), TaskScheduler.Default);
+        return end.Token;
+
+        async Task AfterStopTimeoutAsync()
+        {
+            await Task.Delay(Timeout.Infinite, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(catalog.Streams.Settings.StreamDefaults.StopTimeout, catalog.Time).ConfigureAwait(false);
+        }
+    }
+
     private Client? ClientOf(uint id)
     {
         if (_clients.TryGetValue(id, out Client? known))
@@ -143,5 +186,7 @@ internal sealed class StreamRouter(CatalogLink catalog, Type commands)
         public required string[] Members { get; set; }
 
         public RetryHandle Handle { get; set; } = null!;
+
+        public RemoteWatch? Watch { get; set; }
     }
 }

@@ -16,6 +16,18 @@ internal static class LeaderLogLines
             "Stream {StreamName}: the leader service {Service} failed in term {Term}. If this node still leads, it restarts in {Backoff}.",
             leader.Stream.Definition.Label, service, leader.Term, backoff);
 
+    public static void ReaderFailed(
+        ILoggingAdapter log, Exception cause, string reader, LeaderContext leader, LogIndex index, TimeSpan backoff) =>
+        log.Event(821).Error(
+            cause,
+            "Stream {StreamName}: reader '{Reader}' failed on the command at index {Index}, and gets it again in {Backoff}.",
+            leader.Stream.Definition.Label, reader, index, backoff);
+
+    public static void ReaderContinuesAfterGap(ILoggingAdapter log, string reader, LeaderContext leader, LogIndex from, LogIndex to) =>
+        log.Event(822).Warning(
+            "Stream {StreamName}: reader '{Reader}' has lost the commands after index {Index}, and continues after {Next}.",
+            leader.Stream.Definition.Label, reader, from, to);
+
     public static void IgnoresCancellation(ILoggingAdapter log, string service, LeaderContext leader, TimeSpan time) =>
         log.Event(632).Warning(
             "Stream {StreamName}: the leader service {Service} of term {Term} still runs {Time} after it was cancelled. "

@@ -8,8 +8,7 @@ namespace RaftActors.Hosting.Leaders;
 
 /// <summary>Keeps one run of a leader service going for each matching stream that this node leads.</summary>
 /// <remarks>It starts after all hosted services and stops before them, so the order of registration does not matter.</remarks>
-internal sealed class LeaderServiceHost(
-    ActorSystem system, IServiceScopeFactory scopes, (Type Service, string Name) key, CatalogLink? catalog)
+internal sealed class LeaderServiceHost(ActorSystem system, IServiceScopeFactory scopes, LeaderServiceKey key, CatalogLink? catalog)
     : IHostedLifecycleService, IDisposable
 {
     private static readonly TimeSpan MinBackoff = TimeSpan.FromSeconds(1);

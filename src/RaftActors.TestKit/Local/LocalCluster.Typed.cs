@@ -1,4 +1,5 @@
 using Akka.Actor;
+using RaftActors.Features.Readers;
 using RaftActors.Internal.Codecs;
 using RaftActors.Internal.TypedMachines;
 using RaftActors.Internal.Values;
@@ -31,6 +32,19 @@ public sealed partial class LocalCluster
 
     /// <inheritdoc cref="Propose{TResult}(NodeId, object)"/>
     public TResult Propose<TResult>(NodeId member, ICommand<TResult> command) => Propose<TResult>(member, (object)command);
+
+    /// <summary>Proposes a command without a result at a member, and advances time until it is applied.</summary>
+    /// <inheritdoc cref="Propose{TResult}(NodeId, object)"/>
+    public void Propose(NodeId member, object command) => Propose<object?>(member, command);
+
+    /// <summary>The events that a member has emitted and still keeps, in order. Snapshots make it drop old ones.</summary>
+    /// <param name="member">A running member.</param>
+    public IReadOnlyList<IRaftEvent> Events(NodeId member)
+    {
+        ObjectCodec codec = CodecOf(member);
+        ITypedMachine machine = MemberOf(member).StateMachine as ITypedMachine ?? throw Error($"member {member} has no typed state machine");
+        return [.. machine.Tables.Get<ReaderTable>().Events.After(0).SelectMany(command => codec.DecodeEvents(command.Events))];
+    }
 
     /// <summary>Proposes a command at a member; the answer arrives as time advances.</summary>
     /// <param name="member">The member.</param>

@@ -493,5 +493,7 @@ public sealed record StreamSettings
         MaxEntrySize = MaxEntrySize,
         MaxBatchEntries = MaxBatchEntries,
         MaxBatchBytes = MaxBatchBytes,
+        SnapshotReservedEntries = SnapshotReservedEntries,
+        SnapshotReservedForReaders = SnapshotReservedForReaders,
     };
 }

@@ -25,6 +25,8 @@ internal sealed class FeatureWorld(CoreCluster cluster)
         MaxEntrySize = 1024,
         MaxBatchEntries = 2,
         MaxBatchBytes = 1024,
+        SnapshotReservedEntries = 10_000,
+        SnapshotReservedForReaders = 1 << 30,
     };
 
     /// <summary>The members that run version 2 from their next start on.</summary>

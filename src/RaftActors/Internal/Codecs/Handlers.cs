@@ -21,7 +21,8 @@ internal static class Handlers
 
     /// <summary>Whether a state machine needs an <see cref="IApplyContext"/> for some command.</summary>
     public static bool IsTimed(Type machine) => IsTimedThroughout(machine)
-        || (Implements(machine, typeof(IStateMachine<>)) && Implements(machine, typeof(ITimedApply<,>)));
+        || (Implements(machine, typeof(IStateMachine<>))
+            && (Implements(machine, typeof(ITimedApply<,>)) || Implements(machine, typeof(ITimedApply<>))));
 
     /// <summary>Whether a state machine that <see cref="IsTimed(Type)"/> needs it for this command.</summary>
     public static bool IsTimed(Type machine, Type command) =>
@@ -33,6 +34,13 @@ internal static class Handlers
     /// <summary>The commands, results, queries and answers that the handlers declare.</summary>
     public static IEnumerable<Type> ContractsOf(Type machine) =>
         Implemented(machine, false).Concat(Implemented(machine, true)).SelectMany(i => i.GenericTypeArguments);
+
+    /// <summary>The events that a state machine may emit: those of the assemblies that it or its commands lead to.</summary>
+    public static IEnumerable<Type> EventsOf(Type machine, Type commands) => !IsTimed(machine)
+        ? []
+        : ApplicationTypes.AssembliesOf(machine).Union(ApplicationTypes.AssembliesOf(commands)).SelectMany(ApplicationTypes.TypesIn)
+            .Where(t => t is { IsAbstract: false, ContainsGenericParameters: false } && t.IsAssignableTo(typeof(IRaftEvent)))
+            .OrderBy(t => t.FullName, StringComparer.Ordinal);
 
     /// <summary>A command without a handler would be committed and then stop every member.</summary>
     public static void CheckComplete(Type machine)
@@ -72,25 +80,35 @@ internal static class Handlers
         machine.GetInterfaces().Any(i => ShapeAnalysis.Definition(i) == definition);
 
     private static IEnumerable<Type> Implemented(Type machine, bool isQuery) =>
-        machine.GetInterfaces().Where(i => ShapeAnalysis.Definition(i) == (isQuery ? typeof(IAnswer<,>) : typeof(IApply<,>)));
+        from implemented in machine.GetInterfaces()
+        let definition = ShapeAnalysis.Definition(implemented)
+        where isQuery ? definition == typeof(IAnswer<,>) : definition == typeof(IApply<,>) || definition == typeof(IApply<>)
+        select implemented;
 
     private static Handler Route((Type Machine, Type Request, bool IsQuery) key)
     {
+        // The caller of a command that declares a result would get none from a handler without one.
+        Type? reply = ShapeAnalysis.ArgumentOf(key.Request, key.IsQuery ? typeof(IQuery<>) : typeof(ICommand<>));
         Type[][] fitting =
-            [.. Implemented(key.Machine, key.IsQuery).Select(i => i.GenericTypeArguments).Where(a => key.Request.IsAssignableTo(a[0]))];
+        [
+            .. Implemented(key.Machine, key.IsQuery).Select(i => i.GenericTypeArguments)
+                .Where(a => key.Request.IsAssignableTo(a[0]) && (a.Length == 2 || reply is null)),
+        ];
         if (Array.FindAll(fitting, one => fitting.All(other => one[0].IsAssignableTo(other[0]))) is [Type[] mostSpecific])
         {
             Type handler = key.IsQuery ? typeof(OfQuery<,>)
-                : key.Machine.IsAssignableTo(typeof(ITimedApply<,>).MakeGenericType(mostSpecific)) ? typeof(OfTimedCommand<,>)
-                : typeof(OfCommand<,>);
+                : mostSpecific.Length == 2 ? Has(typeof(ITimedApply<,>)) ? typeof(OfTimedCommand<,>) : typeof(OfCommand<,>)
+                : Has(typeof(ITimedApply<>)) ? typeof(OfTimedCommand<>) : typeof(OfCommand<>);
             return (Handler)Activator.CreateInstance(handler.MakeGenericType(mostSpecific))!;
+
+            bool Has(Type definition) => key.Machine.IsAssignableTo(definition.MakeGenericType(mostSpecific));
         }
 
         string request = TypeNames.Display(key.Request);
-        Type? reply = ShapeAnalysis.ArgumentOf(key.Request, key.IsQuery ? typeof(IQuery<>) : typeof(ICommand<>));
         throw new NotSupportedException(
             $"{TypeNames.Display(key.Machine)} has {(fitting.Length == 0 ? "no handler" : "several handlers")} for {request}. "
-            + $"Implement {(key.IsQuery ? "IAnswer" : "IApply")}<{request}, {(reply is null ? "..." : TypeNames.Display(reply))}>.");
+            + $"Implement {(key.IsQuery ? "IAnswer" : "IApply")}<{request}, {(reply is null ? "..." : TypeNames.Display(reply))}>."
+            + (reply is null && !key.IsQuery ? $" If it has no result, implement IApply<{request}>." : null));
     }
 
     private delegate object? TimedHandler(object machine, object command, IApplyContext context);
@@ -114,6 +132,24 @@ internal static class Handlers
     {
         public override TimedHandler Timed =>
             static (machine, command, context) => ((ITimedApply<TCommand, TResult>)machine).Apply((TCommand)command, context);
+    }
+
+    private class OfCommand<TCommand> : Handler
+    {
+        public override object? Call(object machine, object request, EntryId id, int version)
+        {
+            ((IApply<TCommand>)machine).Apply((TCommand)request, id, version);
+            return null;
+        }
+    }
+
+    private sealed class OfTimedCommand<TCommand> : OfCommand<TCommand>
+    {
+        public override TimedHandler Timed => static (machine, command, context) =>
+        {
+            ((ITimedApply<TCommand>)machine).Apply((TCommand)command, context);
+            return null;
+        };
     }
 
     private sealed class OfQuery<TQuery, TAnswer> : Handler

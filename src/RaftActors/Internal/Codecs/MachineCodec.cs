@@ -10,6 +10,7 @@ internal sealed class MachineCodec
 {
     // A catalog starts many streams of one type.
     private static readonly ConcurrentDictionary<(Type Machine, Type Command, Type Result), Lazy<BuildSchema>> Schemas = new();
+    private static readonly ConcurrentDictionary<(Type Machine, Type Command), Type[]> Declarations = new();
 
     private readonly Lazy<BuildSchema> _schema;
     private readonly ObjectCodec _codec;
@@ -26,7 +27,9 @@ internal sealed class MachineCodec
         Type state = (isStreamed ? null : saved) ?? typeof(object);
         ApplicationTypes.AddRoot(machine);
         bool mayBeOld = ShapeAnalysis.ArgumentOf(machine, typeof(IStateMachine<>)) is null && !Handlers.IsTimed(machine);
-        codec.Values.Check([command, result, state, .. Handlers.ContractsOf(machine)], mayBeOld);
+        Type[] declared = Declarations.GetOrAdd(
+            (machine, command), static key => [.. Handlers.ContractsOf(key.Machine), .. Handlers.EventsOf(key.Machine, key.Command)]);
+        codec.Values.Check([command, result, state, .. declared], mayBeOld);
         Handlers.CheckComplete(machine);
         _withUnlistedCommands = Handlers.HasUnlistedCommands(machine) ? machine : null;
         _codec = codec;
@@ -36,7 +39,7 @@ internal sealed class MachineCodec
         _areResultsPlain = ValueCodec.IsAlwaysPlain(result);
         _schema = Schemas.GetOrAdd(
             (machine, command, result),
-            new Lazy<BuildSchema>(() => new(machine, [command, result, .. Handlers.ContractsOf(machine)], saved)));
+            new Lazy<BuildSchema>(() => new(machine, [command, result, .. declared], saved)));
     }
 
     public Shape Command { get; }
@@ -74,6 +77,24 @@ internal sealed class MachineCodec
     }
 
     public byte[] EncodeCommand(object command) => _codec.EncodeCommand(command, Command);
+
+    /// <summary>
+    /// During a deployment, an event is what the finalized build would emit: under its names, and without the members that it lacks.
+    /// Null if that build has no form for it. So all members have the same events, whichever build has applied the command.
+    /// </summary>
+    public byte[]? EncodeEvent(IRaftEvent emitted)
+    {
+        byte[] own = _codec.Values.Encode(emitted, Shape.Any, ValueUse.Request);
+        if (Form is null || own is not [ValueFormat.Kind, ..])
+        {
+            return own;
+        }
+
+        // From the bytes, so that a lazy sequence in the event runs once on every member.
+        Translation translation = new(Form, ValueUse.Request);
+        byte[] translated = translation.Write(_codec.Decode(own, Shape.Any, ValueUse.Request)!, Shape.Any, System);
+        return translation.Lack is null ? translated : null;
+    }
 
     public object DecodeCommand(ReadOnlyMemory<byte> command) => Decode(command, Command, ValueUse.Request);
 

@@ -1,6 +1,7 @@
 using System.Text;
 using Akka.Actor;
 using RaftActors.Features.Commands;
+using RaftActors.Features.Readers;
 using RaftActors.Internal.Values;
 
 namespace RaftActors.Internal.Codecs;
@@ -9,10 +10,12 @@ namespace RaftActors.Internal.Codecs;
 /// The objects of typed streams as bytes. The first byte is the kind: 0 null; 1 and 4 <see cref="AkkaFormat"/>; 3
 /// <see cref="ValueFormat"/>; 2 a rejection and 5 a reply that could not be encoded, both followed by the reason as UTF-8; 6 a
 /// refusal with its code and reason, and 7 an overload with its reason, decided when the entry was applied; 8 the
-/// <see cref="SchemaQuery"/>. Thread-safe.
+/// <see cref="SchemaQuery"/>; 9 a query for a page of a subscription. Thread-safe.
 /// </summary>
 internal sealed class ObjectCodec(ExtendedActorSystem system)
 {
+    public const byte PageQuery = 9;
+
     private const byte Rejection = 2;
     private const byte Failure = 5;
     private const byte Refusal = 6;
@@ -121,6 +124,10 @@ internal sealed class ObjectCodec(ExtendedActorSystem system)
             throw new RaftSerializationException(message, e) { IsApplied = true };
         }
     }
+
+    /// <summary>The events of one command.</summary>
+    public IRaftEvent[] DecodeEvents(byte[] events) =>
+        [.. EmittedEvents.Split(events).Select(one => (IRaftEvent)Decode(one, Shape.Any, ValueUse.Request)!)];
 
     /// <inheritdoc cref="ValueCodec.Decode"/>
     public object? Decode(ReadOnlyMemory<byte> bytes, Shape declared, ValueUse use) => Values.Decode(bytes, declared, use);

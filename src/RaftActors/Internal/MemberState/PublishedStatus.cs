@@ -11,12 +11,20 @@ internal sealed class PublishedStatus(StreamContext stream)
     private RaftTuning _tuning = RaftTuning.None;
     private int _readOnly;
     private long _lastPeerActivity;
+    private long _applied;
 
     /// <summary>Who leads, as far as this member knows; null before it has heard of anybody.</summary>
     public KnownLeader? Leader
     {
         get => _leader;
         set => _leader = value;
+    }
+
+    /// <summary>For the lag of readers, which has to be known while their handlers hang.</summary>
+    public LogIndex AppliedIndex
+    {
+        get => new(Volatile.Read(ref _applied));
+        set => Volatile.Write(ref _applied, value.Value);
     }
 
     /// <summary>The term in which this member leads and serves.</summary>

@@ -107,7 +107,7 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
         MachineView machine = new();
         HeldLog held = new(this, _applying, machine, _stateMachine, storage, environment.Clock);
         _snapshots = new(this, _applying, machine, _stateMachine, _snapshotActor, storage, environment.Randomness, held);
-        _pages = new CommandPages(this, _applying, machine, _journalReads, held);
+        _pages = new CommandPages(this, _applying, machine, _journalReads, held, _stateMachine, environment.Clock);
         _unreadable = new UnreadableStorage(this, _snapshots);
         _operators = new OperatorRequests(this, _channels, _snapshots, held);
         FeaturePorts ports = new(Self, _stateMachine, _snapshotActor, _channels, _applying, _health, _snapshots, held, storage);
@@ -486,6 +486,7 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
     private void OnApplied(RaftInput.Applied applied)
     {
         _applying.OnApplied(applied.Index);
+        _link.Status.AppliedIndex = applied.Index;
         Step(applied);
         Apply();
         _health.OnApplied();

@@ -27,6 +27,9 @@ internal class Call(CallKind kind, ReadOnlyMemory<byte> data = default) : Client
 
     public ReadConsistency Consistency { get; init; }
 
+    /// <summary>How long a member may hold it on purpose. That is added to the timeout of each attempt.</summary>
+    public TimeSpan Wait { get; init; }
+
     /// <summary>The request of a <see cref="CallKind.Session"/> call.</summary>
     public SessionRequest? Request { get; init; }
 

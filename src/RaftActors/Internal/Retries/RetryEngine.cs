@@ -198,7 +198,7 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
         Address? member = Choose(call, now);
         bool forward = members?.ShouldForward(member!, now) ?? true;
         call.SentAt = now;
-        Attempts.Enqueue(call.Attempt = new Attempt(call, member, Min(call.AttemptTimeout, call.Deadline - now), forward));
+        Attempts.Enqueue(call.Attempt = new Attempt(call, member, Min(call.AttemptTimeout + call.Wait, call.Deadline - now), forward));
     }
 
     private Address? Choose(Call call, TimeSpan now) =>

@@ -50,6 +50,9 @@ internal sealed class StreamClientActor(Type commands, StreamClientOptions optio
             case MembersChanged changed:
                 Engine.OnMembersChanged(Resolve(changed.Members, codec.System), Now);
                 break;
+            case Describe:
+                Sender.Tell(new Description(codec, options));
+                break;
             case DisassociatedEvent lost:
                 Engine.OnUnreachable(lost.RemoteAddress, Now);
                 break;
@@ -249,6 +252,11 @@ internal sealed class StreamClientActor(Type commands, StreamClientOptions optio
 
     /// <summary>The members that take turns from now on; at least one.</summary>
     internal sealed record MembersChanged(IReadOnlyList<string> Members) : INoSerializationVerificationNeeded;
+
+    /// <summary>Asks for what a caller in this process needs to send <see cref="Call"/>s itself.</summary>
+    internal sealed record Describe : INoSerializationVerificationNeeded;
+
+    internal sealed record Description(ObjectCodec Codec, StreamClientOptions Options) : INoSerializationVerificationNeeded;
 
     /// <summary>A call that came as a message. Its sender gets the result, or a failure that <c>Ask</c> throws.</summary>
     private sealed class SenderCall(CallKind kind, byte[] data, IActorRef sender, ObjectCodec codec, Activity? span) : Call(kind, data)

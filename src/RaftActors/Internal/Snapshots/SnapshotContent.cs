@@ -7,7 +7,7 @@ namespace RaftActors.Internal.Snapshots;
 /// <summary>
 /// What stands in front of the state machine's own bytes: version 1, reserved 3, length 4 of the runtime's own part, that part. The part is a row of sections, each of which is
 /// there only when it has something to say: kind 1, reserved 3, length 4, bytes. Kinds: 1 the client sessions (<see cref="SessionTable"/>). Little-endian, extend-only; a reader skips sections that it
-/// does not know. Kind 2 holds the <see cref="LogRules"/>, and kinds 3 to 6 the tables of a typed stream (<c>StreamTables</c>).
+/// does not know. Kind 2 holds the <see cref="LogRules"/>, and kinds 3 to 6 and 9 the tables of a typed stream (<c>StreamTables</c>).
 /// Kind 7 is the <see cref="SnapshotExtension"/>: always the first, and skipped when the state is loaded. The reserved bytes are bits 32 to
 /// 55 of the length, which only that section can need. Kind 8 says that an export of a state on disk follows, which holds the sessions
 /// and tables itself; its one byte is the version, 1.

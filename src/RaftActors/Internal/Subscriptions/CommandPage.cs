@@ -1,5 +1,3 @@
-using RaftActors.Features.Commands;
-
 namespace RaftActors.Internal.Subscriptions;
 
 /// <summary>Consecutive applied entries of a typed stream. The subscriber's thread picks out the commands.</summary>
@@ -9,8 +7,15 @@ namespace RaftActors.Internal.Subscriptions;
 /// <param name="Ineffective">The entries among them that took no effect, ascending.</param>
 internal sealed record CommandPage(IReadOnlyList<EntryBatch> Batches, LogIndex First, LogIndex Last, List<long> Ineffective)
 {
-    public IEnumerable<(LogIndex Index, CommandEnvelope Entry)> Commands() =>
-        Entries().Select(entry => (entry.Id.Index, CommandEnvelope.Read(entry.Data)));
+    /// <summary>The events by the index of their command; null if the stream has none, or they were not asked for.</summary>
+    public Dictionary<long, byte[]>? Events { get; init; }
+
+    /// <summary>Where the log continues, if the position before this page lies in a gap and so belongs to a lost history.</summary>
+    public LogIndex? GapEnd =>
+        Batches.FirstOrDefault(batch => First.Previous >= batch.FirstIndex && First.Previous < batch.FirstEntryIndex)?.FirstEntryIndex;
+
+    public IEnumerable<AppliedEntry> Commands() =>
+        Entries().Select(entry => new AppliedEntry(entry.Id.Index, entry.Data, Events?.GetValueOrDefault(entry.Id.Index.Value)));
 
     /// <summary>The entries of the commands that took effect.</summary>
     public IEnumerable<LogEntry> Entries() =>

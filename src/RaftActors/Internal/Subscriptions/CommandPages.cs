@@ -1,3 +1,6 @@
+using Akka.Actor;
+using RaftActors.Configuration;
+using RaftActors.Features.Commands;
 using RaftActors.Features.Readers;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Journaling;
@@ -8,9 +11,11 @@ using RaftActors.Internal.StateMachine;
 namespace RaftActors.Internal.Subscriptions;
 
 /// <summary>Serves subscriptions with applied entries, from memory or the journal. It keeps only their open requests.</summary>
-internal sealed class CommandPages(INode node, Applying applying, MachineView machine, JournalReads journal, HeldLog held)
+internal sealed class CommandPages(
+    INode node, Applying applying, MachineView machine, JournalReads journal, HeldLog held, IActorRef stateMachine, RaftClock clock)
 {
-    private const int PageBytes = 256 * 1024;
+    public const int PageBytes = 256 * 1024;
+
     private const int MaxBatchesFromMemory = 256;
 
     // The journal also serves the writes.
@@ -18,6 +23,7 @@ internal sealed class CommandPages(INode node, Applying applying, MachineView ma
 
     private readonly List<PendingCommandPage> _waiting = [];
     private readonly List<PendingCommandPage> _reading = [];
+    private readonly List<PendingCommandPage> _attaching = [];
     private int _pruneAt;
 
     // A replica that is not declared is stopped by whoever placed it, which ends its subscriptions normally.
@@ -37,6 +43,12 @@ internal sealed class CommandPages(INode node, Applying applying, MachineView ma
             case PendingReaders readers:
                 held.Take(readers);
                 return true;
+            case PendingReaderPosition position:
+                position.Answer(machine.Readers.Positions.GetValueOrDefault(position.Reader, CommandEnvelope.Released));
+                return true;
+            case PendingRead read when machine.Typed is not null && PageQuery.Decode(read.Request.Span) is { } query:
+                Take(read, query);
+                return true;
             default:
                 return false;
         }
@@ -49,21 +61,52 @@ internal sealed class CommandPages(INode node, Applying applying, MachineView ma
         {
             _waiting.RemoveAll(TryServe);
         }
+
+        if (applying.HasEnded)
+        {
+            TimeOut(_attaching);
+        }
     }
 
     /// <summary>Sends the waiting subscriptions back to their gate, which says whether there is more to wait for.</summary>
-    public void EndWaits()
-    {
-        _waiting.ForEach(static request => request.TimeOut());
-        _waiting.Clear();
-    }
+    public void EndWaits() => TimeOut(_waiting);
 
     /// <summary>The node ends. Subscriptions ask its successor.</summary>
     public void Abandon()
     {
         EndWaits();
-        _reading.ForEach(static request => request.TimeOut());
-        _reading.Clear();
+        TimeOut(_reading);
+        TimeOut(_attaching);
+    }
+
+    private static void TimeOut(List<PendingCommandPage> requests)
+    {
+        requests.ForEach(static request => request.TimeOut());
+        requests.Clear();
+    }
+
+    // Unlike a subscriber on this node, a client can turn to another member, so it does not wait here for a recovery.
+    private void Take(PendingRead read, PageQuery query)
+    {
+        bool isCutOff = node.Core.Leader.IsNone && query.After >= node.Core.AppliedIndex;
+        if ((applying.Failure ?? (isCutOff ? "the member knows no leader" : null)) is { } why)
+        {
+            read.Answer(new ReadFailed(why, node.Core.Leader, CanRetry: true));
+            return;
+        }
+
+        int maxBytes = Math.Min(PageBytes, (read as ActorRead)?.MaxResultBytes ?? int.MaxValue);
+        CancellationTokenSource expiry = new(PageQuery.Wait, clock.Timers);
+        PendingCommandPage request = new(query.After, waits: true, query.Content)
+        {
+            OnAnswer = outcome =>
+            {
+                expiry.Dispose();
+                read.Answer(PageReply.Encode(query, outcome, maxBytes));
+            },
+        };
+        _ = expiry.Token.Register(() => request.Answer(new PendingCommandPage.NotReached()));
+        Take(request);
     }
 
     private void Take(PendingCommandPage request)
@@ -113,10 +156,22 @@ internal sealed class CommandPages(INode node, Applying applying, MachineView ma
             return true;
         }
 
+        // The query that follows tells a failure.
+        if (request.Content == PageContent.Index && (first <= core.AppliedIndex || applying.Failure is not null))
+        {
+            request.Answer(new PendingCommandPage.Found(new CommandPage([], first, core.AppliedIndex, [])));
+            return true;
+        }
+
         // What a diverged member has rejected or accepted cannot be trusted.
         if (first > core.AppliedIndex || applying is { Failure: not null, FailureHealth: StreamHealth.Diverged or StreamHealth.CatchingUp })
         {
             return false;
+        }
+
+        if (request.Content == PageContent.CommandsAndEvents && !TryRouteToEvents(request))
+        {
+            return true;
         }
 
         if (first <= core.LogBase.Index)
@@ -144,6 +199,36 @@ internal sealed class CommandPages(INode node, Applying applying, MachineView ma
             ReadJournal(request, LogIndex.Min(core.AppliedIndex, core.DurableIndex));
         }
 
+        return true;
+    }
+
+    /// <summary>False if the events are not to be had; the request is then answered.</summary>
+    private bool TryRouteToEvents(PendingCommandPage request)
+    {
+        if (machine.Readers.EventsAfter is not { } eventsAfter)
+        {
+            return true;
+        }
+
+        if (applying.HasEnded)
+        {
+            request.Answer(new PendingCommandPage.Failed("the state machine's actor has ended", MayPass: true));
+            return false;
+        }
+
+        if (request.After.Value < eventsAfter)
+        {
+            held.Refuse(request);
+            return false;
+        }
+
+        if (_attaching.Count == _attaching.Capacity)
+        {
+            _attaching.RemoveAll(static earlier => earlier.IsAnswered);
+        }
+
+        _attaching.Add(request);
+        request.EventSource = stateMachine;
         return true;
     }
 
@@ -177,8 +262,13 @@ internal sealed class CommandPages(INode node, Applying applying, MachineView ma
         LogIndex first = request.After.Next;
         LogIndex last = LogIndex.Min(batches[^1].LastIndex, upTo);
         IneffectiveView ineffective = machine.Readers.Ineffective;
-        request.Answer(request.After < ineffective.KnownAfter || batches[0].FirstIndex > first
-            ? held.Compacted(request.After)
-            : new PendingCommandPage.Found(new CommandPage(batches, first, last, ineffective.Within(first, last))));
+        if (request.After < ineffective.KnownAfter || batches[0].FirstIndex > first)
+        {
+            request.Answer(held.Compacted(request.After));
+        }
+        else
+        {
+            request.Deliver(new CommandPage(batches, first, last, ineffective.Within(first, last)));
+        }
     }
 }

@@ -39,6 +39,8 @@ internal sealed class HeldLog(
 
     private LogIndex KnownAfter => machine.Readers.Ineffective.KnownAfter;
 
+    private LogIndex EventsAfter => new(machine.Readers.EventsAfter ?? 0);
+
     private Task<HeldCommands?> Received
     {
         get
@@ -72,7 +74,7 @@ internal sealed class HeldLog(
 
     // What a reader needs before the log is kept too: a member that is rebuilt from this one may have that part as its log.
     public void OnCompacted(LogIndex logBase) =>
-        stateMachine.Tell(new ForgetIneffective(Readers is [var lowest, ..] ? LogIndex.Min(lowest.Position, logBase) : logBase));
+        stateMachine.Tell(new ForgetOutcomes(Readers is [var lowest, ..] ? LogIndex.Min(lowest.Position, logBase) : logBase));
 
     public LogNotTruncated? ObjectTo(LogIndex firstKept) =>
         Readers is [var (reader, position), ..] && LogIndex.Max(position, Base).Next is var held && firstKept > held
@@ -80,13 +82,13 @@ internal sealed class HeldLog(
             : null;
 
     /// <summary>The lowest index after which this member can deliver every command.</summary>
-    public Task<LogIndex> EarliestAsync() => EarliestAsync(Received, Base, KnownAfter);
+    public Task<LogIndex> EarliestAsync() => EarliestAsync(Received, Base, KnownAfter, EventsAfter);
 
     /// <summary>The answer for a position that this member no longer has.</summary>
     public PendingCommandPage.Compacted Compacted(LogIndex position)
     {
         (string Name, LogIndex Position)[] all = [.. All];
-        return new(LogIndex.Max(Base, KnownAfter))
+        return new(LogIndex.Max(LogIndex.Max(Base, KnownAfter), EventsAfter))
         {
             Reader = all.Length == 0 ? null : all.LastOrDefault(r => r.Position <= position, all[0]),
         };
@@ -95,28 +97,39 @@ internal sealed class HeldLog(
     public void Take(PendingReaders request) =>
         _ = AnswerAsync(request, node.Core.AppliedIndex < Base ? null : [.. All.Select(r => r.Position)]);
 
-    /// <summary>Serves a position before the log.</summary>
-    public void Take(PendingCommandPage request) => _ = ServeAsync(request, Received, Base, Compacted(request.After));
+    /// <summary>Answers a position whose events are gone.</summary>
+    public void Refuse(PendingCommandPage request)
+    {
+        PendingCommandPage.Compacted compacted = Compacted(request.After);
+        _ = EarliestAsync().ContinueWith(
+            found => request.Answer(found.IsCompletedSuccessfully ? compacted with { Earliest = found.Result } : compacted),
+            CancellationToken.None,
+            TaskContinuationOptions.ExecuteSynchronously,
+            TaskScheduler.Default);
+    }
 
-    private static async Task<LogIndex> EarliestAsync(Task<HeldCommands?> received, LogIndex logBase, LogIndex knownAfter) =>
-        knownAfter > logBase ? knownAfter : (await received.ConfigureAwait(false))?.After ?? logBase;
+    /// <summary>Serves a position before the log.</summary>
+    public void Take(PendingCommandPage request) => _ = ServeAsync(request, Received, Base, EventsAfter, Compacted(request.After));
+
+    private static async Task<LogIndex> EarliestAsync(Task<HeldCommands?> received, LogIndex logBase, LogIndex knownAfter, LogIndex events) =>
+        LogIndex.Max(events, knownAfter > logBase ? knownAfter : (await received.ConfigureAwait(false))?.After ?? logBase);
 
     private static async Task ServeAsync(
-        PendingCommandPage request, Task<HeldCommands?> received, LogIndex logBase, PendingCommandPage.Compacted compacted)
+        PendingCommandPage request, Task<HeldCommands?> received, LogIndex logBase, LogIndex events, PendingCommandPage.Compacted compacted)
     {
         try
         {
             HeldCommands? held = await received.ConfigureAwait(false);
             if (held is null || request.After < held.After)
             {
-                request.Answer(held is null ? compacted : compacted with { Earliest = held.After });
+                request.Answer(held is null ? compacted : compacted with { Earliest = LogIndex.Max(held.After, events) });
                 return;
             }
 
             await Scheduling.LeaveActorThread();
             (List<(LogIndex Index, byte[] Entry)> commands, LogIndex last) =
                 await held.ReadAsync(request.After).ConfigureAwait(false) ?? ([], logBase);
-            request.Answer(new PendingCommandPage.Found(new CommandPage(HeldCommands.ToBatches(commands), request.After.Next, last, [])));
+            request.Deliver(new CommandPage(HeldCommands.ToBatches(commands), request.After.Next, last, []));
         }
         catch (Exception e)
         {

@@ -120,8 +120,8 @@ internal sealed class HeldLogExport(StreamLink link, RaftClock clock, SnapshotSt
         TimeSpan deadline = clock.Now + link.Settings.ClientTimeout;
         for (int failures = 0; ;)
         {
-            switch (await AskAsync<PendingCommandPage.Outcome>(then => new PendingCommandPage(after, waits: true) { OnAnswer = then })
-                .ConfigureAwait(false))
+            switch (await AskAsync<PendingCommandPage.Outcome>(
+                then => new PendingCommandPage(after, waits: true, PageContent.Commands) { OnAnswer = then }).ConfigureAwait(false))
             {
                 case PendingCommandPage.Found found:
                     return found.Page;

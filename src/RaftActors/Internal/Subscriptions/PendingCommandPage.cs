@@ -1,14 +1,34 @@
+using Akka.Actor;
 using RaftActors.Internal.Clients;
 
 namespace RaftActors.Internal.Subscriptions;
 
 /// <summary>A subscription asks for the applied entries after an index. It has no deadline, and is no open request.</summary>
-internal sealed class PendingCommandPage(LogIndex after, bool waits) : PendingRequest<PendingCommandPage.Outcome>
+internal sealed class PendingCommandPage(LogIndex after, bool waits, PageContent content)
+    : PendingRequest<PendingCommandPage.Outcome>
 {
     public LogIndex After => after;
 
     /// <summary>False to be told <see cref="NotReached"/> when this member has applied less than <see cref="After"/>.</summary>
     public bool Waits => waits;
+
+    public PageContent Content => content;
+
+    /// <summary>The state machine's actor, if the page has to pass it to get its events.</summary>
+    public IActorRef? EventSource { get; set; }
+
+    /// <summary>Answers with these entries and their events.</summary>
+    public void Deliver(CommandPage page)
+    {
+        if (EventSource is null)
+        {
+            Answer(new Found(page));
+        }
+        else
+        {
+            EventSource.Tell(new AttachEvents(this, page), ActorRefs.NoSender);
+        }
+    }
 
     public override void Abandon(string reason, RefusalCode code) => Answer(new TryAgain());
 

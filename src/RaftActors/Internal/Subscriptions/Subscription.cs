@@ -1,12 +1,9 @@
-using RaftActors.Features.Commands;
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.Codecs;
-using RaftActors.Internal.Values;
 
 namespace RaftActors.Internal.Subscriptions;
 
 /// <summary>A reader's position in the local member's log. It asks for one page at a time, and outlives restarts of the node.</summary>
-internal sealed class Subscription(RaftStream stream, LogIndex after)
+internal sealed class Subscription(RaftStream stream, LogIndex after, PageContent content)
 {
     private const int MaxFailures = 5;
 
@@ -27,17 +24,9 @@ internal sealed class Subscription(RaftStream stream, LogIndex after)
         _ => false,
     };
 
-    public static TCommand Decode<TCommand>(ObjectCodec codec, LogIndex index, ReadOnlyMemory<byte> command)
-    {
-        try
-        {
-            return (TCommand)codec.Decode(CommandVersion.Unwrap(command), Declared<TCommand>.Shape, ValueUse.Request)!;
-        }
-        catch (Exception e) when (e is not OutOfMemoryException)
-        {
-            throw new RaftSerializationException($"Entry {index} cannot be read as {TypeNames.Display(typeof(TCommand))}. {e.Message}", e);
-        }
-    }
+    public static ArgumentOutOfRangeException Ahead(LogIndex after, LogIndex end) => new(
+        nameof(after),
+        $"The stream ends at index {end}, so position {after} is from another stream, or from before a restore. Rebuild the reader.");
 
     /// <exception cref="LogCompactedException">The position lies in a gap of this member's log or held commands.</exception>
     public static async Task RefuseIfLostAsync(RaftStream stream, LogIndex position, CancellationToken cancellationToken)
@@ -56,9 +45,12 @@ internal sealed class Subscription(RaftStream stream, LogIndex after)
 
         if (entry is CommittedEntryUnavailable { IsBeforeLog: true } && position > LogIndex.Zero)
         {
-            await new Subscription(stream, position).RefuseIfLostBeforeLogAsync(cancellationToken).ConfigureAwait(false);
+            await new Subscription(stream, position, PageContent.Commands).RefuseIfLostBeforeLogAsync(cancellationToken).ConfigureAwait(false);
         }
     }
+
+    /// <summary>Continues after an index that this member has just answered a query at.</summary>
+    public void MoveTo(LogIndex applied) => (_position, _isPositionChecked) = (applied, true);
 
     /// <summary>Waits for applied entries; null when the subscription is over.</summary>
     public async Task<CommandPage?> NextPageAsync(CancellationToken cancellationToken)
@@ -81,8 +73,8 @@ internal sealed class Subscription(RaftStream stream, LogIndex after)
 
             switch (await AskAsync(gate, cancellationToken).ConfigureAwait(false))
             {
-                case PendingCommandPage.Found found when found.Page.Batches.FirstOrDefault(IsInGapOf) is { } gap:
-                    throw LogCompactedException.Lost(_position, gap.FirstEntryIndex);
+                case PendingCommandPage.Found { Page.GapEnd: { } next }:
+                    throw LogCompactedException.Lost(_position, next);
                 case PendingCommandPage.Found found:
                     (_position, _isPositionChecked) = (found.Page.Last, true);
                     return found.Page;
@@ -104,17 +96,15 @@ internal sealed class Subscription(RaftStream stream, LogIndex after)
     {
         using CancellationTokenSource limit = new(stream.Link.Settings.ElectionTimeoutMin, stream.Clock.Timers);
         if (await AskAsync(stream.Link.Gate, limit.Token).WaitAsync(cancellationToken).ConfigureAwait(false)
-            is PendingCommandPage.Found found && found.Page.Batches.FirstOrDefault(IsInGapOf) is { } gap)
+            is PendingCommandPage.Found { Page.GapEnd: { } next })
         {
-            throw LogCompactedException.Lost(_position, gap.FirstEntryIndex);
+            throw LogCompactedException.Lost(_position, next);
         }
     }
 
-    private bool IsInGapOf(EntryBatch batch) => _position >= batch.FirstIndex && _position < batch.FirstEntryIndex;
-
     private async Task<PendingCommandPage.Outcome> AskAsync(RequestGate gate, CancellationToken cancellationToken)
     {
-        PendingCommandPage request = new(_position, waits: _isPositionChecked);
+        PendingCommandPage request = new(_position, waits: _isPositionChecked, content);
         CancellationTokenRegistration cancellation =
             cancellationToken.UnsafeRegister(static r => ((PendingCommandPage)r!).TimeOut(), request);
         gate.Hand(request);
@@ -137,8 +127,4 @@ internal sealed class Subscription(RaftStream stream, LogIndex after)
         _isPositionChecked = true;
         return _position <= read.AppliedIndex ? true : throw Ahead(_position, read.AppliedIndex);
     }
-
-    private static ArgumentOutOfRangeException Ahead(LogIndex after, LogIndex end) => new(
-        nameof(after),
-        $"The stream ends at index {end}, so position {after} is from another stream, or from before a restore. Rebuild the reader.");
 }

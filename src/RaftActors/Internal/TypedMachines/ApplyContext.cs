@@ -1,5 +1,6 @@
 using RaftActors.Features;
 using RaftActors.Features.Commands;
+using RaftActors.Features.Readers;
 using RaftActors.Features.Timers;
 using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Stores;
@@ -14,6 +15,7 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
 
     // A change without a command is a cancellation.
     private readonly List<(string Key, long Due, byte[]? Command)> _changes = [];
+    private readonly List<byte[]> _events = [];
     private readonly Func<Exception, string?>? _whyRejected = store is null ? null : store.RejectionFor;
     private long? _time;
     private bool _areTimersFull;
@@ -23,10 +25,13 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
 
     public int Version { get; private set; }
 
+    /// <summary>The events of the latest command, joined; null if it has emitted none or was rejected.</summary>
+    public byte[]? Events { get; private set; }
+
     public DateTimeOffset Now => new(Ticks, TimeSpan.Zero);
 
     private long Ticks =>
-        !_isApplying ? throw new InvalidOperationException($"An {nameof(IApplyContext)} is valid only during the call of Apply.")
+        !_isApplying ? throw UsedTooLate()
         : _time ?? throw new InvalidOperationException(
             $"Entry {Id.Index} has no time, because it was written by a version of the application that used none. "
             + "Raise StateMachineVersion, and keep the old logic for entries whose context has a lower Version.");
@@ -45,6 +50,8 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
         TCommand command = (TCommand)codec.DecodeCommand(encoded);
         (Id, Version, _time, _areTimersFull) = (id, version, time, areTimersFull);
         _changes.Clear();
+        _events.Clear();
+        Events = null;
         store?.BeginCommand(id, time ?? 0);
         byte[]? reply = null;
         _isApplying = true;
@@ -75,7 +82,17 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
             ChangeTimers();
         }
 
+        Events = _events.Count > 0 && !ObjectCodec.IsRejection(reply) ? EmittedEvents.Join(_events) : null;
         return reply;
+    }
+
+    public void Emit(IRaftEvent emitted)
+    {
+        ArgumentNullException.ThrowIfNull(emitted);
+        if ((_isApplying ? codec.EncodeEvent(emitted) : throw UsedTooLate()) is { } encoded)
+        {
+            _events.Add(encoded);
+        }
     }
 
     public void Schedule(string key, object command, DateTimeOffset due) => Schedule(key, command, due - Now);
@@ -106,6 +123,8 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
             _changes.Add((key, 0, null));
         }
     }
+
+    private static InvalidOperationException UsedTooLate() => new($"An {nameof(IApplyContext)} is valid only during the call of Apply.");
 
     private static CommandRejectedException Refusal(string key, string why) => new($"The timer '{key}' cannot be scheduled: {why}");
 

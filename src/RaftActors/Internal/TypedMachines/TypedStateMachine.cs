@@ -244,6 +244,10 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
         {
             Ineffective.Add(entry.Index);
         }
+        else if (Context.Events is { } events)
+        {
+            Tables.Get<ReaderTable>().Events.Add(entry.Index, events);
+        }
 
         entry.Reply(reply);
     }

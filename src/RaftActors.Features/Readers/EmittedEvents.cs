@@ -1,0 +1,139 @@
+using System.Collections.Immutable;
+using RaftActors.Features.Tables;
+
+namespace RaftActors.Features.Readers;
+
+/// <summary>
+/// The events of the applied commands that subscriptions can still reach. A replay emits them again, so a snapshot needs only those that
+/// it covers. Like the log, each member keeps its own range, so they are no part of the state hash.
+/// </summary>
+/// <remarks>
+/// The events of one command are consecutive blocks (<see cref="TableFormat"/>). Snapshot section 9, once there has been an event: the
+/// index after which they are known 8, count 4, then for each command its index 8 and its events as a block. For a state on disk, see
+/// <see cref="EventsOnDisk"/>.
+/// </remarks>
+internal sealed class EmittedEvents
+{
+    private const byte Section = 9;
+    private const int Overhead = 48;
+    private const int MinDeletions = 16;
+
+    private IEventStorage _storage = new EventsInMemory();
+    private long _bytes;
+    private long _obsoleteUpTo;
+    private long _trimmedUpTo;
+    private int _added;
+
+    /// <summary>They are complete after this index; null if there has never been one.</summary>
+    public long? KnownAfter { get; private set; }
+
+    /// <summary>The member's settings. Nothing is dropped without them.</summary>
+    public FeatureOptions? Options { get; set; }
+
+    public static byte[] Join(List<byte[]> events)
+    {
+        using MemoryStream bytes = new(events.Sum(static one => one.Length + 2));
+        using BinaryWriter to = new(bytes);
+        events.ForEach(to.WriteBlock);
+        return bytes.ToArray();
+    }
+
+    public static IEnumerable<byte[]> Split(byte[] joined)
+    {
+        using BinaryReader from = new(new MemoryStream(joined, writable: false));
+        while (from.BaseStream.Position < joined.Length)
+        {
+            yield return from.ReadBlock();
+        }
+    }
+
+    public void Add(LogIndex index, byte[] events)
+    {
+        KnownAfter ??= 0;
+        _storage.Add(index.Value, events);
+        _bytes += Overhead + events.Length;
+        _added++;
+    }
+
+    /// <summary>The commands after an index that have events, in order.</summary>
+    public IEnumerable<(long Index, byte[] Events)> After(long index) => _storage.After(index);
+
+    /// <summary>Only named readers can still need the events up to this index.</summary>
+    public void ForgetUpTo(LogIndex index) => _obsoleteUpTo = Math.Max(_obsoleteUpTo, index.Value);
+
+    /// <summary>Drops what nobody needs, and then the oldest events while there are too many.</summary>
+    public void Trim(ImmutableSortedDictionary<string, long> readers, int maxCommands = int.MaxValue)
+    {
+        long limit = Options?.EventLimit(_storage is EventsOnDisk) ?? long.MaxValue;
+        if (KnownAfter is not { } known || (_obsoleteUpTo <= _trimmedUpTo && _bytes <= limit))
+        {
+            return;
+        }
+
+        // A reader that has already lost events holds none.
+        long upTo = readers.Values.Where(position => position >= known).Append(_obsoleteUpTo).Min();
+        if (upTo <= _trimmedUpTo && _bytes <= limit)
+        {
+            return;
+        }
+
+        List<long> dropped = [];
+        foreach ((long index, byte[] events) in _storage.After(known).TakeWhile(e => e.Index <= upTo || _bytes > limit).Take(maxCommands))
+        {
+            dropped.Add(index);
+            (KnownAfter, _bytes) = (index, _bytes - Overhead - events.Length);
+        }
+
+        _storage.RemoveOldest(dropped);
+        _trimmedUpTo = dropped.Count < maxCommands ? upTo : _trimmedUpTo;
+    }
+
+    /// <summary>
+    /// Saves what readers hold and the log's reserve. With all events since the previous snapshot, snapshots would grow with their
+    /// interval, which grows with their size. The rest is dropped now, so that the member promises no more than survives its restart.
+    /// </summary>
+    public void Save(SectionWriter sections, ImmutableSortedDictionary<string, long> readers)
+    {
+        EventsInMemory events = (EventsInMemory)_storage;
+        ForgetUpTo(new LogIndex(events.IndexBeforeLast(Options?.SnapshotReservedEntries ?? int.MaxValue)));
+        Trim(readers);
+        if (KnownAfter is { } known)
+        {
+            (long Index, byte[] Events)[] kept = events.Capture();
+            sections.Write(Section, to => to.Write(known));
+            sections.Write(Section, to => to.Write(kept.Length));
+            sections.WriteEach(Section, () => kept, static (to, command) =>
+            {
+                to.Write(command.Index);
+                to.WriteBlock(command.Events);
+            });
+        }
+    }
+
+    public void Load(SectionReader sections)
+    {
+        BinaryReader? from = sections.Open(Section);
+        Use(new EventsInMemory(), from?.ReadInt64(), 0);
+        for (int left = from?.ReadInt32() ?? 0; left > 0; left--)
+        {
+            Add(new LogIndex(from!.ReadInt64()), from.ReadBlock());
+        }
+    }
+
+    public void Open(IRecordStore records)
+    {
+        EventsOnDisk stored = new(records);
+        Use(stored, stored.KnownAfter, stored.Bytes);
+    }
+
+    /// <summary>Deletes somewhat more than the batch has added, so that no batch stalls on a backlog.</summary>
+    public void Flush(ImmutableSortedDictionary<string, long> readers)
+    {
+        Trim(readers, MinDeletions + (2 * _added));
+        ((EventsOnDisk)_storage).WriteSummary(KnownAfter, _bytes);
+        _added = 0;
+    }
+
+    private void Use(IEventStorage storage, long? knownAfter, long bytes) =>
+        (_storage, KnownAfter, _bytes, _obsoleteUpTo, _trimmedUpTo) = (storage, knownAfter, bytes, 0, 0);
+}

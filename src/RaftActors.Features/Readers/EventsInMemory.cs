@@ -1,0 +1,49 @@
+using System.Runtime.InteropServices;
+
+namespace RaftActors.Features.Readers;
+
+/// <summary>The events of a state in memory.</summary>
+internal sealed class EventsInMemory : IEventStorage
+{
+    private static readonly Comparer<(long Index, byte[] Events)> ByIndex =
+        Comparer<(long Index, byte[] Events)>.Create(static (a, b) => a.Index.CompareTo(b.Index));
+
+    private readonly List<(long Index, byte[] Events)> _commands = [];
+
+    // The ones before it are removed. They are cut off when they are half of the list.
+    private int _first;
+
+    public void Add(long index, byte[] events)
+    {
+        // A failed member tries entries again to find the one that fails.
+        if (_commands.Count == _first || _commands[^1].Index < index)
+        {
+            _commands.Add((index, events));
+        }
+    }
+
+    public IEnumerable<(long Index, byte[] Events)> After(long index)
+    {
+        int found = _commands.BinarySearch(_first, _commands.Count - _first, (index, []), ByIndex);
+        for (int at = found < 0 ? ~found : found + 1; at < _commands.Count; at++)
+        {
+            yield return _commands[at];
+        }
+    }
+
+    public void RemoveOldest(List<long> indexes)
+    {
+        CollectionsMarshal.AsSpan(_commands).Slice(_first, indexes.Count).Clear();
+        _first += indexes.Count;
+        if (_first > _commands.Count / 2)
+        {
+            _commands.RemoveRange(0, _first);
+            _first = 0;
+        }
+    }
+
+    /// <summary>The index of the command before the last so many; 0 if there is none.</summary>
+    public long IndexBeforeLast(int count) => _commands.Count - _first > count ? _commands[^(count + 1)].Index : 0;
+
+    public (long Index, byte[] Events)[] Capture() => [.. CollectionsMarshal.AsSpan(_commands)[_first..]];
+}

@@ -1,0 +1,191 @@
+using Akka.Actor;
+using Akka.Event;
+using Microsoft.Extensions.DependencyInjection;
+using RaftActors.Internal.Codecs;
+using RaftActors.Internal.Subscriptions;
+
+namespace RaftActors.Hosting.Leaders;
+
+/// <summary>Feeds an <see cref="IRaftReader{TCommand}"/> for one term of one stream. Its position is that of a named reader.</summary>
+internal sealed class DurableReader<TCommand>([ServiceKey] LeaderServiceKey key, ActorSystem system, IServiceScopeFactory scopes)
+    : ILeaderService
+    where TCommand : notnull
+{
+    // Each save is an entry itself, so only many entries without a command are a reason for one.
+    private const int MaxUnsavedEntries = 100;
+
+    private static readonly TimeSpan SaveInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(30);
+
+    private readonly ILoggingAdapter _log = Logging.GetLogger(system, typeof(LeaderServiceHost));
+    private readonly ObjectCodec _codec = new((ExtendedActorSystem)system);
+    private LeaderContext _leader = null!;
+    private ReaderMeasure _measure = null!;
+    private LogIndex _saved;
+    private TimeSpan _nextSave;
+    private bool _needsSave;
+
+    private string Name => key.Reader!;
+
+    private RaftStream Stream => _leader.Stream;
+
+    private RaftStream<TCommand> Typed => field ??= _leader.Typed<TCommand>();
+
+    /// <summary>Everything up to this index is handled.</summary>
+    private LogIndex Position
+    {
+        get;
+        set => _measure.MoveTo(field = value);
+    }
+
+    public async Task RunAsync(LeaderContext leader, CancellationToken cancellationToken)
+    {
+        (_leader, _measure) = (leader, ReaderMeasure.Of(leader.Stream, Name, cancellationToken));
+        try
+        {
+            Position = _saved = await FindPositionAsync(cancellationToken).ConfigureAwait(false);
+            while (await FollowAsync(cancellationToken).ConfigureAwait(false) is { } gap)
+            {
+                await RecoverAsync(gap, cancellationToken).ConfigureAwait(false);
+            }
+        }
+        catch (Exception) when (!cancellationToken.IsCancellationRequested && Stream.LeadingTerm == leader.Term)
+        {
+            _measure.Failed();
+            throw;
+        }
+    }
+
+    private async Task<LogIndex> FindPositionAsync(CancellationToken cancellation)
+    {
+        // Services start in the middle of a batch, before the node has heard of the positions in it.
+        if (await Stream.ReadBarrierAsync(ReadConsistency.Stale, cancellation).ConfigureAwait(false) is ReadFailed failed)
+        {
+            throw new QueryFailedException(failed);
+        }
+
+        PendingReaderPosition request = new(Name);
+        Stream.Link.Gate.Hand(request);
+        long stored = await request.Task.WaitAsync(cancellation).ConfigureAwait(false)
+            ?? throw new RaftActorsException($"The position of reader '{Name}' cannot be read: the member is stopping.");
+        for (LogIndex position = new(Math.Max(stored, 0)); ;)
+        {
+            try
+            {
+                await (stored < 0 ? HoldAsync(position, cancellation) : Task.CompletedTask).ConfigureAwait(false);
+                return position;
+            }
+            catch (LogCompactedException e)
+            {
+                position = e.Earliest;
+            }
+        }
+    }
+
+    /// <summary>Returns the gap that has ended the subscription; null if the stream has stopped here.</summary>
+    private async Task<LogCompactedException?> FollowAsync(CancellationToken cancellation)
+    {
+        Subscription subscription = new(Stream, Position, PageContent.CommandsAndEvents);
+        while (true)
+        {
+            Task<CommandPage?> next = subscription.NextPageAsync(cancellation);
+            await SaveWhileIdleAsync(next, cancellation).ConfigureAwait(false);
+            await ((Task)next).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (next.Exception?.InnerException is LogCompactedException gap)
+            {
+                return gap;
+            }
+
+            if (await next.ConfigureAwait(false) is not { } page)
+            {
+                return null;
+            }
+
+            foreach (AppliedEntry entry in page.Commands())
+            {
+                await HandleAsync(entry, cancellation).ConfigureAwait(false);
+                (Position, _needsSave) = (entry.Index, true);
+                await SaveIfDueAsync(cancellation).ConfigureAwait(false);
+            }
+
+            Position = page.Last;
+            _needsSave |= Position - _saved >= MaxUnsavedEntries;
+            await SaveIfDueAsync(cancellation).ConfigureAwait(false);
+        }
+    }
+
+    private async Task HandleAsync(AppliedEntry entry, CancellationToken cancellation)
+    {
+        for (TimeSpan backoff = MinBackoff; ; backoff = backoff < MaxBackoff / 2 ? backoff * 2 : MaxBackoff)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            try
+            {
+                await CallAsync(handler => handler.ReadAsync(entry.Decode<TCommand>(_codec), _leader, cancellation)).ConfigureAwait(false);
+                return;
+            }
+            catch (Exception e) when (!cancellation.IsCancellationRequested)
+            {
+                _measure.Failed();
+                LeaderLogLines.ReaderFailed(_log, e, Name, _leader, entry.Index, backoff);
+            }
+
+            await SaveIfDueAsync(cancellation).ConfigureAwait(false);
+            await Task.Delay(backoff, Stream.Clock.Timers, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    private async Task RecoverAsync(LogCompactedException gap, CancellationToken cancellation)
+    {
+        LogIndex next = default;
+        await CallAsync(async handler => next = await handler.RecoverAsync(gap, _leader, cancellation).ConfigureAwait(false))
+            .ConfigureAwait(false);
+        await HoldAsync(next, cancellation).ConfigureAwait(false);
+        LeaderLogLines.ReaderContinuesAfterGap(_log, Name, _leader, gap.Position, next);
+        Position = _saved = next;
+    }
+
+    private async Task CallAsync(Func<IRaftReader<TCommand>, Task> call)
+    {
+        AsyncServiceScope scope = scopes.CreateAsyncScope();
+        await using (scope.ConfigureAwait(false))
+        {
+            await call(scope.ServiceProvider.GetRequiredKeyedService<IRaftReader<TCommand>>(key)).ConfigureAwait(false);
+        }
+    }
+
+    private async Task SaveWhileIdleAsync(Task next, CancellationToken cancellation)
+    {
+        while (_needsSave && !next.IsCompleted)
+        {
+            TimeSpan wait = TimeSpan.FromMilliseconds(Math.Max(1, Math.Ceiling((_nextSave - Stream.Clock.Now).TotalMilliseconds)));
+            await next.WaitAsync(wait, Stream.Clock.Timers, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            cancellation.ThrowIfCancellationRequested();
+            await SaveIfDueAsync(cancellation).ConfigureAwait(false);
+        }
+    }
+
+    private async Task SaveIfDueAsync(CancellationToken cancellation)
+    {
+        if (!_needsSave || Stream.Clock.Now < _nextSave)
+        {
+            return;
+        }
+
+        try
+        {
+            await HoldAsync(Position, cancellation).ConfigureAwait(false);
+            (_saved, _needsSave) = (Position, false);
+        }
+        catch (Exception e) when (e is ProposalFailedException or LogCompactedException)
+        {
+            // The stream may be read-only or overloaded. Starting again from the stored position would only repeat commands.
+        }
+
+        _nextSave = Stream.Clock.Now + SaveInterval;
+    }
+
+    private Task HoldAsync(LogIndex position, CancellationToken cancellation) =>
+        Typed.RecordReaderAsync(Name, position.Value, _leader.Term, cancellation);
+}

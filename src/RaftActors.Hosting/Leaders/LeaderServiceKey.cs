@@ -1,0 +1,7 @@
+namespace RaftActors.Hosting.Leaders;
+
+/// <summary>One registration of a leader service or a reader, and its key in the container.</summary>
+/// <param name="Service">The application's class.</param>
+/// <param name="Name">The stream or catalog.</param>
+/// <param name="Reader">The reader's name, if it is one.</param>
+internal sealed record LeaderServiceKey(Type Service, string Name, string? Reader = null);

@@ -1,0 +1,55 @@
+using System.Collections.Concurrent;
+using System.Diagnostics.Metrics;
+using RaftActors.Internal.Diagnostics;
+
+namespace RaftActors.Hosting.Leaders;
+
+/// <summary>The metrics of one durable reader during one term. They outlast the runs that fail. Thread-safe.</summary>
+internal sealed class ReaderMeasure
+{
+    private static readonly ConcurrentDictionary<(string Reader, CancellationToken Term), ReaderMeasure> Running = new();
+    private static readonly SeriesLimit FailureSeries = new();
+
+    private static readonly Counter<long> Failures = RaftMeter.Parts.First.CreateCounter<long>(
+        "raftactors.reader.failures", "{failure}", "How often a durable reader has failed, and was retried.");
+
+    private static readonly StreamGauge Lag = new(
+        RaftMeter.Parts,
+        "raftactors.reader.lag",
+        "{entry}",
+        "Applied entries that a durable reader has not handled yet.",
+        static () => Running.Values.GroupBy(r => r._stream.Link, (link, all) => new MemberReadings(link, all.SelectMany(r => r.Read()))));
+
+    private readonly RaftStream _stream;
+    private readonly KeyValuePair<string, object?> _name;
+    private long _position = -1;
+
+    private ReaderMeasure(RaftStream stream, string reader) => (_stream, _name) = (stream, new("reader", reader));
+
+    /// <summary>It is reported until the token is cancelled.</summary>
+    public static ReaderMeasure Of(RaftStream stream, string reader, CancellationToken term)
+    {
+        // Static fields may be initialized as late as their first use.
+        _ = Lag.Enabled;
+        ReaderMeasure created = new(stream, reader), measure = Running.GetOrAdd((reader, term), created);
+        if (measure == created)
+        {
+            term.Register(() => Running.TryRemove((reader, term), out _));
+        }
+
+        return measure;
+    }
+
+    public void MoveTo(LogIndex position) => Volatile.Write(ref _position, position.Value);
+
+    public void Failed() => Failures.Add(1, FailureSeries.TagsOf(_stream.Link, _name));
+
+    private IEnumerable<Reading> Read()
+    {
+        if (Volatile.Read(ref _position) is >= 0 and long position)
+        {
+            long lag = Math.Max(0, _stream.Link.Status.AppliedIndex.Value - position);
+            yield return Reading.Of(lag, isProblem: lag > 0, _name);
+        }
+    }
+}
