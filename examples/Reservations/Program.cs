@@ -11,9 +11,7 @@ if (builder.Configuration["Raft:NodeId"] is not { } node)
     return;
 }
 
-builder.Services.AddAkka("reservations", akka => akka
-    .ConfigureLoggers(loggers => loggers.ClearLoggers().AddLoggerFactory())
-    .WithRaft(builder.Configuration.GetSection("Raft")));
+builder.Services.AddAkka("reservations", akka => akka.WithRaft(builder.Configuration.GetSection("Raft")));
 builder.Services.AddRaftCatalog<Venue, IVenueCommand>("venues");
 builder.Services.AddRaftLeaderService<SalesReport>("venues");
 builder.Services.AddHostedService<Projection>();
@@ -22,28 +20,10 @@ builder.Services.AddKeyedSingleton("report", (_, _) => new Database("data/report
 
 WebApplication app = builder.Build();
 RaftCatalog<IVenueCommand> venues = app.Services.GetRequiredService<RaftCatalog<IVenueCommand>>();
-app.Use(async (context, next) =>
-{
-    try
-    {
-        await next(context);
-    }
-    catch (Exception e) when (e is RaftActorsException or TimeoutException or ArgumentException or KeyNotFoundException)
-    {
-        await Results.Text(e.Message, statusCode: e switch
-        {
-            ArgumentException => 400,
-            KeyNotFoundException or StreamNotFoundException => 404,
-            CommandRejectedException => 409,
-            ProposalFailedException { Answer: ProposalRefused { Code: RefusalCode.IdempotencyKeyReused } } => 422,
-            _ => 503,
-        }).ExecuteAsync(context);
-    }
-});
-
+app.UseRaftProblemDetails();
 app.MapPut("/venues/{venue}", async (string venue) => (await venues.CreateAsync(venue)).Name);
 app.MapDelete("/venues/{venue}", (string venue) => venues.DeleteAsync(venue));
-app.MapGet("/venues/{venue}", async (string venue) => await (await FindAsync(venue)).QueryAsync(new AllSeats()));
+app.MapGet("/venues/{venue}", async (string venue) => await (await venues.GetAsync(venue)).QueryAsync(new AllSeats()));
 app.MapPost(
     "/venues/{venue}/{seat}/hold/{customer}",
     (string venue, string seat, string customer, [FromHeader(Name = "Idempotency-Key")] string key, int seconds = 900) =>
@@ -60,12 +40,9 @@ app.MapRaftDashboard("/raft");
 app.StopWithLauncher();
 app.Run();
 
-async Task<CatalogStream<IVenueCommand>> FindAsync(string venue) =>
-    await venues.FindAsync(venue) ?? throw new KeyNotFoundException($"There is no venue {venue}.");
-
 // All callers of a stream share its keys, so each customer gets a prefix.
 async Task<T> OnceAsync<T>(string venue, string customer, string key, ICommand<T> command)
 {
     ArgumentException.ThrowIfNullOrWhiteSpace(key, "Idempotency-Key");
-    return await (await FindAsync(venue)).ProposeOnceAsync($"{customer}/{key}", command);
+    return await (await venues.GetAsync(venue)).ProposeOnceAsync($"{customer}/{key}", command);
 }

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.DependencyInjection;
 using RaftActors.Hosting;
+using RaftActors.LifeCycle.Tests.Model;
 
 namespace RaftActors.LifeCycle.Tests.Application;
 
@@ -29,7 +30,10 @@ internal abstract class AppClient<TCommand>(IServiceProvider services) : IAppCli
     {
         await foreach (AppliedCommand<TCommand> applied in Orders.SubscribeAsync(after, cancellationToken))
         {
-            yield return (applied.Index, NumberOf(applied.Command));
+            long number = NumberOf(applied.Command);
+            ViolationException.ThrowUnless(
+                applied.Events is [Booked booked] && booked.Number == number, "wrong events", () => $"of {number} at {applied.Index}");
+            yield return (applied.Index, number);
         }
     }
 
@@ -38,6 +42,13 @@ internal abstract class AppClient<TCommand>(IServiceProvider services) : IAppCli
     public Task<(long[] Answer, LogIndex Index)> ReloadAsync() => Orders.QueryWithIndexAsync(new Entries());
 
     public Task<T> QueryAsync<T>(IQuery<T> query) => Orders.QueryAsync(query);
+
+    public async Task<(int Before, Booked Next)> WatchAsync(CancellationToken cancellationToken)
+    {
+        (int count, LogIndex index) = await Orders.QueryWithIndexAsync(new EntryCount(), cancellationToken);
+        await Orders.WaitForAsync(new EntryCount(), now => now > count, cancellationToken);
+        return (count, (Booked)(await Orders.SubscribeAsync(index, cancellationToken).FirstAsync(cancellationToken)).Events[0]);
+    }
 
     public async Task<int> ProposeAsync(CommandKind kind, long number, string? key, bool inSession)
     {
@@ -71,5 +82,12 @@ internal abstract class AppClient<TCommand>(IServiceProvider services) : IAppCli
             key is null ? stream.ProposeAsync(client.Make(kind, number)) : stream.ProposeOnceAsync(key, client.Make(kind, number));
 
         public Task<T> QueryAsync<T>(IQuery<T> query) => stream.QueryAsync(query);
+
+        public async Task<(int Before, Booked Next)> WatchAsync(CancellationToken cancellationToken)
+        {
+            (int count, LogIndex index) = await stream.QueryWithIndexAsync(new EntryCount(), cancellationToken);
+            await stream.WaitForAsync(new EntryCount(), now => now > count, cancellationToken);
+            return (count, (Booked)(await stream.SubscribeAsync(index, cancellationToken).FirstAsync(cancellationToken)).Events[0]);
+        }
     }
 }

@@ -13,7 +13,8 @@ internal static class AppHost
 {
     public const string SystemName = "shop";
 
-    public static IHost Create(string appSettings, Build build, bool isOnDisk, ILoggerProvider log, Action<LeaderContext> onLeading)
+    public static IHost Create(
+        string appSettings, Build build, bool isOnDisk, ILoggerProvider log, Action<LeaderContext> onLeading, Action<StreamId, Booked> send)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Configuration.AddJsonFile(appSettings);
@@ -27,6 +28,7 @@ internal static class AppHost
             (true, true) => Add<Second.LedgerOnDisk, Second.ILedgerCommand, Second.Client>,
         };
         add(builder);
+        builder.Services.AddSingleton(send);
         builder.Services.AddRaftLocks().AddRaftLeaderService<Fenced>(IAppClient.Orders).AddRaftLeaderService<Fenced>(IAppClient.Catalog);
         return builder.Build();
     }
@@ -43,6 +45,18 @@ internal static class AppHost
             .ConfigureLoggers(loggers => loggers.ClearLoggers().AddLoggerFactory()));
         builder.Services.AddRaftStream<TCommand>(IAppClient.Orders).AddRaftCatalog<TMachine, TCommand>(IAppClient.Catalog);
         builder.Services.AddSingleton<IAppClient, TClient>();
+        builder.Services.AddRaftReader<Publisher<TCommand>>(IAppClient.Orders, "events");
+        builder.Services.AddRaftReader<Publisher<TCommand>>(IAppClient.Catalog, "events");
+    }
+
+    private sealed class Publisher<TCommand>(Action<StreamId, Booked> send) : IRaftReader<TCommand>
+        where TCommand : notnull
+    {
+        public Task ReadAsync(AppliedCommand<TCommand> applied, LeaderContext leader, CancellationToken cancellationToken)
+        {
+            send(leader.Stream.Id, (Booked)applied.Events.Single());
+            return Task.CompletedTask;
+        }
     }
 
     private sealed class Fenced(Action<LeaderContext> onLeading) : ILeaderService

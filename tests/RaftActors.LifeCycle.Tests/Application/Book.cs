@@ -4,6 +4,8 @@ internal sealed record Entries : IQuery<long[]>;
 
 internal sealed record EntryCount : IQuery<int>;
 
+internal sealed record Booked(long Number, int Place) : IRaftEvent;
+
 /// <summary>What both builds do: every command that takes effect adds its number to a list, and is answered with its place there.</summary>
 internal abstract class Book(Build build, MemoryFault fault) : IAnswer<Entries, long[]>, IAnswer<EntryCount, int>
 {
@@ -33,14 +35,15 @@ internal abstract class Book(Build build, MemoryFault fault) : IAnswer<Entries, 
         }
 
         int fee = context.Version + (fault.Strikes(number) ? 1000 : 0);
-        if (Database is not null)
+        if (Database is null)
         {
-            return Database.Add(number, fee, context.Version);
+            Fees += fee;
+            Numbers.Add(number);
         }
 
-        Fees += fee;
-        Numbers.Add(number);
-        return Numbers.Count;
+        int place = Database?.Add(number, fee, context.Version) ?? Numbers.Count;
+        context.Emit(new Booked(number, place));
+        return place;
     }
 
     /// <summary>A timer's command carries the negative number of the command that set it.</summary>

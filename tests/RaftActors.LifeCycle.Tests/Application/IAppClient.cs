@@ -11,6 +11,9 @@ internal interface IAppStream
     Task<int> ProposeAsync(CommandKind kind, long number, string? key, bool inSession);
 
     Task<T> QueryAsync<T>(IQuery<T> query);
+
+    /// <summary>Waits until the list is longer than it is now, and returns that length and the first event after it.</summary>
+    Task<(int Before, Booked Next)> WatchAsync(CancellationToken cancellationToken);
 }
 
 /// <summary>What the endpoints of a node of either build offer.</summary>

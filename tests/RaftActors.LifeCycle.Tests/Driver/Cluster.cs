@@ -30,6 +30,8 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
 
     public FencedResource Resource { get; } = new();
 
+    public Broker Broker { get; } = new();
+
     public ServiceModel Model { get; private set; } = new();
 
     /// <summary>Counts restores and forced recoveries.</summary>

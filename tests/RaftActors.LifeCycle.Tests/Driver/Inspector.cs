@@ -21,6 +21,8 @@ internal sealed class Inspector(Cluster cluster, Clients clients, Outbox outbox)
         await VerifyStreamsAsync();
         cluster.Resource.VerifyTerms();
         await UseAsync();
+        await WatchAsync();
+        await Cluster.UntilAsync("an event is not published", () => Task.FromResult(cluster.Broker.WhatIsMissing(cluster.Model.Streams)));
         clients.Resume();
         string[] dialled = [.. cluster.Forbidden.Where(cluster.Network.Dialled.ContainsKey)];
         ViolationException.ThrowUnless(dialled.Length == 0, "the old cluster was dialled", () => string.Join(", ", dialled));
@@ -107,6 +109,20 @@ internal sealed class Inspector(Cluster cluster, Clients clients, Outbox outbox)
 
         return null;
     }
+
+    /// <summary>Through any node, also one without a replica of the stream.</summary>
+    private Task WatchAsync() => Cluster.RetryAsync("a stream cannot be watched", async () =>
+    {
+        StreamModel[] streams = [.. cluster.Model.Streams];
+        string name = streams[cluster.Random.Next(streams.Length)].Name;
+        IAppStream stream = await cluster.AnyNode().Client.FindAsync(name) ?? throw new ViolationException("lost tenant", name);
+        using CancellationTokenSource limit = new(TimeSpan.FromSeconds(30), EventLoop.Instance);
+        Task<(int Before, Booked Next)> watch = stream.WatchAsync(limit.Token);
+        await EventLoop.DelayAsync(0.2);
+        await clients.WriteAsync(name);
+        (int before, Booked next) = await watch;
+        ViolationException.ThrowUnless(next.Place == before + 1, "subscription has a gap", () => $"{name}: {next} follows {before}");
+    });
 
     private async Task VerifyStreamsAsync()
     {

@@ -13,8 +13,12 @@ internal sealed class Outbox(Cluster cluster)
     private (long Number, LogIndex Highest) _atNewHistory;
     private bool _mayBeLost;
 
-    /// <summary>Its receiver is away, so it only holds the log.</summary>
-    public bool IsAway { get; set; }
+    /// <summary>Its receiver is away, so it only holds the log. The service's durable readers have the same receiver.</summary>
+    public bool IsAway
+    {
+        get => cluster.Broker.IsAway;
+        set => cluster.Broker.IsAway = value;
+    }
 
     public Task HoldAsync() => Cluster.RetryAsync("the log cannot be held", () => cluster.AnyNode().Client.HoldAsync(_position));
 

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using RaftActors.Hosting;
 using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.LifeCycle.Tests.Model;
 using RaftActors.LifeCycle.Tests.Virtual;
@@ -90,13 +91,7 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
         Machine machine = Machine = cluster.NewMachine(Disk);
         machine.IsPartitioned = IsIsolated;
         string settings = cluster.WriteSettings(machine, this);
-        IHost host = AppHost.Create(settings, Build, cluster.Plan.IsOnDisk, cluster.Trace.LogOf(id, machine), leader =>
-        {
-            if (!machine.IsKilled)
-            {
-                cluster.Resource.Lead(leader.Name, leader.Stream.Id, leader.FencingToken, cluster.History);
-            }
-        });
+        IHost host = AppHost.Create(settings, Build, cluster.Plan.IsOnDisk, cluster.Trace.LogOf(id, machine), OnLeading, Publish);
         try
         {
             await Task.Run(() => host.StartAsync()).WaitAsync(Cluster.Patience, EventLoop.Instance);
@@ -107,6 +102,17 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
             cluster.Bury(machine, host);
             throw new ViolationException("node does not start", $"{this}: {e.Message}");
         }
+
+        void OnLeading(LeaderContext leader)
+        {
+            if (!machine.IsKilled)
+            {
+                cluster.Resource.Lead(leader.Name, leader.Stream.Id, leader.FencingToken, cluster.History);
+            }
+        }
+
+        void Publish(StreamId stream, Booked booked) =>
+            cluster.Broker.Take(stream, machine.IsKilled ? throw new IOException("The process has ended.") : booked);
     }
 
     private async Task StopNowAsync(bool kill)

@@ -26,6 +26,8 @@ internal sealed class TableMember
         MaxEntrySize = 0,
         MaxBatchEntries = 0,
         MaxBatchBytes = 0,
+        SnapshotReservedEntries = 10_000,
+        SnapshotReservedForReaders = 1 << 30,
     };
 
     private SessionRecords? _sessionRecords;
@@ -51,6 +53,8 @@ internal sealed class TableMember
 
     public IneffectiveEntries Ineffective => Tables.Get<ReaderTable>().Ineffective;
 
+    public EmittedEvents Events => Tables.Get<ReaderTable>().Events;
+
     public long Time { get; private set; }
 
     public long? KeysBlockedBy { get; private set; }
@@ -58,6 +62,8 @@ internal sealed class TableMember
     public TimersChanged TimerState { get; private set; } = new(null, IsFull: false);
 
     public ReaderState Readers { get; private set; } = ReaderState.Empty;
+
+    public int Warnings { get; private set; }
 
     public void Open(long applied)
     {
@@ -115,8 +121,10 @@ internal sealed class TableMember
     {
         EffectQueue effects = new();
         Tables.Publish(effects, Options);
-        while (effects.TakeEffect() is FeatureEffect.Post { Input: var input })
+        while (effects.TakeEffect() is { } effect)
         {
+            IFeatureInput? input = (effect as FeatureEffect.Post)?.Input;
+            Warnings += effect is FeatureEffect.WriteLog ? 1 : 0;
             Time = (input as TimeAdvanced)?.Time ?? Time;
             KeysBlockedBy = input is KeysChanged keys ? keys.BlockedBy : KeysBlockedBy;
             TimerState = input as TimersChanged ?? TimerState;

@@ -1,0 +1,193 @@
+using System.Collections.Concurrent;
+using System.Diagnostics.Metrics;
+using Microsoft.Extensions.DependencyInjection;
+using RaftActors.Tests.Shared;
+
+namespace RaftActors.Hosting.Tests.Readers;
+
+public sealed class DurableReaderSpec
+{
+    private const string NoReserve = "raft-actors.stream-defaults { snapshot-reserved-entries = 0, snapshot-reserved-bytes = 0 }";
+
+    private readonly Broker _broker = new();
+    private readonly string _reader = $"outbox-{Guid.NewGuid():N}";
+
+    [Fact]
+    public async Task Reader_must_retry_in_order_report_its_lag_and_continue_on_the_next_leader_after_a_compaction()
+    {
+        await using HostCluster cluster = await StartAsync<Outbox>(3);
+        RaftStream leader = await Elections.LeaderAsync([.. cluster.Running.Select(node => cluster.Notes(node).Stream)]);
+        int first = (int)leader.NodeId.Value, next = (first % 3) + 1;
+        await WriteAsync(cluster, next, 2);
+        await Poll.UntilAsync(() => _broker.Received.Count == 2 && Lag() == 0);
+
+        _broker.IsAway = true;
+        await WriteAsync(cluster, next, 3);
+        await Poll.UntilAsync(() => _broker.Refused >= 2 && Lag() >= 3);
+        await cluster.WarnedAsync($"reader '{_reader}' failed on the command");
+        foreach (int node in cluster.Running)
+        {
+            await cluster.Notes(node).QueryAsync(new NoteCount());
+            Assert.IsType<SnapshotCompleted>(await cluster.Notes(node).Stream.TakeSnapshotAsync());
+        }
+
+        Assert.IsType<LeadershipTransferred>(await leader.TransferLeadershipAsync(new NodeId((uint)next)));
+        await cluster.StopAsync(first);
+        _broker.IsAway = false;
+
+        await Poll.UntilAsync(() => _broker.Received.Any(r => r.Number == 5) && Lag() == 0);
+        Assert.Equal([1, 2, 3, 4, 5], _broker.Received.Select(r => r.Number).Distinct());
+
+        // The position after the first command is stored at once.
+        Assert.Single(_broker.Received, r => r.Number == 1);
+    }
+
+    [Fact]
+    public async Task Reader_of_a_catalog_must_read_each_stream_on_its_own()
+    {
+        await using HostCluster cluster = new(1, builder => builder.Services.AddSingleton(_broker)
+            .AddRaftCatalog<Notes, Note>("books").AddRaftReader<Outbox>("books", _reader).AddRaftReader<Outbox>("books", _reader));
+        await cluster.StartAllAsync();
+
+        await (await cluster.Books(1).CreateAsync("stuck")).ProposeAsync(new Note("hang"));
+        await (await cluster.Books(1).CreateAsync("ann")).ProposeAsync(new Note("a"));
+        await (await cluster.Books(1).GetAsync("ann")).ProposeAsync(new Note("b"));
+
+        await Poll.UntilAsync(() => _broker.Received.Count >= 2 && Lag() > 0);
+        Assert.Equal([("ann", 1), ("ann", 2)], _broker.Received);
+        Assert.True(await cluster.Books(1).DeleteAsync("stuck"));
+        await Poll.UntilAsync(() => Lag() == 0);
+        Exception unknown = await Assert.ThrowsAsync<StreamNotFoundException>(() => cluster.Books(1).GetAsync("stuck"));
+        Assert.Equal("Catalog 'books' has no stream 'stuck'.", unknown.Message);
+    }
+
+    [Fact]
+    public async Task Reader_that_has_lost_commands_must_stop_until_somebody_decides()
+    {
+        await using HostCluster cluster = await StartAsync<Outbox>(1, "raft-actors.stream-defaults.snapshot-reserved-for-readers = 1KiB");
+        await LoseCommandsAsync(cluster);
+
+        await cluster.WarnedAsync("has lost commands, and does not continue by itself");
+        Assert.DoesNotContain(_broker.Received, r => r.Number == 52);
+        await cluster.Notes(1).ReleaseLogAsync(_reader);
+
+        await Poll.UntilAsync(() => _broker.Received.Any(r => r.Number == 52));
+    }
+
+    [Fact]
+    public async Task Reader_that_recovers_must_continue_where_it_says()
+    {
+        await using HostCluster cluster = await StartAsync<Skipping>(1, "raft-actors.stream-defaults.snapshot-reserved-for-readers = 1KiB");
+        await LoseCommandsAsync(cluster);
+
+        await Poll.UntilAsync(() => _broker.Received.Any(r => r.Number == 52));
+        await cluster.WarnedAsync("has lost the commands after index");
+    }
+
+    [Fact]
+    public void Mistakes_in_the_registration_must_be_refused_at_once()
+    {
+        IServiceCollection services = new ServiceCollection().AddRaftReader<Outbox>("notes", "outbox");
+
+        Assert.Contains("by Outbox", Assert.Throws<ArgumentException>(() => services.AddRaftReader<Skipping>("notes", "outbox")).Message);
+        Assert.Contains("IRaftReader", Assert.Throws<ArgumentException>(() => services.AddRaftReader<Notes>("notes", "b")).Message);
+        Assert.Throws<ArgumentException>(() => services.AddRaftReader<Outbox>("notes", string.Empty));
+    }
+
+    private static async Task WriteAsync(HostCluster cluster, int node, int count)
+    {
+        for (int i = 0; i < count; i++)
+        {
+            await cluster.Notes(node).WriteAsync<Note, object?>(new Note(new string('n', 200)));
+        }
+    }
+
+    private async Task<HostCluster> StartAsync<THandler>(int nodes, string settings = "")
+        where THandler : class
+    {
+        HostCluster cluster = new(
+            nodes,
+            builder => builder.Services.AddSingleton(_broker).AddRaftReader<THandler>("notes", _reader),
+            akka => akka.WithRaftStream<Notes>("notes"))
+        { Settings = $"{NoReserve}\n{settings}" };
+        await cluster.StartAllAsync();
+        await cluster.ElectAsync();
+        return cluster;
+    }
+
+    private async Task LoseCommandsAsync(HostCluster cluster)
+    {
+        _broker.IsAway = true;
+        await WriteAsync(cluster, 1, 1);
+        await Poll.UntilAsync(() => _broker.Refused > 0);
+        await WriteAsync(cluster, 1, 50);
+        Assert.IsType<SnapshotCompleted>(await cluster.Notes(1).Stream.TakeSnapshotAsync());
+        await WriteAsync(cluster, 1, 1);
+        _broker.IsAway = false;
+    }
+
+    private long? Lag()
+    {
+        long? sum = null;
+        using MeterListener listener = new();
+        listener.InstrumentPublished = (instrument, l) =>
+        {
+            if (instrument.Name == "raftactors.reader.lag")
+            {
+                l.EnableMeasurementEvents(instrument);
+            }
+        };
+        listener.SetMeasurementEventCallback<long>(
+            (_, lag, tags, _) => sum = tags.ToArray().Contains(new("reader", _reader)) ? lag + (sum ?? 0) : sum);
+        listener.Start();
+        listener.RecordObservableInstruments();
+        return sum;
+    }
+
+    private sealed class Broker
+    {
+        private int _refused;
+
+        public ConcurrentQueue<(string Stream, int Number)> Received { get; } = new();
+
+        public bool IsAway
+        {
+            get => Volatile.Read(ref field);
+            set => Volatile.Write(ref field, value);
+        }
+
+        public int Refused => Volatile.Read(ref _refused);
+
+        public Task SendAsync(string stream, Noted noted, CancellationToken cancellation)
+        {
+            if (IsAway)
+            {
+                Interlocked.Increment(ref _refused);
+                throw new IOException("The broker is away.");
+            }
+
+            if (noted.Text == "hang")
+            {
+                return Task.Delay(Timeout.Infinite, cancellation);
+            }
+
+            Received.Enqueue((stream, noted.Number));
+            return Task.CompletedTask;
+        }
+    }
+
+    private sealed class Outbox(Broker broker) : IRaftReader<Note>
+    {
+        public Task ReadAsync(AppliedCommand<Note> applied, LeaderContext leader, CancellationToken cancellationToken) =>
+            broker.SendAsync(leader.Name, applied.Noted(), cancellationToken);
+    }
+
+    private sealed class Skipping(Broker broker) : IRaftReader<Note>
+    {
+        public Task ReadAsync(AppliedCommand<Note> applied, LeaderContext leader, CancellationToken cancellationToken) =>
+            broker.SendAsync(leader.Name, applied.Noted(), cancellationToken);
+
+        public Task<LogIndex> RecoverAsync(LogCompactedException gap, LeaderContext leader, CancellationToken cancellationToken) =>
+            Task.FromResult(gap.Earliest);
+    }
+}

@@ -1,0 +1,85 @@
+using Akka.Actor;
+using Akka.Hosting;
+using Microsoft.Extensions.DependencyInjection;
+using RaftActors.Tests.Shared;
+
+namespace RaftActors.Hosting.Tests.Readers;
+
+/// <summary>Waiting and subscribing on nodes without a replica.</summary>
+public sealed class RemoteReadingSpec
+{
+    [Fact]
+    public async Task Node_without_a_replica_must_wait_and_subscribe_through_a_move_until_the_stream_is_deleted()
+    {
+        await using HostCluster cluster = new(3, builder => builder.Services.AddRaftCatalog<Notes, Note>("books", o => o.Replicas = 1))
+        {
+            Timeouts = HostCluster.QuickElections,
+        };
+        await cluster.StartAllAsync();
+        CatalogStream<Note> book = await cluster.Books(1).CreateAsync("ann", [new NodeId(2)]);
+        Assert.Null(book.Local);
+        Task<List<AppliedCommand<Note>>> followed = book.SubscribeAsync().Take(3).ToListAsync().AsTask();
+        Task<int[]> waiters = Task.WhenAll(Enumerable.Range(0, 200).Select(_ => book.WaitForAsync(new NoteCount(), count => count >= 3)));
+
+        // The event is many frames long.
+        await book.ProposeAsync(new Note("a", Padding: 1_000_000));
+        await book.ProposeAsync(new Note("b"));
+        await (await cluster.Books(2).GetAsync("ann")).Local!.HoldLogAsync("test", LogIndex.Zero);
+        await cluster.Books(1).DrainAsync(new NodeId(2)).WaitAsync(Poll.Limit);
+        await book.ProposeAsync(new Note("c"));
+
+        Assert.All(await waiters.WaitAsync(Poll.Limit), count => Assert.Equal(3, count));
+        Assert.Equal(
+            [new Noted(1, "a".PadRight(1_000_000)), new Noted(2, "b"), new Noted(3, "c")],
+            (await followed.WaitAsync(Poll.Limit)).Select(applied => applied.Noted()));
+
+        (_, LogIndex end) = await book.QueryWithIndexAsync(new NoteCount());
+        Task more = book.SubscribeAsync(end).FirstAsync().AsTask(), never = book.WaitForAsync(new NoteCount(), _ => false);
+        await cluster.Books(3).DeleteAsync("ann");
+        await Assert.ThrowsAsync<StreamNotFoundException>(() => more.WaitAsync(Poll.Limit));
+        await Assert.ThrowsAsync<StreamNotFoundException>(() => never.WaitAsync(Poll.Limit));
+    }
+
+    [Fact]
+    public async Task Client_must_wait_without_polling_learn_of_a_compaction_and_end_with_its_host()
+    {
+        await using HostCluster cluster = new(1, streams: akka => akka.WithRaftStream<Notes>("notes"))
+        {
+            Settings = "raft-actors.stream-defaults { snapshot-reserved-entries = 0, snapshot-reserved-bytes = 0 }",
+        };
+        await cluster.StartAllAsync();
+        await cluster.ElectAsync();
+        int outsider = cluster.NewOutsider();
+        string remoting = $$"""
+            akka.actor.provider = remote
+            akka.remote.dot-netty.tcp { hostname = "{{cluster.HostName}}", port = {{cluster.Port(outsider)}} }
+            """;
+        IServiceProvider outside = await cluster.StartHostAsync(outsider, null, (akka, _) => akka
+            .AddHocon(remoting, HoconAddMode.Prepend)
+            .WithRaftClient<Note>("notes", c => (c.Members, c.Timeout) = ([cluster.Address(1)], Poll.Limit)));
+        IActorRef client = outside.GetRequiredService<IRequiredActor<Note>>().ActorRef;
+        int queries = 0;
+        Task<int> waiting = client.WaitForAsync(new NoteCount(), count => Interlocked.Increment(ref queries) > 0 && count > 0);
+        await Poll.UntilAsync(() => Volatile.Read(ref queries) > 0);
+        await Task.Delay(500);
+        Assert.InRange(queries, 1, 2);
+
+        await cluster.Notes(1).ProposeAsync(new Note("a"));
+        Assert.Equal(1, await waiting.WaitAsync(Poll.Limit));
+        Assert.IsType<SnapshotCompleted>(await cluster.Notes(1).Stream.TakeSnapshotAsync());
+        await Assert.ThrowsAsync<LogCompactedException>(() => client.SubscribeAsync<Note>().FirstAsync().AsTask());
+        await Assert.ThrowsAsync<ArgumentOutOfRangeException>(() => client.SubscribeAsync<Note>(new LogIndex(1000)).FirstAsync().AsTask());
+
+        (_, LogIndex index) = await client.QueryWithIndexAsync(new NoteCount());
+        await using IAsyncEnumerator<AppliedCommand<Note>> subscription = client.SubscribeAsync<Note>(index).GetAsyncEnumerator();
+        Assert.Equal(Akka.Done.Instance, await client.Ask(new Note("b"), Poll.Limit));
+        Assert.True(await subscription.MoveNextAsync());
+        Assert.Equal(new Noted(2, "b"), subscription.Current.Noted());
+
+        Task<bool> next = subscription.MoveNextAsync().AsTask();
+        Task never = client.WaitForAsync(new NoteCount(), _ => false);
+        await cluster.StopAsync(outsider);
+        Assert.False(await next.WaitAsync(Poll.Limit));
+        await Assert.ThrowsAsync<QueryFailedException>(() => never.WaitAsync(Poll.Limit));
+    }
+}

@@ -1,0 +1,212 @@
+using RaftActors.Protocol;
+using RaftActors.TestKit.Tests.Replicas;
+
+namespace RaftActors.TestKit.Tests.Tables;
+
+using static RaftActors.TestKit.Tests.Replicas.Clusters;
+using static RaftActors.TestKit.Tests.Tables.Diaries;
+
+/// <summary>Events, commands without a result, and waiting for a condition.</summary>
+public sealed class EventSpec
+{
+    private interface IBellCommand;
+
+    [Fact]
+    public async Task Every_member_must_deliver_the_events_of_the_commands_that_took_effect()
+    {
+        using LocalCluster cluster = Start(1, _ => new Bell());
+        NodeId follower = cluster.Follower();
+        cluster.Propose(follower, new Ring(2));
+        Assert.Throws<CommandRejectedException>(() => cluster.Propose(follower, new Ring(3, ThenReject: true)));
+        cluster.Propose(follower, new IdempotentCommand("k", new Ring(1)));
+        cluster.Propose(follower, new IdempotentCommand("k", new Ring(1)));
+        cluster.Propose(follower, new Mute());
+        cluster.Propose(follower, new RingLater(Seconds(1)));
+        cluster.Pass(3);
+
+        foreach (NodeId member in cluster.Running)
+        {
+            List<AppliedCommand<IBellCommand>> applied = await TakeAsync(cluster, member, LogIndex.Zero, 5);
+            Assert.Equal(["1 2", "3", "", "", "4"], applied.Select(a => string.Join(' ', a.Events.Cast<Rang>().Select(e => e.Count))));
+            Assert.Equal(applied.SelectMany(a => a.Events), cluster.Events(member));
+        }
+    }
+
+    [Fact]
+    public async Task Held_events_must_survive_compaction_restarts_a_new_member_and_a_rebuild()
+    {
+        using LocalCluster cluster = Start(2, _ => new Bell(), NoReserve);
+        cluster.Propose(cluster.Serving(), new Ring(1));
+        LogIndex held = cluster.Status(cluster.Serving()).AppliedIndex;
+        await cluster.FinishAsync(cluster.Typed<IBellCommand>(cluster.Serving()).HoldLogAsync("outbox", held));
+        for (int round = 0; round < 3; round++)
+        {
+            cluster.Propose(cluster.Serving(), new Ring(1));
+            cluster.SnapshotAll();
+            cluster.RestartAll();
+        }
+
+        Assert.IsType<MembershipCommitted>(cluster.AddMember(cluster.StartNode()));
+        cluster.Rebuild(cluster.Follower());
+        cluster.UntilAll(s => s.IsReady);
+        cluster.Propose(cluster.Serving(), new Ring(1));
+        cluster.SnapshotAll();
+
+        foreach (NodeId member in cluster.Running)
+        {
+            IEnumerable<IRaftEvent> events = (await TakeAsync(cluster, member, held, 4)).SelectMany(applied => applied.Events);
+            Assert.Equal([2, 3, 4, 5], events.Cast<Rang>().Select(rang => rang.Count));
+        }
+    }
+
+    [Fact]
+    public async Task Command_whose_events_are_gone_must_not_be_delivered_without_them()
+    {
+        using LocalCluster cluster = Start(3, _ => new Bell(), "snapshot-reserved-for-readers = 1MiB", members: 1);
+        for (int i = 0; i < 20; i++)
+        {
+            cluster.Propose(cluster.Serving(), new Ring(1, Padding: 1 << 20));
+        }
+
+        LogCompactedException gone = await Assert.ThrowsAsync<LogCompactedException>(() => TakeAsync(cluster, One, LogIndex.Zero, 1));
+        await Assert.ThrowsAsync<LogCompactedException>(
+            () => cluster.FinishAsync(cluster.Typed<IBellCommand>(One).HoldLogAsync("outbox", LogIndex.Zero)));
+
+        List<AppliedCommand<IBellCommand>> rest = await TakeAsync(cluster, One, gone.Earliest, 15);
+        Assert.Equal(Enumerable.Range(6, 15), rest.Select(applied => ((Rang)applied.Events.Single()).Count));
+    }
+
+    [Fact]
+    public void New_event_must_start_at_the_same_command_on_all_members_and_in_replays()
+    {
+        HashSet<NodeId> deployed = [];
+        using LocalCluster cluster = Start(4, member => deployed.Contains(member) ? new Bell() : new SilentBell());
+        foreach (NodeId member in cluster.Members)
+        {
+            cluster.Propose(cluster.Serving(), new Ring(1));
+            deployed.Add(member);
+            cluster.Redeploy(member);
+        }
+
+        cluster.Pass(10);
+        cluster.Propose(cluster.Serving(), new Ring(1));
+        cluster.Redeploy(Two);
+
+        Assert.All(cluster.Running, member => Assert.Equal([new Rang(4)], cluster.Events(member)));
+    }
+
+    [Fact]
+    public void Handler_without_a_result_must_not_count_for_a_command_that_declares_one()
+    {
+        Exception refusal = Assert.ThrowsAny<Exception>(() =>
+        {
+            using LocalCluster cluster = Start(5, _ => new Forgetful(), members: 1);
+            cluster.Serving();
+        });
+
+        Assert.Contains("has no handler for", refusal.ToString());
+    }
+
+    [Fact]
+    public async Task Waiter_must_query_only_after_changes_and_get_through_an_election()
+    {
+        using LocalCluster cluster = Start(6, _ => new Bell());
+        (NodeId leader, NodeId follower) = (cluster.Serving(), cluster.Follower());
+        int queries = 0;
+        Task<int> waiting = cluster.Typed<IBellCommand>(follower)
+            .WaitForAsync(new Rings(), count => Interlocked.Increment(ref queries) > 0 && count >= 2);
+        await cluster.FinishAsync(Task.Run(() => SpinWait.SpinUntil(() => Volatile.Read(ref queries) > 0, Seconds(30))));
+        for (int i = 0; i < 10; i++)
+        {
+            cluster.Pass(6);
+            await Task.Delay(1);
+        }
+
+        Assert.InRange(queries, 1, 3);
+        cluster.Propose(leader, new Ring(1));
+        cluster.Crash(leader);
+        cluster.Propose(cluster.Serving(), new Ring(1));
+
+        Assert.Equal(2, await cluster.FinishAsync(waiting));
+    }
+
+    [Fact]
+    public async Task Waiter_must_end_when_it_is_cancelled_and_when_the_state_machine_fails()
+    {
+        using LocalCluster cluster = Start(7, _ => new Bell(), members: 1);
+        RaftStream<IBellCommand> bell = cluster.Typed<IBellCommand>(cluster.Serving());
+        using CancellationTokenSource cancellation = new();
+        Task cancelled = bell.WaitForAsync(new Rings(), _ => false, cancellation.Token);
+        Task failed = bell.WaitForAsync(new Rings(), _ => false);
+        cluster.Pass(1);
+        await cancellation.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => cluster.FinishAsync(cancelled));
+
+        cluster.BeginPropose(One, new Ring(1, Padding: -1));
+
+        await Assert.ThrowsAsync<QueryFailedException>(() => cluster.FinishAsync(failed));
+    }
+
+    private static Task<List<AppliedCommand<IBellCommand>>> TakeAsync(LocalCluster cluster, NodeId member, LogIndex after, int count) =>
+        cluster.FinishAsync(cluster.Typed<IBellCommand>(member).SubscribeAsync(after).Take(count).ToListAsync().AsTask());
+
+    private sealed record Ring(int Times, bool ThenReject = false, int Padding = 0) : IBellCommand;
+
+    private sealed record RingLater(TimeSpan After) : IBellCommand;
+
+    private sealed record Mute : IBellCommand;
+
+    private sealed record Rings : IQuery<int>;
+
+    private sealed record Rang(int Count, string Padding = "") : IRaftEvent;
+
+    private sealed record Counted : ICommand<int>;
+
+    private sealed class Bell : IStateMachine<IBellCommand>, ISnapshotOf<int>,
+        ITimedApply<Ring>, ITimedApply<RingLater>, IApply<Mute>, IAnswer<Rings, int>
+    {
+        private int _count;
+
+        public void Apply(Ring command, IApplyContext context)
+        {
+            for (int i = 1; i <= command.Times; i++)
+            {
+                context.Emit(new Rang(_count + i, new string('x', command.Padding)));
+            }
+
+            _count += command.ThenReject ? throw new CommandRejectedException("On second thought.") : command.Times;
+        }
+
+        public void Apply(RingLater command, IApplyContext context) => context.Schedule("ring", new Ring(1), command.After);
+
+        public void Apply(Mute command)
+        {
+        }
+
+        public int Answer(Rings query) => _count;
+
+        public int Save() => _count;
+
+        public void Load(int state) => _count = state;
+    }
+
+    private sealed class SilentBell : IStateMachine<IBellCommand>, ISnapshotOf<int>, IApply<IBellCommand>, IAnswer<Rings, int>
+    {
+        private int _count;
+
+        public void Apply(IBellCommand command) => _count += (command as Ring)?.Times ?? 0;
+
+        public int Answer(Rings query) => _count;
+
+        public int Save() => _count;
+
+        public void Load(int state) => _count = state;
+    }
+
+    private sealed class Forgetful : IStateMachine<Counted>, IApply<Counted>
+    {
+        public void Apply(Counted command)
+        {
+        }
+    }
+}

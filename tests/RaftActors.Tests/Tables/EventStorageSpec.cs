@@ -1,0 +1,126 @@
+using RaftActors.Features.Commands;
+using RaftActors.Features.Readers;
+using RaftActors.Features.Tables;
+using RaftActors.Internal.Subscriptions;
+
+namespace RaftActors.Tests.Tables;
+
+/// <summary>What a member keeps of its events, in memory and on disk. Never change a sample.</summary>
+public sealed class EventStorageSpec
+{
+    private const string Events = "01AB" + "02CDEF";
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Compaction_must_drop_events_but_those_that_a_reader_holds(bool isOnDisk)
+    {
+        TableMember member = new(isOnDisk ? new MemoryRecords() : null);
+        member.Batch(() => Hold(member, 30));
+        Emit(member, 1, 100);
+
+        member.Tables.Get<ReaderTable>().ForgetUpTo(new LogIndex(80));
+        Emit(member, 101, 110);
+        Assert.Equal((30, 31, 80), Kept(member));
+
+        member.Batch(() => Hold(member, 105));
+        Emit(member, 111, 120);
+        Assert.Equal((80, 81, 40), Kept(member));
+        Assert.Equal(0, member.Warnings);
+    }
+
+    [Theory]
+    [InlineData(false, 16)]
+    [InlineData(true, 64)]
+    public void Reader_beyond_the_limit_must_be_named_once_and_then_hold_nothing(bool isOnDisk, int mebibytes)
+    {
+        TableMember member = new(isOnDisk ? new MemoryRecords() : null);
+        member.Options = TableMember.Defaults with { SnapshotReservedForReaders = 64 << 20 };
+        member.Batch(() => Hold(member, 0));
+        for (int index = 1; index <= 70; index++)
+        {
+            Emit(member, index, index, bytes: (1 << 20) - 100);
+        }
+
+        Assert.Equal((70 - mebibytes, 71 - mebibytes, mebibytes), Kept(member));
+        Assert.Equal(1, member.Warnings);
+
+        member.Tables.Get<ReaderTable>().ForgetUpTo(new LogIndex(70));
+        Emit(member, 71, 100);
+        Assert.Equal((70, 71, 30), Kept(member));
+    }
+
+    [Fact]
+    public void Snapshot_must_hold_the_reserve_and_what_readers_need_and_not_all_since_the_previous_one()
+    {
+        TableMember member = new() { Options = TableMember.Defaults with { SnapshotReservedEntries = 10 } }, copy = new();
+        member.Batch(() => Hold(member, 50));
+        Emit(member, 1, 100);
+        copy.Tables.Load(member.Tables.Save(), new LogIndex(100));
+        copy.Publish();
+        Assert.Equal((50, 51, 50), Kept(copy));
+
+        member.Batch(() => Hold(member, 100));
+        copy.Tables.Load(member.Tables.Save(), new LogIndex(100));
+        copy.Publish();
+        Assert.Equal((90, 91, 10), Kept(copy));
+    }
+
+    [Fact]
+    public void Batch_on_disk_must_not_pay_for_a_whole_backlog()
+    {
+        TableMember member = new(new MemoryRecords());
+        Emit(member, 1, 5000);
+        member.Tables.Get<ReaderTable>().ForgetUpTo(new LogIndex(5000));
+
+        Assert.InRange(Emit(member, 5001, 5001), 1, 200);
+        Assert.Equal(Kept(member), Kept(new TableMember(member.Records, 5001)));
+    }
+
+    [Fact]
+    public void Stored_forms_of_release_0_4_0_must_be_written_and_read()
+    {
+        const string Section = "0000000000000000" + "01000000" + "0700000000000000" + "05" + Events;
+        TableMember inMemory = new(), onDisk = new(new MemoryRecords()), loaded = new();
+        inMemory.Batch(() => inMemory.Events.Add(new LogIndex(7), EmittedEvents.Join([[0xAB], [0xCD, 0xEF]])));
+        onDisk.Batch(() => onDisk.Events.Add(new LogIndex(7), Convert.FromHexString(Events)));
+        loaded.Tables.Load([new SnapshotSection(9, Convert.FromHexString(Section))], new LogIndex(7));
+
+        Assert.Equal(Section, Convert.ToHexString(inMemory.Tables.Save().Single(section => section.Kind == 9).Bytes.Span));
+        Assert.Equal([[0xAB], [0xCD, 0xEF]], EmittedEvents.Split(loaded.Events.After(0).Single().Events));
+        Assert.Superset(
+            new HashSet<string> { "0206:" + "0100000000000000" + "3500000000000000", "0A" + "0000000000000007:" + Events },
+            onDisk.Records!.Content.Select(r => $"{Convert.ToHexString(r.Key)}:{Convert.ToHexString(r.Value)}").ToHashSet());
+    }
+
+    [Fact]
+    public void Page_query_and_reply_of_release_0_4_0_must_be_written_and_read()
+    {
+        const string Query = "09" + "02" + "0600000000000000" + "00000000", Page = "0700000000000000" + "01EE" + "05" + Events;
+        PageQuery query = new(new LogIndex(6), PageContent.CommandsAndEvents);
+        EntryBatch batch = EntryBatch.Create(new Term(1), new LogIndex(7), [new(EntryKind.Normal, new byte[] { 0xEE })]);
+        CommandPage page = new([batch], new LogIndex(7), new LogIndex(7), []) { Events = new() { [7] = Convert.FromHexString(Events) } };
+        string checksum = Convert.ToHexString(BitConverter.GetBytes(Crc32C.Compute(Convert.FromHexString(Page))));
+
+        ReadCompleted reply = Assert.IsType<ReadCompleted>(PageReply.Encode(query, new PendingCommandPage.Found(page), 1000));
+
+        Assert.Equal(Query, Convert.ToHexString(query.Encode()));
+        Assert.Equal(query, PageQuery.Decode(Convert.FromHexString(Query + "FF")));
+        Assert.Equal("00" + "0700000000000000" + "10000000" + checksum + Page, Convert.ToHexString(reply.Result.Span));
+        Assert.Equal(Page, Convert.ToHexString(PageReply.Decode(reply.Result).Part.Span));
+    }
+
+    private static void Hold(TableMember member, long position) =>
+        member.Tables.Admit(new CommandEnvelope(null, 0, EnvelopeKind.Reader, position, "outbox", default));
+
+    private static long Emit(TableMember member, int first, int last, int bytes = 10) => member.Batch(() =>
+    {
+        for (int index = first; index <= last; index++)
+        {
+            member.Events.Add(new LogIndex(index), new byte[bytes]);
+        }
+    });
+
+    private static (long After, long First, int Count) Kept(TableMember member) =>
+        (member.Readers.EventsAfter!.Value, member.Events.After(0).First().Index, member.Events.After(0).Count());
+}
