@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.ComponentModel;
+using RaftActors.Features.Tables;
 using RaftActors.Internal.Journaling;
 
 namespace RaftActors;
@@ -129,6 +130,12 @@ public sealed record StreamStatus
     /// timeout, members suspect each other of being dead.
     /// </summary>
     public TimeSpan TimerLag { get; init; }
+
+    /// <summary>Null for a byte state machine, and when the state machine was too busy to say.</summary>
+    internal TableUsage? Timers { get; init; }
+
+    /// <inheritdoc cref="Timers"/>
+    internal TableUsage? Keys { get; init; }
 }
 
 /// <summary>The replication progress of a peer, as its leader sees it.</summary>

@@ -26,6 +26,7 @@ internal sealed class IdempotencyTable : FeatureTable
     private KeyMark _oldest = KeyMark.OfNoKey;
     private (long Excess, long Number, long Time)? _blocking;
     private long? _published;
+    private long _newest;
 
     public override EnvelopeKind Kind => EnvelopeKind.Idempotent;
 
@@ -34,6 +35,14 @@ internal sealed class IdempotencyTable : FeatureTable
     private bool IsOnDisk => _keys is KeysOnDisk;
 
     public Record? Find(string key) => _keys.Find(key);
+
+    /// <summary>
+    /// Reads nothing from the store. Only the next command with a key removes expired keys, so they count until the newest has expired too.
+    /// </summary>
+    public TableUsage Usage(FeatureOptions options, long now) =>
+        _keys.First == _keys.End || _newest <= now - options.IdempotencyKeyRetention.Ticks
+            ? new(0, 0, options.KeyLimit(IsOnDisk))
+            : new(_keys.End - _keys.First, _keys.Next.BytesBefore - _oldest.BytesBefore, options.KeyLimit(IsOnDisk));
 
     /// <summary>The instance of this outline that the keys share.</summary>
     public string Share(ReadOnlySpan<char> outline)
@@ -56,6 +65,7 @@ internal sealed class IdempotencyTable : FeatureTable
     {
         KeyMark mark = _keys.Next with { Time = record.Time };
         _oldest = _keys.First == _keys.End ? mark : _oldest;
+        _newest = record.Time;
         _keys.Add(record, mark);
         _keys.Next = new(long.MaxValue, mark.BytesBefore + record.Size, mark.DigestBefore + record.Digest);
     }
@@ -159,8 +169,11 @@ internal sealed class IdempotencyTable : FeatureTable
         }
     }
 
-    private void Use(KeyStorage keys) =>
+    private void Use(KeyStorage keys)
+    {
         (_keys, _oldest, _blocking) = (keys, keys.First == keys.End ? keys.Next : keys.MarkOf(keys.First), null);
+        _newest = keys.First == keys.End ? 0 : keys.MarkOf(keys.End - 1).Time;
+    }
 
     private void ExpireUpTo(long time)
     {

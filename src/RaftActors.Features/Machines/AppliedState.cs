@@ -1,4 +1,6 @@
+using RaftActors.Features.Keys;
 using RaftActors.Features.Tables;
+using RaftActors.Features.Timers;
 using RaftActors.Features.Versions;
 
 namespace RaftActors.Features.Machines;
@@ -28,6 +30,10 @@ internal sealed class AppliedState : EffectQueue
     public StreamTables? Tables { get; }
 
     public RulesInForce Rules { get; }
+
+    public TableUsage? TimerUsage() => Tables?.Get<TimerTable>().Usage(Options);
+
+    public TableUsage? KeyUsage(long now) => Tables?.Get<IdempotencyTable>().Usage(Options, now);
 
     public T Get<T>()
         where T : MachinePart => _parts.OfType<T>().Single();

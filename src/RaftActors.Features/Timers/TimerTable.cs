@@ -31,6 +31,10 @@ internal sealed class TimerTable : FeatureTable
 
     public bool Contains(string key) => _timers.Find(key) is not null;
 
+    /// <summary>Reads nothing from the store, which keeps no count.</summary>
+    public TableUsage Usage(FeatureOptions options) =>
+        new((_timers as TimersInMemory)?.Count, _timers.Bytes, options.TimerLimit(IsOnDisk), _published.NextDue);
+
     public void Schedule(string key, long due, byte[] command)
     {
         ScheduleChecked(key, due, command, null);

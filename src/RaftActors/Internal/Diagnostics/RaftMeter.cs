@@ -42,36 +42,27 @@ internal static class RaftMeter
 
     private static readonly Counter<long> LeaderChanges = Meter.CreateCounter<long>("raftactors.leader.changes", "{change}", "How often this member learned of a new leader.");
 
-    private static readonly Instrument[] FromStatus =
-    [
-        Gauge("raftactors.role", "{member}", "1 for the role that this member has, 0 for the others.", Roles),
-        Gauge("raftactors.term", "{term}", "The current term.", s => [Of(s, s.Term.Value)]),
-        Gauge("raftactors.ready", "{member}", "1 when this member is running, is up to date and knows a leader.", s => [Of(s, s.IsReady ? 1 : 0)]),
-        Gauge("raftactors.health", "{member}", "1 for the health that this member has, 0 for the others.", Healths),
-        Gauge("raftactors.state.diverged", "{member}", "1 when this member is diverged or disputed.", Divergence),
-        Gauge("raftactors.state.verified.index", "{entry}", "Where the state last matched.", s => [Of(s, s.VerifiedIndex.Value)]),
-        Gauge("raftactors.version.effective", "{version}", "The state machine version in force.", s => [Of(s, s.EffectiveVersion)]),
-        Gauge("raftactors.commit.index", "{entry}", "The highest index known to be committed.", s => [Of(s, s.CommitIndex.Value)]),
-        Gauge("raftactors.commit.lag", "{entry}", "Entries in this member's log that are not known to be committed.", s => [Of(s, Math.Max(0, s.LastEntry.Index - s.CommitIndex))]),
-        Gauge("raftactors.apply.lag", "{entry}", "Committed entries that are not applied here yet.", s => [Of(s, Math.Max(0, s.CommitIndex - s.AppliedIndex))]),
-        Gauge("raftactors.peer.lag", "{entry}", "Entries of the leader's log that a peer does not have on its disk; only the leader knows.", Peers),
-        Gauge("raftactors.active_requests", "{request}", "Requests of clients that are not answered yet.", s => [Of(s, s.Queues.OpenRequests)]),
-        Gauge("raftactors.queue.size", "{item}", "What waits in the stream's actors, by queue.", Queues),
-        Gauge("raftactors.journal.pending", "By", "Bytes handed to the journal that are not confirmed yet.", s => [Of(s, s.Queues.JournalBytes)]),
-    ];
+    private static readonly SeriesLimit ProposalSeries = new(), ErrorSeries = new(), JournalSeries = new();
+    private static readonly SeriesLimit SnapshotSeries = new(), LeaderSeries = new();
+
+    /// <summary>Where other parts of the library publish their instruments, such as a <see cref="StreamGauge"/>.</summary>
+    public static MeterParts Parts { get; } = new(Meter, TimeProvider.System);
+
+    private static StatusGauges FromStatus { get; } = new(Parts, StatusWatch.Latest);
 
     /// <summary>Somebody listens to an instrument that needs the status.</summary>
-    public static bool NeedsStatus => Array.Exists(FromStatus, i => i.Enabled);
+    public static bool NeedsStatus => FromStatus.Enabled;
 
     public static bool MeasuresProposals => ProposalDuration.Enabled || ProposalErrors.Enabled;
 
-    public static void Committed(StreamContext member, TimeSpan duration) => ProposalDuration.Record(duration.TotalSeconds, member.Tags);
+    public static void Committed(StreamContext member, TimeSpan duration) =>
+        ProposalDuration.Record(duration.TotalSeconds, ProposalSeries.TagsOf(member));
 
     public static void Failed(StreamContext member, string error)
     {
         if (ProposalErrors.Enabled)
         {
-            ProposalErrors.Add(1, [.. member.Tags, new(ErrorTag, error)]);
+            ProposalErrors.Add(1, ErrorSeries.TagsOf(member, new(ErrorTag, error)));
         }
     }
 
@@ -90,52 +81,26 @@ internal static class RaftMeter
     {
         if (began != 0)
         {
-            JournalWriteDuration.Record(Stopwatch.GetElapsedTime(began).TotalSeconds, member.Tags);
+            JournalWriteDuration.Record(Stopwatch.GetElapsedTime(began).TotalSeconds, JournalSeries.TagsOf(member));
         }
     }
 
     public static void SnapshotTaken(StreamContext member, TimeSpan duration, long bytes)
     {
-        SnapshotDuration.Record(duration.TotalSeconds, member.Tags);
+        SnapshotDuration.Record(duration.TotalSeconds, SnapshotSeries.TagsOf(member));
 
         // A state on disk that was only synced has no size.
         if (bytes > 0)
         {
-            SnapshotSize.Record(bytes, member.Tags);
+            SnapshotSize.Record(bytes, SnapshotSeries.TagsOf(member));
         }
     }
 
-    public static void LeaderChanged(StreamContext member) => LeaderChanges.Add(1, member.Tags);
-
-    private static ObservableGauge<long> Gauge(string name, string unit, string description, Func<StreamStatus, IEnumerable<Measurement<long>>> read) =>
-        Meter.CreateObservableGauge(name, () => StatusWatch.Latest().SelectMany(read), unit, description);
-
-    private static Measurement<long> Of(StreamStatus status, long value, params ReadOnlySpan<KeyValuePair<string, object?>> more) =>
-        new(value, [
-            new(StreamContext.StreamTag, status.Name ?? status.Stream.ToString()),
-            new(StreamContext.NodeTag, (long)status.Node.Value),
-            .. more,
-        ]);
-
-    private static IEnumerable<Measurement<long>> Roles(StreamStatus status) =>
-        Enum.GetValues<Role>().Select(r => Of(status, r == status.Role ? 1 : 0, new KeyValuePair<string, object?>("raftactors.role", ProposalMeasure.Snake(r.ToString()))));
-
-    private static IEnumerable<Measurement<long>> Healths(StreamStatus status) => Enum.GetValues<StreamHealth>().Select(
-        h => Of(status, h == status.Health ? 1 : 0, new KeyValuePair<string, object?>("raftactors.health", StreamStatusJson.WordFor(h))));
-
-    private static IEnumerable<Measurement<long>> Divergence(StreamStatus status) =>
-        [Of(status, status.Health is StreamHealth.Diverged or StreamHealth.Disputed ? 1 : 0)];
-
-    private static IEnumerable<Measurement<long>> Peers(StreamStatus status) =>
-        status.Peers.Select(p => Of(status, Math.Max(0, status.LastEntry.Index - p.Match), new KeyValuePair<string, object?>("raftactors.peer.id", (long)p.Node.Value)));
-
-    private static IEnumerable<Measurement<long>> Queues(StreamStatus status)
+    public static void LeaderChanged(StreamContext member)
     {
-        QueueSizes q = status.Queues;
-        (string Name, long Size)[] all =
-        [
-            ("waiting_for_leader", q.WaitingForLeader), ("forwarded", q.Forwarded), ("proposals", q.Waiters), ("journal_writes", q.JournalWrites), ("reads", q.Reads),
-        ];
-        return all.Select(queue => Of(status, queue.Size, new KeyValuePair<string, object?>("raftactors.queue.name", queue.Name)));
+        if (LeaderChanges.Enabled)
+        {
+            LeaderChanges.Add(1, LeaderSeries.TagsOf(member));
+        }
     }
 }

@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using RaftActors.Configuration;
+using RaftActors.Internal.MemberState;
 
 namespace RaftActors.Internal.Diagnostics;
 
@@ -7,6 +9,8 @@ namespace RaftActors.Internal.Diagnostics;
 /// </summary>
 internal sealed class StatusWatch
 {
+    private const int SilentTimeouts = 4;
+
     private static readonly ConcurrentDictionary<StatusWatch, bool> All = new();
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
@@ -15,7 +19,7 @@ internal sealed class StatusWatch
 
     private readonly RaftStreams _streams;
     private readonly Task _terminated;
-    private volatile IReadOnlyList<StreamStatus> _latest = [];
+    private volatile IReadOnlyList<WatchedMember> _latest = [];
     private int _running;
 
     private StatusWatch(RaftStreams streams, Task terminated)
@@ -46,14 +50,14 @@ internal sealed class StatusWatch
     }
 
     /// <summary>What is known of all streams of this process. Never waits.</summary>
-    public static IEnumerable<StreamStatus> Latest()
+    public static IEnumerable<WatchedMember> Latest()
     {
         foreach (StatusWatch watch in All.Keys)
         {
             watch.Wake();
-            foreach (StreamStatus status in watch._latest)
+            foreach (WatchedMember member in watch._latest)
             {
-                yield return status;
+                yield return member;
             }
         }
     }
@@ -66,6 +70,28 @@ internal sealed class StatusWatch
         }
     }
 
+    /// <summary>Null for a member that has been stopped meanwhile.</summary>
+    private WatchedMember? Describe(StreamStatus status)
+    {
+        StreamContext member;
+        PublishedStatus published;
+        try
+        {
+            RaftStream stream = _streams.GetStream(status.Stream, status.Node);
+            (member, published) = (stream.Link, stream.Link.Status);
+        }
+        catch (StreamNotFoundException)
+        {
+            return null;
+        }
+
+        // The transport cannot tell: it knows nothing of a stream that has stopped on a running node. Quiesced peers are heard too.
+        RaftClock clock = _streams.Environment.Clock;
+        TimeSpan heardSince = clock.Now - (member.Settings.ElectionTimeoutMax * SilentTimeouts);
+        NodeId[] silent = [.. status.Peers.Select(p => p.Node).Where(peer => published.Peer(peer).HeardAt < heardSince)];
+        return new WatchedMember(member, status, clock.Date, silent);
+    }
+
     private async Task RefreshAsync()
     {
         try
@@ -75,7 +101,7 @@ internal sealed class StatusWatch
                 Task<IReadOnlyList<StreamStatus>> status = _streams.ProbeAsync();
                 if (await Task.WhenAny(status, _terminated).ConfigureAwait(false) == status)
                 {
-                    _latest = await status.ConfigureAwait(false);
+                    _latest = [.. (await status.ConfigureAwait(false)).Select(Describe).OfType<WatchedMember>()];
                     await Task.WhenAny(Task.Delay(Pause + (PauseForEach * _latest.Count)), _terminated).ConfigureAwait(false);
                 }
             }
