@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Hosting;
+using RaftActors.Hosting.Problems;
 
 namespace RaftActors.Hosting;
 
@@ -31,7 +32,21 @@ internal sealed class DeclaredStreams : Setup
         system.Settings.Setup.Get<DeclaredStreams>() is { HasValue: true } declared
         && declared.Value._starts.GetValueOrDefault(name) is { Task.IsCompletedSuccessfully: false } start
             ? UnlessAbandoned(start, system, name).Typed<TCommand, TResult>(system)
-            : system.GetRaftStream<TCommand, TResult>(name);
+            : Running(system, name).Typed<TCommand, TResult>(system);
+
+    private static RaftStream Running(ActorSystem system, string name)
+    {
+        try
+        {
+            return system.GetRaftStream(name);
+        }
+        catch (StreamNotFoundException e)
+        {
+            // The name comes from AddRaftStream, not from a request.
+            Problem.BlameProgram(e);
+            throw;
+        }
+    }
 
     private static Task<RaftStream> UnlessAbandoned(TaskCompletionSource<RaftStream> start, ActorSystem system, string name)
     {

@@ -1,0 +1,86 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Mvc;
+using Microsoft.Extensions.DependencyInjection;
+using RaftActors.Hosting.Tests.Catalog;
+using RaftActors.Tests.Shared;
+
+namespace RaftActors.Hosting.Tests.Problems;
+
+/// <summary>What the clients of a web application see when its streams and catalogs fail.</summary>
+public sealed class ProblemsOfStreamsSpec
+{
+    [Fact]
+    public async Task Mistakes_of_the_caller_must_be_told_apart()
+    {
+        await using HostCluster cluster = Cluster(1, catalog => catalog.MaxStreams = 1);
+        await cluster.StartAsync(1);
+        HttpClient http = cluster.Http(1);
+        Assert.Equal("200 a", (await Reply.OfAsync(http, "PUT /accounts/a")).Summary);
+        Assert.Equal("200 5", (await Reply.OfAsync(http, "POST /deposit/5", "first")).Summary);
+
+        for (int attempt = 0; attempt < 2; attempt++)
+        {
+            Reply rejected = await Reply.OfAsync(http, "POST /deposit/0", "second");
+            Assert.Equal(("422 rejected not-applied -", "The amount must be positive."), (rejected.Summary, rejected["detail"]));
+        }
+
+        Assert.Equal("422 idempotency-key-reused not-applied -", (await Reply.OfAsync(http, "POST /deposit/6", "first")).Summary);
+        Assert.Equal("400 invalid-argument not-applied -", (await Reply.OfAsync(http, "POST /deposit/6", new string('k', 257))).Summary);
+        Assert.Equal("400 invalid-argument not-applied -", (await Reply.OfAsync(http, "PUT /accounts/%20")).Summary);
+        Reply name = await Reply.OfAsync(http, $"PUT /accounts/{new string('n', 201)}");
+        Assert.Equal((400, "A stream's name may have 200 characters, not 201."), (name.Status, name["detail"]));
+        Assert.Equal("400 invalid-argument not-applied -", (await Reply.OfAsync(http, "GET /after/1000000")).Summary);
+
+        Reply full = await Reply.OfAsync(http, "PUT /accounts/b");
+        Assert.Equal(("422 rejected not-applied -", null), (full.Summary, full["detail"]));
+        await cluster.WarnedAsync("raise MaxStreams");
+
+        Assert.Equal("404 not-found - -", (await Reply.OfAsync(http, "POST /accounts/a/last-deposit")).Summary);
+        Assert.Equal("500 internal-error - -", (await Reply.OfAsync(http, "GET /undeclared")).Summary);
+
+        await cluster.Stream(1, "account").EnterReadOnlyModeAsync();
+        Assert.Equal("503 read-only not-applied 30", (await Reply.OfAsync(http, "POST /deposit/6", "third")).Summary);
+    }
+
+    [Fact]
+    public async Task An_outage_must_be_503_with_the_reason_only_in_the_log()
+    {
+        await using HostCluster cluster = Cluster(3, catalog => catalog.Timeout = TimeSpan.FromMilliseconds(100));
+        await cluster.StartAsync(1);
+
+        Reply[] replies = await Task.WhenAll(
+            new[] { "POST /deposit/5", "GET /balance", "PUT /accounts/a" }.Select(line => Reply.OfAsync(cluster.Http(1), line, "key")));
+
+        Assert.Equal(["503 unavailable not-applied 1", "503 unavailable - 1", "503 unavailable unknown 1"], replies.Select(r => r.Summary));
+        Assert.All(replies, reply => Assert.DoesNotMatch("(?i)node|leader|catalog|127\\.0", reply.Body));
+        await cluster.WarnedAsync("is answered with 503: Catalog 'accounts' could not create stream 'a'");
+    }
+
+    private static HostCluster Cluster(int nodes, Action<RaftCatalogOptions> catalog) => new(
+        nodes,
+        host => host.Services.AddRaftCatalog<Account, Deposit>("accounts", catalog).AddRaftStream<Deposit>("account")
+            .AddRaftStream<Add, long>("undeclared"),
+        akka => akka.WithRaftStream<Account>("account"))
+    {
+        Timeouts = nodes == 1 ? HostCluster.Steady : HostCluster.QuickElections,
+        Endpoints = Map,
+    };
+
+    private static void Map(WebApplication app)
+    {
+        app.UseRaftProblemDetails();
+        app.MapPost("/deposit/{amount}", (long amount, [FromHeader(Name = "Idempotency-Key")] string key, RaftStream<Deposit> account) =>
+            account.ProposeOnceAsync(key, new Deposit(amount)));
+        app.MapGet("/balance", (RaftStream<Deposit> account) => account.QueryAsync(new Balance()));
+        app.MapGet("/after/{index}", async (long index, RaftStream<Deposit> account) =>
+            (await account.SubscribeAsync(new LogIndex(index)).FirstAsync()).Command);
+        app.MapGet("/undeclared", (RaftStream<Add, long> counter) => counter.ToString());
+        app.MapPut("/accounts/{name}", async (string name, RaftCatalog<Deposit> accounts) => (await accounts.CreateAsync(name)).Name);
+        app.MapPost("/accounts/{name}/last-deposit", async (string name, RaftCatalog<Deposit> accounts) =>
+        {
+            CatalogStream<Deposit> account = await accounts.CreateAsync(name);
+            await accounts.DeleteAsync(name);
+            return await account.ProposeAsync(new Deposit(1));
+        });
+    }
+}
