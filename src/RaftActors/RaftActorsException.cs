@@ -29,8 +29,7 @@ public sealed class RaftConfigurationException : RaftActorsException
     public string Allowed { get; }
 }
 
-/// <summary>This node does not run the stream that was asked for.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+/// <summary>This node does not run the stream that was asked for, or a catalog does not have it.</summary>
 public sealed class StreamNotFoundException : RaftActorsException
 {
     /// <summary>Creates the exception.</summary>
@@ -41,7 +40,7 @@ public sealed class StreamNotFoundException : RaftActorsException
     internal StreamNotFoundException(StreamId stream, string message)
         : base(message) => Stream = stream;
 
-    /// <summary>The stream.</summary>
+    /// <summary>The stream; the default for a name that a catalog does not know.</summary>
     public StreamId Stream { get; }
 }
 

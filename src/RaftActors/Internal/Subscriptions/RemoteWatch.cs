@@ -63,7 +63,7 @@ internal sealed class RemoteWatch(
     }
 
     protected override Task<ReadAnswer> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation) =>
-        SendAsync(new(CallKind.Query, query) { Deadline = Clock.Now + timeout }, cancellation);
+        SendAsync(new AwaitedCall<ReadAnswer>(CallKind.Query, query) { Deadline = Clock.Now + timeout }, cancellation);
 
     // If members refuse the request, as those of 0.3.0 do, the caller polls.
     protected override async Task ChangeAsync(LogIndex after, CancellationToken cancellation)

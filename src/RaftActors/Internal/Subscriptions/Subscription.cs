@@ -1,3 +1,4 @@
+using RaftActors.Features.Commands;
 using RaftActors.Internal.Clients;
 
 namespace RaftActors.Internal.Subscriptions;
@@ -24,9 +25,9 @@ internal sealed class Subscription(RaftStream stream, LogIndex after, PageConten
         _ => false,
     };
 
-    public static ArgumentOutOfRangeException Ahead(LogIndex after, LogIndex end) => new(
+    public static ArgumentOutOfRangeException Ahead(LogIndex after, LogIndex end) => OwnFailure.Mark(new ArgumentOutOfRangeException(
         nameof(after),
-        $"The stream ends at index {end}, so position {after} is from another stream, or from before a restore. Rebuild the reader.");
+        $"The stream ends at index {end}, so position {after} is from another stream, or from before a restore. Rebuild the reader."));
 
     /// <exception cref="LogCompactedException">The position lies in a gap of this member's log or held commands.</exception>
     public static async Task RefuseIfLostAsync(RaftStream stream, LogIndex position, CancellationToken cancellationToken)
