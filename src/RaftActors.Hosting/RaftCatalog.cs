@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using RaftActors.Hosting.Catalog;
+using RaftActors.Hosting.Problems;
 
 namespace RaftActors.Hosting;
 
@@ -139,10 +140,15 @@ public sealed class RaftCatalog<TCommand>
 
     private static void CheckName(string name)
     {
-        ArgumentException.ThrowIfNullOrWhiteSpace(name);
+        ArgumentNullException.ThrowIfNull(name);
+        if (string.IsNullOrWhiteSpace(name))
+        {
+            throw Invalid("must not be blank");
+        }
+
         if (name.Length > MaxNameLength)
         {
-            throw new ArgumentException($"A stream's name may have {MaxNameLength} characters, not {name.Length}.", nameof(name));
+            throw Invalid($"may have {MaxNameLength} characters, not {name.Length}");
         }
 
         // An unpaired surrogate would be stored as U+FFFD, and two names would become one.
@@ -150,9 +156,11 @@ public sealed class RaftCatalog<TCommand>
         {
             if (Rune.DecodeFromUtf16(name.AsSpan(at), out Rune rune, out length) != OperationStatus.Done || Rune.IsControl(rune))
             {
-                throw new ArgumentException($"A stream's name must not contain the character U+{(int)name[at]:X4}.", nameof(name));
+                throw Invalid($"must not contain the character U+{(int)name[at]:X4}");
             }
         }
+
+        ArgumentException Invalid(string why) => Problem.Own(new ArgumentException($"A stream's name {why}.", nameof(name)));
     }
 
     // On a founder, the caller should find the local replica.

@@ -58,7 +58,7 @@ internal readonly record struct CommandEnvelope(
     {
         if (WhyInvalid(key) is { } why)
         {
-            throw new ArgumentException($"{what} {why}.", parameter);
+            throw OwnFailure.Mark(new ArgumentException($"{what} {why}.", parameter));
         }
     }
 

@@ -3,6 +3,7 @@ using Akka.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
+using RaftActors.Hosting.Problems;
 
 namespace RaftActors.Hosting.Catalog;
 
@@ -114,10 +115,10 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
             string? health = Link.Started.IsCompleted
                 ? (await (await Link.Started.ConfigureAwait(false)).ProbeAsync(cancellationToken).ConfigureAwait(false)).HealthReason
                 : "the host has not started it yet";
-            throw new TimeoutException(
+            throw Problem.Own(new TimeoutException(
                 $"Catalog '{Link.Name}' could not {what} within {timeout.TotalSeconds:0.#} s: "
                 + $"{health ?? WhyNotReady ?? "the nodes of the stream have not finished, or too few of them are running"}. "
-                + "It may still happen, and the call is safe to repeat.");
+                + "It may still happen, and the call is safe to repeat."));
         }
         catch (OperationCanceledException)
         {

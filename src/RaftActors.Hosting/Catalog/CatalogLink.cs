@@ -4,6 +4,7 @@ using Akka.Actor;
 using Akka.Event;
 using RaftActors.Configuration;
 using RaftActors.Hosting.Leaders;
+using RaftActors.Hosting.Problems;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Retries;
 using RaftActors.Internal.Sessions;
@@ -124,6 +125,8 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
     private async Task<CatalogState> AppliedAsync(ProposalCommitted committed, CancellationToken cancellationToken)
     {
         CatalogState state = await View.UntilAsync(s => s.Index >= committed.Index.Value, cancellationToken).ConfigureAwait(false);
-        return committed.Result.IsEmpty ? state : throw new CommandRejectedException(Encoding.UTF8.GetString(committed.Result.Span));
+        return committed.Result.IsEmpty
+            ? state
+            : throw Problem.Own(new CommandRejectedException(Encoding.UTF8.GetString(committed.Result.Span)));
     }
 }
