@@ -4,6 +4,7 @@ using RaftActors.Sqlite.Ado;
 using RaftActors.Sqlite.Files;
 using RaftActors.Sqlite.Native;
 using RaftActors.Sqlite.Sql;
+using RaftActors.Threads;
 
 namespace RaftActors.Sqlite;
 
@@ -115,7 +116,7 @@ internal sealed class SqliteStore : IStateStore
             await Transfer.ImportAsync(source, file, ending.Token).ConfigureAwait(false);
         }
 
-        await Background.RunAsync(Open).ConfigureAwait(false);
+        await OwnThread.Run(Open).ConfigureAwait(false);
     }
 
     public void Dispose()

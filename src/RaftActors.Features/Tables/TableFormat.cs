@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
 using RaftActors.Features.Commands;
+using RaftActors.Hashing;
 
 namespace RaftActors.Features.Tables;
 
@@ -31,12 +32,6 @@ internal static class TableFormat
         Span<byte> bytes = stackalloc byte[16 + (3 * CommandEnvelope.MaxKeyBytes)];
         BinaryPrimitives.WriteInt64LittleEndian(bytes, first);
         BinaryPrimitives.WriteInt64LittleEndian(bytes[8..], second);
-        ulong hash = Fnv.Hash(bytes[..(16 + Encoding.UTF8.GetBytes(key, bytes[16..]))]);
-
-        // SplitMix64's step, so that sums of digests do not cancel out.
-        hash += 0x9E3779B97F4A7C15;
-        hash = (hash ^ (hash >> 30)) * 0xBF58476D1CE4E5B9;
-        hash = (hash ^ (hash >> 27)) * 0x94D049BB133111EB;
-        return hash ^ (hash >> 31);
+        return SplitMix64.Mix(Fnv.Hash(bytes[..(16 + Encoding.UTF8.GetBytes(key, bytes[16..]))]));
     }
 }

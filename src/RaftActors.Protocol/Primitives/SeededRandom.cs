@@ -1,3 +1,5 @@
+using RaftActors.Hashing;
+
 namespace RaftActors.Protocol;
 
 /// <summary>
@@ -12,14 +14,7 @@ internal sealed class SeededRandom
     public SeededRandom(ulong seed) => _state = seed;
 
     /// <summary>64 random bits.</summary>
-    public ulong Next()
-    {
-        _state += 0x9E3779B97F4A7C15;
-        ulong z = _state;
-        z = (z ^ (z >> 30)) * 0xBF58476D1CE4E5B9;
-        z = (z ^ (z >> 27)) * 0x94D049BB133111EB;
-        return z ^ (z >> 31);
-    }
+    public ulong Next() => SplitMix64.Next(ref _state);
 
     /// <summary>A duration evenly drawn from <paramref name="min"/> (included) to <paramref name="max"/> (excluded).</summary>
     public TimeSpan Between(TimeSpan min, TimeSpan max)

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using static RaftActors.Hashing.SplitMix64;
 using static RaftActors.Sqlite.Native.Sqlite3;
 
 namespace RaftActors.Sqlite.Digests;
@@ -6,15 +7,6 @@ namespace RaftActors.Sqlite.Digests;
 /// <summary>The hash of a row's values. Sums of it are stored and compared between members, so it must never change.</summary>
 internal static class RowHash
 {
-    /// <summary>A bijection that spreads every bit over the whole word: one step of SplitMix64.</summary>
-    public static ulong Mix(ulong word)
-    {
-        word += 0x9E3779B97F4A7C15;
-        word = (word ^ (word >> 30)) * 0xBF58476D1CE4E5B9;
-        word = (word ^ (word >> 27)) * 0x94D049BB133111EB;
-        return word ^ (word >> 31);
-    }
-
     public static ulong Add(ulong hash, ReadOnlySpan<byte> bytes)
     {
         hash = Mix(hash ^ (ulong)bytes.Length);

@@ -4,6 +4,7 @@ using Microsoft.Data.Sqlite;
 using RaftActors.Disk;
 using RaftActors.Sqlite.Native;
 using RaftActors.Storage;
+using RaftActors.Threads;
 
 namespace RaftActors.Sqlite.Files;
 
@@ -78,7 +79,7 @@ internal sealed class Checkpointer : IDisposable
             {
                 // After a long export the backlog is large. Batches then go on at half the speed of the checkpoint.
                 _waitAt = frames + Math.Max(_options.FramesDuringCheckpoint, (frames - _copied) / 2);
-                _round = Background.RunAsync(CatchUp);
+                _round = OwnThread.Run(CatchUp);
             }
         }
         else if (_round.IsCompleted || frames >= _waitAt)
@@ -96,7 +97,7 @@ internal sealed class Checkpointer : IDisposable
     }
 
     /// <summary>A committed batch is either in the WAL, or a checkpoint has synced it in the main file before the WAL restarted.</summary>
-    public Task SyncAsync() => Background.RunAsync(() =>
+    public Task SyncAsync() => OwnThread.Run(() =>
     {
         lock (_gate)
         {

@@ -1,6 +1,7 @@
 using Microsoft.Data.Sqlite;
 using RaftActors.Sqlite.Digests;
 using RaftActors.Sqlite.Native;
+using RaftActors.Threads;
 
 namespace RaftActors.Sqlite.Files;
 
@@ -82,7 +83,7 @@ internal sealed class Scrubber(string file, StoreOptions options, FailureLatch f
         await OneInProcess.WaitAsync(CancellationToken.None).ConfigureAwait(false);
         try
         {
-            await Background.RunAsync(() => Scrub(generation)).ConfigureAwait(false);
+            await OwnThread.Run(() => Scrub(generation)).ConfigureAwait(false);
         }
         finally
         {

@@ -1,6 +1,7 @@
 using System.Buffers;
 using Microsoft.Win32.SafeHandles;
 using RaftActors.Sqlite.Digests;
+using RaftActors.Threads;
 
 namespace RaftActors.Sqlite.Files;
 
@@ -28,12 +29,12 @@ internal static class Transfer
             PageReader pages = view.Own(db => new PageReader(db, file, (number, page) => format.Write(buffer, number, page)));
             for (bool hasMore = true; hasMore; buffer.ResetWrittenCount())
             {
-                hasMore = await Background.RunAsync(() => view.Use(_ => pages.Read(StepBytes / format.PageBytes))).ConfigureAwait(false);
+                hasMore = await OwnThread.Run(() => view.Use(_ => pages.Read(StepBytes / format.PageBytes))).ConfigureAwait(false);
                 await WriteAsync().ConfigureAwait(false);
             }
 
             // Without its end nobody can import the copy, so a damaged one does not spread.
-            if (await Background.RunAsync(() => view.Use(ContentCheck.Run)).ConfigureAwait(false) is { Tables: [_, ..] changed })
+            if (await OwnThread.Run(() => view.Use(ContentCheck.Run)).ConfigureAwait(false) is { Tables: [_, ..] changed })
             {
                 onDrift();
                 throw new IOException(
@@ -59,7 +60,7 @@ internal static class Transfer
         {
             length = await FillAsync().ConfigureAwait(false);
         }
-        while (await Background.RunAsync(WritePages).ConfigureAwait(false));
+        while (await OwnThread.Run(WritePages).ConfigureAwait(false));
 
         Task<int> FillAsync() =>
             source.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, cancellation).AsTask().WaitAsync(cancellation);

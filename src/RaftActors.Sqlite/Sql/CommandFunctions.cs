@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
-using RaftActors.Sqlite.Digests;
+using RaftActors.Hashing;
 using RaftActors.Sqlite.Native;
 using static RaftActors.Sqlite.Native.Sqlite3;
 
@@ -50,7 +50,7 @@ internal sealed unsafe class CommandFunctions
 
     public void BeginCommand(EntryId id, DateTimeOffset now)
     {
-        _seed = RowHash.Mix(RowHash.Mix(RowHash.Mix((ulong)id.Term.Value) ^ (ulong)id.Index.Value) ^ (ulong)now.UtcTicks);
+        _seed = SplitMix64.Mix(SplitMix64.Mix(SplitMix64.Mix((ulong)id.Term.Value) ^ (ulong)id.Index.Value) ^ (ulong)now.UtcTicks);
         (_changes, _totalChanges) = (0, 0);
         sqlite3_set_last_insert_rowid(_db.Handle, 0);
     }
@@ -110,5 +110,5 @@ internal sealed unsafe class CommandFunctions
         }
     }
 
-    private ulong Next() => RowHash.Mix(_seed += 0x9E3779B97F4A7C15);
+    private ulong Next() => SplitMix64.Mix(_seed += SplitMix64.Gamma);
 }

@@ -1,3 +1,5 @@
+using RaftActors.Hashing;
+
 namespace RaftActors.Configuration;
 
 /// <summary>What the actors of one node draw: from the system's randomness, or repeatably from a seed. Thread-safe.</summary>
@@ -17,12 +19,7 @@ internal sealed class RaftRandomness(ulong seed)
 
         lock (_lock)
         {
-            // SplitMix64.
-            _state += 0x9E3779B97F4A7C15;
-            ulong z = _state;
-            z = (z ^ (z >> 30)) * 0xBF58476D1CE4E5B9;
-            z = (z ^ (z >> 27)) * 0x94D049BB133111EB;
-            return z ^ (z >> 31);
+            return SplitMix64.Next(ref _state);
         }
     }
 }

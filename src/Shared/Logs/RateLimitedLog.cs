@@ -8,6 +8,9 @@ internal sealed class RateLimitedLog(TimeSpan interval)
     private TimeSpan? _last;
     private long _suppressed;
 
+    /// <summary>For the progress of work that starts now: a line every few seconds, and none for short work.</summary>
+    public static RateLimitedLog ForProgress(TimeSpan now) => new(TimeSpan.FromSeconds(5)) { _last = now };
+
     /// <summary>True when a line may be written now; <paramref name="suppressed"/> tells how many were not since the last one.</summary>
     public bool MayWrite(TimeSpan now, out long suppressed)
     {

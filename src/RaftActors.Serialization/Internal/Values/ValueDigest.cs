@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using static RaftActors.Hashing.SplitMix64;
 
 namespace RaftActors.Internal.Values;
 
@@ -77,15 +78,6 @@ internal sealed class ValueDigest(Likeness likeness, bool hasFullNames = false, 
         }
 
         return digest + OfType(encoded[1..end]) + (likeness == Likeness.Content ? 0 : _references);
-    }
-
-    // SplitMix64's step, so that sums of digests do not cancel out.
-    private static ulong Mix(ulong value)
-    {
-        value += 0x9E3779B97F4A7C15;
-        value = (value ^ (value >> 30)) * 0xBF58476D1CE4E5B9;
-        value = (value ^ (value >> 27)) * 0x94D049BB133111EB;
-        return value ^ (value >> 31);
     }
 
     private ulong OfType(ReadOnlySpan<byte> name)
