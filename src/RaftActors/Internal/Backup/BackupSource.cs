@@ -100,12 +100,12 @@ internal sealed class BackupSource(
         await log.CopyAsync(writer, cancellation).ConfigureAwait(false);
         if (snapshot is not null)
         {
-            Throttle throttle = new(environment.Clock, hold is StoreCopy ? stream.Link.Settings.SnapshotBytesPerSecond : 0);
+            Throttle throttle = new(hold is StoreCopy ? stream.Link.Settings.SnapshotBytesPerSecond : 0);
             await new SnapshotSource(storage.Value, snapshot).CopyAsync(WriteBlockAsync, cancellation).ConfigureAwait(false);
 
             async Task WriteBlockAsync(ReadOnlyMemory<byte> block)
             {
-                await throttle.WaitAsync(block.Length, cancellation).ConfigureAwait(false);
+                await throttle.WaitAsync(environment.Clock, block.Length, cancellation).ConfigureAwait(false);
                 await writer.WriteSnapshotAsync(block).ConfigureAwait(false);
             }
         }

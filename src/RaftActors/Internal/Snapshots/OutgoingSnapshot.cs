@@ -6,7 +6,7 @@ namespace RaftActors.Internal.Snapshots;
 internal sealed class OutgoingSnapshot(SnapshotInfo snapshot) : IDisposable
 {
     private readonly CancellationTokenSource _ended = new();
-    private TimeSpan? _shownAt;
+    private RateLimitedLog? _progress;
 
     public SnapshotInfo Snapshot { get; } = snapshot;
 
@@ -28,13 +28,7 @@ internal sealed class OutgoingSnapshot(SnapshotInfo snapshot) : IDisposable
     /// <summary>Ends the reads. The source has no timer, and its token may still be asked for.</summary>
     public void Dispose() => _ended.Cancel();
 
-    /// <summary>True every few seconds, and never for a short transfer.</summary>
-    public bool IsProgressDue(TimeSpan now)
-    {
-        bool isDue = now - (_shownAt ??= now) >= TimeSpan.FromSeconds(5);
-        _shownAt = isDue ? now : _shownAt;
-        return isDue;
-    }
+    public bool IsProgressDue(TimeSpan now) => (_progress ??= RateLimitedLog.ForProgress(now)).MayWrite(now, out _);
 
     /// <summary>The block that holds the offset; the last one when the peer has everything but has not said that it is installed.</summary>
     public int BlockAtOffset()

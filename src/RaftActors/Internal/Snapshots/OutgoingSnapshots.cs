@@ -1,3 +1,5 @@
+using RaftActors.Internal.Timing;
+
 namespace RaftActors.Internal.Snapshots;
 
 /// <summary>Snapshots on their way to peers, and the peers that wait for their turn.</summary>
@@ -7,7 +9,7 @@ internal sealed class OutgoingSnapshots(int most, long bytesPerSecond)
 {
     private readonly Dictionary<NodeId, OutgoingSnapshot> _underWay = [];
     private readonly List<Effect.SendSnapshot> _waiting = [];
-    private TimeSpan _freeAt;
+    private readonly Throttle _throttle = new(bytesPerSecond);
 
     /// <summary>The end of the oldest that a peer is in the middle of; null when none is.</summary>
     public LogIndex? Oldest => _underWay.Count == 0 ? null : _underWay.Values.Min(static t => t.Snapshot.Last.Index);
@@ -61,14 +63,5 @@ internal sealed class OutgoingSnapshots(int most, long bytesPerSecond)
     }
 
     /// <summary>When the next block may be sent, if so many bytes per second may.</summary>
-    public TimeSpan Reserve(TimeSpan now, long bytes)
-    {
-        TimeSpan start = _freeAt > now ? _freeAt : now;
-        if (bytesPerSecond > 0)
-        {
-            _freeAt = start + TimeSpan.FromSeconds((double)bytes / bytesPerSecond);
-        }
-
-        return start;
-    }
+    public TimeSpan Reserve(TimeSpan now, long bytes) => now + _throttle.Reserve(now, bytes);
 }

@@ -49,7 +49,7 @@ internal sealed class SnapshotFetch(FetchSnapshot request, StreamContext member,
         try
         {
             SnapshotSink sink = new(storage.Value, Index);
-            Throttle throttle = new(clock, member.Settings.SnapshotBytesPerSecond);
+            Throttle throttle = new(member.Settings.SnapshotBytesPerSecond);
             StateBlock? block;
             do
             {
@@ -64,7 +64,7 @@ internal sealed class SnapshotFetch(FetchSnapshot request, StreamContext member,
                 }
 
                 await sink.AppendAsync(block.Data).ConfigureAwait(false);
-                await throttle.WaitAsync(block.Data.Length, _cancelled.Token).ConfigureAwait(false);
+                await throttle.WaitAsync(clock, block.Data.Length, _cancelled.Token).ConfigureAwait(false);
                 _cancelled.Token.ThrowIfCancellationRequested();
             }
             while (sink.Blocks < block.Blocks);

@@ -21,8 +21,6 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
     /// <summary>Null while it works.</summary>
     public StoreFailedException? Failure => (_failure ?? _engine?.Failure) is { } cause ? new(cause) : null;
 
-    public bool IsOpen => _engine is not null;
-
     public ulong Digest => Engine.Digest;
 
     /// <summary>Null if nothing was ever committed.</summary>
