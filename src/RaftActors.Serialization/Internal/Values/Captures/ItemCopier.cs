@@ -1,11 +1,14 @@
 using System.Collections;
 using System.Runtime.CompilerServices;
+using System.Runtime.Intrinsics.X86;
 
 namespace RaftActors.Internal.Values.Captures;
 
 /// <summary>Copies the items of one type of collection into an array, without boxing them or calling a comparer. Thread-safe.</summary>
 internal abstract class ItemCopier
 {
+    private const int PrefetchDistance = 8;
+
     /// <summary>The declared types of the items show that none of them can change.</summary>
     public abstract bool AreFixed { get; }
 
@@ -29,6 +32,23 @@ internal abstract class ItemCopier
 
     private static Slot SlotOf<T>(Slot ofReferences) => typeof(T).IsValueType ? Slot.Struct : ofReferences;
 
+    /// <summary>
+    /// Items that were replaced at random are scattered over the heap, and waiting for each is a large part of encoding them. An item's
+    /// strings mostly follow it. The address is only a hint, so it does no harm if the item moves.
+    /// </summary>
+    private static unsafe void Prefetch<T>(T item)
+    {
+        if (Sse.IsSupported && !typeof(T).IsValueType)
+        {
+            const int Line = 64, Lines = 4;
+            byte* start = (byte*)Unsafe.As<T, nint>(ref item);
+            for (int line = 0; line < Lines; line++)
+            {
+                Sse.Prefetch0(start + (line * Line));
+            }
+        }
+    }
+
     private sealed class OfItems<T>(CollectionShape? shape) : ItemCopier
     {
         public override bool AreFixed { get; } = CapturePlan.IsFixed(typeof(T));
@@ -51,7 +71,15 @@ internal abstract class ItemCopier
             return evaluated.Length <= ValueWriter.MaxLazyItems ? evaluated : throw new NotSupportedException();
         }
 
-        public override IEnumerable Enumerate(Array copy) => copy;
+        public override IEnumerable Enumerate(Array copy)
+        {
+            T[] items = (T[])copy;
+            for (int i = 0; i < items.Length; i++)
+            {
+                Prefetch(items[Math.Min(i + PrefetchDistance, items.Length - 1)]);
+                yield return items[i];
+            }
+        }
 
         [MethodImpl(GraphCapture.WhileCommandsWait)]
         public override bool AreShared(Array copy, GraphCapture capture, bool keysOnly)
@@ -96,10 +124,14 @@ internal abstract class ItemCopier
 
         public override IEnumerable Enumerate(Array copy)
         {
-            foreach (KeyValuePair<TKey, TValue> pair in (KeyValuePair<TKey, TValue>[])copy)
+            KeyValuePair<TKey, TValue>[] pairs = (KeyValuePair<TKey, TValue>[])copy;
+            for (int i = 0; i < pairs.Length; i++)
             {
-                yield return pair.Key;
-                yield return pair.Value;
+                int ahead = Math.Min(i + PrefetchDistance, pairs.Length - 1);
+                Prefetch(pairs[ahead].Key);
+                Prefetch(pairs[ahead].Value);
+                yield return pairs[i].Key;
+                yield return pairs[i].Value;
             }
         }
 
