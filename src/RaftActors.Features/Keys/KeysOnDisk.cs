@@ -3,13 +3,13 @@ using Record = RaftActors.Features.Keys.IdempotencyTable.Record;
 
 namespace RaftActors.Features.Keys;
 
-/// <summary>The idempotency keys of a state on disk. None is held in memory.</summary>
+/// <summary>The idempotency keys of a state on disk. Only two bytes of each are in memory, and none of a small table.</summary>
 /// <remarks>
 /// <para>
 /// <see cref="RecordKeys.KeysByAge"/>, number: the <see cref="KeyMark"/> (time 8, bytes 8, digest 8), digest of the command 8, reply,
-/// outline (empty for none). <see cref="RecordKeys.KeysByName"/>, key in UTF-8: its number 8. <see cref="Summary.Keys"/>: the first
-/// number, the next number, the two sums of all keys, the first number that is not deleted by age, the first that may be left by name,
-/// and what that will be after the sweep under way. <see cref="Summary.KeySweep"/>: the record key at which it continues, if any.
+/// outline (empty for none). <see cref="KeyNames"/> has the numbers by name. <see cref="Summary.Keys"/>: the first number, the next
+/// number, the two sums of all keys, the first number that is not deleted by age, the first that may be left by name, and what that will
+/// be after the sweep under way. <see cref="Summary.KeySweep"/>: the record key at which it continues, if any.
 /// </para>
 /// <para>
 /// Removing keys only raises the first number, so it takes the same time for one key as for millions. Each batch deletes some of the
@@ -21,29 +21,30 @@ internal sealed class KeysOnDisk : KeyStorage
 {
     private const int MinDeletions = 32;
 
-    // A sweep starts when a quarter as many keys have expired as are left, and reads this many names for each new key.
+    // A sweep starts when a quarter as many keys have expired as are left, or a generation. It reads this many names for each new key,
+    // and so does the building of a filter.
     private const int SweepPace = 8;
 
     private readonly IRecordStore _records;
     private readonly SummaryRecord _summary;
+    private readonly KeyNames _names;
+    private readonly int _generationSize;
     private long _deletedByAge;
     private long _deletedByName;
     private long _sweepGoal;
     private byte[]? _sweepAt;
 
-    public KeysOnDisk(IRecordStore records)
+    public KeysOnDisk(IRecordStore records, int generationSize = KeyNames.KeysPerGeneration)
     {
         (_records, _summary, _sweepAt) = (records, new(records, Summary.Keys, 7), records.Get(SweepKey));
         (First, End, Next) = (_summary[0], _summary[1], new(long.MaxValue, _summary[2], (ulong)_summary[3]));
         (_deletedByAge, _deletedByName, _sweepGoal) = (_summary[4], _summary[5], _summary[6]);
+        (_names, _generationSize) = (new(records, End, generationSize), generationSize);
     }
 
     private static ReadOnlySpan<byte> SweepKey => [RecordKeys.Summaries, (byte)Summary.KeySweep];
 
-    public override Record? Find(string key) =>
-        _records.Get(RecordKeys.Of(RecordKeys.KeysByName, key)) is { } name && _records.NumberIn(name, 0) is var number && number >= First
-            ? Read(number, key)
-            : null;
+    public override Record? Find(string key) => _names.Find(key, First, End) is { } number ? Read(number, key) : null;
 
     public override KeyMark MarkOf(long number)
     {
@@ -53,7 +54,7 @@ internal sealed class KeysOnDisk : KeyStorage
 
     public override void Add(Record record, KeyMark mark)
     {
-        _records.PutNumbers(RecordKeys.Of(RecordKeys.KeysByName, record.Key), [End]);
+        _names.Add(record.Key, End);
         _records.Put(RecordKeys.Of(RecordKeys.KeysByAge, End++), (record, mark), static (to, key) =>
         {
             to.Write(key.mark.Time);
@@ -75,7 +76,7 @@ internal sealed class KeysOnDisk : KeyStorage
             _records.Delete(RecordKeys.Of(RecordKeys.KeysByAge, _deletedByAge));
         }
 
-        if (_sweepAt is null && First - _deletedByName > (End - First) / 4)
+        if (_sweepAt is null && First - _deletedByName > Math.Min((End - First) / 4, _generationSize))
         {
             (_sweepAt, _sweepGoal) = ([RecordKeys.KeysByName], First);
         }
@@ -85,12 +86,13 @@ internal sealed class KeysOnDisk : KeyStorage
             Sweep(MinDeletions + (SweepPace * added));
         }
 
+        _names.Filter(First, End, MinDeletions + (SweepPace * added));
         _summary.Write([First, End, Next.BytesBefore, (long)Next.DigestBefore, _deletedByAge, _deletedByName, _sweepGoal]);
     }
 
     private void Sweep(int limit)
     {
-        IReadOnlyList<KeyValuePair<byte[], byte[]>> names = _records.Scan(_sweepAt, [RecordKeys.KeysByName + 1], limit);
+        IReadOnlyList<KeyValuePair<byte[], byte[]>> names = _records.Scan(_sweepAt, _names.After(_sweepGoal), limit);
         foreach ((byte[] name, byte[] value) in names)
         {
             if (_records.NumberIn(value, 0) < First)

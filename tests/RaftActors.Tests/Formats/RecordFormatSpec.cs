@@ -45,6 +45,31 @@ public sealed class RecordFormatSpec
     ];
 
     [Fact]
+    public void Later_generations_of_keys_and_their_filters_must_be_written_as_frozen()
+    {
+        (string Key, string Value)[] frozen =
+        [
+            ("096B", Zero),
+            ("09FE" + "0000000000000001" + "6C", One),
+            ("09FF" + Zero, "0000000008000000000000000004000000000004000000000080000000000000"
+                + "0000000000000400000000000002000040000000000000000000000000040000"),
+            ("09FF" + "0000000000000001", "0000000000001000000000000000200000000000000008000000000000001000"
+                + "0200000000000000000000080000000000000000001000000000020000000000"),
+        ];
+        MemoryRecords records = new();
+        KeyNames names = new(records, end: 0, size: 1);
+        records.InBatch(() =>
+        {
+            names.Add("k", 0);
+            names.Add("l", 1);
+            names.Filter(first: 0, end: 2, limit: long.MaxValue);
+        });
+
+        Assert.Equal(frozen, records.Content.Select(r => (Convert.ToHexString(r.Key), Convert.ToHexString(r.Value))));
+        Assert.Equal(524_288, KeyNames.KeysPerGeneration);
+    }
+
+    [Fact]
     public void Records_must_be_written_as_frozen()
     {
         Assert.Equal(Frozen, Written().Records!.Content.Select(r => (Convert.ToHexString(r.Key), Convert.ToHexString(r.Value))));
