@@ -185,7 +185,8 @@ public sealed record RaftOptions
 
     /// <summary>
     /// The maximum bytes of log that a leader keeps, beyond <see cref="ReservedEntries"/>, for members that get a snapshot or catch up
-    /// after one. Unless it is 0, a larger snapshot raises it to its own size.
+    /// after one. Unless it is 0, a larger snapshot raises it to its own size. With a snapshot above 16 MiB and the default reserves, it
+    /// also keeps what any other member lacks, up to this or the snapshot's size, whichever is less.
     /// </summary>
     public long ReservedBytesForPeers { get; init; } = 1L << 30;
 

@@ -19,6 +19,10 @@ internal sealed class SnapshotTransfer
         _follower = follower;
     }
 
+    /// <summary>A reserve below the default asks for a small log.</summary>
+    private bool MayKeepMore =>
+        _state.Options is { ReservedEntries: >= RaftOptions.DefaultReservedEntries, ReservedBytes: >= RaftOptions.DefaultReservedBytes };
+
     /// <summary>A snapshot of this member's state machine is on disk. The log keeps a reserve behind it, for peers that are a little slow.</summary>
     public void OnTaken(RaftInput.SnapshotTaken taken)
     {
@@ -34,7 +38,7 @@ internal sealed class SnapshotTransfer
             $"{snapshot} was taken, but this member has applied {_state.AppliedIndex}, and has {_state.Log.DurableIndex} on its disk.");
         LogIndex byCount = _state.Log.Gaps.Back(snapshot.Last.Index, _state.Options.ReservedEntries);
         LogIndex byBytes = _state.Log.FirstWithin(snapshot.Last.Index, Math.Max(bytes, _state.Options.ReservedBytes));
-        LogIndex target = NeededAsFallback(NeededByPeers(LogIndex.Max(byCount, byBytes), bytes));
+        LogIndex target = NeededAsFallback(CheaperThanSnapshot(NeededByPeers(LogIndex.Max(byCount, byBytes), bytes), bytes));
         foreach (LogIndex reader in taken.Readers ?? [])
         {
             if (reader < target && reader >= _state.Log.Base.Index && _state.Log.BytesBehind(reader) <= taken.MaxReaderLag)
@@ -49,13 +53,35 @@ internal sealed class SnapshotTransfer
 
     /// <summary>
     /// The only voter cannot fetch its state from another if the new snapshot gets damaged, so it keeps the log after the previous one.
-    /// A reserve below the default asks for a small log instead.
     /// </summary>
     private LogIndex NeededAsFallback(LogIndex target) =>
-        _state.Options is { ReservedEntries: >= RaftOptions.DefaultReservedEntries, ReservedBytes: >= RaftOptions.DefaultReservedBytes }
-        && !_state.Membership.Members.Any(m => m.Id != _state.Self && m.Kind == MemberKind.Voter)
+        MayKeepMore && !_state.Membership.Members.Any(m => m.Id != _state.Self && m.Kind == MemberKind.Voter)
             ? LogIndex.Min(target, _state.Snapshot?.Last.Index ?? LogIndex.Zero)
             : target;
+
+    /// <summary>
+    /// Under load, the reserve lasts for a second. A member that restarts, or loads a state that it has fetched, is silent for longer, and
+    /// a large state takes minutes to send. So a leader keeps what such a member lacks, as long as that is less than the snapshot.
+    /// </summary>
+    private LogIndex CheaperThanSnapshot(LogIndex target, long snapshotBytes)
+    {
+        long bound = Math.Min(snapshotBytes, _state.Options.ReservedBytesForPeers);
+        if (_state.Leadership is not { } leadership || !MayKeepMore || bound <= RaftOptions.DefaultReservedBytes)
+        {
+            return target;
+        }
+
+        foreach (PeerProgress peer in leadership.Peers)
+        {
+            if (peer is { IsLeaving: false, IsAnotherIncarnation: false, State: not PeerState.InstallingSnapshot }
+                && peer.Match >= _state.Log.Base.Index && _state.Log.BytesBehind(peer.Match) <= bound)
+            {
+                target = LogIndex.Min(target, peer.Match);
+            }
+        }
+
+        return target;
+    }
 
     /// <summary>
     /// A snapshot takes time to send, and the log goes on. If the log were then compacted to where the reserve ends, a member could be behind it each time that it has installed a snapshot, and get the next

@@ -70,6 +70,33 @@ public sealed class ReserveForPeersSpec
         Assert.Equal(expectedBase, Base(leader));
     }
 
+    [Theory]
+    [InlineData(5L << 30, 1L << 30, true)]
+    [InlineData(64L << 20, 1L << 30, true)]
+    [InlineData(17L << 20, 1L << 30, false)]
+    [InlineData(5L << 30, 17L << 20, false)]
+    [InlineData(5L << 30, 0, false)]
+    [InlineData(1000, 1L << 30, false)]
+    public void What_a_silent_member_lacks_stays_if_it_is_less_than_a_large_snapshot(long snapshotBytes, long reserved, bool isKept)
+    {
+        const int Batches = 200, Entries = 100, Last = 1 + (Batches * Entries);
+        CoreDriver leader = Leading(Options(Voters(1, 2, 3)) with { ReservedBytesForPeers = reserved });
+        leader.Acknowledge(2, 1);
+        leader.Acknowledge(3, 1);
+        for (int batch = 1; batch <= Batches; batch++)
+        {
+            leader.Propose([.. Enumerable.Repeat(new string('x', 1000), Entries)]);
+            leader.Confirm();
+            leader.Acknowledge(2, 1 + (batch * Entries));
+        }
+
+        leader.Step(new RaftInput.Applied(new LogIndex(Last)));
+        leader.Wait(leader.Core.Options.ElectionTimeoutMax + TimeSpan.FromMilliseconds(1));
+        leader.Step(new RaftInput.SnapshotTaken(leader.Core.DescribeSnapshot(new LogIndex(Last))!) { Bytes = snapshotBytes });
+
+        Assert.Equal(isKept ? 1 : Last - leader.Core.Options.ReservedEntries, Base(leader));
+    }
+
     [Fact]
     public void Follower_keeps_nothing_for_others()
     {

@@ -19,7 +19,7 @@ internal sealed class StoreExport(INode node)
     /// <summary>The newest snapshot that has content; zero if none has.</summary>
     public LogIndex Index { get; private set; }
 
-    /// <summary>The size of the last copy that this member has written.</summary>
+    /// <summary>The size of the last copy that this member has written, or of a large store at its last sync.</summary>
     public long Bytes { get; set; }
 
     /// <summary>How long a copy is kept after its last use: several times what a reader waits before it asks again.</summary>

@@ -14,7 +14,11 @@ internal sealed record CaptureSnapshot(LogIndex Newest, Func<LogIndex, SnapshotW
 
 /// <summary>From the state machine's actor: it is being written. The task ends with the state machine's part of it.</summary>
 /// <remarks>A state on disk that is only synced has no content.</remarks>
-internal sealed record SnapshotCaptured(LogIndex Index, SnapshotWriteStream? Content, Task Written) : ISnapshotReport;
+internal sealed record SnapshotCaptured(LogIndex Index, SnapshotWriteStream? Content, Task Written) : ISnapshotReport
+{
+    /// <summary>The size of a state on disk; 0 if it is not known.</summary>
+    public long StoreBytes { get; init; }
+}
 
 /// <summary>To the snapshot actor: complete it.</summary>
 internal sealed record FinishSnapshot(SnapshotInfo Info, SnapshotWriteStream? Content, Task Written);

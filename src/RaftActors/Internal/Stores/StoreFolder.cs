@@ -13,6 +13,7 @@ namespace RaftActors.Internal.Stores;
 internal sealed class StoreFolder(string path) : IDisposable
 {
     private const string FileSnapshots = "raft-actors.snapshot-store.file";
+    private const long SmallBytes = 16 << 20;
 
     private FileStream? _lock;
 
@@ -57,6 +58,22 @@ internal sealed class StoreFolder(string path) : IDisposable
         catch (IOException e) when (StorageTrouble.IsHeldByAnother(e))
         {
             throw new IOException($"another node uses {path}. Give each node its own raft-actors.state-directory", e);
+        }
+    }
+
+    /// <summary>About what a copy of the store would take; 0 if that is little, or not known.</summary>
+    public long MeasureStore()
+    {
+        try
+        {
+            // The size of a small store is mostly that of the engine's own log, and varies from run to run.
+            long bytes = new DirectoryInfo(Store).EnumerateFiles("*", SearchOption.AllDirectories).Sum(static file => file.Length);
+            return bytes > SmallBytes ? bytes : 0;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The engine may delete files at any time.
+            return 0;
         }
     }
 
