@@ -16,6 +16,6 @@ internal sealed class SettingAttribute(string? key = null) : Attribute
     /// <summary>A number of bytes, such as 1MiB.</summary>
     public bool IsSize { get; init; }
 
-    /// <summary>The size may be <c>auto</c>, which leaves the property as it is.</summary>
+    /// <summary>The size or count may be <c>auto</c>, which leaves the property as it is.</summary>
     public bool AllowsAuto { get; init; }
 }

@@ -50,9 +50,10 @@ internal sealed class SettingsReader(Config config, string section)
             : throw Bad(key, allowsAuto ? $"{allowed}, or auto" : allowed);
     }
 
-    public int Count(string key, int min = 1)
+    public int Count(string key, int min = 1, bool allowsAuto = false)
     {
-        string allowed = $"must be a whole number of at least {min.ToString(CultureInfo.InvariantCulture)}";
+        string allowed = $"must be a whole number of at least {min.ToString(CultureInfo.InvariantCulture)}"
+            + (allowsAuto ? ", or auto" : string.Empty);
         int value = Read(key, allowed, () => config.GetInt(key));
         return value >= min ? value : throw Bad(key, allowed);
     }
@@ -86,7 +87,7 @@ internal sealed class SettingsReader(Config config, string section)
         : type == typeof(string) ? Text(key)
         : type.IsEnum ? Choice(type, key)
         : setting.IsSize ? Convert.ChangeType(Size(key, setting.Min, setting.Max, setting.AllowsAuto), type, CultureInfo.InvariantCulture)
-        : Count(key, (int)setting.Min);
+        : Count(key, (int)setting.Min, setting.AllowsAuto);
 
     private T Read<T>(string key, string allowed, Func<T> get)
     {

@@ -14,6 +14,8 @@ public sealed record StreamSettings
     private const int MaxCompressionLevel = 22;
 
     // Null for auto.
+    private readonly int? _snapshotEveryEntries;
+    private readonly long? _snapshotEveryBytes;
     private readonly long? _maxIdempotencyBytes;
     private readonly long? _maxTimerBytes;
 
@@ -241,13 +243,21 @@ public sealed record StreamSettings
     [Setting]
     public required TimeSpan StopTimeout { get; init; }
 
-    /// <summary><c>snapshot-every-entries</c>; 0 for never.</summary>
-    [Setting(Min = 0)]
-    public required int SnapshotEveryEntries { get; init; }
+    /// <summary><c>snapshot-every-entries</c>; 0 for never. For <c>auto</c>, it returns the threshold of a small state.</summary>
+    [Setting(Min = 0, AllowsAuto = true)]
+    public required int SnapshotEveryEntries
+    {
+        get => _snapshotEveryEntries ?? 100_000;
+        init => _snapshotEveryEntries = value;
+    }
 
-    /// <summary><c>snapshot-every-bytes</c>; 0 for never.</summary>
-    [Setting(IsSize = true, Min = 0)]
-    public required long SnapshotEveryBytes { get; init; }
+    /// <summary><c>snapshot-every-bytes</c>; 0 for never. For <c>auto</c>, it returns the threshold of a small state.</summary>
+    [Setting(IsSize = true, Min = 0, AllowsAuto = true)]
+    public required long SnapshotEveryBytes
+    {
+        get => _snapshotEveryBytes ?? 256 << 20;
+        init => _snapshotEveryBytes = value;
+    }
 
     /// <summary><c>snapshot-small-after</c>; 0 for never.</summary>
     [Setting(IsSize = true, Min = 0)]
@@ -336,6 +346,8 @@ public sealed record StreamSettings
     /// The longest that a client's request stays unanswered when there is nobody who could serve it: two elections in a row may fail.
     /// </summary>
     internal TimeSpan LongestSilence => ElectionTimeoutMax * 2;
+
+    internal bool AreSnapshotThresholdsAuto => _snapshotEveryEntries is null && _snapshotEveryBytes is null;
 
     /// <summary>Reads and checks one stream's settings.</summary>
     /// <param name="config">The merged section.</param>

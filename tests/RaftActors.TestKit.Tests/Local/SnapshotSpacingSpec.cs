@@ -15,7 +15,7 @@ public sealed class SnapshotSpacingSpec
     {
         StreamSettings defaults = Settings("");
         Assert.Equal(defaults.SnapshotEveryEntries, EntriesUntilDue(defaults, stateBytes: 1000, rank: 0));
-        Assert.Equal(SnapshotThresholds.DefaultSmallAfter, defaults.SnapshotSmallAfter);
+        Assert.Equal((100_000, 256L << 20), (defaults.SnapshotEveryEntries, defaults.SnapshotEveryBytes));
     }
 
     [Theory]
@@ -32,6 +32,8 @@ public sealed class SnapshotSpacingSpec
     [Theory]
     [InlineData("snapshot-every-entries = 5000", 5000)]
     [InlineData("snapshot-every-bytes = 1000000", 10_000)]
+    [InlineData("snapshot-every-entries = 100000", 100_000)]
+    [InlineData("snapshot-every-bytes = 256MiB", 100_000)]
     public void Threshold_that_was_set_must_hold_for_any_size(string setting, long expected) =>
         Assert.Equal(expected, EntriesUntilDue(Settings(setting), stateBytes: 2L << 30, rank: 0.5));
 

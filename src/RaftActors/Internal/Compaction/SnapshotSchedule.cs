@@ -26,6 +26,9 @@ internal sealed partial class SnapshotSchedule(
     RaftRandomness randomness,
     ILogHolder holder)
 {
+    private const int LongLogEntries = 100_000;
+    private const long LongLogBytes = 64 << 20;
+
     private static readonly object IntervalKey = new();
     private static readonly object RetryKey = new();
 
@@ -43,6 +46,7 @@ internal sealed partial class SnapshotSchedule(
     private TimeSpan _begunAt;
     private SnapshotCaptured? _captured;
     private double _draw;
+    private (StreamMembership? Among, double Value) _rank;
     private bool _isTaking;
     private bool _isUnsupported;
     private bool _isRewriting;
@@ -272,7 +276,7 @@ internal sealed partial class SnapshotSchedule(
 
     private void WarnOfLongLog(long entries)
     {
-        if (!_hasWarned && (entries >= SnapshotThresholds.DefaultEntries || applying.AppliedBytes >= SnapshotThresholds.DefaultSmallAfter))
+        if (!_hasWarned && (entries >= LongLogEntries || applying.AppliedBytes >= LongLogBytes))
         {
             _hasWarned = true;
             string remedy = machine.Traits.IsTyped
@@ -285,13 +289,14 @@ internal sealed partial class SnapshotSchedule(
     /// <summary>This member's position among the members, from 0 to below 1.</summary>
     private double Rank()
     {
-        int before = 0;
-        foreach (Member member in node.Core.Membership.Members)
+        StreamMembership membership = node.Core.Membership;
+        if (!ReferenceEquals(membership, _rank.Among))
         {
-            before += member.Id.Value < node.Link.Self.Value ? 1 : 0;
+            int before = membership.Members.Count(member => member.Id.Value < node.Link.Self.Value);
+            _rank = (membership, before / (double)Math.Max(before + 1, membership.Members.Length));
         }
 
-        return before / (double)Math.Max(before + 1, node.Core.Membership.Members.Length);
+        return _rank.Value;
     }
 
     private void ExtendTransfers()
@@ -341,6 +346,11 @@ internal sealed partial class SnapshotSchedule(
         _appliedBytes = applying.AppliedBytes;
         _draw = Draw();
         _exporting = _isExporting ? captured : null;
+        if (captured.StoreBytes > 0)
+        {
+            _export!.Bytes = captured.StoreBytes;
+        }
+
         snapshots.Tell(new FinishSnapshot(info, captured.Content, captured.Written));
     }
 

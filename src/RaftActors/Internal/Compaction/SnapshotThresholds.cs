@@ -5,13 +5,6 @@ namespace RaftActors.Internal.Compaction;
 /// <summary>Decides whether enough has been applied for the next snapshot.</summary>
 internal static class SnapshotThresholds
 {
-    /// <summary>The default of <c>snapshot-every-entries</c>.</summary>
-    public const int DefaultEntries = 100_000;
-
-    /// <summary>The default of <c>snapshot-small-after</c>.</summary>
-    public const long DefaultSmallAfter = 64 << 20;
-
-    private const long DefaultBytes = 256 << 20;
     private const double LogToState = 0.6;
 
     /// <param name="settings">The stream's.</param>
@@ -24,9 +17,9 @@ internal static class SnapshotThresholds
     {
         double part = 1 - (settings.SnapshotSpread * draw);
 
-        // Thresholds that were set are kept to. With the defaults, a large state waits until the log is about half as large: the cost for
+        // Thresholds that were set are kept to. With auto, a large state waits until the log is about half as large: the cost for
         // each write is then constant, and a replay takes about as long as loading the snapshot.
-        if (settings is { SnapshotEveryEntries: DefaultEntries, SnapshotEveryBytes: DefaultBytes })
+        if (settings.AreSnapshotThresholdsAuto)
         {
             // Each member has its own period, so that they rarely save a large state at the same time.
             (entries, bytes) = ((long)(entries * (1 + rank)), (long)(bytes * (1 + rank)));
