@@ -3,11 +3,11 @@
 
 It needs free disk space of about seven times the largest size. docs/PERFORMANCE.md describes the method. Progress goes to stderr.
 """
-import argparse, contextlib, os, re, shutil, statistics, sys, tempfile, time
+import argparse, contextlib, glob, os, re, shutil, statistics, subprocess, sys, tempfile, time
 
 sys.dont_write_bytecode = True
 from postgresql import PostgreSql, find_programs
-from service import Failure, Service, build, committed, duration, run_main, say, size, table
+from service import Failure, Service, build, committed, duration, run_main, say, size, table, wait_until
 
 ROW_BYTES = 1024
 LOADS = {"insert": "inserts", "update": "updates of random keys", "keyed": "inserts with idempotency keys"}
@@ -15,8 +15,15 @@ LOADS = {"insert": "inserts", "update": "updates of random keys", "keyed": "inse
 # Three stores, the copies of the leader and of the receiver, and the logs.
 DISK_FACTOR = 7
 
+# What a key takes in three stores, with room to spare.
+KEY_BYTES = 1000
+
 # Twice the default of snapshot-reserved-entries. With a complete log, a member would replay that instead of fetching the state.
 COMPACTED_AFTER = 20000
+
+# The default of idempotency-key-retention, and a surplus of keys for those that expire while they are being stored.
+RETENTION_SECONDS = 3600
+KEY_SURPLUS = 1.05
 
 
 def byte_count(text):
@@ -29,10 +36,10 @@ def options():
     a = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     a.add_argument("--sizes", type=byte_count, nargs="+", default=[byte_count("5MB"), byte_count("5GB")], help="default: 5MB 5GB")
     a.add_argument("--loads", nargs="*", choices=LOADS, default=list(LOADS))
-    a.add_argument("--keys", type=int, default=1000000, help="keys to store for one more load, with the first size; 0 for none")
+    a.add_argument("--keys", type=int, default=18000000, help="an hour's keys, for one more load with the first size; 0 for none")
     a.add_argument("--restarts", type=int, default=3, help="how often a member is killed; the median counts")
     a.add_argument("--no-fetch", action="store_true", help="do not wipe a store of the last size")
-    a.add_argument("--warm-up", type=float, default=12, help="seconds of writes for the JIT compiler")
+    a.add_argument("--warm-up", type=float, default=30, help="seconds of writes for the JIT compiler")
     a.add_argument("--seconds", type=float, default=6, help="for each load; up to four times that until every member has synced its store")
     a.add_argument("--limit", type=float, default=600, help="seconds after which a phase is cut off")
     a.add_argument("--postgresql", metavar="FOLDER", help="the folder of initdb, postgres and pgbench, if it is not found")
@@ -122,17 +129,26 @@ class Run:
         self.service.check(victim)
         self.result["fetch"] = f"{result['secs']:.0f} s" + ("" if result["complete"] else " (cut off)")
 
-    def many_keys(self):
-        reached_at = {}
+    def store_keys(self, program):
+        """As after a long run: old keys expire and are deleted while the load adds new ones."""
+        self.load("a few keys", "keyed", lambda *_: True, clients=1)
+        self.compact()
+        for node in self.service.nodes:
+            node.kill()
+        began = time.monotonic()
+        stores = [glob.glob(os.path.join(glob.escape(state_folder(node)), "*", "store"))[0] for node in self.service.nodes]
+        numbers = [str(int(self.o.keys * KEY_SURPLUS)), str(RETENTION_SECONDS)]
+        if subprocess.run(["dotnet", program, "fill-keys", *numbers, *stores]).returncode != 0:
+            raise Failure("The keys could not be stored.")
+        say(f"  stored the keys in {time.monotonic() - began:.0f} s; the store has {size(stored_bytes(self.service.nodes[0]))}")
+        for node in self.service.nodes:
+            node.start()
+        wait_until(lambda: all(node.is_ready() for node in self.service.nodes), "the nodes to be ready", self.o.limit)
 
-        def is_full(seconds, before, now):
-            count = committed(now) - committed(before)
-            if seconds - reached_at.setdefault(count // 100, seconds) > 20:
-                raise Failure(f"No more than about {count:,} keys are accepted.")
-            return count >= self.o.keys
-
-        stored = self.load("storing keys", "keyed", is_full, clients=1024)["ops"]
-        self.window(f"inserts with keys, {stored // 1000 * 1000:,} stored", "keyed")
+    def many_keys(self, program):
+        self.store_keys(program)
+        self.load("warm-up", "keyed", lambda seconds, *_: seconds >= self.o.warm_up)
+        self.window(f"inserts with keys, {self.o.keys:,} in the last hour", "keyed")
 
 
 def report(results, postgresql):
@@ -158,7 +174,7 @@ def report(results, postgresql):
 
 def main():
     o = options()
-    folder, needed = o.data or tempfile.gettempdir(), DISK_FACTOR * max(o.sizes)
+    folder, needed = o.data or tempfile.gettempdir(), max(DISK_FACTOR * max(o.sizes), KEY_BYTES * o.keys)
     if shutil.disk_usage(folder).free < needed:
         raise Failure(f"{folder} needs {size(needed)} of free space. Pass --data, or smaller --sizes.")
     programs = None if o.no_postgresql else find_programs(o.postgresql)
@@ -176,7 +192,7 @@ def main():
                         run.restarts()
                         run.loads(postgresql)
                         if o.keys > 0 and wanted == o.sizes[0]:
-                            run.many_keys()
+                            run.many_keys(program)
                         if not o.no_fetch and wanted == o.sizes[-1]:
                             run.fetch()
                 except Failure as failure:

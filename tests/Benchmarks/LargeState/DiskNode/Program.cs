@@ -1,5 +1,12 @@
+using System.Globalization;
 using LargeState;
 using RaftActors.Hosting;
+
+if (args is ["fill-keys", var count, var seconds, .. var stores])
+{
+    await KeyFill.RunAsync(long.Parse(count, CultureInfo.InvariantCulture), long.Parse(seconds, CultureInfo.InvariantCulture), stores);
+    return;
+}
 
 await OrderService.RunAsync(
     args,
