@@ -45,6 +45,36 @@ public sealed class StoreRecoverySpec
         Assert.False(cluster.HasLogged("no usable snapshot", LogLevel.WarningLevel));
     }
 
+    [Fact]
+    public async Task Member_of_a_large_state_that_has_missed_more_than_the_reserve_must_not_need_a_copy()
+    {
+        const int LargeRows = 20, Rounds = 24, PerRound = 500;
+        await using LedgerCluster cluster = new(3) { Settings = "" };
+        await cluster.StartAllAsync();
+        await cluster.ElectAsync();
+        int leader = await cluster.LeaderAsync();
+        int lagging = (leader % 3) + 1;
+        for (int row = 0; row < LargeRows; row++)
+        {
+            await BookAsync(new string('a', 1 << 20));
+        }
+
+        await cluster.CompactAsync();
+        await cluster.StopAsync(lagging);
+        for (int round = 0; round < Rounds; round++)
+        {
+            await Task.WhenAll(Enumerable.Range(0, PerRound).Select(_ => BookAsync("a")));
+        }
+
+        await cluster.CompactAsync();
+        await cluster.StartAsync(lagging);
+
+        Assert.Equal(LargeRows + (Rounds * PerRound), await cluster.TotalAsync(lagging));
+        Assert.False(cluster.HasLogged("is installed"));
+
+        Task BookAsync(string account) => cluster.Ledger(leader).ProposeAsync(new Book(account, 1), TimeSpan.FromMinutes(1));
+    }
+
     [Theory]
     [InlineData("it is missing")]
     [InlineData("it is damaged")]

@@ -4,6 +4,7 @@ using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.StateMachine;
 using RaftActors.Internal.Stores;
 using RaftActors.Internal.TypedMachines;
+using RaftActors.Threads;
 
 namespace RaftActors.Internal.Bootstrap;
 
@@ -27,7 +28,8 @@ internal static class StoreBootstrap
         MemberStore store = typed.Store!;
         try
         {
-            await Task.Factory.StartNew(Fill, cancellation, TaskCreationOptions.LongRunning, TaskScheduler.Default).ConfigureAwait(false);
+            cancellation.ThrowIfCancellationRequested();
+            await OwnThread.Run(Fill).ConfigureAwait(false);
             SnapshotContent.WriteStorePrefix(content, rules);
             await store.ExportAsync(content, cancellation).ConfigureAwait(false);
         }

@@ -117,12 +117,11 @@ internal sealed partial class FsmCallerActor
     private async Task<long> LoadAsync(SnapshotStorage storage, LogIndex index)
     {
         StoredSnapshotHeader header = await storage.LoadHeaderAsync(index).ConfigureAwait(true);
-        TimeSpan shownAt = _clock.Now;
+        RateLimitedLog progress = RateLimitedLog.ForProgress(_clock.Now);
         SnapshotReadStream source = new(storage, header, position =>
         {
-            if (_clock.Now - shownAt >= TimeSpan.FromSeconds(5))
+            if (progress.MayWrite(_clock.Now, out _))
             {
-                shownAt = _clock.Now;
                 StoreLogLines.Loading(_log, _definition.Id, _definition.NodeId, index, position >> 20, header.TotalSize >> 20);
             }
         });

@@ -191,7 +191,7 @@ internal sealed partial class FsmCallerActor
     {
         if (!capture.IsExport)
         {
-            return new SnapshotCaptured(_applied, null, SyncStoreAsync());
+            return new SnapshotCaptured(_applied, null, SyncStoreAsync()) { StoreBytes = _folder!.MeasureStore() };
         }
 
         SnapshotWriteStream content = capture.Open(_applied);

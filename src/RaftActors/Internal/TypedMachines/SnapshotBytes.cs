@@ -2,6 +2,7 @@ using Akka.Actor;
 using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.Snapshots;
+using RaftActors.Threads;
 
 namespace RaftActors.Internal.TypedMachines;
 
