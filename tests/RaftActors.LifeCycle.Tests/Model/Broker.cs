@@ -2,7 +2,7 @@ using RaftActors.LifeCycle.Tests.Application;
 
 namespace RaftActors.LifeCycle.Tests.Model;
 
-/// <summary>Takes the events that the service's durable readers publish. Each must come at least once, and after those before it.</summary>
+/// <summary>Takes the events that the durable readers publish. Each must come at least once, and in order. Thread-safe.</summary>
 internal sealed class Broker
 {
     private readonly HashSet<long> _numbers = [];
@@ -18,16 +18,24 @@ internal sealed class Broker
             throw new IOException("The broker is away.");
         }
 
-        int highest = _highest.GetValueOrDefault(stream);
-        _outOfOrder ??= booked.Place > highest + 1 ? $"{booked} of stream {stream} follows place {highest}" : null;
-        _highest[stream] = Math.Max(highest, booked.Place);
-        _numbers.Add(booked.Number);
+        lock (_numbers)
+        {
+            int highest = _highest.GetValueOrDefault(stream);
+            _outOfOrder ??= booked.Place > highest + 1 ? $"{booked} of stream {stream} follows place {highest}" : null;
+            _highest[stream] = Math.Max(highest, booked.Place);
+            _numbers.Add(booked.Number);
+        }
     }
 
     /// <summary>Null if it has every event of the checked lists, or is away.</summary>
     public string? WhatIsMissing(IEnumerable<StreamModel> streams)
     {
-        ViolationException.ThrowUnless(_outOfOrder is null, "events are out of order", () => _outOfOrder!);
-        return IsAway ? null : streams.SelectMany(s => s.Verified.Except(_numbers).Select(n => $"{n} in {s.Name}")).FirstOrDefault();
+        lock (_numbers)
+        {
+            ViolationException.ThrowUnless(_outOfOrder is null, "events are out of order", () => _outOfOrder!);
+            return !IsAway && streams.FirstOrDefault(s => !_numbers.IsSupersetOf(s.Verified)) is { } stream
+                ? $"{string.Join(", ", stream.Verified.Except(_numbers))} in {stream.Name}; highest places: {string.Join(' ', _highest)}"
+                : null;
+        }
     }
 }
