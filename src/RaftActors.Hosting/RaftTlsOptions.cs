@@ -14,16 +14,21 @@ namespace RaftActors.Hosting;
 /// </remarks>
 public sealed class RaftTlsOptions
 {
-    /// <summary>This process's certificate: a PKCS #12 or PEM file. Required. A renewed file is used without a restart.</summary>
+    /// <summary>
+    /// This process's certificate with its intermediates: a PKCS #12 or PEM file. Required. A renewed file is used without a restart.
+    /// </summary>
     public string? Certificate { get; set; }
 
-    /// <summary>A PEM file with the private key; null if <see cref="Certificate"/> contains the key.</summary>
+    /// <summary>A PEM or DER file with the private key, RSA or ECDSA; null if <see cref="Certificate"/> contains the key.</summary>
     public string? Key { get; set; }
 
     /// <summary>The password of the certificate or key; null if there is none.</summary>
     public string? Password { get; set; }
 
-    /// <summary>A PEM file with the certificate authorities to trust. Required. The system's authorities are not trusted.</summary>
+    /// <summary>
+    /// A PEM file with the certificate authorities to trust, roots or intermediates. Required. Neither the issuer of an intermediate nor
+    /// the system's authorities are trusted.
+    /// </summary>
     public string? Authority { get; set; }
 
     /// <summary>The certificate name of each node, by node ID. Members also have all other roles.</summary>

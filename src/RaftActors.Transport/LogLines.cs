@@ -56,6 +56,14 @@ internal sealed class LogLines(ILoggingAdapter log)
             "[{Path}] has changed but cannot be used, so its previous content stays in use: {Reason}",
             path, reason);
 
+    public void Expiring(string what) => log.Event(840).Warning(
+        "Renew a TLS certificate: {Expiry}. After that, new connections fail, and a node that restarts cannot rejoin.",
+        what);
+
+    public void Expired(string what) => log.Event(841).Error(
+        "Renew a TLS certificate: {Expiry}. Open connections continue, but new ones fail until its file is replaced.",
+        what);
+
     private bool MayWrite(int id, string host, out long suppressed)
     {
         if (_repeated.Count >= MaxHosts)

@@ -1,8 +1,10 @@
+using Akka.Actor;
 using Akka.Configuration;
+using RaftActors.Transport.Tls;
 
 namespace RaftActors.Transport;
 
-/// <summary>The configuration of the transport.</summary>
+/// <summary>The configuration of the transport, and the state of its certificates.</summary>
 public static class RaftTransport
 {
     private const string ResourceName = "RaftActors.Transport.reference.conf";
@@ -20,4 +22,16 @@ public static class RaftTransport
     /// name.
     /// </summary>
     public static Config DefaultConfig { get; } = ConfigurationFactory.FromResource(ResourceName, typeof(RaftTransport).Assembly);
+
+    /// <summary>
+    /// For health checks: a phrase for each certificate or authority that has expired or is about to, and for each file with which a
+    /// restart would fail. Empty if all is well, or if the system does not use this transport with TLS. Thread-safe, and reads no file:
+    /// a renewal shows within a minute.
+    /// </summary>
+    /// <param name="system">The actor system.</param>
+    public static IReadOnlyList<string> GetCertificateWarnings(ActorSystem system)
+    {
+        ArgumentNullException.ThrowIfNull(system);
+        return [.. ExpiryWatch.Of(system).SelectMany(watch => watch.Warnings)];
+    }
 }

@@ -7,6 +7,7 @@ using Akka.Configuration;
 using Akka.Event;
 using Akka.Remote;
 using Akka.Remote.Transport;
+using Akka.Remote.Transport.DotNetty;
 using RaftActors.Transport.Configuration;
 using RaftActors.Transport.Connections;
 using RaftActors.Transport.Tls;
@@ -24,6 +25,7 @@ public sealed class TcpTransport : Akka.Remote.Transport.Transport
 
     private readonly TransportSettings _settings;
     private readonly TlsHandshake? _tls;
+    private readonly ExpiryWatch? _expiry;
     private readonly Dialer _dialer;
     private readonly ReaderThreads _threads;
     private readonly LogLines _log;
@@ -43,7 +45,14 @@ public sealed class TcpTransport : Akka.Remote.Transport.Transport
         ILoggingAdapter log = Logging.GetLogger(system, typeof(TcpTransport));
         _log = new LogLines(log);
         _settings = TransportSettings.From(new SettingsSection(config, section));
-        _tls = _settings.Tls is { } tls ? new TlsHandshake(tls, section, system, log, _log) : null;
+        if (_settings.Tls is { } tls)
+        {
+            DotNettySslSetup? setup = system.Settings.Setup.Get<DotNettySslSetup>() is { HasValue: true } given ? given.Value : null;
+            TlsCredentials credentials = new(tls, section, setup?.Certificate, _log);
+            _tls = new TlsHandshake(tls, setup, credentials, log);
+            _expiry = new ExpiryWatch(system, credentials, _log);
+        }
+
         _dialer = new Dialer(_settings);
         _threads = new ReaderThreads(_settings.ReaderThreads);
         SchemeIdentifier = _tls is null ? "tcp" : "ssl.tcp";
@@ -67,6 +76,7 @@ public sealed class TcpTransport : Akka.Remote.Transport.Transport
         }
 
         _listener = await BindAsync().ConfigureAwait(false);
+        _expiry?.Start();
         IPEndPoint bound = (IPEndPoint)_listener.LocalEndPoint!;
         Address address = AddressOf(_settings.PublicHostname, _settings.PublicPort > 0 ? _settings.PublicPort : bound.Port);
         TaskCompletionSource<IAssociationEventListener> listener = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -107,6 +117,7 @@ public sealed class TcpTransport : Akka.Remote.Transport.Transport
     public override async Task<bool> Shutdown()
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
+        _expiry?.Stop();
         _listener?.Dispose();
         await Task.WhenAll(_connections.Keys.Select(c => c.LeaveAsync())).ConfigureAwait(false);
         return true;

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Hosting;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using RaftActors.Internal.NodeServices;
+using RaftActors.Transport;
 
 namespace RaftActors.Hosting.Health;
 
@@ -18,7 +19,7 @@ internal static class RaftHealth
             : HealthCheckResult.Healthy($"{all.Count} streams answer", DataOf(all));
     }
 
-    /// <summary>Fails while a stream cannot serve here, and is degraded while one serves but needs an operator.</summary>
+    /// <summary>Fails while a stream cannot serve here, and is degraded while it or a certificate needs an operator.</summary>
     public static async Task<HealthCheckResult> IsReadyAsync(
         ActorSystem system, ActorRegistry registry, CancellationToken cancellationToken)
     {
@@ -34,7 +35,9 @@ internal static class RaftHealth
         // unless its build is too old for them: that concerns all of them, and has to stop a rollback that comes too late.
         bool IsPlaced(StreamStatus status) => streams.Catalogs.Any(catalog => catalog.Contains(status.Stream));
         StreamStatus[] troubled = [.. all.Where(s => (!s.IsReady || s.Health != StreamHealth.Healthy) && !(IsPlaced(s) && IsInTransit(s)))];
-        string[] reasons = [.. troubled.Select(Describe)];
+
+        // Even an expired certificate only degrades: open connections go on serving, and all nodes' certificates may expire together.
+        string[] reasons = [.. troubled.Select(Describe), .. RaftTransport.GetCertificateWarnings(system)];
 
         // A stream whose actor has crashed has no status any more.
         string[] faults = [.. streams.Liveness.Faults, .. OutdatedCatalogs(streams.Environment.Builds)];

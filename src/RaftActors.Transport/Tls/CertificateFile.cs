@@ -5,61 +5,182 @@ using System.Text;
 
 namespace RaftActors.Transport.Tls;
 
-/// <summary>Reads certificates as PKCS #12 and as PEM.</summary>
+/// <summary>Reads certificates and keys as PEM, DER and PKCS #12. A <see cref="CryptographicException"/> says why it cannot.</summary>
 internal static class CertificateFile
 {
     private const string PemMark = "-----BEGIN";
+    private const string EncryptedKey = "ENCRYPTED PRIVATE KEY";
+    private const string RsaOid = "1.2.840.113549.1.1.1";
+    private const string EcOid = "1.2.840.10045.2.1";
+    private const string Supported = "only RSA and ECDSA keys are supported";
 
-    /// <summary>A certificate with its private key, and those of authorities that come with it.</summary>
-    public static SslStreamCertificateContext ReadOwn(byte[] content, string password)
+    private static readonly string[] KeyLabels = ["PRIVATE KEY", "RSA PRIVATE KEY", "EC PRIVATE KEY", EncryptedKey];
+
+    /// <summary>A certificate with its private key, and those of authorities that come with it, in any order.</summary>
+    /// <param name="content">The certificates.</param>
+    /// <param name="key">The key's file; null if there is none.</param>
+    /// <param name="password">Empty for none.</param>
+    public static SslStreamCertificateContext ReadOwn(byte[] content, byte[]? key, string password)
     {
-        X509Certificate2Collection all = [];
-        if (Pem(content) is { } text)
+        string? text = Pem(content);
+        X509Certificate2Collection all = text is null && TypeOf(content) == X509ContentType.Pkcs12
+            ? ReadPkcs12(content, password)
+            : ReadCertificates(content, "PEM, DER or PKCS #12");
+        if (all.FirstOrDefault(c => c.HasPrivateKey) is { } own)
         {
-            all.Add(ReadPem(text, password));
-            all.ImportFromPem(text);
-        }
-        else
-        {
-            all = X509CertificateLoader.LoadPkcs12Collection(content, password);
+            return Context(own, all);
         }
 
-        X509Certificate2? own = all.FirstOrDefault(c => c.HasPrivateKey);
-        return Context(own ?? throw new CryptographicException("it holds no certificate with a private key."), all);
+        // Intermediates may also stand in the key's file.
+        string keyText = key is null ? "" : Pem(key) ?? DerAsPem(key, password);
+        all.ImportFromPem(keyText);
+        using X509Certificate2 read = WithKey(all, $"{text}\n{keyText}", password);
+
+        // Windows cannot use a key for TLS that exists in memory only.
+        return Context(X509CertificateLoader.LoadPkcs12(read.Export(X509ContentType.Pkcs12), null), all);
     }
 
     public static SslStreamCertificateContext Context(X509Certificate2 certificate, X509Certificate2Collection? others = null) =>
         SslStreamCertificateContext.Create(certificate, others, offline: true);
 
-    public static X509Certificate2Collection ReadAuthorities(byte[] content)
+    public static X509Certificate2Collection ReadAuthorities(byte[] content) => ReadCertificates(content, "PEM or DER");
+
+    private static X509Certificate2Collection ReadCertificates(byte[] content, string formats)
     {
         X509Certificate2Collection all = [];
         if (Pem(content) is { } text)
         {
             all.ImportFromPem(text);
         }
-        else
+        else if (TypeOf(content) == X509ContentType.Cert)
         {
             all.Add(X509CertificateLoader.LoadCertificate(content));
         }
 
-        return all.Count > 0 ? all : throw new CryptographicException("it holds no certificate.");
+        return all.Count > 0 ? all : throw new CryptographicException($"it holds no certificate in {formats} format.");
     }
 
+    private static X509Certificate2Collection ReadPkcs12(byte[] content, string password)
+    {
+        try
+        {
+            return X509CertificateLoader.LoadPkcs12Collection(content, password);
+        }
+        catch (CryptographicException e)
+        {
+            throw new CryptographicException($"{e.Message.TrimEnd('.')}. Check the password and the key: {Supported}.", e);
+        }
+    }
+
+    private static X509ContentType TypeOf(byte[] content)
+    {
+        try
+        {
+            return content.Length == 0 ? X509ContentType.Unknown : X509Certificate2.GetCertContentType(content);
+        }
+        catch (CryptographicException)
+        {
+            return X509ContentType.Unknown;
+        }
+    }
+
+    // PEM is ASCII. Without the other bytes it is the same in UTF-8 and UTF-16, also where files were joined with their byte order marks,
+    // or without a line break between them.
     private static string? Pem(byte[] content)
     {
-        using StreamReader reader = new(new MemoryStream(content), Encoding.UTF8, detectEncodingFromByteOrderMarks: true);
-        string text = reader.ReadToEnd();
-        return text.Contains(PemMark, StringComparison.Ordinal) ? text : null;
+        string text = Encoding.ASCII.GetString(Array.FindAll(content, b => b is > 0 and < 0x80));
+        return text.Contains(PemMark, StringComparison.Ordinal) ? text.Replace(PemMark, $"\n{PemMark}", StringComparison.Ordinal) : null;
     }
 
-    private static X509Certificate2 ReadPem(string text, string password)
-    {
-        using X509Certificate2 read = password.Length > 0 && text.Contains("ENCRYPTED", StringComparison.Ordinal)
-            ? X509Certificate2.CreateFromEncryptedPem(text, text, password)
-            : X509Certificate2.CreateFromPem(text, text);
+    // A DER file does not say which kind of key it holds.
+    private static string DerAsPem(byte[] key, string password) => string.Join(
+        '\n', KeyLabels.Where(label => label != EncryptedKey || password.Length > 0).Select(label => PemEncoding.WriteString(label, key)));
 
-        // Windows cannot use a key for TLS that exists in memory only.
-        return X509CertificateLoader.LoadPkcs12(read.Export(X509ContentType.Pkcs12), null);
+    private static List<string> KeysIn(string text)
+    {
+        List<string> keys = [];
+        for (ReadOnlySpan<char> rest = text; PemEncoding.TryFind(rest, out PemFields block); rest = rest[block.Location.End..])
+        {
+            if (KeyLabels.Contains(rest[block.Label].ToString(), StringComparer.Ordinal))
+            {
+                keys.Add(rest[block.Location].ToString());
+            }
+        }
+
+        return keys;
+    }
+
+    private static bool IsEncrypted(string key) => key.StartsWith($"{PemMark} {EncryptedKey}", StringComparison.Ordinal);
+
+    private static X509Certificate2 WithKey(X509Certificate2Collection certificates, string text, string password)
+    {
+        List<string> keys = KeysIn(text);
+        foreach ((string certificate, string key) in certificates.SelectMany(c => keys, (c, key) => (c.ExportCertificatePem(), key)))
+        {
+            try
+            {
+                return IsEncrypted(key)
+                    ? X509Certificate2.CreateFromEncryptedPem(certificate, key, password)
+                    : X509Certificate2.CreateFromPem(certificate, key);
+            }
+            catch (Exception e) when (e is CryptographicException or ArgumentException)
+            {
+                // Another certificate may be the key's. If none is, the causes are told apart below.
+            }
+        }
+
+        throw new CryptographicException(WhyNoKey(certificates, text, keys, password));
+    }
+
+    private static string WhyNoKey(X509Certificate2Collection certificates, string text, List<string> keys, string password)
+    {
+        if (keys.Count == 0)
+        {
+            return text.Contains("Proc-Type: 4,ENCRYPTED", StringComparison.Ordinal)
+                ? "the key is encrypted in OpenSSL's traditional format. Convert it: openssl pkcs8 -topk8 -in old.key -out new.key"
+                : "there is no private key. Add it to the certificate's file, or name its own file.";
+        }
+
+        if (keys.Exists(key => CanRead(key, password)))
+        {
+            return "the private key does not belong to the certificate.";
+        }
+
+        if (certificates.FirstOrDefault(c => c.GetKeyAlgorithm() is not (RsaOid or EcOid)) is { PublicKey.Oid: var algorithm })
+        {
+            return $"the key is of type {algorithm.FriendlyName ?? algorithm.Value}, and {Supported}.";
+        }
+
+        return !keys.Exists(IsEncrypted) ? $"the private key is damaged or of another type: {Supported}."
+            : password.Length == 0 ? "the private key is encrypted, and no password is set."
+            : "the password does not decrypt the private key, or that is encrypted with scrypt, which is not supported.";
+    }
+
+    private static bool CanRead(string key, string password)
+    {
+        using RSA rsa = RSA.Create();
+        using ECDsa ecdsa = ECDsa.Create();
+        return Imports(rsa) || Imports(ecdsa);
+
+        bool Imports(AsymmetricAlgorithm algorithm)
+        {
+            try
+            {
+                if (IsEncrypted(key))
+                {
+                    algorithm.ImportFromEncryptedPem(key, password);
+                }
+                else
+                {
+                    algorithm.ImportFromPem(key);
+                }
+
+                return true;
+            }
+            catch (Exception e) when (e is CryptographicException or ArgumentException)
+            {
+                return false;
+            }
+        }
     }
 }

@@ -2,8 +2,6 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
-using Akka.Actor;
-using Akka.Configuration;
 using Akka.Event;
 using Akka.Remote.Transport.DotNetty;
 using RaftActors.Transport.Configuration;
@@ -19,18 +17,18 @@ internal sealed class TlsHandshake
 
     private const SslProtocols Protocols = SslProtocols.Tls12 | SslProtocols.Tls13;
 
+    // A resumed session has the peer's certificate without its intermediates, and would keep a renewed certificate from being shown.
+    private const bool MayResume = false;
+
     private readonly TlsSettings _settings;
     private readonly ILoggingAdapter _log;
-    private readonly Func<SslStreamCertificateContext> _certificate;
-    private readonly WatchedFile<X509Certificate2Collection>? _authorities;
+    private readonly TlsCredentials _credentials;
     private readonly CertificateValidationCallback? _validator;
 
-    /// <exception cref="ConfigurationException">A file cannot be used.</exception>
-    public TlsHandshake(TlsSettings settings, string section, ActorSystem system, ILoggingAdapter log, LogLines lines)
+    public TlsHandshake(TlsSettings settings, DotNettySslSetup? setup, TlsCredentials credentials, ILoggingAdapter log)
     {
         _log = log;
-        DotNettySslSetup? setup = system.Settings.Setup.Get<DotNettySslSetup>() is { HasValue: true } given ? given.Value : null;
-        _certificate = CertificateOf(settings, section, setup, lines);
+        _credentials = credentials;
         _settings = setup is null
             ? settings
             : settings with
@@ -40,13 +38,6 @@ internal sealed class TlsHandshake
                 SuppressValidation = setup.SuppressValidation && !settings.Required,
             };
         _validator = setup?.CustomValidator;
-        if (settings.TrustedAuthorities.Length > 0)
-        {
-            _authorities = new($"{section}.ssl.trusted-authorities", settings.TrustedAuthorities, CertificateFile.ReadAuthorities, lines);
-            _ = _authorities.Current();
-        }
-
-        _ = _certificate();
     }
 
     /// <exception cref="AuthenticationException">The peer is refused; says why.</exception>
@@ -62,11 +53,12 @@ internal sealed class TlsHandshake
         PeerCheck check = new(this, socket.RemoteEndPoint?.ToString() ?? "", checkHostname: false);
         SslServerAuthenticationOptions options = new()
         {
-            ServerCertificateContext = _certificate(),
+            ServerCertificateContext = _credentials.Own(),
             ClientCertificateRequired = _settings.Mutual,
             EnabledSslProtocols = Protocols,
+            AllowTlsResume = MayResume,
             CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
-            CertificateChainPolicy = ChainPolicy(),
+            CertificateChainPolicy = check.Trust.ChainPolicy(),
             RemoteCertificateValidationCallback = _settings.Mutual ? check.Accepts : null,
         };
         return await DoAsync(socket, check, stream => stream.AuthenticateAsServerAsync(options, cancellationToken)).ConfigureAwait(false);
@@ -79,10 +71,11 @@ internal sealed class TlsHandshake
         SslClientAuthenticationOptions options = new()
         {
             TargetHost = host,
-            ClientCertificateContext = _settings.Mutual ? _certificate() : null,
+            ClientCertificateContext = _settings.Mutual ? _credentials.Own() : null,
             EnabledSslProtocols = Protocols,
+            AllowTlsResume = MayResume,
             CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
-            CertificateChainPolicy = ChainPolicy(),
+            CertificateChainPolicy = check.Trust.ChainPolicy(),
             RemoteCertificateValidationCallback = check.Accepts,
         };
         try
@@ -115,57 +108,11 @@ internal sealed class TlsHandshake
         }
     }
 
-    // What the program has set wins over the configuration.
-    private static Func<SslStreamCertificateContext> CertificateOf(
-        TlsSettings settings, string section, DotNettySslSetup? setup, LogLines lines)
-    {
-        if ((setup?.Certificate ?? (settings.Thumbprint.Length > 0 ? FromStore(settings, section) : null)) is { } certificate)
-        {
-            SslStreamCertificateContext context = CertificateFile.Context(certificate);
-            return () => context;
-        }
-
-        if (settings.CertificatePath.Length == 0)
-        {
-            throw new ConfigurationException(
-                $"{section}.enable-ssl is on, and there is no certificate; "
-                + $"name its file in {section}.ssl.certificate.path, or add a DotNettySslSetup.");
-        }
-
-        WatchedFile<SslStreamCertificateContext> file = new(
-            $"{section}.ssl.certificate.path",
-            settings.CertificatePath,
-            content => CertificateFile.ReadOwn(content, settings.Password),
-            lines,
-            settings.KeyPath);
-        return file.Current;
-    }
-
-    private static X509Certificate2 FromStore(TlsSettings settings, string section)
-    {
-        using X509Store store = new(settings.StoreName, settings.StoreLocation);
-        store.Open(OpenFlags.ReadOnly);
-        X509Certificate2Collection found = store.Certificates.Find(X509FindType.FindByThumbprint, settings.Thumbprint, validOnly: false);
-        return found.FirstOrDefault(c => c.HasPrivateKey) ?? throw new ConfigurationException(
-            $"{section}.ssl.certificate.thumbprint is [{settings.Thumbprint}]; "
-            + $"the store {settings.StoreName} of {settings.StoreLocation} has no such certificate with a private key.");
-    }
-
-    private X509ChainPolicy? ChainPolicy()
-    {
-        if (_authorities is null)
-        {
-            return null;
-        }
-
-        X509ChainPolicy policy = new() { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
-        policy.CustomTrustStore.AddRange(_authorities.Current());
-        return policy;
-    }
-
     /// <summary>Looks at one peer's certificate and keeps why it was refused.</summary>
     private sealed class PeerCheck(TlsHandshake owner, string peer, bool checkHostname)
     {
+        public Trust Trust { get; } = new(owner._credentials.Authorities());
+
         public string? Refusal { get; private set; }
 
         public bool Accepts(object sender, X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors)
@@ -181,6 +128,12 @@ internal sealed class TlsHandshake
                 return "it shows no certificate";
             }
 
+            string[] flaws = errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors) ? Trust.FlawsOf(chain) : [];
+            if (flaws.Length == 0)
+            {
+                errors &= ~SslPolicyErrors.RemoteCertificateChainErrors;
+            }
+
             if (owner._validator is { } validator)
             {
                 if (!validator(certificate, chain!, peer, errors, owner._log))
@@ -194,10 +147,9 @@ internal sealed class TlsHandshake
                 }
             }
 
-            if (errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors) && !owner._settings.SuppressValidation)
+            if (flaws.Length > 0 && !owner._settings.SuppressValidation)
             {
-                IEnumerable<string> reasons = (chain?.ChainStatus ?? []).Select(s => s.StatusInformation.Trim().TrimEnd('.')).Distinct();
-                return $"its certificate [{certificate.Subject}] is not valid: {string.Join("; ", reasons)}";
+                return $"its certificate [{certificate.Subject}] is not valid: {string.Join("; ", flaws)}";
             }
 
             return checkHostname && errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch)
