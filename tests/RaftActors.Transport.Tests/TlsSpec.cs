@@ -159,6 +159,7 @@ public sealed class TlsSpec : IDisposable
         IActorRef echo = await system.ActorSelection(new RootActorPath(node.Address) / "user" / "echo").ResolveOne(TestNode.Long);
 
         Assert.Equal("hello", await echo.Ask<string>("hello", TestNode.Long));
+        await system.Terminate().WaitAsync(TestNode.Long);
     }
 
     [Theory]

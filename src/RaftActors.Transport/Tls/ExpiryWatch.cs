@@ -43,7 +43,7 @@ internal sealed class ExpiryWatch(ActorSystem system, TlsCredentials credentials
 
         // Not on the scheduler's thread, and one at a time: a volume may hang.
         _timer = system.Scheduler.Advanced.ScheduleRepeatedlyCancelable(
-            CheckInterval, CheckInterval, () => _check = _check.IsCompleted ? Task.Run(Check) : _check);
+            CheckInterval, CheckInterval, () => _check = _check.IsCompleted ? Task.Run(Check, CancellationToken.None) : _check);
     }
 
     public void Stop()

@@ -43,12 +43,13 @@ internal sealed class Site : HostCluster
     public string AddressOf(int node) => Address(node);
 
     /// <summary>Issues a certificate, and returns options without rights.</summary>
-    public RaftTlsOptions Tls(string name)
+    public RaftTlsOptions Tls(string name, int ageInDays = 1)
     {
         using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         CertificateRequest request = new($"CN={name}", key, HashAlgorithmName.SHA256);
         DateTimeOffset now = DateTimeOffset.UtcNow;
-        using X509Certificate2 issued = request.Create(_authority, now.AddDays(-1), now.AddDays(1), RandomNumberGenerator.GetBytes(12));
+        using X509Certificate2 issued =
+            request.Create(_authority, now.AddDays(-ageInDays), now.AddDays(1), RandomNumberGenerator.GetBytes(12));
         string file = Folder.File($"{name}-{issued.SerialNumber}");
         RaftTlsOptions tls = new() { Certificate = $"{file}.crt", Key = $"{file}.key", Authority = $"{file}.ca" };
         File.WriteAllText(tls.Certificate, issued.ExportCertificatePem());
@@ -63,7 +64,7 @@ internal sealed class Site : HostCluster
     public async Task<ActorSystem> NodeAsync(
         int id, Action<RaftNodeOptions>? configure = null, Action<AkkaConfigurationBuilder>? more = null)
     {
-        IServiceProvider services = await StartHostAsync(id, null, (akka, _) =>
+        IServiceProvider services = await StartHostAsync(id, host => host.Services.AddHealthChecks(), (akka, _) =>
         {
             WithRaft(WithEcho(akka), id, configure).WithRaftStream<Counter>(Stream);
             more?.Invoke(akka);
@@ -114,7 +115,7 @@ internal sealed class Site : HostCluster
         using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         CertificateRequest request = new($"CN=authority-{Guid.NewGuid()}", key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
-        return request.CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-2), DateTimeOffset.UtcNow.AddDays(2));
+        return request.CreateSelfSigned(DateTimeOffset.UtcNow.AddYears(-1), DateTimeOffset.UtcNow.AddYears(1));
     }
 
     public sealed class Echo : ReceiveActor
