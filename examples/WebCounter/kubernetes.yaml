@@ -41,7 +41,8 @@ spec:
       ports:
         - { port: 8080 }
 ---
-# A drained machine takes one member at a time.
+# Drains and rollout.sh take a member only while the two others are ready. Do not set unhealthyPodEvictionPolicy to AlwaysAllow: a member
+# that is not ready may still be needed for its vote.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -57,11 +58,14 @@ metadata:
   name: counter
 spec:
   serviceName: counter-nodes
+  # Not for scaling: the membership is stored with the data (docs/MEMBERSHIP.md).
   replicas: 3
   # Node ids begin with 1, so the names do too.
   ordinals: { start: 1 }
-  # No member is ready before two of them run. Updates still go one by one.
+  # A member alone is never ready, so OrderedReady would wait for ever: at the first start, and after an outage of all.
   podManagementPolicy: Parallel
+  # With Parallel, a RollingUpdate stops a second member while one is down, and ignores the budget. Apply a change, then run rollout.sh.
+  updateStrategy: { type: OnDelete }
   selector:
     matchLabels: { app: counter }
   template:
@@ -93,6 +97,8 @@ spec:
             - { name: Raft__Nodes__1, value: "counter-1.counter-nodes:4001" }
             - { name: Raft__Nodes__2, value: "counter-2.counter-nodes:4001" }
             - { name: Raft__Nodes__3, value: "counter-3.counter-nodes:4001" }
+            # Otherwise two members with new volumes could found an empty cluster while the third, which has the data, is down.
+            - { name: Raft__WaitForAllFounders, value: "true" }
             - { name: Raft__ListenOn, value: "0.0.0.0" }
             - { name: Raft__DataPath, value: "/data" }
             - { name: Raft__Tls__Certificate, value: "/tls/tls.crt" }
@@ -118,8 +124,10 @@ spec:
           readinessProbe:
             httpGet: { path: /health/ready, port: http }
             periodSeconds: 2
+            timeoutSeconds: 2
           volumeMounts:
             - { name: data, mountPath: /data }
+            # Without subPath, so that renewals arrive.
             - { name: tls, mountPath: /tls, readOnly: true }
       volumes:
         - name: tls

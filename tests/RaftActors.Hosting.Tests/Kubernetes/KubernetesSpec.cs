@@ -1,7 +1,9 @@
+using System.Globalization;
 using System.Text.RegularExpressions;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Processes;
 using Xunit.Abstractions;
+using YamlDotNet.RepresentationModel;
 
 namespace RaftActors.Hosting.Tests.Kubernetes;
 
@@ -19,6 +21,34 @@ public sealed partial class KubernetesSpec(ITestOutputHelper output)
     [Fact]
     public void Members_must_know_each_other_by_the_names_of_their_pods() =>
         Assert.Equal(_manifest.Pods.Select(p => $"{p}:4001"), Enumerable.Range(1, 3).Select(n => _manifest.Settings[$"Raft:Nodes:{n}"]));
+
+    [Fact]
+    public void Members_must_start_together_and_found_only_together()
+    {
+        Assert.Equal("Parallel", $"{_manifest.Of("StatefulSet", "spec", "podManagementPolicy")}");
+        Assert.Equal("true", _manifest.Settings["Raft:WaitForAllFounders"]);
+    }
+
+    [Fact]
+    public void Only_evictions_within_the_budget_must_stop_members()
+    {
+        YamlMappingNode budget = (YamlMappingNode)_manifest.Of("PodDisruptionBudget", "spec");
+
+        Assert.Equal("OnDelete", $"{_manifest.Of("StatefulSet", "spec", "updateStrategy", "type")}");
+        Assert.Equal(["maxUnavailable", "selector"], budget.Children.Keys.Select(key => $"{key}"));
+        Assert.Equal("1", $"{budget["maxUnavailable"]}");
+        Assert.Equal($"{_manifest.Of("StatefulSet", "spec", "template", "metadata", "labels")}", $"{budget["selector"]["matchLabels"]}");
+    }
+
+    [Fact]
+    public void Member_that_stops_must_have_time_to_leave_the_service_and_to_finish()
+    {
+        int pause = int.Parse($"{_manifest.OfContainer("lifecycle", "preStop", "sleep", "seconds")}", CultureInfo.InvariantCulture);
+        YamlNode grace = _manifest.Of("StatefulSet", "spec", "template", "spec", "terminationGracePeriodSeconds");
+        double stopping = new Microsoft.Extensions.Hosting.HostOptions().ShutdownTimeout.TotalSeconds;
+
+        Assert.InRange(pause, 1, int.Parse($"{grace}", CultureInfo.InvariantCulture) - stopping);
+    }
 
     [Fact]
     public async Task Member_that_lost_its_volume_must_come_back_as_the_README_says()

@@ -41,6 +41,11 @@ internal sealed class Manifest
     /// <summary>The path that a probe asks for, without its first slash.</summary>
     public string PathOf(string probe) => Text(_container, probe, "httpGet", "path")[1..];
 
+    /// <summary>A value of the one object of this kind.</summary>
+    public YamlNode Of(string kind, params string[] path) => At(_objects.Single(o => Text(o, "kind") == kind), path);
+
+    public YamlNode OfContainer(params string[] path) => At(_container, path);
+
     private static int Number(string text) => int.Parse(text, CultureInfo.InvariantCulture);
 
     private static string Text(YamlNode node, params string[] path) => ((YamlScalarNode)At(node, path)).Value!;
