@@ -12,7 +12,6 @@ internal static class NodeStatus
     {
         IReadOnlyList<string> lines = [];
         await AskingSystem.AskAsync(
-            "raftactors-status",
             Config.Empty,
             async admin =>
             {

@@ -16,12 +16,7 @@ internal sealed class AskedNodesOptions
 
     private readonly Option<string?> _config = new("--config") { Description = "Take nodes and TLS from this HOCON or JSON file." };
 
-    private readonly Option<string> _system = new("--system")
-    {
-        Description = "Name of the nodes' ActorSystem.",
-        DefaultValueFactory = _ => "raftactors",
-    };
-
+    private readonly Option<string> _system = OptionRules.SystemName();
     private readonly Option<double> _timeout = OptionRules.Timeout("Seconds to wait for each node.", 3);
 
     public AskedNodesOptions(Command command)
@@ -66,7 +61,6 @@ internal sealed class AskedNodesOptions
         string system = parsed.GetValue(_system)!;
         TimeSpan timeout = TimeSpan.FromSeconds(parsed.GetValue(_timeout));
         return await AskingSystem.AskAsync(
-            system + "-status",
             config,
             admin => ask(new AskedNodes(admin, addresses, system, timeout)),
             cancellationToken).ConfigureAwait(false);

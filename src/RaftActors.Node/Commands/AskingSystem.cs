@@ -9,6 +9,8 @@ namespace RaftActors.Node.Commands;
 /// <summary>The short-lived ActorSystem from which the commands ask nodes.</summary>
 internal static class AskingSystem
 {
+    private const string Adapters = "akka.remote.dot-netty.tcp.applied-adapters";
+
     /// <summary>The configuration file, or nothing where none is named; null when it cannot be used, which is told: exit code 3.</summary>
     public static async Task<Config?> LoadAsync(string? path, CancellationToken cancellationToken)
     {
@@ -28,12 +30,12 @@ internal static class AskingSystem
     }
 
     /// <summary>Asks, and gives the exit code: that of the question, or 7 when a node did not answer.</summary>
-    public static async Task<int> AskAsync(string name, Config file, Func<RaftAdmin, Task<int>> ask, CancellationToken cancellationToken)
+    public static async Task<int> AskAsync(Config file, Func<RaftAdmin, Task<int>> ask, CancellationToken cancellationToken)
     {
         ActorSystem created;
         try
         {
-            created = await CreateAsync(name, file, cancellationToken).ConfigureAwait(false);
+            created = await CreateAsync(file, cancellationToken).ConfigureAwait(false);
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
@@ -42,6 +44,13 @@ internal static class AskingSystem
         }
 
         using ActorSystem system = created;
+
+        // The tool has no log, and a node does not tell a peer why it refuses its certificate.
+        foreach (string warning in RaftTransport.GetCertificateWarnings(system))
+        {
+            await Console.Error.WriteLineAsync($"raftactors: warning: {warning}.").ConfigureAwait(false);
+        }
+
         int code;
         try
         {
@@ -72,8 +81,14 @@ internal static class AskingSystem
     }
 
     /// <summary>Makes it. TLS and frame sizes of the file apply to the asking side too; its address and extensions do not.</summary>
-    private static Task<ActorSystem> CreateAsync(string name, Config file, CancellationToken cancellationToken)
+    private static Task<ActorSystem> CreateAsync(Config file, CancellationToken cancellationToken)
     {
+        // The adapter finds out the name of a node's system, so the tool needs it also where the nodes have switched it off.
+        if (file.HasPath(Adapters) && file.GetStringList(Adapters, []).Count == 0)
+        {
+            file = ConfigurationFactory.ParseString($"{Adapters} = [raft-actors]").WithFallback(file);
+        }
+
         Config own = ConfigurationFactory.ParseString("""
             akka.actor.provider = remote
             akka.remote.dot-netty.tcp.hostname = "127.0.0.1"
@@ -87,6 +102,6 @@ internal static class AskingSystem
             """).WithFallback(file).WithFallback(RaftTransport.Config).WithFallback(RaftSettings.Serializers());
 
         // Nodes tell peers apart by the address that they announce, and tools on different hosts may get the same port.
-        return Task.Run(() => ActorSystem.Create($"{name}-{Guid.NewGuid():N}", own), cancellationToken);
+        return Task.Run(() => ActorSystem.Create($"raftactors-tool-{Guid.NewGuid():N}", own), cancellationToken);
     }
 }

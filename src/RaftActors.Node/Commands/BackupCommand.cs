@@ -19,11 +19,7 @@ internal sealed class BackupCommand
 
     private readonly Option<string?> _config = new("--config") { Description = "Take TLS from this appsettings.json or HOCON file." };
     private readonly Option<double> _timeout = OptionRules.Timeout("Seconds that the node may be silent.", 30);
-    private readonly Option<string> _system = new("--system")
-    {
-        Description = "Name of the nodes' ActorSystem.",
-        DefaultValueFactory = _ => "raftactors",
-    };
+    private readonly Option<string> _system = OptionRules.SystemName();
 
     public static Command Create() => new BackupCommand().Build();
 
@@ -79,7 +75,7 @@ internal sealed class BackupCommand
         config = Akka.Configuration.ConfigurationFactory.ParseString("akka.coordinated-shutdown.run-by-clr-shutdown-hook = off")
             .WithFallback(config);
         string system = parsed.GetValue(_system)!;
-        return await AskingSystem.AskAsync($"{system}-admin", config, WriteAsync, cancellationToken).ConfigureAwait(false);
+        return await AskingSystem.AskAsync(config, WriteAsync, cancellationToken).ConfigureAwait(false);
 
         async Task<int> WriteAsync(RaftAdmin admin)
         {

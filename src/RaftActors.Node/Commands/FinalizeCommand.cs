@@ -20,7 +20,7 @@ internal static class FinalizeCommand
         {
             string name = parsed.GetValue(system)!;
             return await AskingSystem.LoadAsync(parsed.GetValue(config), cancel).ConfigureAwait(false) is { } file
-                ? await AskingSystem.AskAsync(name + "-admin", file, AskAsync, cancel).ConfigureAwait(false)
+                ? await AskingSystem.AskAsync(file, AskAsync, cancel).ConfigureAwait(false)
                 : ExitCode.Configuration;
 
             async Task<int> AskAsync(RaftAdmin admin)

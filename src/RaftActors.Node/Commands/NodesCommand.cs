@@ -13,7 +13,9 @@ internal sealed class NodesCommand(RaftAdmin admin, string node, string system, 
     private static readonly TimeSpan SurveyInterval = TimeSpan.FromSeconds(2);
 
     /// <summary>For the commands that messages recommend.</summary>
-    private string Options => $"--node {node} --system {system}{(config is null ? string.Empty : $" --config {config}")}";
+    private string Options => $"--node {node}"
+        + (system == OptionRules.AnySystem ? string.Empty : $" --system {system}")
+        + (config is null ? string.Empty : $" --config {config}");
 
     public static Command Create() => new("nodes", "Take a node, running or dead, out of all streams and catalogs.")
     {
@@ -49,7 +51,6 @@ internal sealed class NodesCommand(RaftAdmin admin, string node, string system, 
 
             (string systemName, TimeSpan wait) = (parsed.GetValue(system)!, TimeSpan.FromSeconds(parsed.GetValue(timeout)));
             return await AskingSystem.AskAsync(
-                systemName + "-admin",
                 file,
                 admin => new NodesRecovery(admin, parsed.GetValue(node)!, systemName, wait)
                     .RunAsync([.. parsed.GetValue(ids)!.Distinct()], parsed.GetValue(confirm), token),
@@ -90,7 +91,6 @@ internal sealed class NodesCommand(RaftAdmin admin, string node, string system, 
 
             (string systemName, TimeSpan wait) = (parsed.GetValue(system)!, TimeSpan.FromSeconds(parsed.GetValue(timeout)));
             return await AskingSystem.AskAsync(
-                systemName + "-admin",
                 file,
                 admin => new NodesCommand(admin, parsed.GetValue(node)!, systemName, wait, parsed.GetValue(id), parsed.GetValue(config))
                     .RunAsync(successor, token),

@@ -64,7 +64,7 @@ internal sealed class OperatorOptions
 
         string name = parsed.GetValue(_system)!;
         TimeSpan timeout = TimeSpan.FromSeconds(parsed.GetValue(_timeout));
-        return await AskingSystem.AskAsync(name + "-admin", config, AskAsync, cancellationToken).ConfigureAwait(false);
+        return await AskingSystem.AskAsync(config, AskAsync, cancellationToken).ConfigureAwait(false);
 
         async Task<int> AskAsync(RaftAdmin admin)
         {

@@ -6,6 +6,9 @@ namespace RaftActors.Node.Commands;
 /// <summary>What values of options must be like.</summary>
 internal static class OptionRules
 {
+    /// <summary>For <see cref="RaftAdmin"/>: the name of the first node that answers.</summary>
+    public const string AnySystem = "*";
+
     private const int MaxSeconds = 86_400;
 
     /// <summary>Makes the command line a wrong one, with this message, unless the condition holds.</summary>
@@ -48,5 +51,5 @@ internal static class OptionRules
     public static Option<string?> TlsConfig() => new("--config") { Description = "Take TLS from this HOCON file or appsettings.json." };
 
     public static Option<string> SystemName() =>
-        new("--system") { Description = "Name of the nodes' ActorSystem.", DefaultValueFactory = _ => "raftactors" };
+        new("--system") { Description = "Refuse nodes whose ActorSystem has another name.", DefaultValueFactory = _ => AnySystem };
 }

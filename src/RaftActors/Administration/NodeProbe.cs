@@ -10,7 +10,8 @@ namespace RaftActors.Administration;
 /// Finds out whether a node's answers arrive before a request is sent to it, and why not. A request is thus never executed by a node
 /// that had no way to answer.
 /// </summary>
-internal sealed class NodeProbe(Address node, TimeSpan timeout, TaskCompletionSource<string?> result) : UntypedActor, IWithTimers
+internal sealed class NodeProbe(Address node, TimeSpan timeout, LearnedNames names, TaskCompletionSource<string?> result)
+    : UntypedActor, IWithTimers
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
 
@@ -29,11 +30,11 @@ internal sealed class NodeProbe(Address node, TimeSpan timeout, TaskCompletionSo
     private Association? Connection => _table?.With(_endpoint).LastOrDefault();
 
     /// <summary>Null if the node answers; otherwise a sentence that says why it does not.</summary>
-    public static Task<string?> RunAsync(ActorSystem system, Address node, TimeSpan timeout)
+    public static Task<string?> RunAsync(ActorSystem system, Address node, TimeSpan timeout, LearnedNames names)
     {
         TaskCompletionSource<string?> result = new(TaskCreationOptions.RunContinuationsAsynchronously);
 #pragma warning disable AK1008 // Called from outside any actor.
-        system.ActorOf(Props.Create(() => new NodeProbe(node, timeout, result)));
+        system.ActorOf(Props.Create(() => new NodeProbe(node, timeout, names, result)));
 #pragma warning restore AK1008
         return result.Task;
     }
@@ -56,12 +57,12 @@ internal sealed class NodeProbe(Address node, TimeSpan timeout, TaskCompletionSo
     {
         switch (message)
         {
-            case ActorIdentity { Subject: not null }:
-                End(null);
+            case ActorIdentity { Subject: { } subject }:
+                End(names.WhyForeign(node, subject.Path.Address.System));
                 break;
-            case var _ when Connection?.Origin is { } origin && origin.System != node.System:
+            case var _ when Connection?.Origin is { } origin && origin.System != node.System && node.System != Endpoint.AnySystem:
                 End($"{node} did not answer: its actor system is named '{origin.System}', not '{node.System}'. "
-                    + $"Use that name (--system {origin.System}).");
+                    + $"Use that name (--system {origin.System}), or check the address.");
                 break;
             case ActorIdentity:
                 // Not final: a node's port opens before its extension starts.

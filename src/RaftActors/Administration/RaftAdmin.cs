@@ -1,11 +1,15 @@
 using Akka.Actor;
 using RaftActors.Administration;
 using RaftActors.Configuration;
+using RaftActors.Internal.Network;
 using RaftActors.Internal.Timing;
 
 namespace RaftActors;
 
 /// <summary>Sends administrative requests to the nodes of a cluster, over Akka.Remote. Thread-safe.</summary>
+/// <remarks>
+/// In an actor system with RaftActors' transport adapter, the system name <c>*</c> stands for that of the first node that answers.
+/// </remarks>
 public sealed partial class RaftAdmin
 {
     private const int MaxHops = 3;
@@ -14,6 +18,7 @@ public sealed partial class RaftAdmin
     private static readonly TimeSpan AnswerMargin = TimeSpan.FromSeconds(5);
 
     private readonly ActorSystem _system;
+    private readonly LearnedNames _names = new();
 
     /// <summary>Creates an administration client.</summary>
     /// <param name="system">Any ActorSystem with Akka.Remote; it needs no streams.</param>
@@ -172,7 +177,7 @@ public sealed partial class RaftAdmin
         {
             ("akka.tcp", "akka.ssl.tcp") => $"{peer} requires TLS, which this side is not configured for.",
             ("akka.ssl.tcp", "akka.tcp") => $"{peer} is an address without TLS, and this side uses TLS.",
-            _ => await NodeProbe.RunAsync(_system, peer, timeout).WaitAsync(cancellationToken).ConfigureAwait(false),
+            _ => await NodeProbe.RunAsync(_system, peer, timeout, _names).WaitAsync(cancellationToken).ConfigureAwait(false),
         };
         return problem is null ? peer : throw new NodeUnreachableException(problem + consequence);
     }
@@ -212,7 +217,10 @@ public sealed partial class RaftAdmin
     private string AddressOf(string nodeAddress, string systemName)
     {
         string own = ((ExtendedActorSystem)_system).Provider.DefaultAddress.Protocol;
-        return nodeAddress.Contains("://", StringComparison.Ordinal) ? nodeAddress : $"{(own == "akka" ? "akka.tcp" : own)}://{systemName}@{nodeAddress}";
+        string address = nodeAddress.Contains("://", StringComparison.Ordinal)
+            ? nodeAddress
+            : $"{(own == "akka" ? "akka.tcp" : own)}://{systemName}@{nodeAddress}";
+        return systemName == Endpoint.AnySystem ? _names.SpellingOf(address) : address;
     }
 
     private static IReadOnlyList<string> LinesOf(string address, AdminReply reply) =>

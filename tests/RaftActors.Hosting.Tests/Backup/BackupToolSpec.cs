@@ -43,7 +43,7 @@ public sealed class BackupToolSpec
         });
         using ForwardedPort port = new(old.Ports[follower]);
         string file = old.Folder.File("shop.backup");
-        string[] backup = ["backup", "--node", port.Address, "--system", Site.SystemName, "--all-streams", "--out", file, "--config"];
+        string[] backup = ["backup", "--node", port.Address, "--all-streams", "--out", file, "--config"];
 
         await ExpectAsync(1, "lacks the role operator", [.. backup, Settings(old, new { Tls = old.Tls("web") })]);
         Assert.Empty(Directory.GetFiles(old.Folder.Path, "shop.backup*"));

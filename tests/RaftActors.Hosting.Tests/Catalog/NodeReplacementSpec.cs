@@ -48,7 +48,7 @@ public sealed class NodeReplacementSpec(ITestOutputHelper output) : IDisposable
             Assert.InRange(balance - writes.Sum(w => w.Acknowledged[stream]), 0, writes.Sum(w => w.Unknown[stream])));
     }
 
-    private static Task<ProcessResult> ToolAsync(string command) => Tool.RunAsync([.. command.Split(' '), "--system", "app"]);
+    private static Task<ProcessResult> ToolAsync(string command) => Tool.RunAsync(command.Split(' '));
 
     private Task StartAsync(params int[] nodes)
     {

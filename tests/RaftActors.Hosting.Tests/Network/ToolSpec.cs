@@ -25,7 +25,7 @@ public sealed class ToolSpec
         tls.Certificate = Path.GetFileName(tls.Certificate);
         Dictionary<string, string> nodes = new() { ["1"] = port.Address };
 
-        await ExpectAsync(0, "\"stock\"", "status", "--system", "shop", "--config", Settings(site, new { nodes, tls }));
+        await ExpectAsync(0, "\"stock\"", "status", "--config", Settings(site, new { nodes, tls }));
         await ExpectAsync(
             0, "done", "readonly", "on", "--node", port.Address, "--stream", "stock", "--system", "shop",
             "--config", Settings(site, new { hocon }));
@@ -41,7 +41,7 @@ public sealed class ToolSpec
         RaftTlsOptions stranger = plain.Tls("stranger");
         string[] both = ["status", "--nodes", $"{secure.AddressOf(1)},{plain.AddressOf(1)}"];
 
-        await ExpectAsync(7, "requires TLS.*named 'shop', not 'raftactors'", both);
+        await ExpectAsync(7, "requires TLS.*named 'shop', not 'other'", [.. both, "--system", "other"]);
         await ExpectAsync(7, @"node1\] is not valid.*does not use TLS", [.. both, "--config", Settings(plain, new { Tls = stranger })]);
         stranger.Authority = secure.Tls("unused").Authority;
         await ExpectAsync(7, "refuses this side's certificate", [.. both, "--config", Settings(plain, new { Tls = stranger })]);
@@ -49,6 +49,21 @@ public sealed class ToolSpec
         stranger.Key = "missing.key";
         await ExpectAsync(3, "^raftactors: [^\n]*missing.key[^\n]*$", [.. both, "--config", Settings(plain, new { Tls = stranger })]);
         await ExpectAsync(3, "Ssl", [.. both, "--config", Settings(plain, new { Ssl = stranger })]);
+    }
+
+    [Fact]
+    public async Task Tool_must_learn_the_name_of_one_system_and_refuse_a_second()
+    {
+        await using Site shop = new();
+        await using Site other = new() { Name = "other" };
+        await Task.WhenAll(shop.NodeAsync(1), other.NodeAsync(1));
+        string withoutAdapter = Settings(shop, new { Hocon = "akka.remote.dot-netty.tcp.applied-adapters = []" });
+        string full = $"akka.tcp://shop@{shop.AddressOf(1)}";
+
+        await ExpectAsync(0, "stock.*stock", "status", "--nodes", $"{shop.AddressOf(1)},{full}", "--config", withoutAdapter);
+        await ExpectAsync(7, "stock.*belongs to another cluster", "status", "--nodes", $"{shop.AddressOf(1)},{other.AddressOf(1)}");
+
+        Assert.False(shop.HasLogged("non-local recipient") || shop.HasLogged("has opened a new connection"));
     }
 
     private static string Settings(Site site, object raft)

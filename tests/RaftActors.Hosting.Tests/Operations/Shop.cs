@@ -65,7 +65,7 @@ internal sealed class Shop : IAsyncDisposable
     public async Task<ProcessResult> ToolAsync(string network, string arguments, string certificate = "ops")
     {
         string folder = Configure($"{certificate}-{network}", new { Raft = new { Nodes = Nodes(), Tls = Tls(certificate) } });
-        return await ToolAsync(await HostAsync(network, 2), folder, $"{arguments} --config appsettings.json --system shop --timeout 60");
+        return await ToolAsync(await HostAsync(network, 2), folder, $"{arguments} --config appsettings.json --timeout 60");
     }
 
     /// <summary>Runs <c>raftactors</c> on a node's server, in the folder with its appsettings.json.</summary>

@@ -107,7 +107,9 @@ internal sealed class Association : AssociationHandle, IHandleEventListener
             Table.RecordSystemMessage(peer);
         }
 
-        if (!Outbox.Write(Origin is { } origin && origin != peer ? envelope.Readdress(origin) ?? payload : payload))
+        ByteString? readdressed =
+            Origin is { } origin && origin != peer ? envelope.Readdress(origin, peer.System == Endpoint.AnySystem) : null;
+        if (!Outbox.Write(readdressed ?? payload))
         {
             return false;
         }

@@ -48,17 +48,24 @@ internal readonly ref struct WireEnvelope
     /// Gives a request of a client or an operator the node's own host and port. Akka.Remote drops what is addressed to a forwarded port
     /// or to another name of the host. The system name stays, so that a request for another cluster is still dropped.
     /// </summary>
+    /// <param name="node">What the node calls itself.</param>
+    /// <param name="isForAnySystem">The request was sent to <see cref="Endpoint.AnySystem"/>, so it gets the node's name too.</param>
     /// <returns>Null if there is nothing to change.</returns>
-    public ByteString? Readdress(Endpoint node)
+    public ByteString? Readdress(Endpoint node, bool isForAnySystem = false)
     {
-        if (IsSystemMessage || !Message.SelectsRaft() || Message.Content.IsPeerFrame || Recipient.EndsWith(node.RootSuffix()))
+        if (IsSystemMessage || !Message.SelectsRaft() || Message.Content.IsPeerFrame
+            || (!isForAnySystem && Recipient.EndsWith(node.RootSuffix())))
         {
             return null;
         }
 
-        return ActorPath.TryParse(Encoding.UTF8.GetString(Recipient), out ActorPath? path) && path.Elements.Count == 0
-            ? (this with { Recipient = Encoding.UTF8.GetBytes($"{path.Address.WithHost(node.Host).WithPort(node.Port)}/") }).ToPdu()
-            : null;
+        if (!ActorPath.TryParse(Encoding.UTF8.GetString(Recipient), out ActorPath? path) || path.Elements.Count > 0)
+        {
+            return null;
+        }
+
+        Address address = new(path.Address.Protocol, isForAnySystem ? node.System : path.Address.System, node.Host, node.Port);
+        return (this with { Recipient = Encoding.UTF8.GetBytes($"{address}/") }).ToPdu();
     }
 
     /// <summary>The PDU of an ordinary message, with a single copy of its bytes.</summary>
