@@ -3,7 +3,7 @@ using RaftActors.Logs;
 
 namespace RaftActors.Coordination;
 
-/// <summary>Every line that leases and locks log. Their numbers are 660 to 689.</summary>
+/// <summary>Every line that leases and locks log. Their numbers are 660 to 689, and 830 to 839.</summary>
 internal static class LogLines
 {
     public static void LocksLost(ILoggingAdapter log, int count, string reason) =>
@@ -19,5 +19,11 @@ internal static class LogLines
         log.Event(663).Error(error, "The callback for the lost lease {Name} threw an exception.", name);
 
     public static void ExpiryFailed(ILoggingAdapter log, string owner, string reason) =>
-        log.Event(664).Debug("The session of {Owner} could not be expired yet: {Reason}", owner, reason);
+        log.Event(664).Debug("The session of {Owner} could not be expired or passed over yet: {Reason}", owner, reason);
+
+    public static void PassedOver(ILoggingAdapter log, string owner, int count) =>
+        log.Event(830).Warning("{Owner} has not taken its turn for {Count} lock(s). The next waiters go first.", owner, count);
+
+    public static void WakeUpFailed(ILoggingAdapter log, string owner, string reason) =>
+        log.Event(831).Debug("{Owner} could not be woken, and learns of its turn with its next renewal: {Reason}", owner, reason);
 }

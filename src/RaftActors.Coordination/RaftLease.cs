@@ -18,10 +18,13 @@ public sealed class RaftLease : Lease
     private static readonly TimeSpan HandoverWait = TimeSpan.FromMilliseconds(500);
 
     private readonly Lock _gate = new();
+    private readonly ActorSystem _system;
     private readonly RaftLocks _locks;
     private readonly bool _isSingleton;
     private readonly bool _isShard;
-    private Claim? _claim;
+
+    // Akka gives one instance to all on this node who ask for a name, and different shards can have the same name.
+    private readonly List<Holder> _holders = [];
 
     /// <summary>Called by <see cref="LeaseProvider"/>. Nothing is sent before the first <see cref="Acquire()"/>.</summary>
     /// <param name="settings">The lease's name and timeouts.</param>
@@ -30,6 +33,7 @@ public sealed class RaftLease : Lease
         : base(settings)
     {
         ArgumentNullException.ThrowIfNull(settings);
+        _system = system;
         _locks = RaftLocks.Get(system);
         _isSingleton = ClusterLeaseNames.IsSingleton(system, settings.LeaseName);
         _isShard = ClusterLeaseNames.IsShard(system, settings.LeaseName);
@@ -46,7 +50,16 @@ public sealed class RaftLease : Lease
     public static LeaseOptionBase Option { get; } = new LeaseOption();
 
     /// <summary>The lease's <see cref="RaftLock.FencingToken"/>, or null while it is not held.</summary>
-    public long? FencingToken => Volatile.Read(ref _claim) is { } claim && _locks.Client.IsHeld(claim) ? claim.Token : null;
+    public long? FencingToken
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return CurrentHolder() is { Claim: { } claim } holder && holder.Client.IsHeld(claim) ? claim.Token : null;
+            }
+        }
+    }
 
     /// <inheritdoc cref="Acquire(Action{Exception})"/>
     public override Task<bool> Acquire() => Acquire(null);
@@ -62,10 +75,11 @@ public sealed class RaftLease : Lease
             return Task.FromException<bool>(new LeaseException(reason));
         }
 
-        LockClient client = _locks.Client;
         lock (_gate)
         {
-            if (_claim is { } current)
+            Holder holder = CurrentHolder() ?? AddHolder();
+            LockClient client = holder.Client;
+            if (holder.Claim is { } current)
             {
                 if (client.TryKeep(current, leaseLostCallback))
                 {
@@ -76,14 +90,15 @@ public sealed class RaftLease : Lease
             }
 
             TimeSpan timeout = Settings.TimeoutSettings.OperationTimeout;
-            _claim = new Claim(Settings.LeaseName, timeout > HandoverWait * 2 ? HandoverWait : TimeSpan.Zero, timeout)
+            holder.Claim = new Claim(Settings.LeaseName, timeout > HandoverWait * 2 ? HandoverWait : TimeSpan.Zero, timeout)
             {
+                Scope = ClusterLeaseNames.ScopeOfCaller(_system, Settings.LeaseName),
                 OnLost = leaseLostCallback,
 
                 // A singleton's manager ignores a loss that overtakes the result of Acquire, and would then run without the lease.
                 RepeatsLoss = _isSingleton,
             };
-            return client.Acquire(_claim);
+            return client.Acquire(holder.Claim);
         }
     }
 
@@ -94,7 +109,7 @@ public sealed class RaftLease : Lease
         Task<bool> confirmed;
         lock (_gate)
         {
-            confirmed = _claim is null ? Task.FromResult(true) : _locks.Client.Release(_claim);
+            confirmed = CurrentHolder() is { Claim: { } claim } holder ? holder.Client.Release(claim) : Task.FromResult(true);
         }
 
         // A stopping shard blocks its thread on this task. Many of them would exhaust the thread pool that delivers the confirmation.
@@ -106,6 +121,20 @@ public sealed class RaftLease : Lease
     /// </summary>
     public override bool CheckLease() => FencingToken is not null;
 
+    // Code outside of the shards means the first holder, which is the only one unless names collide.
+    private Holder? CurrentHolder() => CallingShard() is { } shard
+        ? _holders.Find(holder => shard.Equals(holder.Shard))
+        : _holders.FirstOrDefault();
+
+    private Holder AddHolder()
+    {
+        ActorPath? shard = CallingShard();
+        _holders.Add(new Holder(shard, _holders.Count == 0 ? _locks.Client : _locks.ClientOfNamesake(shard!, _holders.Count)));
+        return _holders[^1];
+    }
+
+    private ActorPath? CallingShard() => _isShard ? ClusterLeaseNames.Caller(_system, Settings.LeaseName) : null;
+
     private async Task<bool> WithinTimeoutAsync(Task<bool> confirmed)
     {
         try
@@ -116,6 +145,11 @@ public sealed class RaftLease : Lease
         {
             return false;
         }
+    }
+
+    private sealed record Holder(ActorPath? Shard, LockClient Client)
+    {
+        public Claim? Claim { get; set; }
     }
 
     private sealed class LeaseOption : LeaseOptionBase

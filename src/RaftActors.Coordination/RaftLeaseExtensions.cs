@@ -12,9 +12,14 @@ namespace RaftActors.Coordination;
 /// <summary>Leases and locks for applications that are set up with Akka.Hosting.</summary>
 public static class RaftLeaseExtensions
 {
+    // Akka copies the last section from its own defaults of the second, so it does not follow what is set there.
+    private static readonly string[] GuardedSections =
+        ["akka.cluster.singleton", "akka.cluster.sharding", "akka.cluster.sharded-daemon-process.sharding"];
+
     /// <summary>
-    /// Guards cluster singletons and shards with a <see cref="RaftLease"/>, and enables <see cref="RaftLocks"/>. Without
-    /// <see cref="RaftLeaseOptions.Voters"/>, it also starts the stream <c>raft-locks</c> on this node, which needs <c>WithRaft</c>.
+    /// Guards cluster singletons, shards and sharded daemon processes with a <see cref="RaftLease"/>, and enables <see cref="RaftLocks"/>.
+    /// Without <see cref="RaftLeaseOptions.Voters"/>, it also starts the stream <c>raft-locks</c> on this node, which needs
+    /// <c>WithRaft</c>.
     /// </summary>
     /// <param name="builder">The actor system's builder.</param>
     /// <param name="configure">Changes the options; null for the defaults.</param>
@@ -27,13 +32,17 @@ public static class RaftLeaseExtensions
         builder.AddHocon(options.ToConfig(), HoconAddMode.Append);
         if (options.GuardSingletonsAndShards)
         {
-            // In front, because WithClustering may already have added Akka's defaults.
-            builder.AddHocon(
-                $"""
-                akka.cluster.singleton.use-lease = "{CoordinationSettings.Path}"
-                akka.cluster.sharding.use-lease = "{CoordinationSettings.Path}"
-                """,
-                HoconAddMode.Prepend);
+            foreach (string section in GuardedSections)
+            {
+                // In front, because WithClustering may already have added Akka's defaults.
+                builder.AddHocon($"{section}.use-lease = \"{CoordinationSettings.Path}\"", HoconAddMode.Prepend);
+                ShortenRetry(builder, $"{section}.lease-retry-interval");
+            }
+        }
+
+        if (options.Voters.Count > 0)
+        {
+            ShortenRetry(builder, "akka.remote.retry-gate-closed-for");
         }
 
         builder.WithClientRemoting(options.Tls).WithActors((system, _) => RaftLocks.Get(system).CheckVoters());
@@ -64,5 +73,13 @@ public static class RaftLeaseExtensions
         ArgumentNullException.ThrowIfNull(services);
         services.TryAddSingleton(provider => RaftLocks.Get(provider.GetRequiredService<ActorSystem>()));
         return services;
+    }
+
+    /// <summary>Replaces Akka's default of 5 s, which would keep guarded actors down for that long after the voters are back.</summary>
+    private static void ShortenRetry(AkkaConfigurationBuilder builder, string path)
+    {
+        bool hasAkkasDefault = builder.Configuration is { HasValue: true, Value: var config }
+            && config.GetTimeSpan(path, TimeSpan.Zero) == TimeSpan.FromSeconds(5);
+        builder.AddHocon($"{path} = 1s", hasAkkasDefault ? HoconAddMode.Prepend : HoconAddMode.Append);
     }
 }

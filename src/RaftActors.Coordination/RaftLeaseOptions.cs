@@ -25,8 +25,8 @@ public sealed class RaftLeaseOptions
     public TimeSpan OperationTimeout { get; set; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// Whether every cluster singleton and shard takes a lease; true by default. If false, choose them by setting their
-    /// <c>LeaseImplementation</c> to <see cref="RaftLease.Option"/>.
+    /// Whether every cluster singleton, shard and worker of a sharded daemon process takes a lease; true by default. If false, choose them
+    /// by setting their <c>LeaseImplementation</c> to <see cref="RaftLease.Option"/>.
     /// </summary>
     public bool GuardSingletonsAndShards { get; set; } = true;
 

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using Akka;
 using Akka.Actor;
@@ -10,7 +11,9 @@ using RaftActors.Hosting;
 namespace RaftActors.Coordination;
 
 /// <summary>Distributed locks with fencing tokens, for an actor system that is configured with <c>WithRaftLease</c>. Thread-safe.</summary>
-/// <remarks>A lock has one holder, also among callers in one process. Locks are neither reentrant nor fair.</remarks>
+/// <remarks>
+/// A lock has one holder, also among callers in one process, and is not reentrant. Waiters on all nodes get it in their order of arrival.
+/// </remarks>
 public sealed class RaftLocks : IExtension
 {
     private static readonly TimeSpan ShutdownLimit = TimeSpan.FromSeconds(2);
@@ -18,6 +21,10 @@ public sealed class RaftLocks : IExtension
     private readonly ExtendedActorSystem _system;
     private readonly Lazy<IActorRef> _streamClient;
     private readonly Lazy<LockClient> _client;
+
+    // A session holds a name only once. So if Akka gives one name to several shards on this node, the later ones use further sessions.
+    private readonly ConcurrentDictionary<int, Lazy<LockClient>> _furtherClients = new();
+    private readonly ConcurrentDictionary<ActorPath, LockClient> _namesakes = new();
 
     // The split brain resolver gets here while the cluster extension is being created, so nothing is started yet.
     private RaftLocks(ExtendedActorSystem system)
@@ -51,10 +58,10 @@ public sealed class RaftLocks : IExtension
     public async Task<RaftLock> AcquireAsync(string name, CancellationToken cancellationToken = default) =>
         (await AcquireAsync(name, wait: null, timeout: null, cancellationToken).ConfigureAwait(false))!;
 
-    /// <summary>Takes the lock if it is free.</summary>
+    /// <summary>Takes the lock if it is free and nobody waits for it.</summary>
     /// <param name="name">The lock's name, 1 to 1024 bytes in UTF-8.</param>
     /// <param name="cancellationToken">Stops waiting. The lock is then not held.</param>
-    /// <returns>Null if somebody else holds it.</returns>
+    /// <returns>Null if somebody else holds it or waits for it.</returns>
     /// <exception cref="LeaseTimeoutException">No answer within <see cref="RaftLeaseOptions.OperationTimeout"/>.</exception>
     /// <exception cref="LeaseException">A limit is reached, or the actor system is shutting down.</exception>
     public Task<RaftLock?> TryAcquireAsync(string name, CancellationToken cancellationToken = default) =>
@@ -69,13 +76,19 @@ public sealed class RaftLocks : IExtension
     public long GetFencingToken(IActorRef actor)
     {
         ArgumentNullException.ThrowIfNull(actor);
-        return ClusterLeaseNames.Above(_system, actor.Path).Select(Client.TokenOf).FirstOrDefault(token => token is not null)
+        return ClusterLeaseNames.Above(_system, actor.Path)
+            .Select(lease => _namesakes.GetValueOrDefault(lease.Holder, Client).TokenOf(lease.Name))
+            .FirstOrDefault(token => token is not null)
             ?? throw new LeaseException(
                 $"This node holds no lease for {actor.Path}. It was lost, or the actor is no singleton or entity that uses RaftLease.");
     }
 
     /// <summary>Reports wrong addresses at the start instead of at the first use. No connection is opened.</summary>
     internal void CheckVoters() => _ = _streamClient.Value;
+
+    /// <summary>The client for a shard whose lease has the same name as that of <paramref name="earlier"/> others on this node.</summary>
+    internal LockClient ClientOfNamesake(ActorPath shard, int earlier) =>
+        _namesakes[shard] = _furtherClients.GetOrAdd(earlier, _ => new Lazy<LockClient>(StartClient)).Value;
 
     private async Task<RaftLock?> AcquireAsync(string name, TimeSpan? wait, TimeSpan? timeout, CancellationToken cancellationToken)
     {
@@ -121,6 +134,7 @@ public sealed class RaftLocks : IExtension
             return Done.Instance;
         });
         _ = _system.WhenTerminated.ContinueWith(_ => client.CloseAsync(TimeSpan.Zero), TaskScheduler.Default);
+        LockMeter.Observe(client, _system);
         return client;
     }
 
@@ -133,6 +147,7 @@ public sealed class RaftLocks : IExtension
 
         IReadOnlyList<string> voters = Settings.Voters.Count > 0 ? Settings.Voters : [.. RaftStreams.Get(_system).Settings.Nodes.Values];
         StreamClientOptions options = new() { Stream = LockStateMachine.StreamId, Members = voters, Timeout = Settings.Timings.Attempt };
+        _system.SystemActorOf(Props.Create(() => new WakeUpActor(_client)), WakeUp.Receiver);
         try
         {
             return _system.SystemActorOf(StreamClient.Props<byte[]>(_system, options), "raft-locks");

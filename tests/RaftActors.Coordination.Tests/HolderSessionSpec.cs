@@ -50,7 +50,7 @@ public sealed class HolderSessionSpec
         Assert.Equal(TimeSpan.MaxValue, _session.WakeAt);
 
         _now += Timings.Timeout;
-        _table.Apply(Assert.Single(_table.Overdue(_now)).Command);
+        _table.Apply((LockCommand.Expire)Assert.Single(_table.Overdue(_now)).Command);
         Hold("a");
         Assert.Empty(_session.TakeLosses());
     }
@@ -166,7 +166,31 @@ public sealed class HolderSessionSpec
         }
 
         _session.Release(claim, _now - TimeSpan.FromTicks(1));
+        _now = Timings.Timeout;
+        Settle();
+        Assert.Empty(_session.TakeLosses());
         Assert.Equal(TimeSpan.MaxValue, _session.WakeAt);
+    }
+
+    [Fact]
+    public void A_lost_session_must_be_emptied_after_the_margin_and_not_wait_for_voters_that_were_down()
+    {
+        Hold("a");
+        Hold("b");
+        _now = Timings.Validity;
+        Assert.Equal(new LockCounts(Held: 0, Waiting: 0, Lost: 2), _session.Count(_now));
+        _table = LockTable.Load(_table.Save(), _now);
+
+        _now = Timings.Timeout - TimeSpan.FromTicks(1);
+        Assert.False(OutcomeOf(Settled(Ask("a"))));
+        Assert.Equal(Timings.Timeout, _session.WakeAt);
+        _now = Timings.Timeout;
+        _session.Failed(_session.NextRequest(_now)!, "no leader", _now);
+        _now += TimeSpan.FromSeconds(1);
+
+        Hold("a");
+        Assert.True(IsFree("b"));
+        Assert.Empty(_table.Overdue(_now));
     }
 
     [Fact]

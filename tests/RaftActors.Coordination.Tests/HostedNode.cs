@@ -1,3 +1,4 @@
+using System.Diagnostics.Metrics;
 using Akka.Actor;
 using Akka.Coordination;
 using Akka.Hosting;
@@ -47,6 +48,24 @@ internal sealed class HostedNode(HostCluster cluster, int node)
             .WithRemoting("127.0.0.1", FreePort.Next())
             .WithRaftLease(configuration.GetSection("Lease")),
         [.. cluster.Founders.Select(voter => $"Lease:Voters:{voter - 1}={cluster.Address(voter)}"), .. settings]);
+
+    /// <summary>A metric <c>raftactors.locks.*</c> of all actor systems in this process that have the cluster's name.</summary>
+    public static long Metric(HostCluster cluster, string name)
+    {
+        long? found = null;
+        using MeterListener listener = new();
+        listener.InstrumentPublished = (instrument, _) =>
+        {
+            if (instrument.Meter.Name == "RaftActors" && instrument.Name == $"raftactors.locks.{name}")
+            {
+                listener.EnableMeasurementEvents(instrument);
+            }
+        };
+        listener.SetMeasurementEventCallback<long>((_, value, tags, _) => found = cluster.Name.Equals(tags[0].Value) ? value : found);
+        listener.Start();
+        listener.RecordObservableInstruments();
+        return Assert.NotNull(found);
+    }
 
     /// <summary>Every node gives the same owner name, as a restarted node does.</summary>
     public RaftLease Lease(string name) => (RaftLease)LeaseProvider.Get(System).GetLease(name, RaftLease.Option.ConfigPath, "shop@host:1");

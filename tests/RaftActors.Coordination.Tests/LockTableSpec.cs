@@ -15,6 +15,22 @@ public sealed class LockTableSpec
     private const string StoredSnapshot = "01" + "01000000" + "01000000000000000000000000000000" + "0100000000000000" + "0700000000000000"
         + "204E0000" + "016E" + "01000000" + "0161" + "0700000000000000";
 
+    private const string StoredTrailer = "0300000000000000" + "00" + "0000000000000000" + "02722F"
+        + "01000000" + "0400000000000000" + "0161" + "01000000" + "0100000000000000";
+
+    private const string StoredQueueStatus = "0500000000000000" + "01000000" + "0300000000000000" + "01000000" + "0400000000000000";
+    private const string StoredPassOver = "03" + "01000000000000000000000000000000" + "0700000000000000";
+    private const string StoredWakeUp = "01000000000000000000000000000000" + "01000000" + "0300000000000000";
+
+    // Ann holds the scope r/ of a. Bob is absent, and is ahead of Ann in the queue of b.
+    private const string StoredQueuedSnapshot = "02" + "02000000"
+        + "01000000000000000000000000000000" + "0100000000000000" + "0700000000000000" + "204E0000" + "016E" + "0700000000000000" + "00"
+        + "01000000" + "0161" + "0700000000000000" + "02722F"
+        + "02000000000000000000000000000000" + "0100000000000000" + "0500000000000000" + "204E0000" + "016E" + "0500000000000000" + "01"
+        + "00000000"
+        + "01000000" + "0162" + "02000000"
+        + "02000000000000000000000000000000" + "0900000000000000" + "01000000000000000000000000000000" + "0300000000000000";
+
     private static readonly Guid Ann = new("00000001-0000-0000-0000-000000000000");
     private static readonly Guid Bob = new("00000002-0000-0000-0000-000000000000");
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
@@ -43,7 +59,7 @@ public sealed class LockTableSpec
         Assert.Equal(RenewStatus.UnknownSession, table.Apply(Renew(Ann, 5, []), restored + 1, default).Status);
         Assert.Equal([RenewResult.Taken, restored + 2], table.Apply(Renew(Bob, 1, ["a", "b"]), restored + 2, Timeout / 2).Tokens);
 
-        Assert.Equal(1, table.Apply(Assert.Single(table.Overdue(Timeout)).Command));
+        Assert.Equal(1, table.Apply((LockCommand.Expire)Assert.Single(table.Overdue(Timeout)).Command));
         Assert.Equal([restored + 9], table.Apply(Renew(Bob, 2, ["a"]), restored + 9, Timeout).Tokens);
     }
 
@@ -65,11 +81,11 @@ public sealed class LockTableSpec
         LockTable table = new();
         table.Apply(Renew(Ann, 1, ["a"]), 1, TimeSpan.Zero);
         Assert.Empty(table.Overdue(Timeout - TimeSpan.FromTicks(1)));
-        LockCommand.Expire overtaken = Assert.Single(table.Overdue(Timeout)).Command;
+        LockCommand.Expire overtaken = (LockCommand.Expire)Assert.Single(table.Overdue(Timeout)).Command;
 
         table.Apply(Renew(Ann, 2, []), 2, Timeout);
         Assert.Equal(0, table.Apply(overtaken));
-        Assert.Equal(1, table.Apply(Assert.Single(table.Overdue(Timeout * 2)).Command));
+        Assert.Equal(1, table.Apply((LockCommand.Expire)Assert.Single(table.Overdue(Timeout * 2)).Command));
         Assert.Equal(RenewStatus.UnknownSession, table.Apply(Renew(Ann, 3, []), 5, default).Status);
         Assert.Equal(0UL, table.Hash());
     }
@@ -86,13 +102,13 @@ public sealed class LockTableSpec
     [Fact]
     public void Stored_commands_and_results_must_keep_their_bytes()
     {
-        LockCommand.Renew renew = Assert.IsType<LockCommand.Renew>(LockFormat.DecodeCommand(Convert.FromHexString(StoredRenew + "FF")));
+        LockCommand.Renew renew = Assert.IsType<LockCommand.Renew>(Decode(StoredRenew + "FF", version: 0));
         Assert.Equal(Renew(Ann, 2, []) with { Releases = renew.Releases, Acquires = renew.Acquires }, renew);
         Assert.Equal(["x"], renew.Releases);
         Assert.Equal(["a", "ä"], renew.Acquires);
         Assert.Equal(StoredRenew, Convert.ToHexString(LockFormat.Encode(renew)));
 
-        Assert.Equal(new LockCommand.Expire(Ann, 7), LockFormat.DecodeCommand(Convert.FromHexString(StoredExpire)));
+        Assert.Equal(new LockCommand.Expire(Ann, 7), Decode(StoredExpire, version: 0));
         Assert.Equal(StoredExpire, Convert.ToHexString(LockFormat.Encode(new LockCommand.Expire(Ann, 7))));
         Assert.Equal([7L, 0L], LockFormat.DecodeResult(Convert.FromHexString(StoredResult)).Tokens);
         Assert.Equal(StoredResult, Convert.ToHexString(LockFormat.Encode(new RenewResult(RenewStatus.Renewed, [7, 0]))));
@@ -108,24 +124,96 @@ public sealed class LockTableSpec
         Assert.Empty(table.Overdue(loaded + Timeout - TimeSpan.FromTicks(1)));
         Assert.Equal((new LockCommand.Expire(Ann, 7), "n"), Assert.Single(table.Overdue(loaded + Timeout)));
         Assert.Equal([RenewResult.Taken], table.Apply(Renew(Bob, 1, ["a"]), 8, loaded).Tokens);
-        Assert.Contains("Upgrade this node", Assert.Throws<InvalidDataException>(() => LockTable.Load([2], loaded)).Message);
+        Assert.Contains("Upgrade this node", Assert.Throws<InvalidDataException>(() => LockTable.Load([3], loaded)).Message);
     }
 
     [Fact]
-    public void A_malformed_command_must_be_rejected_and_not_stop_the_stream()
+    public void What_version_1_adds_must_keep_its_bytes_and_mean_nothing_to_version_0()
+    {
+        LockCommand.Renew renew = Assert.IsType<LockCommand.Renew>(Decode(StoredRenew + StoredTrailer + "FF", version: 1));
+        Assert.Equal([new LockTerms(3, ""), new LockTerms(0, "r/")], renew.Trailer!.Terms);
+        Assert.Equal([new QueueJoin(4, "a")], renew.Trailer.Joins);
+        Assert.Equal([1L], renew.Trailer.Leaves);
+        Assert.Equal(StoredRenew + StoredTrailer, Convert.ToHexString(LockFormat.Encode(renew)));
+        Assert.Equal(StoredRenew, Convert.ToHexString(LockFormat.Encode(Decode(StoredRenew + StoredTrailer, version: 0))));
+
+        RenewResult result = LockFormat.DecodeResult(Convert.FromHexString(StoredResult + StoredQueueStatus));
+        Assert.Equal((5L, 3L, 4L), (result.Queues!.Since, result.Queues.Turns.Single(), result.Queues.Refused.Single()));
+        Assert.Equal(StoredResult + StoredQueueStatus, Convert.ToHexString(LockFormat.Encode(result)));
+
+        Assert.Equal(new LockCommand.PassOver(Ann, 7), Decode(StoredPassOver, version: 1));
+        Assert.Equal(StoredPassOver, Convert.ToHexString(LockFormat.Encode(new LockCommand.PassOver(Ann, 7))));
+        Assert.Throws<InvalidDataException>(() => Decode(StoredPassOver, version: 0));
+
+        WakeUp wakeUp = LockFormat.DecodeWakeUp(Convert.FromHexString(StoredWakeUp));
+        Assert.Equal((Ann, 3L), (wakeUp.Session, wakeUp.Turns.Single()));
+        Assert.Equal(StoredWakeUp, Convert.ToHexString(LockFormat.Encode(wakeUp)));
+    }
+
+    [Fact]
+    public async Task Until_version_1_is_effective_results_and_snapshots_must_be_those_of_the_last_release()
+    {
+        LockStateMachine machine = new(() => TimeSpan.Zero);
+        LockCommand.Renew renew = Renew(Ann, 1, ["a"]) with { Trailer = new([new(1, "r/")], [new(2, "b")], []) };
+        byte[] result = machine.Apply(LockFormat.Encode(renew), new EntryId(new Term(1), new LogIndex(7)), version: 0);
+        using MemoryStream snapshot = new();
+        await machine.SaveSnapshotAsync(snapshot, CancellationToken.None);
+
+        Assert.Equal("00" + "01000000" + "0700000000000000", Convert.ToHexString(result));
+        Assert.Equal(StoredSnapshot, Convert.ToHexString(snapshot.ToArray()));
+    }
+
+    [Fact]
+    public void A_stored_snapshot_must_keep_its_queues_and_scopes()
+    {
+        LockTable table = LockTable.Load(Convert.FromHexString(StoredQueuedSnapshot), default);
+        Assert.Equal(StoredQueuedSnapshot, Convert.ToHexString(table.Save()));
+        Assert.Equal([3L], Assert.Single(table.TakeWakeUps()).WakeUp.Turns);
+
+        RenewResult bob = table.Apply(Scoped(Bob, 2, "s/"), 8, default);
+        Assert.Equal([8L], bob.Tokens);
+        Assert.Equal([9L], bob.Queues!.Turns);
+    }
+
+    [Theory]
+    [InlineData("r/", "s/", true)]
+    [InlineData("r/", "rs/", true)]
+    [InlineData("r/", "r/", false)]
+    [InlineData("5/", "5/r/", false)]
+    [InlineData("5/r/", "5/", false)]
+    [InlineData("r/", null, false)]
+    [InlineData(null, "r/", false)]
+    public void Scopes_must_exclude_each_other_if_they_overlap_and_a_node_of_the_last_release_always(
+        string? first, string? second, bool areApart)
+    {
+        LockTable table = new();
+        Assert.Equal([1L], table.Apply(Scoped(Ann, 1, first), 1, default).Tokens);
+        Assert.Equal([areApart ? 2 : RenewResult.Taken], table.Apply(Scoped(Bob, 1, second), 2, default).Tokens);
+
+        table.Apply(Renew(Ann, 2, [], releases: ["a"]), 3, default);
+        Assert.Equal([areApart ? 2L : 4L], table.Apply(Scoped(Bob, 2, second), 4, default).Tokens);
+        Assert.Equal([RenewResult.Taken], table.Apply(Scoped(Ann, 3, second), 5, default).Tokens);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void A_malformed_command_must_be_rejected_and_not_stop_the_stream(int version)
     {
         LockStateMachine machine = new(() => TimeSpan.Zero);
         byte[] valid = Convert.FromHexString(StoredRenew);
         byte[][] malformed =
         [
             .. Enumerable.Range(0, valid.Length).Select(length => valid[..length]),
+            .. Enumerable.Range(1, version * ((StoredTrailer.Length / 2) - 1))
+                .Select(length => Convert.FromHexString(StoredRenew + StoredTrailer[..(length * 2)])),
             [9],
             [.. valid[..^1], 0xFF],
             LockFormat.Encode(Renew(Ann, 1, [new string('x', LockLimits.NameBytes + 1)])),
             LockFormat.Encode(Renew(Ann, 1, ["a"]) with { Timeout = TimeSpan.Zero }),
         ];
 
-        Assert.All(malformed, command => Assert.Throws<CommandRejectedException>(() => machine.Apply(command, default)));
+        Assert.All(malformed, command => Assert.Throws<CommandRejectedException>(() => machine.Apply(command, default, version)));
         Assert.Equal(0UL, machine.StateHash());
     }
 
@@ -140,8 +228,19 @@ public sealed class LockTableSpec
             [9],
             LockFormat.Encode(new LockCommand.Expire(Ann, 2)),
             LockFormat.Encode(Renew(Bob, 3, ["c"])),
+            LockFormat.Encode(Scoped(Bob, 4, "r/")),
+            LockFormat.Encode(Renew(Ann, 1, ["c", "a"]) with { Trailer = new([new(1, ""), new(0, "s/")], [new(2, "c"), new(3, "z")], []) }),
+            LockFormat.Encode(Renew(Bob, 5, ["c"], releases: ["c"]) with { Trailer = new([new(1, "")], [], []) }),
+            LockFormat.Encode(new LockCommand.PassOver(Ann, 8)),
+            LockFormat.Encode(Renew(Ann, 2, ["c"]) with { Trailer = new([new(1, "")], [], [3]) }),
         ],
         samples: "Samples");
+
+    private static LockCommand Decode(string hex, int version) => LockFormat.DecodeCommand(Convert.FromHexString(hex), version);
+
+    /// <summary>Acquires "a"; without a scope, as release 0.3.0 does.</summary>
+    private static LockCommand.Renew Scoped(Guid session, long sequence, string? scope) =>
+        Renew(session, sequence, ["a"]) with { Trailer = scope is null ? null : new([new(0, scope)], [], []) };
 
     private static LockCommand.Renew Renew(Guid session, long sequence, string[] acquires, string[]? releases = null) =>
         new(session, sequence, Timeout, HoldsNothing: sequence == 1, "n", releases ?? [], acquires);

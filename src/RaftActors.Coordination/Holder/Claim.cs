@@ -2,11 +2,16 @@ namespace RaftActors.Coordination.Holder;
 
 /// <summary>One attempt to get a lock, and the hold that follows. Only its <see cref="HolderSession"/> changes it.</summary>
 /// <param name="name">The lock.</param>
-/// <param name="wait">How long to ask again while somebody else holds it; null for no limit.</param>
+/// <param name="wait">How long to ask again while somebody else holds it; null to wait in its queue without a limit.</param>
 /// <param name="timeout">How long to try to reach the voters; null for no limit.</param>
 internal sealed class Claim(string name, TimeSpan? wait, TimeSpan? timeout)
 {
     public string Name => name;
+
+    /// <inheritdoc cref="Table.LockTerms.Scope"/>
+    public string Scope { get; init; } = "";
+
+    public bool WaitsInQueue => wait is null;
 
     /// <summary>True when granted, false when refused or withdrawn. It may fail, and is never cancelled.</summary>
     public TaskCompletionSource<bool> Outcome { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -30,6 +35,19 @@ internal sealed class Claim(string name, TimeSpan? wait, TimeSpan? timeout)
 
     /// <summary>It was sent and not refused, so the voters may have granted it.</summary>
     public bool MayBeGranted { get; set; }
+
+    /// <summary>Its number among the <see cref="Tickets"/>; 0 if it does not wait in the queue.</summary>
+    public long Ticket { get; set; }
+
+    /// <summary>Its ticket was sent, so it may be in the queue.</summary>
+    public bool MayBeQueued { get; set; }
+
+    /// <summary>The voters have confirmed its place in the queue, so it waits for its turn instead of asking again.</summary>
+    public bool IsQueued { get; set; }
+
+    public bool HasTurn { get; set; }
+
+    public bool IsDue(TimeSpan now) => HasTurn || (IsQueued ? MayBeGranted : now >= NextTry);
 
     public void Begin(TimeSpan now) =>
         (NextTry, WaitUntil, Deadline) = (now, now + wait ?? TimeSpan.MaxValue, now + timeout ?? TimeSpan.MaxValue);

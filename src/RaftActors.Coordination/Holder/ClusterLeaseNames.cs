@@ -1,8 +1,13 @@
+using System.Globalization;
 using Akka.Actor;
 
 namespace RaftActors.Coordination.Holder;
 
-/// <summary>How Akka.Cluster.Tools and Akka.Cluster.Sharding name their leases.</summary>
+/// <summary>How Akka.Cluster.Tools and Akka.Cluster.Sharding name their leases, and how those with one name are told apart.</summary>
+/// <remarks>
+/// Akka's names lack the role, and join a shard's type and ID with a hyphen, which both may contain. What is missing becomes the lease's
+/// <see cref="Table.LockTerms.Scope"/>, not a part of its name: a node of release 0.3.0 holds the whole name, and so excludes every scope.
+/// </remarks>
 internal static class ClusterLeaseNames
 {
     public static bool IsSingleton(ActorSystem system, string name) =>
@@ -11,17 +16,59 @@ internal static class ClusterLeaseNames
     public static bool IsShard(ActorSystem system, string name) => name.StartsWith($"{system.Name}-shard-", StringComparison.Ordinal);
 
     /// <summary>The leases that its ancestors would hold if they were singleton managers or shards, from the nearest up.</summary>
-    public static IEnumerable<string> Above(ActorSystem system, ActorPath actor)
+    public static IEnumerable<(ActorPath Holder, string Name)> Above(ActorSystem system, ActorPath actor)
     {
-        for (ActorPath? ancestor = actor.Parent; ancestor?.Parent is { } parent; ancestor = parent)
+        for (ActorPath? ancestor = actor.Parent; ancestor?.Parent is not null; ancestor = ancestor.Parent)
         {
-            yield return $"{system.Name}-singleton-{ancestor}";
-
-            // A shard is /system/{guardian}/{type}/{shard}.
-            if (ancestor.Elements is ["system", _, _, _])
+            foreach (string name in NamesOf(system, ancestor))
             {
-                yield return $"{system.Name}-shard-{Uri.UnescapeDataString(parent.Name)}-{Uri.UnescapeDataString(ancestor.Name)}";
+                yield return (ancestor, name);
             }
         }
+    }
+
+    /// <summary>The actor that runs on this thread, if it is a singleton manager or shard whose lease has this name.</summary>
+    public static ActorPath? Caller(ActorSystem system, string name) =>
+        ActorCell.GetCurrentSelfOrNoSender()?.Path is { } path && NamesOf(system, path).Contains(name) ? path : null;
+
+    /// <summary>Whatever cannot be found out is left out, which only makes the lease exclude more.</summary>
+    public static string ScopeOfCaller(ActorSystem system, string name)
+    {
+        if (Caller(system, name) is not { } caller)
+        {
+            return "";
+        }
+
+        bool isAmbiguous = IsShard(system, name) && (TypeOf(caller) + Uri.UnescapeDataString(caller.Name)).Contains('-');
+        string type = isAmbiguous ? string.Create(CultureInfo.InvariantCulture, $"{TypeOf(caller).Length}/") : "";
+
+        // Last, so that a singleton or shard that is given a role still excludes its predecessor without one.
+        string scope = RunningActor.Role is { Length: > 0 } role ? $"{type}{Uri.EscapeDataString(role)}/" : type;
+        return LockClient.WhyInvalid(scope) is null ? scope : type;
+    }
+
+    private static IEnumerable<string> NamesOf(ActorSystem system, ActorPath actor)
+    {
+        yield return $"{system.Name}-singleton-{actor}";
+
+        // A shard is /system/{guardian}/{type}/{shard}.
+        if (actor.Elements is ["system", _, _, _])
+        {
+            yield return $"{system.Name}-shard-{TypeOf(actor)}-{Uri.UnescapeDataString(actor.Name)}";
+        }
+    }
+
+    private static string TypeOf(ActorPath shard) => Uri.UnescapeDataString(shard.Parent!.Name);
+
+    /// <summary>Only a class that derives from an actor can see the context of the current thread.</summary>
+    private abstract class RunningActor : UntypedActor
+    {
+        // By name, because this package does not depend on Akka.Cluster.
+        public static string? Role => Context?.Props.Arguments?.Select(argument => argument?.GetType() switch
+        {
+            { Name: "ClusterSingletonManagerSettings" or "ClusterShardingSettings" } settings =>
+                settings.GetProperty("Role")?.GetValue(argument) ?? settings.GetField("Role")?.GetValue(argument),
+            _ => null,
+        }).OfType<string>().FirstOrDefault();
     }
 }

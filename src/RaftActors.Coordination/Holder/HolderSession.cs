@@ -9,14 +9,22 @@ namespace RaftActors.Coordination.Holder;
 /// <list type="bullet">
 /// <item>A request extends the validity from when it was <em>sent</em>. Every method first checks whether the validity has ended.</item>
 /// <item>A name is never both held and queued for release.</item>
-/// <item>Only what its holder has released is released. After a loss the session is left to expire, and a new one begins.</item>
+/// <item>Only what its holder has released is released. After a loss a new session begins. The old one is emptied when its holders have
+/// had the <see cref="LeaseTimings.Margin"/> to stop, because voters that were down would keep it for another whole timeout.</item>
+/// <item>Of the claims that wait in a name's queue, only the first asks for the lock. It polls only while the voters keep no queues.</item>
 /// </list>
 /// </remarks>
 internal sealed class HolderSession(string owner, LeaseTimings timings, int maxLocks = LockLimits.LocksPerNode)
 {
     // Well below Akka.Remote's default frame size.
     private const int MaxRequestBytes = 48 << 10;
-    private const int MaxNamesPerRequest = 1000;
+    private const int MaxItemsPerRequest = 1000;
+
+    // A ticket, and the lengths of a name and a scope.
+    private const int ItemOverhead = 12;
+
+    private static readonly string TableFull =
+        $"the lock stream already has {LockLimits.Locks} locks or {LockLimits.Waiters} waiters, which is the limit";
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(50);
@@ -27,10 +35,16 @@ internal sealed class HolderSession(string owner, LeaseTimings timings, int maxL
     private readonly Dictionary<string, List<Claim>> _waiting = new(StringComparer.Ordinal);
     private readonly Dictionary<string, PendingRelease> _releases = new(StringComparer.Ordinal);
     private readonly Dictionary<Claim, LeaseException> _repeated = [];
+    private readonly Tickets _tickets = new();
+    private readonly Queue<(Guid Id, TimeSpan EndAt)> _abandoned = new();
+
+    // Held claims with a scope that version 0 has ignored. They are acquired again under version 1, which narrows them.
+    private readonly HashSet<Claim> _tooWide = [];
     private List<Loss> _losses = [];
     private Guid _id = Guid.NewGuid();
     private long _sequence;
     private int _waitingCount;
+    private long _lostCount;
     private bool _hasDueClaims;
     private bool _isClosed;
     private InFlight? _inFlight;
@@ -41,8 +55,8 @@ internal sealed class HolderSession(string owner, LeaseTimings timings, int maxL
     private TimeSpan _repeatAt;
     private TimeSpan _scanAt = TimeSpan.MaxValue;
 
-    /// <summary>The voters keep no lock for this session, as far as it knows.</summary>
-    public bool IsEmpty => _held.Count == 0 && _releases.Count == 0;
+    /// <summary>The voters keep no lock for this session, as far as it knows, and no ticket that it has given up.</summary>
+    public bool IsEmpty => _held.Count == 0 && _releases.Count == 0 && _tickets.Leaves.Count == 0;
 
     /// <summary>When <see cref="NextRequest"/> must be called again if nothing else happens.</summary>
     public TimeSpan WakeAt
@@ -50,13 +64,16 @@ internal sealed class HolderSession(string owner, LeaseTimings timings, int maxL
         get
         {
             TimeSpan send = _inFlight is { } sent ? sent.At + timings.AnswerLimit
-                : _hasDueClaims || _releases.Count > 0 ? _retryAt
-                : _held.Count > 0 ? Max(_renewAt, _retryAt)
-                : TimeSpan.MaxValue;
+                : _hasDueClaims || HasChanges ? _retryAt
+                : Max(Min(RenewAt, _abandoned.Count > 0 ? _abandoned.Peek().EndAt : TimeSpan.MaxValue), _retryAt);
             TimeSpan expiry = _held.Count > 0 ? _validUntil : TimeSpan.MaxValue;
             return Min(Min(send, expiry), Min(_scanAt, _repeated.Count > 0 ? _repeatAt : TimeSpan.MaxValue));
         }
     }
+
+    private bool HasChanges => _releases.Count > 0 || _tickets.HasChanges || (_tickets.AreKept && _tooWide.Count > 0);
+
+    private TimeSpan RenewAt => _held.Count > 0 || _tickets.HasPlaces ? _renewAt : TimeSpan.MaxValue;
 
     public void Acquire(Claim claim, TimeSpan now)
     {
@@ -79,6 +96,7 @@ internal sealed class HolderSession(string owner, LeaseTimings timings, int maxL
 
         claims.Add(claim);
         _waitingCount++;
+        _tickets.Issue(claim);
         Examine(claim, now);
     }
 
@@ -97,7 +115,11 @@ internal sealed class HolderSession(string owner, LeaseTimings timings, int maxL
         {
             claim.State = ClaimState.Ended;
             _held.Remove(claim.Name);
+            _tooWide.Remove(claim);
             QueueRelease(claim.Name);
+
+            // If the next turn is this node's too, one request hands the lock over.
+            GiveTurn(claim.Name);
             foreach (Claim next in _waiting.GetValueOrDefault(claim.Name) ?? [])
             {
                 (next.NextTry, _hasDueClaims) = (now, true);
@@ -117,6 +139,21 @@ internal sealed class HolderSession(string owner, LeaseTimings timings, int maxL
     {
         Advance(now);
         return _held.GetValueOrDefault(name) is { State: ClaimState.Held } claim ? claim.Token : null;
+    }
+
+    public LockCounts Count(TimeSpan now)
+    {
+        Advance(now);
+        return new LockCounts(_isClosed ? 0 : _held.Count, _waitingCount, _lostCount);
+    }
+
+    public void Wake(WakeUp wakeUp, TimeSpan now)
+    {
+        Advance(now);
+        if (wakeUp.Session == _id)
+        {
+            TakeTurns(wakeUp.Turns);
+        }
     }
 
     /// <summary>Refuses all waiting and later claims, and tells the holders to stop. Their releases are still sent.</summary>
@@ -150,23 +187,39 @@ internal sealed class HolderSession(string owner, LeaseTimings timings, int maxL
             return null;
         }
 
-        (int names, int bytes) = (0, 0);
+        // First, because the waiting claims may want its locks.
+        if (_abandoned.TryPeek(out (Guid Id, TimeSpan EndAt) old) && now >= old.EndAt)
+        {
+            _inFlight = new InFlight(new(old.Id, ++_sequence, timings.Timeout, HoldsNothing: true, owner, [], []), [], now);
+            return _inFlight.Request;
+        }
+
+        (int items, int bytes) = (0, 0);
         string[] releases = [.. _releases.Keys.TakeWhile(Fits)];
-        Claim[] claims = _hasDueClaims ? [.. DueClaims(now).TakeWhile(claim => Fits(claim.Name))] : [];
+        long[] leaves = [.. _tickets.Leaves.TakeWhile(_ => Fits(""))];
+        IEnumerable<Claim> wanted = (_hasDueClaims ? DueClaims(now) : []).Concat(_tickets.AreKept ? _tooWide : []);
+        Claim[] claims = [.. wanted.TakeWhile(claim => Fits(claim.Name + claim.Scope))];
+        Claim[] joins = [.. _tickets.Joins.Except(claims).TakeWhile(claim => Fits(claim.Name))];
         _hasDueClaims = false;
-        if (releases.Length == 0 && claims.Length == 0 && (_held.Count == 0 || now < _renewAt))
+        if (items == 0 && now < RenewAt)
         {
             return null;
         }
 
         Array.ForEach(releases, name => _releases[name].IsSent = true);
-        Array.ForEach(claims, claim => claim.MayBeGranted = true);
+        Array.ForEach(claims, claim => (claim.MayBeGranted, claim.MayBeQueued, claim.HasTurn) = (true, true, false));
+        Array.ForEach(joins, claim => claim.MayBeQueued = true);
         LockCommand.Renew request = new(
-            _id, ++_sequence, timings.Timeout, HoldsNothing: _held.Count == 0, owner, releases, [.. claims.Select(c => c.Name)]);
+            _id, ++_sequence, timings.Timeout, HoldsNothing: _held.Count == 0, owner, releases, [.. claims.Select(c => c.Name)])
+        {
+            Trailer = new RenewTrailer(
+                [.. claims.Select(c => new LockTerms(c.Ticket, c.Scope))], [.. joins.Select(c => new QueueJoin(c.Ticket, c.Name))], leaves),
+        };
         _inFlight = new InFlight(request, claims, now);
         return request;
 
-        bool Fits(string name) => ++names <= MaxNamesPerRequest && (bytes += LockFormat.Utf8.GetByteCount(name) + 2) <= MaxRequestBytes;
+        bool Fits(string text) =>
+            ++items <= MaxItemsPerRequest && (bytes += LockFormat.Utf8.GetByteCount(text) + ItemOverhead) <= MaxRequestBytes;
     }
 
     public void Answered(LockCommand.Renew request, RenewResult result, TimeSpan now)
@@ -180,8 +233,11 @@ internal sealed class HolderSession(string owner, LeaseTimings timings, int maxL
         (_inFlight, _lastFailure, _scanAt) = (null, null, now);
         switch (result.Status)
         {
+            case var _ when request.Session != _id:
+                _abandoned.Dequeue();
+                break;
             case RenewStatus.Renewed when result.Tokens.Count == sent.Claims.Length:
-                Renewed(sent, result.Tokens, now);
+                Renewed(sent, result, now);
                 break;
             case RenewStatus.UnknownSession:
                 LoseSession("the voters no longer know this node's session.", now);
@@ -195,6 +251,7 @@ internal sealed class HolderSession(string owner, LeaseTimings timings, int maxL
 
                 // The session does not exist, so it has nothing to release.
                 EndReleases(confirmed: true);
+                _tickets.Reset();
                 break;
             default:
                 Retry($"the voters answered {result.Status}", now);
@@ -250,26 +307,49 @@ internal sealed class HolderSession(string owner, LeaseTimings timings, int maxL
             return;
         }
 
-        if (now >= claim.NextTry && _held.ContainsKey(claim.Name))
+        if (!claim.WaitsInQueue && now >= claim.NextTry && _held.ContainsKey(claim.Name))
         {
             Refuse(claim, now);
         }
 
         if (claim.State == ClaimState.Waiting)
         {
-            _hasDueClaims |= now >= claim.NextTry;
-            _scanAt = Min(_scanAt, now >= claim.NextTry ? claim.Deadline : Min(claim.NextTry, claim.Deadline));
+            _hasDueClaims |= claim.IsDue(now);
+            _scanAt = Min(_scanAt, claim.IsQueued || now >= claim.NextTry ? claim.Deadline : Min(claim.NextTry, claim.Deadline));
         }
     }
 
     private IEnumerable<Claim> DueClaims(TimeSpan now) => _waiting
         .Where(name => !_held.ContainsKey(name.Key))
-        .Select(name => name.Value.Find(claim => claim.NextTry <= now))
+        .Select(name => DueClaim(name.Value, now))
         .OfType<Claim>();
 
-    private void Renewed(InFlight sent, IReadOnlyList<long> tokens, TimeSpan now)
+    private static Claim? DueClaim(List<Claim> claims, TimeSpan now)
+    {
+        Claim? first = claims.Find(claim => claim.WaitsInQueue);
+        return claims.Find(claim => (!claim.WaitsInQueue || claim == first) && claim.IsDue(now));
+    }
+
+    private void TakeTurns(IReadOnlyList<long> turns)
+    {
+        foreach (Claim claim in turns.Select(_tickets.Find).OfType<Claim>())
+        {
+            GiveTurn(claim.Name);
+        }
+    }
+
+    private void GiveTurn(string name)
+    {
+        if (_waiting.GetValueOrDefault(name)?.Find(claim => claim.WaitsInQueue) is { } first)
+        {
+            (first.HasTurn, _hasDueClaims) = (true, true);
+        }
+    }
+
+    private void Renewed(InFlight sent, RenewResult result, TimeSpan now)
     {
         (_validUntil, _renewAt) = (sent.At + timings.Validity, sent.At + timings.RenewEvery);
+        _tickets.Confirm(sent.Request.Trailer!, result.Queues);
         foreach (string name in sent.Request.Releases)
         {
             if (_releases[name] is { IsSent: true } release)
@@ -279,26 +359,42 @@ internal sealed class HolderSession(string owner, LeaseTimings timings, int maxL
             }
         }
 
-        foreach ((Claim claim, long token) in sent.Claims.Zip(tokens).Where(answer => answer.First.State == ClaimState.Waiting))
+        foreach ((Claim claim, long token) in sent.Claims.Zip(result.Tokens).Where(answer => answer.First.State == ClaimState.Waiting))
         {
             if (token == RenewResult.Taken)
             {
-                Array.ForEach([.. _waiting[claim.Name].Where(other => other.NextTry <= sent.At)], other => Refuse(other, now));
+                // A claim in the queue must hear its own refusal, which confirms its place.
+                Claim[] refused = [.. _waiting[claim.Name].Where(c => c == claim || (!c.WaitsInQueue && c.NextTry <= sent.At))];
+                Array.ForEach(refused, other => Refuse(other, now));
             }
             else if (token == RenewResult.TableFull)
             {
                 claim.MayBeGranted = false;
-                Fail(claim, NotAcquired(claim, $"the lock stream already has {LockLimits.Locks} locks, which is the limit"));
+                Fail(claim, NotAcquired(claim, TableFull));
             }
             else if (!_releases.ContainsKey(claim.Name))
             {
-                claim.MayBeGranted = false;
+                (claim.MayBeGranted, claim.MayBeQueued) = (false, false);
                 Withdraw(claim);
                 (claim.State, claim.Token) = (ClaimState.Held, token);
                 _held.Add(claim.Name, claim);
                 claim.Outcome.SetResult(true);
             }
         }
+
+        if (result.Queues is not { } queues)
+        {
+            _tooWide.UnionWith(sent.Claims.Where(claim => claim is { State: ClaimState.Held, Scope.Length: > 0 }));
+            return;
+        }
+
+        _tooWide.ExceptWith(sent.Claims);
+        foreach (Claim claim in queues.Refused.Select(_tickets.Find).OfType<Claim>())
+        {
+            Fail(claim, NotAcquired(claim, TableFull));
+        }
+
+        TakeTurns(queues.Turns);
     }
 
     private void Refuse(Claim claim, TimeSpan now)
@@ -327,6 +423,8 @@ internal sealed class HolderSession(string owner, LeaseTimings timings, int maxL
         List<Claim> claims = _waiting[claim.Name];
         claims.Remove(claim);
         _waitingCount--;
+        _tickets.Return(claim);
+        _hasDueClaims |= claim.WaitsInQueue && claims.Count > 0;
         if (claims.Count == 0)
         {
             _waiting.Remove(claim.Name);
@@ -353,7 +451,10 @@ internal sealed class HolderSession(string owner, LeaseTimings timings, int maxL
     {
         EndHolds(ClaimState.Ended, reason);
         _held.Clear();
+        _tooWide.Clear();
+        _tickets.Reset();
         EndReleases(confirmed: false);
+        _abandoned.Enqueue((_id, now + timings.Margin));
         (_id, _inFlight, _scanAt, _repeatAt) = (Guid.NewGuid(), null, now, now + RepeatLossEvery);
     }
 
@@ -368,6 +469,7 @@ internal sealed class HolderSession(string owner, LeaseTimings timings, int maxL
         if (untold.Length > 0)
         {
             LeaseException error = new(reason);
+            _lostCount += _isClosed ? 0 : untold.Length;
             _losses.Add(new Loss(untold, error, IsNews: !_isClosed));
             foreach (Claim claim in untold.Where(claim => claim.RepeatsLoss && !_isClosed))
             {

@@ -94,6 +94,23 @@ internal sealed class LockClient(HolderSession session, Func<byte[], Task<byte[]
         }
     }
 
+    public LockCounts Count()
+    {
+        lock (_gate)
+        {
+            return session.Count(MonotonicClock.Read());
+        }
+    }
+
+    public void Wake(WakeUp wakeUp)
+    {
+        lock (_gate)
+        {
+            session.Wake(wakeUp, MonotonicClock.Read());
+            Monitor.Pulse(_gate);
+        }
+    }
+
     /// <summary>Tells the holders to stop, and gives them this long to release. What is left expires with the session.</summary>
     public async Task CloseAsync(TimeSpan limit)
     {

@@ -6,67 +6,87 @@ namespace RaftActors.Coordination.Table;
 /// <remarks>
 /// Sizes are in bytes. A text is its UTF-8 length (7 bits a byte) and its bytes; a list is a count (4) and its items.
 /// <code>
-/// Renew          1, session 16, sequence 8, timeout in ms 4, holds nothing 1, owner, list of releases, list of acquires
-/// its result     status 1, list of tokens (8 each)
+/// Renew          1, session 16, sequence 8, timeout in ms 4, holds nothing 1, owner, list of releases, list of acquires,
+///                [for each acquire: ticket 8, scope; list of joins (ticket 8, name); list of tickets that leave (8 each)]
+/// its result     status 1, list of tokens (8 each), [queued since 8, list of turns (8 each), list of refused joins (8 each)]
 /// Expire         2, session 16, index of the last renewal 8
 /// its result     locks freed 4
+/// PassOver       3, session 16, index of the last renewal 8
+/// its result     turns lost 4
+/// WakeUp         session 16, list of turns (8 each); a message, which is not stored
 /// </code>
+/// Version 1 of the state machine adds kind 3 and the optional parts in brackets.
 /// Trailing bytes are skipped. An unknown kind is rejected, so a new kind must wait for a new state machine version.
 /// </remarks>
 internal static class LockFormat
 {
+    /// <summary>The state machine version that has queues and scopes.</summary>
+    public const int QueueVersion = 1;
+
     private const byte RenewKind = 1;
     private const byte ExpireKind = 2;
+    private const byte PassOverKind = 3;
 
     /// <summary>Throws for unpaired surrogates, which would otherwise make different names equal.</summary>
     public static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
-    public static byte[] Encode(LockCommand.Renew renew) => Write(writer =>
+    public static byte[] Encode(LockCommand command) => Write(writer =>
     {
-        writer.Write(RenewKind);
-        writer.Write(renew.Session.ToByteArray());
-        writer.Write(renew.Sequence);
-        writer.WriteDuration(renew.Timeout);
-        writer.Write(renew.HoldsNothing);
-        writer.Write(renew.Owner);
-        WriteList(writer, renew.Releases, writer.Write);
-        WriteList(writer, renew.Acquires, writer.Write);
-    });
-
-    public static byte[] Encode(LockCommand.Expire expire) => Write(writer =>
-    {
-        writer.Write(ExpireKind);
-        writer.Write(expire.Session.ToByteArray());
-        writer.Write(expire.RenewedAt);
+        writer.Write(command switch { LockCommand.Renew => RenewKind, LockCommand.Expire => ExpireKind, _ => PassOverKind });
+        writer.Write(command.Session.ToByteArray());
+        switch (command)
+        {
+            case LockCommand.Renew renew:
+                WriteRenew(writer, renew);
+                break;
+            case LockCommand.Expire expire:
+                writer.Write(expire.RenewedAt);
+                break;
+            case LockCommand.PassOver pass:
+                writer.Write(pass.RenewedAt);
+                break;
+        }
     });
 
     public static byte[] Encode(RenewResult result) => Write(writer =>
     {
         writer.Write((byte)result.Status);
-        WriteList(writer, result.Tokens, writer.Write);
+        writer.WriteList(result.Tokens, writer.Write);
+        if (result.Queues is { } queues)
+        {
+            writer.Write(queues.Since);
+            writer.WriteList(queues.Turns, writer.Write);
+            writer.WriteList(queues.Refused, writer.Write);
+        }
     });
 
-    public static byte[] EncodeFreed(int locks) => Write(writer => writer.Write(locks));
-
-    /// <exception cref="InvalidDataException">It is no command of this version.</exception>
-    public static LockCommand DecodeCommand(byte[] data) => Read<LockCommand>(data, reader => reader.ReadByte() switch
+    public static byte[] Encode(WakeUp wakeUp) => Write(writer =>
     {
-        RenewKind => new LockCommand.Renew(
-            reader.ReadGuid(),
-            reader.ReadInt64(),
-            reader.ReadTimeout(),
-            reader.ReadBoolean(),
-            reader.ReadName(),
-            ReadList(reader, reader.ReadName),
-            ReadList(reader, reader.ReadName)),
+        writer.Write(wakeUp.Session.ToByteArray());
+        writer.WriteList(wakeUp.Turns, writer.Write);
+    });
+
+    public static byte[] EncodeCount(int count) => Write(writer => writer.Write(count));
+
+    /// <summary>Reads a command as that version of the state machine does.</summary>
+    /// <exception cref="InvalidDataException">It is no command of that version.</exception>
+    public static LockCommand DecodeCommand(byte[] data, int version) => Read<LockCommand>(data, reader => reader.ReadByte() switch
+    {
+        RenewKind => ReadRenew(reader, version),
         ExpireKind => new LockCommand.Expire(reader.ReadGuid(), reader.ReadInt64()),
+        PassOverKind when version >= QueueVersion => new LockCommand.PassOver(reader.ReadGuid(), reader.ReadInt64()),
         byte kind => throw new InvalidDataException($"The lock stream has no command of kind {kind}."),
     });
 
-    public static RenewResult DecodeResult(byte[] data) =>
-        Read(data, reader => new RenewResult((RenewStatus)reader.ReadByte(), ReadList(reader, reader.ReadInt64)));
+    public static RenewResult DecodeResult(byte[] data) => Read(data, reader =>
+        new RenewResult((RenewStatus)reader.ReadByte(), ReadNumbers(reader))
+        {
+            Queues = IsAtEnd(reader) ? null : new QueueStatus(reader.ReadInt64(), ReadNumbers(reader), ReadNumbers(reader)),
+        });
 
-    public static int DecodeFreed(byte[] data) => Read(data, reader => reader.ReadInt32());
+    public static WakeUp DecodeWakeUp(byte[] data) => Read(data, reader => new WakeUp(reader.ReadGuid(), ReadNumbers(reader)));
+
+    public static int DecodeCount(byte[] data) => Read(data, reader => reader.ReadInt32());
 
     public static byte[] Write(Action<BinaryWriter> write)
     {
@@ -115,7 +135,7 @@ internal static class LockFormat
         return bytes.Length == length ? Utf8.GetString(bytes) : throw new EndOfStreamException();
     }
 
-    private static void WriteList<T>(BinaryWriter writer, IReadOnlyList<T> items, Action<T> write)
+    public static void WriteList<T>(this BinaryWriter writer, IReadOnlyCollection<T> items, Action<T> write)
     {
         writer.Write(items.Count);
         foreach (T item in items)
@@ -123,6 +143,56 @@ internal static class LockFormat
             write(item);
         }
     }
+
+    private static void WriteRenew(BinaryWriter writer, LockCommand.Renew renew)
+    {
+        writer.Write(renew.Sequence);
+        writer.WriteDuration(renew.Timeout);
+        writer.Write(renew.HoldsNothing);
+        writer.Write(renew.Owner);
+        writer.WriteList(renew.Releases, writer.Write);
+        writer.WriteList(renew.Acquires, writer.Write);
+        if (renew.Trailer is not { } trailer)
+        {
+            return;
+        }
+
+        foreach (LockTerms terms in trailer.Terms)
+        {
+            writer.Write(terms.Ticket);
+            writer.Write(terms.Scope);
+        }
+
+        writer.WriteList(trailer.Joins, join =>
+        {
+            writer.Write(join.Ticket);
+            writer.Write(join.Name);
+        });
+        writer.WriteList(trailer.Leaves, writer.Write);
+    }
+
+    private static LockCommand.Renew ReadRenew(BinaryReader reader, int version)
+    {
+        LockCommand.Renew renew = new(
+            reader.ReadGuid(),
+            reader.ReadInt64(),
+            reader.ReadTimeout(),
+            reader.ReadBoolean(),
+            reader.ReadName(),
+            ReadList(reader, reader.ReadName),
+            ReadList(reader, reader.ReadName));
+        return version < QueueVersion || IsAtEnd(reader) ? renew : renew with
+        {
+            Trailer = new RenewTrailer(
+                [.. renew.Acquires.Select(_ => new LockTerms(reader.ReadInt64(), reader.ReadName()))],
+                ReadList(reader, () => new QueueJoin(reader.ReadInt64(), reader.ReadName())),
+                ReadNumbers(reader)),
+        };
+    }
+
+    private static bool IsAtEnd(BinaryReader reader) => reader.BaseStream.Position == reader.BaseStream.Length;
+
+    private static List<long> ReadNumbers(BinaryReader reader) => ReadList(reader, reader.ReadInt64);
 
     // Not sized by the count, which may be wrong.
     private static List<T> ReadList<T>(BinaryReader reader, Func<T> read)

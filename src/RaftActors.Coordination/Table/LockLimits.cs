@@ -7,6 +7,8 @@ internal static class LockLimits
     public const int LocksPerNode = 100_000;
     public const int Locks = 1_000_000;
     public const int Sessions = 10_000;
+    public const int Waiters = 1_000_000;
+    public const int TurnsPerMessage = 1000;
 
     public static readonly TimeSpan MinTimeout = TimeSpan.FromSeconds(1);
     public static readonly TimeSpan MaxTimeout = TimeSpan.FromDays(1);

@@ -3,7 +3,9 @@ using RaftActors.Hosting;
 
 namespace RaftActors.Coordination.Table;
 
-/// <summary>The state machine of the lock stream. While its member leads, a <see cref="SessionReaper"/> expires sessions.</summary>
+/// <summary>
+/// The state machine of the lock stream. While its member leads, it wakes waiters, and runs a <see cref="SessionReaper"/>.
+/// </summary>
 internal sealed class LockStateMachine : IStateMachine<byte[], byte[]>, IStreamedSnapshots
 {
     public const string StreamName = "raft-locks";
@@ -14,38 +16,48 @@ internal sealed class LockStateMachine : IStateMachine<byte[], byte[]>, IStreame
     private readonly Lock _gate = new();
     private readonly Func<TimeSpan> _clock;
     private readonly ActorSystem? _system;
+    private Action<WakeUp, string>? _wake;
     private LockTable _table = new();
     private SessionReaper? _reaper;
 
     public LockStateMachine(ActorSystem system)
         : this(MonotonicClock.Read) => _system = system;
 
-    /// <summary>Without a reaper: the caller proposes what is <see cref="Overdue"/>.</summary>
-    internal LockStateMachine(Func<TimeSpan> clock) => _clock = clock;
+    /// <summary>Without a reaper: the caller proposes what is <see cref="Overdue"/>, and delivers the wake-ups.</summary>
+    internal LockStateMachine(Func<TimeSpan> clock, Action<WakeUp, string>? wake = null) => (_clock, _wake) = (clock, wake);
 
-    public byte[] Apply(byte[] command) => throw new NotSupportedException("A command of the lock stream needs its log index.");
+    public int StateMachineVersion => LockFormat.QueueVersion;
 
-    public byte[] Apply(byte[] command, EntryId id)
+    public byte[] Apply(byte[] command) => throw new NotSupportedException("A command of the lock stream needs its log index and version.");
+
+    public byte[] Apply(byte[] command, EntryId id, int version)
     {
         LockCommand decoded;
         try
         {
-            decoded = LockFormat.DecodeCommand(command);
+            decoded = LockFormat.DecodeCommand(command, version);
         }
         catch (InvalidDataException e)
         {
             throw new CommandRejectedException(e.Message);
         }
 
+        byte[] result;
         lock (_gate)
         {
-            return decoded is LockCommand.Renew renew
-                ? LockFormat.Encode(_table.Apply(renew, id.Index.Value, _clock()))
-                : LockFormat.EncodeFreed(_table.Apply((LockCommand.Expire)decoded));
+            result = decoded switch
+            {
+                LockCommand.Renew renew => LockFormat.Encode(_table.Apply(renew, id.Index.Value, _clock())),
+                LockCommand.Expire expire => LockFormat.EncodeCount(_table.Apply(expire)),
+                _ => LockFormat.EncodeCount(_table.Apply((LockCommand.PassOver)decoded)),
+            };
         }
+
+        WakeWaiters();
+        return result;
     }
 
-    public List<(LockCommand.Expire Command, string Owner)> Overdue()
+    public List<(LockCommand Command, string Owner)> Overdue()
     {
         lock (_gate)
         {
@@ -69,13 +81,35 @@ internal sealed class LockStateMachine : IStateMachine<byte[], byte[]>, IStreame
         }
     }
 
-    public void OnLeaderStart(Term term) => _reaper = _system is null ? null : new SessionReaper(_system, this);
+    public void OnLeaderStart(Term term)
+    {
+        if (_system is null)
+        {
+            return;
+        }
+
+        lock (_gate)
+        {
+            _table.RestartTurns();
+        }
+
+        (_reaper, _wake) = (new SessionReaper(_system, this), new WakeUpSender(_system).Send);
+        WakeWaiters();
+    }
 
     public void OnLeaderStop(Term term, string reason) => OnShutdown();
 
     public void OnShutdown()
     {
         _reaper?.Dispose();
-        _reaper = null;
+        (_reaper, _wake) = (null, null);
+    }
+
+    private void WakeWaiters()
+    {
+        foreach ((WakeUp wakeUp, string owner) in _table.TakeWakeUps())
+        {
+            _wake?.Invoke(wakeUp, owner);
+        }
     }
 }

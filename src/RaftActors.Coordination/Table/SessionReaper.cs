@@ -3,7 +3,7 @@ using Akka.Event;
 
 namespace RaftActors.Coordination.Table;
 
-/// <summary>Proposes the expiry of overdue sessions until it is disposed. Being late only delays the next holder.</summary>
+/// <summary>Expires or passes over silent sessions until it is disposed. Being late only delays the next holder.</summary>
 internal sealed class SessionReaper : IDisposable
 {
     private readonly PeriodicTimer _timer = new(TimeSpan.FromMilliseconds(200));
@@ -27,18 +27,23 @@ internal sealed class SessionReaper : IDisposable
                 && RaftStreams.Get(_system).TryGetStream(LockStateMachine.StreamId, out RaftStream? stream))
             {
                 RaftStream<byte[], byte[]> typed = stream.Typed<byte[], byte[]>(_system);
-                await Task.WhenAll(overdue.Select(session => ExpireAsync(typed, session.Command, session.Owner))).ConfigureAwait(false);
+                await Task.WhenAll(overdue.Select(session => ProposeAsync(typed, session.Command, session.Owner))).ConfigureAwait(false);
             }
         }
     }
 
-    private async Task ExpireAsync(RaftStream<byte[], byte[]> stream, LockCommand.Expire expire, string owner)
+    private async Task ProposeAsync(RaftStream<byte[], byte[]> stream, LockCommand command, string owner)
     {
         try
         {
-            if (LockFormat.DecodeFreed(await stream.ProposeAsync(LockFormat.Encode(expire)).ConfigureAwait(false)) is > 0 and int freed)
+            int count = LockFormat.DecodeCount(await stream.ProposeAsync(LockFormat.Encode(command)).ConfigureAwait(false));
+            if (count > 0 && command is LockCommand.Expire)
             {
-                LogLines.SessionExpired(_log, owner, freed);
+                LogLines.SessionExpired(_log, owner, count);
+            }
+            else if (count > 0)
+            {
+                LogLines.PassedOver(_log, owner, count);
             }
         }
         catch (Exception e)

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using RaftActors.Coordination.Holder;
 using RaftActors.Coordination.Table;
 using RaftActors.TestKit;
@@ -5,29 +6,34 @@ using RaftActors.TestKit;
 namespace RaftActors.Coordination.Tests.Simulation;
 
 /// <summary>
-/// Holders whose clocks differ in origin and by up to 5 % in rate, and who pause, crash and lose their connection. Requests and answers are
-/// lost, delayed and duplicated. Voters crash, pause, take snapshots and are partitioned, and all of them propose expiries.
+/// Holders whose clocks differ in origin and by up to 5 % in rate, and who pause, crash and lose their connection. Requests, answers and
+/// wake-ups are lost, delayed and duplicated. Voters crash, pause, take snapshots and are partitioned, and all of them propose expiries.
+/// Version 1 becomes effective during the run, and some holders send only what release 0.3.0 sends.
 /// </summary>
 internal sealed class LockSimulation : IDisposable
 {
     private static readonly LeaseTimings Timings = new(TimeSpan.FromSeconds(5), TimeSpan.FromMilliseconds(500));
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(20);
     private static readonly string[] Names = ["a", "b", "c"];
+    private static readonly string[] Scopes = ["", "", "x/", "y/", "x/y/"];
 
     private readonly LocalCluster _cluster;
     private readonly Random _random;
     private readonly Node[] _nodes;
     private readonly List<(TimeSpan At, LockCommand.Renew Request, Node From)> _requests = [];
     private readonly List<(TimeSpan NotBefore, LockCommand.Renew Request, Node From, ClusterCall<ProposalAnswer> Call)> _calls = [];
-    private readonly Dictionary<string, (Node Node, Claim Claim, bool WasReleased)> _last = [];
+    private readonly List<(TimeSpan At, WakeUp WakeUp)> _wakeUps = [];
+    private readonly Dictionary<(string Name, string Scope), (Node Node, Claim Claim, bool WasReleased)> _last = [];
+    private readonly long _raisedAt;
     private bool _hasFaults;
     private NodeId? _pausedVoter;
     private int _steps;
 
     public LockSimulation()
     {
-        _cluster = new LocalCluster(3, () => (IStateMachine)new Voter(new LockStateMachine(() => _cluster?.Now ?? TimeSpan.Zero)));
+        _cluster = new LocalCluster(3, () => (IStateMachine)new Voter(new(() => _cluster?.Now ?? TimeSpan.Zero, Wake), this));
         _random = new Random((int)Seed);
+        _raisedAt = _random.Next(100);
         _nodes = [.. Enumerable.Range(0, 3).Select(_ => NewNode())];
     }
 
@@ -65,17 +71,21 @@ internal sealed class LockSimulation : IDisposable
         }
     }
 
-    /// <summary>A lock that a session keeps without its node knowing would stay taken here, because each node goes on renewing.</summary>
+    /// <summary>
+    /// A lock or a place that a session keeps without its node knowing would block others here, because each node goes on renewing. A
+    /// waiter that has lost its place without knowing would wait forever.
+    /// </summary>
     public void HealAndAssertNoLockIsStuck()
     {
         _hasFaults = false;
         HealVoters();
         foreach (Node node in _nodes)
         {
-            (node.PausedUntil, node.CutUntil) = (default, default);
-            node.Claims.ToList().ForEach(claim => Release(node, claim));
+            (node.PausedUntil, node.CutUntil, node.IsOld) = (default, default, false);
             Acquire(node, new Claim($"own-{Array.IndexOf(_nodes, node)}", wait: null, timeout: null));
         }
+
+        ServeAllWaiters();
 
         Claim[] all = [.. Names.Select(name => new Claim(name, wait: null, timeout: null))];
         Array.ForEach(all, claim => Acquire(_nodes[0], claim));
@@ -85,6 +95,49 @@ internal sealed class LockSimulation : IDisposable
         }
 
         _cluster.AssertAllAppliedEqual();
+    }
+
+    /// <summary>After <see cref="HealAndAssertNoLockIsStuck"/>, which leaves the first node with all locks.</summary>
+    public void AssertWaitersAreServedInOrder()
+    {
+        // The last requests that were delayed arrive, and the version is raised at the latest.
+        AdvanceUntil(() => _requests.Count == 0 && _calls.Count == 0 && _cluster.Leader is { } leader
+            && Voter.Of(_cluster, leader)?.Applied > _raisedAt);
+        Claim[] waiters = [.. Enumerable.Range(0, 10).Select(_ => new Claim(Names[0], wait: null, timeout: null))];
+        foreach (Claim waiter in waiters)
+        {
+            Acquire(_nodes[_random.Next(_nodes.Length)], waiter);
+            AdvanceUntil(() => waiter.IsQueued);
+        }
+
+        ServeAllWaiters();
+        Assert.Equal(waiters, waiters.OrderBy(waiter => waiter.Token));
+    }
+
+    private void ServeAllWaiters() => AdvanceUntil(() =>
+    {
+        foreach (Node node in _nodes)
+        {
+            node.Claims.FindAll(claim => claim.State == ClaimState.Held && Names.Contains(claim.Name)).ForEach(c => Release(node, c));
+        }
+
+        return _nodes.All(node => node.Claims.TrueForAll(claim => claim.State != ClaimState.Waiting));
+    });
+
+    private void AdvanceUntil(Func<bool> condition, [CallerArgumentExpression(nameof(condition))] string what = "")
+    {
+        for (TimeSpan limit = Now + TimeSpan.FromMinutes(2); !condition(); Advance())
+        {
+            Assert.True(Now < limit, $"Never true: {what}");
+        }
+    }
+
+    private void Wake(WakeUp wakeUp, string owner)
+    {
+        if (!Fault(0.5))
+        {
+            _wakeUps.Add((Now + Delay(), wakeUp));
+        }
     }
 
     private void Advance()
@@ -104,14 +157,20 @@ internal sealed class LockSimulation : IDisposable
 
         foreach ((_, LockCommand.Renew request, Node from) in Take(_requests, r => r.At <= Now))
         {
-            _calls.Add((Now + Delay(), request, from, _cluster.BeginPropose(AnyVoter(), LockFormat.Encode(request).AsMemory())));
+            byte[] command = LockFormat.Encode(from.IsOld ? request with { Trailer = null } : request);
+            _calls.Add((Now + Delay(), request, from, _cluster.BeginPropose(AnyVoter(), command.AsMemory())));
+        }
+
+        foreach ((_, WakeUp wakeUp) in Take(_wakeUps, w => w.At <= Now))
+        {
+            Array.ForEach([.. _nodes.Where(n => Now >= n.PausedUntil && Now >= n.CutUntil)], n => n.Session.Wake(wakeUp, n.Clock(Now)));
         }
 
         foreach (NodeId voter in ++_steps % 10 == 0 ? _cluster.Running : [])
         {
-            foreach ((LockCommand.Expire expire, _) in Voter.Of(_cluster, voter)?.Machine.Overdue() ?? [])
+            foreach ((LockCommand overdue, _) in Voter.Of(_cluster, voter)?.Machine.Overdue() ?? [])
             {
-                _cluster.BeginPropose(voter, LockFormat.Encode(expire).AsMemory());
+                _cluster.BeginPropose(voter, LockFormat.Encode(overdue).AsMemory());
             }
         }
 
@@ -143,17 +202,20 @@ internal sealed class LockSimulation : IDisposable
 
     private void Granted(Node node, Claim claim)
     {
-        if (_last.TryGetValue(claim.Name, out var last))
+        foreach (var last in _last.Values.Where(earlier => Overlap(earlier.Claim, claim)))
         {
             // A paused or crashed node is asked too: it might continue at this very moment.
             Assert.NotEqual(ClaimState.Held, last.Node.Session.StateOf(last.Claim, last.Node.Clock(Now)));
             Assert.True(claim.Token > last.Claim.Token, $"Token {claim.Token} of {claim.Name} follows {last.Claim.Token}.");
-            Takeovers += last.WasReleased ? 0 : 1;
+            Takeovers += last.WasReleased || last.Claim.Scope != claim.Scope ? 0 : 1;
         }
 
-        _last[claim.Name] = (node, claim, false);
+        _last[(claim.Name, claim.Scope)] = (node, claim, false);
         Grants++;
     }
+
+    private static bool Overlap(Claim a, Claim b) => a.Name == b.Name
+        && (a.Scope.StartsWith(b.Scope, StringComparison.Ordinal) || b.Scope.StartsWith(a.Scope, StringComparison.Ordinal));
 
     private void Work(Node node)
     {
@@ -161,7 +223,8 @@ internal sealed class LockSimulation : IDisposable
         if (node.Claims.Count < 5 && Chance(0.1))
         {
             string name = Names[_random.Next(Names.Length)];
-            Acquire(node, Chance(0.5) ? new Claim(name, null, null) : new Claim(name, TimeSpan.Zero, TimeSpan.FromSeconds(2)));
+            string scope = Scopes[_random.Next(Scopes.Length)];
+            Acquire(node, Chance(0.5) ? new(name, null, null) : new(name, TimeSpan.Zero, TimeSpan.FromSeconds(2)) { Scope = scope });
         }
 
         if (node.Claims.Count > 0 && Chance(0.06))
@@ -180,7 +243,7 @@ internal sealed class LockSimulation : IDisposable
     {
         if (node.Session.StateOf(claim, node.Clock(Now)) == ClaimState.Held)
         {
-            _last[claim.Name] = (node, claim, true);
+            _last[(claim.Name, claim.Scope)] = (node, claim, true);
         }
 
         node.Session.Release(claim, node.Clock(Now));
@@ -246,7 +309,7 @@ internal sealed class LockSimulation : IDisposable
 
     private bool Chance(double probability) => _random.NextDouble() < probability;
 
-    private Node NewNode() => new(TimeSpan.FromHours(_random.Next(100)), 0.95 + (0.1 * _random.NextDouble()));
+    private Node NewNode() => new(TimeSpan.FromHours(_random.Next(100)), 0.95 + (0.1 * _random.NextDouble())) { IsOld = Chance(0.2) };
 
     private static List<T> Take<T>(List<T> items, Predicate<T> isDue)
     {
@@ -261,6 +324,8 @@ internal sealed class LockSimulation : IDisposable
 
         public List<Claim> Claims { get; } = [];
 
+        public bool IsOld { get; set; }
+
         public TimeSpan PausedUntil { get; set; }
 
         public TimeSpan CutUntil { get; set; }
@@ -269,9 +334,11 @@ internal sealed class LockSimulation : IDisposable
     }
 
     /// <summary>The state machine without the typed envelope, so that results can be read while time passes.</summary>
-    private sealed class Voter(LockStateMachine machine) : IStateMachine
+    private sealed class Voter(LockStateMachine machine, LockSimulation simulation) : IStateMachine
     {
         public LockStateMachine Machine => machine;
+
+        public long Applied { get; private set; }
 
         public bool SupportsSnapshots => true;
 
@@ -292,7 +359,9 @@ internal sealed class LockSimulation : IDisposable
         {
             foreach (CommittedEntry entry in entries)
             {
-                entry.Reply(machine.Apply(entry.Data.ToArray(), new EntryId(entry.Term, entry.Index)));
+                Applied = entry.Index.Value;
+                int version = Applied >= simulation._raisedAt ? 1 : 0;
+                entry.Reply(machine.Apply(entry.Data.ToArray(), new EntryId(entry.Term, entry.Index), version));
             }
         }
 

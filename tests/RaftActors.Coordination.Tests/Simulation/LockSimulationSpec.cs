@@ -21,6 +21,7 @@ public sealed class LockSimulationSpec(ITestOutputHelper output)
         {
             simulation.RunWithFaults(duration);
             simulation.HealAndAssertNoLockIsStuck();
+            simulation.AssertWaitersAreServedInOrder();
             output.WriteLine($"{simulation.Grants} grants, {simulation.Takeovers} of them after a loss or a crash");
             Assert.True(simulation.Takeovers > 0, "No lock was taken over from a failed holder.");
         }
