@@ -9,7 +9,7 @@ using Xunit;
 
 namespace RaftActors.Tests.Diagnostics;
 
-/// <summary>The product's gauges over invented statuses, as OpenTelemetry's SDK exports them with its default limits, cumulatively.</summary>
+/// <summary>The gauges over invented statuses, as OpenTelemetry's SDK exports them with its default limits, cumulatively.</summary>
 public sealed class ManyStreamsMetricsSpec : IDisposable
 {
     private static readonly StreamSettings Settings = new RaftSettings(RaftSettings.Reference()).StreamDefaults;
@@ -125,7 +125,7 @@ public sealed class ManyStreamsMetricsSpec : IDisposable
     public void Counter_must_lose_neither_counts_nor_tags_nor_a_declared_stream()
     {
         (Counter<long> errors, SeriesLimit limit) = (_meter.CreateCounter<long>("errors"), new SeriesLimit());
-        foreach (WatchedMember one in Tenants(1, 10_000, StreamHealth.Healthy).Append(Member(0xFFFFFF, StreamHealth.Healthy, catalog: null)))
+        foreach (WatchedMember one in Tenants(1, 10_000, StreamHealth.Healthy).Append(Member(20_000, StreamHealth.Healthy, catalog: null)))
         {
             errors.Add(1, limit.TagsOf(one.Member, new("error.type", "timeout")));
         }
@@ -164,7 +164,8 @@ public sealed class ManyStreamsMetricsSpec : IDisposable
         return new WatchedMember(new StreamContext(definition, Settings), status, default, []);
     }
 
-    private static string[] Names(WatchedMember[] members) => [.. members.Select(m => m.Member.Definition.Label).Order(StringComparer.Ordinal)];
+    private static string[] Names(WatchedMember[] members) =>
+        [.. members.Select(m => m.Member.Definition.Label).Order(StringComparer.Ordinal)];
 
     private static string[] Streams(IEnumerable<Point> points, long value, string? tag = null) =>
         [.. points.Where(p => p.Value == value && (tag is null || p.Tag == tag)).Select(p => p.Stream!).Order(StringComparer.Ordinal)];

@@ -6,7 +6,8 @@ namespace RaftActors.Internal.Diagnostics;
 /// <param name="Value">The value.</param>
 /// <param name="Priority">Whether it is exported on a node with many streams.</param>
 /// <param name="Tag">What tells it from the member's other series of this gauge, if there are any.</param>
-internal readonly record struct Reading(long Value, ReadingPriority Priority = ReadingPriority.Detail, KeyValuePair<string, object?>? Tag = null)
+internal readonly record struct Reading(
+    long Value, ReadingPriority Priority = ReadingPriority.Detail, KeyValuePair<string, object?>? Tag = null)
 {
     public static Reading Of(long value, bool isProblem, KeyValuePair<string, object?>? tag = null) =>
         new(value, isProblem ? ReadingPriority.Problem : ReadingPriority.Detail, tag);

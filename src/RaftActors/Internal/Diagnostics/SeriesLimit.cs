@@ -33,10 +33,10 @@ internal sealed class SeriesLimit
         }
 
         key = key with { Stream = member.Definition.Catalog, IsShared = true };
-        return _series.TryGetValue(key, out known)
-            ? known
-            : _series.GetOrAdd(key, With([new(StreamContext.StreamTag, key.Stream is null ? "*" : $"{key.Stream}/*"), member.Tags[1]], more));
+        return _series.TryGetValue(key, out known) ? known : _series.GetOrAdd(key, With([SharedName(key.Stream), member.Tags[1]], more));
     }
+
+    private static Tag SharedName(string? catalog) => new(StreamContext.StreamTag, catalog is null ? "*" : $"{catalog}/*");
 
     private static Tag[] With(Tag[] tags, Tag? more) => more is { } tag ? [.. tags, tag] : tags;
 }

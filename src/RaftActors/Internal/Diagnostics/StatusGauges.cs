@@ -48,9 +48,9 @@ internal sealed class StatusGauges
         Add("queue.size", "{item}", "What waits in the stream's actors, by queue.", m => Queues(m.Status.Queues));
         Add("journal.pending", "By", "Bytes handed to the journal that are not confirmed yet.", s => new Reading(s.Queues.JournalBytes));
 
-        AddTable("timers", "pending timers", m => m.Status.Timers);
+        AddTable("timers", "pending", "pending timers", m => m.Status.Timers);
         Add("timers.overdue", "s", "For how long the earliest timer has been due; 0 except on the leader.", Overdue);
-        AddTable("keys", "idempotency keys", m => m.Status.Keys);
+        AddTable("keys", "stored", "idempotency keys", m => m.Status.Keys);
     }
 
     /// <summary>Somebody listens to one of them.</summary>
@@ -97,9 +97,9 @@ internal sealed class StatusGauges
         }
     }
 
-    private void AddTable(string name, string what, Func<WatchedMember, TableUsage?> usage)
+    private void AddTable(string name, string number, string what, Func<WatchedMember, TableUsage?> usage)
     {
-        Add($"{name}.count", "{item}", $"The number of {what}.", m => usage(m)?.Count is { } count ? [new Reading(count)] : []);
+        Add($"{name}.{number}", "{item}", $"The number of {what}.", m => usage(m)?.Count is { } count ? [new Reading(count)] : []);
         Add($"{name}.size", "By", $"The size of the {what}.", m => usage(m) is { } u ? [Reading.Of(u.Bytes, IsHalfFull(u))] : []);
         Add($"{name}.limit", "By", $"The size at which new {what} are refused.", m =>
             usage(m) is { } u ? [Reading.Of(u.Limit, IsHalfFull(u))] : []);
@@ -110,8 +110,9 @@ internal sealed class StatusGauges
     private void Add(string name, string unit, string description, Func<StreamStatus, Reading> read) =>
         Add(name, unit, description, (WatchedMember member) => [read(member.Status)]);
 
-    private void Add(string name, string unit, string description, Func<WatchedMember, IEnumerable<Reading>> read) => _gauges.Add(
-        new StreamGauge(_meters, $"raftactors.{name}", unit, description, () => _members().Select(m => new MemberReadings(m.Member, read(m)))));
+    private void Add(string name, string unit, string description, Func<WatchedMember, IEnumerable<Reading>> read) =>
+        _gauges.Add(new StreamGauge(
+            _meters, $"raftactors.{name}", unit, description, () => _members().Select(m => new MemberReadings(m.Member, read(m)))));
 
     private IEnumerable<Measurement<long>> CountStreams() =>
         from node in _members().GroupBy(m => m.Member.Self)

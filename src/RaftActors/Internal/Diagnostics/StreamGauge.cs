@@ -13,7 +13,7 @@ internal sealed class StreamGauge
     /// <summary>So many members get all their series: the declared streams first, then those with the lowest IDs.</summary>
     public const int DetailedMembers = 500;
 
-    /// <summary>How long a series is still exported after its problem has ended. Some collectors would keep showing its last value.</summary>
+    /// <summary>How long a series is exported after its problem has ended: some collectors would keep showing its last value.</summary>
     public static readonly TimeSpan Linger = TimeSpan.FromMinutes(10);
 
     private readonly Lock _lock = new();
