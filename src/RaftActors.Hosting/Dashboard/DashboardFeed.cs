@@ -4,44 +4,67 @@ using System.Text.Json;
 namespace RaftActors.Hosting.Dashboard;
 
 /// <summary>
-/// What the page shows: the streams' status, their lag over the last minutes, the last events. Every message has all of it, so a browser that
-/// was away or is slow misses nothing. Thread-safe.
+/// What the page shows: the cluster, one page of its streams, the details of one, and the last events. Every message has all of it, so a
+/// browser that was away or is slow misses nothing. Thread-safe.
 /// </summary>
 internal sealed class DashboardFeed
 {
     private const int Points = 180;
-    private const int MaxStreams = 200;
     private const int MaxEvents = 50;
+
+    // The lag over time is kept for so many streams, the worst first, and for those whose details are open.
+    private const int MaxHistories = 200;
 
     private readonly Lock _lock = new();
     private readonly Queue<DashboardEvent> _events = new();
-    private Dictionary<(uint Stream, uint Member, uint Peer), Queue<long>> _lags = [];
-    private IReadOnlyList<DashboardStream> _streams = [];
-    private IReadOnlyList<string> _troubles = [];
-    private int _others;
-    private int _readers;
-    private string? _json;
+    private readonly List<TableQuery> _readers = [];
+    private Dictionary<(string Stream, uint Node), Queue<long>> _lags = [];
+    private ClusterView? _view;
+    private TaskCompletionSource _opened = NewSignal();
+    private volatile TaskCompletionSource _next = NewSignal();
     private volatile bool _ended;
-    private volatile TaskCompletionSource _next = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-    public bool HasReaders => Volatile.Read(ref _readers) > 0;
 
     /// <summary>The state now and whenever there is a new one, as JSON, until the end.</summary>
-    public async IAsyncEnumerable<string> ReadAsync([EnumeratorCancellation] CancellationToken cancellationToken)
+    public async IAsyncEnumerable<string> ReadAsync(TableQuery query, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        Interlocked.Increment(ref _readers);
+        lock (_lock)
+        {
+            _readers.Add(query);
+            _opened.TrySetResult();
+        }
+
         try
         {
-            while (!_ended)
+            for (Task next = _next.Task; !_ended; next = _next.Task)
             {
-                Task next = _next.Task;
-                yield return Read();
+                if (Read(query) is { } json)
+                {
+                    yield return json;
+                }
+
                 await next.WaitAsync(cancellationToken).ConfigureAwait(false);
             }
         }
         finally
         {
-            Interlocked.Decrement(ref _readers);
+            lock (_lock)
+            {
+                _readers.Remove(query);
+            }
+        }
+    }
+
+    /// <summary>Completes when a page is open. While none is, what was shown is forgotten, so that the next gets nothing old.</summary>
+    public Task WhenOpen()
+    {
+        lock (_lock)
+        {
+            if (_readers.Count == 0)
+            {
+                (_view, _lags, _opened) = (null, [], NewSignal());
+            }
+
+            return _opened.Task;
         }
     }
 
@@ -57,43 +80,32 @@ internal sealed class DashboardFeed
         }
     }
 
-    /// <summary>Shows how the streams are now.</summary>
-    /// <param name="all">Every stream on every node. Those that need somebody come first, so that they are among the ones that are shown.</param>
-    /// <param name="troubles">Which nodes say nothing, and why.</param>
-    public void Show(IReadOnlyList<DashboardStream> all, IReadOnlyList<string> troubles)
+    /// <summary>Shows how the cluster is now.</summary>
+    public void Show(ClusterView view)
     {
-        DashboardStream[] shown =
-        [
-            .. all.OrderBy(s => s.Own.IsReady).ThenBy(s => s.Members.All(m => m.IsWorking != false))
-                .ThenBy(s => s.Own.Name, StringComparer.Ordinal).ThenBy(s => s.Own.NodeId).Take(MaxStreams),
-        ];
         lock (_lock)
         {
-            Dictionary<(uint, uint, uint), Queue<long>> lags = [];
-            foreach (DashboardStream stream in shown)
+            HashSet<string> open = [.. _readers.Select(r => r.Stream)];
+            Dictionary<(string, uint), Queue<long>> lags = [];
+            foreach (DashboardStream stream in
+                view.Streams.OrderByDescending(s => s.Condition).Where((s, rank) => rank < MaxHistories || open.Contains(s.Key)))
             {
                 foreach (DashboardMember member in stream.Members.Where(m => m.Lag is not null))
                 {
-                    (uint, uint, uint) key = (stream.Own.StreamId, stream.Own.NodeId, member.Node);
-                    Queue<long> line = _lags.GetValueOrDefault(key) ?? new Queue<long>(Points);
+                    Queue<long> line = lags[(stream.Key, member.Node)] = _lags.GetValueOrDefault((stream.Key, member.Node)) ?? [];
                     if (line.Count == Points)
                     {
                         line.Dequeue();
                     }
 
                     line.Enqueue(member.Lag!.Value);
-                    lags[key] = line;
                 }
             }
 
-            _lags = lags;
-            _streams = shown;
-            _troubles = troubles;
-            _others = all.Count - shown.Length;
-            _json = null;
+            (_view, _lags) = (view, lags);
         }
 
-        Interlocked.Exchange(ref _next, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).TrySetResult();
+        Interlocked.Exchange(ref _next, NewSignal()).TrySetResult();
     }
 
     /// <summary>Lets the readers go.</summary>
@@ -103,46 +115,84 @@ internal sealed class DashboardFeed
         _next.TrySetResult();
     }
 
-    // Written when somebody reads it, once for all.
-    private string Read()
-    {
-        lock (_lock)
-        {
-            return _json ??= JsonSerializer.Serialize(
-                new
-                {
-                    Streams = _streams.Select(Describe),
-                    Others = _others,
-                    Troubles = _troubles,
-                    Events = _events.Reverse(),
-                },
-                JsonSerializerOptions.Web);
-        }
-    }
+    private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private object Describe(DashboardStream s) => new
+    private static long[] Latest(DashboardMember member) => member.Lag is { } lag ? [lag] : [];
+
+    private static object Describe(DashboardStream s, Func<DashboardMember, object> member) => new
     {
         Id = s.Own.StreamId,
-        s.Own.Name,
+        s.Key,
+        s.Name,
+        Condition = s.Condition.ToString(),
+        Problem = s.Problems is [var first, ..] ? new { first.Trouble, first.Node } : null,
         Node = s.Own.NodeId,
         Role = MemberReport.Spell<Role>(s.Own.Role),
         s.Own.Term,
-        s.Own.Leader,
+        s.Leader,
         s.Own.LeaderSince,
         s.Own.Commit,
         s.Own.Applied,
+        s.Lag,
         Ready = s.Own.IsReady,
         Health = MemberReport.Spell<StreamHealth>(s.Own.Health),
         Reason = s.Own.HealthReason,
         s.Own.Members,
         s.ToleratedFailures,
-        Peers = s.Members.Select(m => new
-        {
-            m.Node,
-            Kind = s.Membership.KindOf(m.Node).ToString(),
-            Working = m.IsWorking,
-            m.Trouble,
-            Lag = _lags.GetValueOrDefault((s.Own.StreamId, s.Own.NodeId, m.Node)) ?? [],
-        }),
+        Peers = s.Members.Select(member).ToArray(),
     };
+
+    private static object Row(DashboardStream s) => Describe(s, m => new { m.Node, Working = m.IsWorking, m.Trouble, Lag = Latest(m) });
+
+    private object Details(DashboardStream s) => Describe(s, m => new
+    {
+        m.Node,
+        Kind = s.Membership.KindOf(m.Node).ToString(),
+        Working = m.IsWorking,
+        m.Trouble,
+        Reason = m.Report?.HealthReason,
+        m.Report?.Commit,
+        m.Report?.Applied,
+        Lag = m.Lag is null ? [] : _lags.GetValueOrDefault((s.Key, m.Node))?.ToArray() ?? Latest(m),
+    });
+
+    /// <summary>Null before the first look.</summary>
+    private string? Read(TableQuery query)
+    {
+        ClusterView? view;
+        DashboardEvent[] events;
+        object? details;
+        lock (_lock)
+        {
+            (view, events) = (_view, [.. _events.Reverse()]);
+            details = view?.Streams.FirstOrDefault(s => s.Key == query.Stream) is { } open ? Details(open) : null;
+        }
+
+        if (view is null)
+        {
+            return null;
+        }
+
+        DashboardStream[] found = query.Select(view.Streams);
+        int pages = Math.Max(1, (found.Length + TableQuery.PageSize - 1) / TableQuery.PageSize);
+        int page = (int)Math.Clamp(query.Page, 1, pages);
+        return JsonSerializer.Serialize(
+            new
+            {
+                view.Nodes,
+                view.Troubles,
+                view.Problems,
+                view.MoreProblems,
+                Total = view.Streams.Count,
+                Degraded = view.Streams.Count(s => s.Condition == Condition.Degraded),
+                Unavailable = view.Streams.Count(s => s.Condition == Condition.Unavailable),
+                Found = found.Length,
+                Page = page,
+                TableQuery.PageSize,
+                Streams = found.Skip((page - 1) * TableQuery.PageSize).Take(TableQuery.PageSize).Select(Row),
+                Details = details,
+                Events = events,
+            },
+            JsonSerializerOptions.Web);
+    }
 }

@@ -1,8 +1,10 @@
 namespace RaftActors.Hosting.Dashboard;
 
-/// <summary>What the page shows of one stream on one node: its own report, and what is known about each member.</summary>
+/// <summary>What the page shows of one stream: the report of one node, and what is known about each member.</summary>
 internal sealed class DashboardStream
 {
+    public const string Unreachable = "Unreachable";
+
     private readonly MemberReport[] _reports;
     private readonly MemberReport[] _sameHistory;
     private readonly MemberReport? _leader;
@@ -24,7 +26,29 @@ internal sealed class DashboardStream
         bool isKnown = Members.Count > 0 && Members.All(m => m.IsWorking is not null || Membership.KindOf(m.Node) == MemberKind.Learner);
         HashSet<uint> working = [.. Members.Where(m => m.IsWorking == true).Select(m => m.Node)];
         ToleratedFailures = isKnown ? Membership.ToleratedFailures(working) : null;
+        Leader = (_leader ?? _sameHistory.Where(r => r.Term == term).MaxBy(r => r.Leader))!.Leader;
+        Problems = [.. FindProblems()];
+        Condition = Problems.Count == 0 ? Condition.Healthy : Problems[0].Node is null ? Condition.Unavailable : Condition.Degraded;
     }
+
+    /// <summary>The stream has another row, in which this report has no place.</summary>
+    public bool IsStray { get; init; }
+
+    /// <summary>Stays the same from one look to the next.</summary>
+    public string Key => IsStray ? $"{Own.StreamId}-{Own.NodeId}" : $"{Own.StreamId}";
+
+    public string Name => IsStray ? $"{Own.Name} on node {Own.NodeId}" : Own.Name;
+
+    /// <summary>0 if none is known.</summary>
+    public uint Leader { get; }
+
+    /// <summary>That of the member that is furthest behind.</summary>
+    public long? Lag => Members.Max(m => m.Lag);
+
+    /// <summary>One of the whole stream comes first.</summary>
+    public IReadOnlyList<StreamProblem> Problems { get; }
+
+    public Condition Condition { get; }
 
     public MemberReport Own { get; }
 
@@ -40,6 +64,27 @@ internal sealed class DashboardStream
         is nameof(StreamHealth.Healthy) or nameof(StreamHealth.NoLeader) or nameof(StreamHealth.NeedsUpgrade)
         or nameof(StreamHealth.Diverged);
 
+    private IEnumerable<StreamProblem> FindProblems()
+    {
+        bool isDown = (ToleratedFailures is not null || Leader == 0) && !_sameHistory.Any(r => r.IsReady);
+        bool lacksQuorum = ToleratedFailures < 0 && (Leader == 0 || Members.Any(m => m.Report is null));
+        if (isDown || lacksQuorum)
+        {
+            yield return new StreamProblem(lacksQuorum ? "NoQuorum" : Leader == 0 ? "NoLeader" : "NoMemberReady", null, Own.HealthReason);
+        }
+
+        // That the members of a stream without a leader know of none is no news.
+        foreach (DashboardMember member in Members.Where(m => m.Trouble is not null && !(isDown && m.Trouble == "NoLeader")))
+        {
+            yield return new StreamProblem(member.Trouble!, member.Node, member.Report?.HealthReason);
+        }
+
+        if (Members.All(m => m.Node != Own.NodeId))
+        {
+            yield return new StreamProblem("NotAMember", Own.NodeId, Own.HealthReason);
+        }
+    }
+
     private DashboardMember Describe(uint node, string? whyMissing)
     {
         MemberReport? report = Array.Find(_reports, r => r.NodeId == node);
@@ -53,17 +98,23 @@ internal sealed class DashboardStream
         string? fault = (seen, report) switch
         {
             ({ State: "AnotherIncarnation" }, _) => "LostJournal",
-            ({ Reachable: false }, _) => "Unreachable",
+            ({ Reachable: false }, _) => Unreachable,
             (_, null) when whyMissing is not null => whyMissing,
             ({ State: "InstallingSnapshot" }, _) => "InstallingSnapshot",
             (_, not null) when !Votes(report) => health,
             _ => null,
         };
-        long? lag = (_leader ?? _sameHistory.MaxBy(r => r.LastIndex))!.LastIndex - (seen?.Match ?? report?.LastIndex);
+
+        // A leader counts from 0 for a peer that has not answered it yet.
+        long? has = seen?.Match > 0 ? seen?.Match : report?.LastIndex;
+        long? lag = (_leader ?? _sameHistory.MaxBy(r => r.LastIndex))!.LastIndex - has;
         return new DashboardMember(
             node,
             fault is not null ? false : report is not null || seen is not null ? true : null,
-            fault ?? (health == nameof(StreamHealth.Healthy) ? null : health),
-            lag < 0 ? 0 : lag);
+            fault ?? (health != nameof(StreamHealth.Healthy) ? health : report!.IsReady ? null : "NotReady"),
+            lag < 0 ? 0 : lag)
+        {
+            Report = report,
+        };
     }
 }

@@ -2,7 +2,7 @@ using Akka.Actor;
 
 namespace RaftActors.Hosting.Dashboard;
 
-/// <summary>Shows the streams of this node on the page, once a second.</summary>
+/// <summary>Shows this node and those that share a stream with it on the page, once a second.</summary>
 internal static class OwnStreams
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
@@ -18,18 +18,29 @@ internal static class OwnStreams
         _ = Task.Run(() => WatchAsync(feed, RaftStreams.Get(system), new OtherMembers(system), stopping), CancellationToken.None);
     }
 
+    private static IEnumerable<DashboardNode> Here(IReadOnlyList<StreamStatus> all) =>
+        from status in all
+        group status by status.Node into node
+        let address = node.Select(s => s.Membership.Find(s.Node)?.Address).FirstOrDefault(a => a is not null)
+        select new DashboardNode(node.Key.Value, address ?? "", [.. node.Select(MemberReport.Of)], Answers: true) { IsHere = true };
+
     private static async Task WatchAsync(DashboardFeed feed, RaftStreams streams, OtherMembers others, CancellationToken stopping)
     {
         try
         {
             while (true)
             {
-                IReadOnlyList<StreamStatus> all = await streams.ProbeAsync(stopping).ConfigureAwait(false);
+                // A page that nobody has open causes neither work nor traffic.
+                if (feed.WhenOpen() is { IsCompleted: false } opened)
+                {
+                    others.Forget();
+                    await opened.WaitAsync(stopping).ConfigureAwait(false);
+                }
 
-                // A page that nobody has open causes no traffic.
-                await others.RefreshAsync(feed.HasReaders ? all : [], stopping).ConfigureAwait(false);
-                feed.Show([.. all.Select(others.Describe)], []);
-                await Task.Delay(Pause + (PauseForEach * all.Count), stopping).ConfigureAwait(false);
+                IReadOnlyList<StreamStatus> all = await streams.ProbeAsync(stopping).ConfigureAwait(false);
+                ClusterView view = new([.. Here(all), .. await others.RefreshAsync(all, stopping).ConfigureAwait(false)]);
+                feed.Show(view);
+                await Task.Delay(Pause + (PauseForEach * view.Streams.Count), stopping).ConfigureAwait(false);
             }
         }
         catch (OperationCanceledException)

@@ -10,7 +10,7 @@ using RaftActors.Hosting.Dashboard;
 
 namespace RaftActors.Hosting;
 
-/// <summary>A live page about the streams of this node.</summary>
+/// <summary>A live page about the cluster of this node.</summary>
 public static class RaftDashboardExtensions
 {
     private const string Refusal =
@@ -19,7 +19,8 @@ public static class RaftDashboardExtensions
     private static readonly Lazy<string> Page = new(ReadPage);
 
     /// <summary>
-    /// Serves a read-only page with role, term, leader, progress, lag and health of every stream, and elections and membership changes as they happen. Conventions such as <c>RequireAuthorization()</c> apply to all of it.
+    /// Serves a read-only page with the nodes, what needs attention, the leader, progress, lag and health of every stream, and elections
+    /// and membership changes as they happen. Conventions such as <c>RequireAuthorization()</c> apply to all of it.
     /// </summary>
     /// <param name="endpoints">The application.</param>
     /// <param name="pattern">The path of the page; its events are served at <c>events</c> below it.</param>
@@ -43,7 +44,8 @@ public static class RaftDashboardExtensions
     {
         RouteGroupBuilder group = endpoints.MapGroup(pattern);
         group.MapGet("/", WritePage);
-        group.MapGet("/events", (CancellationToken cancellationToken) => TypedResults.ServerSentEvents(feed.ReadAsync(cancellationToken), "status"));
+        group.MapGet("/events", (HttpRequest request, CancellationToken cancellationToken) =>
+            TypedResults.ServerSentEvents(feed.ReadAsync(TableQuery.Of(request.Query), cancellationToken), "status"));
         if (!allowRemote)
         {
             group.AddEndpointFilter(async (context, next) =>

@@ -13,6 +13,9 @@ internal static class ClusterPage
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
+    // As often as the nodes are asked.
+    private static readonly TimeSpan PauseForEach = TimeSpan.FromMilliseconds(1);
+
     /// <summary>Serves it until somebody ends the program.</summary>
     public static async Task<int> ServeAsync(AskedNodes nodes, IPEndPoint address, CancellationToken cancellationToken)
     {
@@ -42,10 +45,27 @@ internal static class ClusterPage
         }
     }
 
+    /// <param name="answer">A node's last answer.</param>
+    /// <param name="ids">The node that was last met at each address: one that is silent does not say.</param>
+    private static DashboardNode Describe(NodeAnswer answer, Dictionary<string, uint> ids)
+    {
+        if (answer.Reports is [var first, ..])
+        {
+            ids[answer.Address] = first.NodeId;
+        }
+
+        bool? answers = answer.IsSilent ? false : answer.Trouble is null ? true : null;
+        return new DashboardNode(ids.TryGetValue(answer.Address, out uint id) ? id : null, answer.Address, answer.Reports, answers)
+        {
+            Trouble = answer.IsSilent || answer.Trouble is null ? answer.Trouble : $"{answer.Address} {answer.Trouble}",
+        };
+    }
+
     private static async Task ShowAsync(AskedNodes nodes, DashboardFeed feed, CancellationToken ended)
     {
         ClusterWatch watch = new(nodes);
         ClusterChanges changes = new();
+        Dictionary<string, uint> ids = [];
         Task asking = watch.RunAsync(ended);
         while (!asking.IsCompleted)
         {
@@ -55,13 +75,9 @@ internal static class ClusterPage
                 feed.Add(new DashboardEvent(DateTimeOffset.UtcNow, where, what));
             }
 
-            feed.Show(
-                [
-                    .. answers.SelectMany(a => a.Reports).GroupBy(r => r.StreamId)
-                        .SelectMany(reports => reports.Select(own => new DashboardStream(own, reports, _ => null))),
-                ],
-                [.. answers.Where(a => a.Trouble is not null).Select(a => a.IsSilent ? a.Trouble! : $"{a.Address} {a.Trouble}")]);
-            await Task.WhenAny(asking, Task.Delay(Pause, CancellationToken.None)).ConfigureAwait(false);
+            feed.Show(new ClusterView([.. answers.Select(answer => Describe(answer, ids))]));
+            TimeSpan pause = Pause + (PauseForEach * answers.Max(a => a.Reports.Count));
+            await Task.WhenAny(asking, Task.Delay(pause, CancellationToken.None)).ConfigureAwait(false);
         }
 
         // Open pages would hold up the end.

@@ -1,0 +1,98 @@
+using System.Text.RegularExpressions;
+
+namespace RaftActors.Hosting.Dashboard;
+
+/// <summary>One look at the cluster: a row for each stream, the nodes, and what needs attention. Immutable.</summary>
+internal sealed partial class ClusterView
+{
+    private const int MaxProblems = 8;
+    private const int Examples = 3;
+
+    public ClusterView(IReadOnlyList<DashboardNode> nodes)
+    {
+        Dictionary<uint, DashboardNode> byId = nodes.Where(n => n.Id is not null).DistinctBy(n => n.Id).ToDictionary(n => n.Id!.Value);
+        HashSet<MemberReport> here = new(nodes.Where(n => n.IsHere).SelectMany(n => n.Reports), ReferenceEqualityComparer.Instance);
+        Streams =
+        [
+            .. nodes.OrderBy(n => !n.IsHere).SelectMany(n => n.Reports).GroupBy(r => r.StreamId)
+                .SelectMany(reports => RowsOf([.. reports.DistinctBy(r => (r.NodeId, r.Identity))], here, WhyMissing))
+                .OrderBy(s => Digits().Replace(s.Name, number => number.Value.PadLeft(20, '0')), StringComparer.OrdinalIgnoreCase),
+        ];
+        ILookup<uint, (DashboardStream, DashboardMember)> members =
+            Streams.SelectMany(s => s.Members.Select(m => (s, m))).ToLookup(pair => pair.m.Node, pair => (pair.s, pair.m));
+        Nodes =
+        [
+            .. byId.Keys.Union(members.Select(m => m.Key)).Order()
+                .Select(id => Summarize(id, byId.GetValueOrDefault(id), [.. members[id]])),
+        ];
+        Troubles = [.. nodes.Select(n => n.Trouble).OfType<string>()];
+        ProblemSummary[] problems =
+        [
+            .. Streams.SelectMany(s => s.Problems.Select(p => (Stream: s, Problem: p))).GroupBy(pair => pair.Problem.Key)
+                .Select(same => new ProblemSummary(
+                    same.Key,
+                    same.First().Problem.Trouble,
+                    same.First().Problem.Node,
+                    same.First().Problem.Reason,
+                    same.Count(),
+                    [.. same.Take(Examples).Select(pair => pair.Stream.Name)]))
+                .OrderBy(p => p.Node is not null).ThenByDescending(p => p.Streams).ThenBy(p => p.Key, StringComparer.Ordinal),
+        ];
+        (Problems, MoreProblems) = ([.. problems.Take(MaxProblems)], Math.Max(0, problems.Length - MaxProblems));
+
+        string? WhyMissing(uint node) => byId.GetValueOrDefault(node)?.Answers switch
+        {
+            true => "NotRunning",
+            false => DashboardStream.Unreachable,
+            null => null,
+        };
+    }
+
+    /// <summary>By name, with numbers in their order.</summary>
+    public IReadOnlyList<DashboardStream> Streams { get; }
+
+    public IReadOnlyList<NodeSummary> Nodes { get; }
+
+    public IReadOnlyList<string> Troubles { get; }
+
+    /// <summary>Those of whole streams first, then the most widespread.</summary>
+    public IReadOnlyList<ProblemSummary> Problems { get; }
+
+    public int MoreProblems { get; }
+
+    /// <summary>One row, and further ones for nodes that run the stream but are not its members, or have another history of it.</summary>
+    private static IEnumerable<DashboardStream> RowsOf(MemberReport[] reports, HashSet<MemberReport> here, Func<uint, string?> whyMissing)
+    {
+        MemberReport[] left = reports;
+        while (left.Length > 0)
+        {
+            MemberReport own = left.MaxBy(r => (here.Contains(r), r.Term, r.IsLeader))!;
+            DashboardStream row = new(own, reports, whyMissing) { IsStray = left.Length < reports.Length };
+            yield return row;
+            left = Array.FindAll(
+                left, r => !ReferenceEquals(r, own) && !(own.SharesHistoryWith(r) && row.Members.Any(m => m.Node == r.NodeId)));
+        }
+    }
+
+    private static NodeSummary Summarize(uint id, DashboardNode? node, (DashboardStream Stream, DashboardMember Member)[] members)
+    {
+        // A node that is not asked itself is judged by the leaders.
+        bool? isUp = node?.Answers ?? (members.Any(m => m.Member.IsWorking == true) ? true
+            : members.Any(m => m.Member.Trouble == DashboardStream.Unreachable) ? false : null);
+        return new NodeSummary(
+            id,
+            node?.Address,
+            node?.IsHere == true,
+            isUp,
+            members.Length,
+            isUp == false ? 0 : members.Count(m => m.Stream.Leader == id),
+            members.Count(m => m.Member.Trouble is not null));
+    }
+
+    [GeneratedRegex("[0-9]+")]
+    private static partial Regex Digits();
+
+    internal sealed record NodeSummary(uint Id, string? Address, bool Here, bool? Up, int Streams, int Leads, int Troubled);
+
+    internal sealed record ProblemSummary(string Key, string Trouble, uint? Node, string? Reason, int Streams, string[] Examples);
+}
