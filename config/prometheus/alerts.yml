@@ -1,36 +1,82 @@
 # Alerts about the metrics of RaftActors (docs/MONITORING.md). Name this file under rule_files in prometheus.yml.
+# The labels cluster, namespace and job tell one Raft cluster from another. Those that your targets lack do no harm.
 groups:
 - name: raftactors
   rules:
   - alert: RaftStreamWithoutLeader   # no writes: are a majority of the nodes up, and do they reach each other?
-    expr: max by (raftactors_stream_name) (raftactors_role{raftactors_role="leader"}) == 0
+    expr: max by (cluster, namespace, job, raftactors_stream_name) (raftactors_role{raftactors_role="leader"}) == 0
     for: 30s
+  - alert: RaftMemberDown            # one alert for each node; its value is the number of streams that miss it
+    expr: count by (cluster, namespace, job, raftactors_peer_id) (raftactors_peer_up == 0)
+    for: 2m
   - alert: RaftMemberNotReady        # the health check or the page says why
     expr: raftactors_ready == 0
     for: 5m
   - alert: RaftPeerFarBehind         # one more loss may cost the majority
-    expr: max by (raftactors_stream_name, raftactors_peer_id) (raftactors_peer_lag) > 10000
+    expr: max by (cluster, namespace, job, raftactors_stream_name, raftactors_peer_id) (raftactors_peer_lag) > 10000
     for: 5m
-  - alert: RaftLeaderChangesOften    # an overloaded machine or network, or timeouts that are too short
-    expr: max by (raftactors_stream_name) (increase(raftactors_leader_changes_total[15m])) > 3
-  - alert: RaftJournalSlow           # every write waits for a majority of the disks
-    expr: histogram_quantile(0.99, sum by (le, raftactors_node_id) (rate(raftactors_journal_write_duration_seconds_bucket[5m]))) > 0.1
-    for: 5m
-  - alert: RaftAllNodesDown          # no node exports metrics, so the alerts above are silent
-    expr: absent(raftactors_ready)
-    for: 1m
-  - alert: RaftStreamDown            # the same for one stream or cluster among several; silence it after deleting a stream
+  - alert: RaftLeaderChangesOften    # an overloaded machine or network, or timeouts that are too short; "*" is the sum of many streams
     expr: |
-      count by (job, raftactors_stream_name) (last_over_time(raftactors_ready[1d]))
-        unless count by (job, raftactors_stream_name) (raftactors_ready)
+      max by (cluster, namespace, job, raftactors_stream_name)
+        (increase(raftactors_leader_changes_total{raftactors_stream_name!~"(.*/)?[*]"}[15m])) > 3
+  - alert: RaftJournalSlow           # every write waits for a majority of the disks
+    expr: |
+      histogram_quantile(0.99,
+        sum by (cluster, namespace, job, raftactors_node_id, le) (rate(raftactors_journal_write_duration_seconds_bucket[5m]))) > 0.1
+    for: 5m
+  - alert: RaftAllNodesDown          # no node of a cluster exports metrics, so the alerts above are silent
+    expr: |
+      (group by (cluster, namespace, job) (last_over_time(raftactors_streams[1d]))
+        unless group by (cluster, namespace, job) (raftactors_ready))
+      or absent(raftactors_ready) unless on () last_over_time(raftactors_streams[1d])
     for: 1m
+  - alert: RaftStreamDown            # the same for one declared stream; silence it after deleting one
+    expr: |
+      group by (cluster, namespace, job, raftactors_stream_name) (last_over_time(raftactors_ready{raftactors_stream_name!~".+/.+"}[1d]))
+        unless group by (cluster, namespace, job, raftactors_stream_name) (raftactors_ready{raftactors_stream_name!~".+/.+"})
+    for: 1m
+  - alert: RaftStreamDown            # a catalog's streams are deleted all the time: one is down if its nodes are gone with it
+    expr: |
+      group by (cluster, namespace, job, raftactors_stream_name) (last_over_time(raftactors_ready{raftactors_stream_name=~".+/.+"}[1h]))
+        unless group by (cluster, namespace, job, raftactors_stream_name) (
+          last_over_time(raftactors_ready{raftactors_stream_name=~".+/.+"}[1h])
+            and on (cluster, namespace, job, raftactors_node_id) raftactors_ready)
+    for: 1m
+    labels: { catalog: "true" }
   - alert: RaftStateDiverged         # members hold different states: see docs/VERSIONING.md
     expr: raftactors_state_diverged == 1
   - alert: RaftStateNotVerified      # a member has not matched the others for an hour: does it run another build?
     expr: |
-      raftactors_state_verified_index < raftactors_commit_index offset 1h
-        and on (job, raftactors_stream_name) raftactors_state_verified_index > 0
+      max by (cluster, namespace, job, raftactors_stream_name, raftactors_node_id) (raftactors_state_verified_index)
+          < max by (cluster, namespace, job, raftactors_stream_name, raftactors_node_id) (raftactors_commit_index offset 1h)
+        and on (cluster, namespace, job, raftactors_stream_name) raftactors_state_verified_index > 0
     for: 15m
   - alert: RaftMemberNeedsOperator   # 'raftactors status' gives the reason
     expr: raftactors_health{raftactors_health=~"failed|needs-upgrade|snapshot-mismatch|unreadable-storage|conflict"} == 1
+    for: 5m
+  - alert: RaftTimersOverdue         # the leader is overloaded, read-only or withholds a timer: see docs/TIMERS.md
+    expr: max by (cluster, namespace, job, raftactors_stream_name) (raftactors_timers_overdue_seconds) > 60
+    for: 5m
+  - alert: RaftTimersNearLimit       # at max-timer-bytes, commands that schedule a timer are refused
+    expr: |
+      max by (cluster, namespace, job, raftactors_stream_name) (raftactors_timers_size_bytes)
+        / min by (cluster, namespace, job, raftactors_stream_name) (raftactors_timers_limit_bytes) > 0.8
+    for: 5m
+  - alert: RaftKeysNearLimit         # at max-idempotency-bytes, commands with a new key are refused
+    expr: |
+      max by (cluster, namespace, job, raftactors_stream_name) (raftactors_keys_size_bytes)
+        / min by (cluster, namespace, job, raftactors_stream_name) (raftactors_keys_limit_bytes) > 0.8
+    for: 5m
+  - alert: RaftReaderStuck           # its handler hangs, fails or is too slow, and the log is held for it
+    expr: |
+      group by (cluster, namespace, job, raftactors_stream_name, reader) (raftactors_reader_lag > 0)
+        unless group by (cluster, namespace, job, raftactors_stream_name, reader) (resets(raftactors_reader_lag[5m]) > 0)
+    for: 10m
+  - alert: RaftReaderFailing         # its handler keeps throwing; the log has the exception
+    expr: sum by (cluster, namespace, job, raftactors_stream_name, reader) (increase(raftactors_reader_failures_total[5m])) > 0
+    for: 15m
+  - alert: RaftLockLost              # a holder could not renew in time
+    expr: sum by (cluster, namespace, job, instance) (increase(raftactors_locks_lost_total[10m])) > 0
+  - alert: RaftCertificateExpiresSoon   # in 14 days; lower this for certificates that live for less than two months
+    expr: min by (cluster, namespace, job, instance, certificate) (raftactors_certificate_expiry_seconds) < 14 * 86400
     for: 5m

@@ -1,13 +1,12 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using System.Text.RegularExpressions;
 using Akka.Actor;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests;
 
 /// <summary>What three nodes together tell a collector.</summary>
-public sealed partial class ClusterTelemetrySpec(ClusterTelemetrySpec.Cluster cluster) : IClassFixture<ClusterTelemetrySpec.Cluster>
+public sealed class ClusterTelemetrySpec(ClusterTelemetrySpec.Cluster cluster) : IClassFixture<ClusterTelemetrySpec.Cluster>
 {
     [Fact]
     public async Task Trace_of_a_write_must_go_from_the_client_s_node_to_the_disks_of_the_leader_and_of_the_followers()
@@ -55,28 +54,10 @@ public sealed partial class ClusterTelemetrySpec(ClusterTelemetrySpec.Cluster cl
         Assert.Equal(3, spans.Count(a => a.ParentSpanId == proposal.SpanId));
     }
 
-    [Fact]
-    public async Task Prometheus_must_get_every_name_that_the_alerts_and_the_dashboard_use()
-    {
-        string[] files = Directory.GetFiles(Path.Combine(Repository.Root, "config", "prometheus"));
-        string[] used = [.. files.SelectMany(f => Names().Matches(File.ReadAllText(f))).Select(m => m.Value).Distinct()];
-        Assert.Contains("raftactors_peer_lag", used);
-
-        // What has never happened has no line.
-        await cluster.Hosts.Counter(1).ProposeAsync(new Add(1));
-        await cluster.Hosts.Stream(1).ProposeAsync(new byte[1], new ProposeOptions { Timeout = TimeSpan.Zero });
-        await Poll.UntilAsync(
-            async () => used.Except(Names().Matches(await cluster.Hosts.Http(1).GetStringAsync("/metrics")).Select(m => m.Value)),
-            missing => !missing.Any());
-    }
-
     private static Task<Activity[]> UntilAsync(ConcurrentQueue<Activity> ended, int count, Func<Activity, bool> wanted) =>
         Poll.UntilAsync(() => Task.FromResult(ended.Where(wanted).ToArray()), found => found.Length >= count);
 
     private static long NodeOf(Activity activity) => (long)activity.GetTagItem("raftactors.node.id")!;
-
-    [GeneratedRegex("raftactors_[a-z_]+")]
-    private static partial Regex Names();
 
     /// <summary>Three nodes in this process, so that one collector hears them all.</summary>
     public sealed class Cluster : IAsyncLifetime

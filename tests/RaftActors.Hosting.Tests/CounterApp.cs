@@ -37,16 +37,21 @@ internal static class CounterApp
     public static RaftStream<Add, long> Counter(this HostCluster cluster, int node, string name = "counter") =>
         cluster.System(node).GetRaftStream<Add, long>(name);
 
+    public static void AddPrometheus(IHostApplicationBuilder builder) =>
+        builder.Services.AddOpenTelemetry().WithMetrics(metrics => metrics.AddMeter("RaftActors").AddPrometheusExporter());
+
+    public static void MapPrometheus(WebApplication app) => app.MapPrometheusScrapingEndpoint("/metrics");
+
     private static void AddServices(IHostApplicationBuilder builder)
     {
         builder.Services.AddRaftStream<Add, long>("counter");
         builder.Services.AddHealthChecks();
-        builder.Services.AddOpenTelemetry().WithMetrics(metrics => metrics.AddMeter("RaftActors").AddPrometheusExporter());
+        AddPrometheus(builder);
     }
 
     private static void Map(WebApplication app)
     {
-        app.MapPrometheusScrapingEndpoint("/metrics");
+        MapPrometheus(app);
         app.MapPost("/add/{amount}", (long amount, RaftStream<Add, long> counter) => counter.ProposeAsync(new Add(amount)));
         app.MapGet("/total", (RaftStream<Add, long> counter) => counter.QueryAsync<Total>("total"));
         app.MapHealthChecks("/ready", new HealthCheckOptions { Predicate = check => check.Tags.Contains("ready") });
