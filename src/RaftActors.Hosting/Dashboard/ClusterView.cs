@@ -89,7 +89,7 @@ internal sealed partial class ClusterView
             members.Count(m => m.Member.Trouble is not null));
     }
 
-    [GeneratedRegex("[0-9]+")]
+    [GeneratedRegex("[0-9]+", RegexOptions.None, matchTimeoutMilliseconds: Timeout.Infinite)]
     private static partial Regex Digits();
 
     internal sealed record NodeSummary(uint Id, string? Address, bool Here, bool? Up, int Streams, int Leads, int Troubled);

@@ -48,6 +48,7 @@ public sealed partial class AlertsSpec : IDisposable
         {
             Endpoints = CounterApp.MapPrometheus,
             Timeouts = HostCluster.QuickElections,
+            Settings = "raft-actors.stream-defaults.stop-timeout = 200ms",
         };
         await cluster.StartAllAsync();
         await cluster.ElectAsync();
