@@ -408,7 +408,14 @@ internal sealed partial class FsmCallerActor : UntypedActor
             }
         }
 
-        request.Answer(status with { AppliedIndex = _applied, StateHash = hash, Sessions = _sessions.Count });
+        request.Answer(status with
+        {
+            AppliedIndex = _applied,
+            StateHash = hash,
+            Sessions = _sessions.Count,
+            Timers = _features?.TimerUsage(),
+            Keys = _features?.KeyUsage(_clock.Date.UtcTicks),
+        });
     }
 
     private void Shutdown(string reason, Exception? failure)
