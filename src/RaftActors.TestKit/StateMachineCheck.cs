@@ -17,7 +17,7 @@ public static class StateMachineCheck
     /// <typeparam name="TCommand">The base type of all commands.</typeparam>
     /// <typeparam name="TResult">What a command returns.</typeparam>
     /// <param name="stateMachine">Creates an empty state machine.</param>
-    /// <param name="commands">The commands, in order. Some may be rejected.</param>
+    /// <param name="commands">The commands, in order. Some may be rejected, but at least one of each type must be accepted.</param>
     /// <param name="queries">Asked after each command.</param>
     /// <param name="samples">
     /// A folder for this state machine's samples, relative to the calling source file; null for none. Every sample in it must still load

@@ -26,9 +26,17 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
         "Replaying the old commands no longer gives what the earlier version stored. Keep the old logic for old entries with "
         + "StateMachineVersion, and do not depend on GetHashCode. If that version was never deployed, delete the sample.";
 
+    private const string NeverAccepted =
+        "What a handler does with an accepted command was therefore not checked. Add a command that is accepted, or leave that type out. "
+        + "If time matters, use IApplyContext.Now and not the system's clock: in this check it starts on 2000-01-01, and each command "
+        + "takes a second.";
+
     private const int FollowerBatch = 3;
 
     private readonly List<Replica<TCommand, TResult>> _running = [];
+
+    // For each type of which every command was rejected: the first such command and its reason.
+    private readonly OrderedDictionary<Type, string> _neverAccepted = [];
     private DirectoryInfo? _stores;
     private MachineCodec? _codec;
     private string _where = "At the start";
@@ -42,7 +50,17 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
             StoredSample sample = await CheckCommandsAsync(commands).ConfigureAwait(false);
             if (folder is not null)
             {
-                await CheckSamplesAsync(folder, sample).ConfigureAwait(false);
+                await CheckSamplesAsync(folder, sample.Version).ConfigureAwait(false);
+            }
+
+            if (_neverAccepted.Count > 0)
+            {
+                throw new StateMachineCheckException($"{string.Concat(_neverAccepted.Values)}{NeverAccepted}");
+            }
+
+            if (folder is not null)
+            {
+                await WriteSampleAsync(folder, sample).ConfigureAwait(false);
             }
         }
         catch (Exception e) when (e is not StateMachineCheckException)
@@ -125,19 +143,34 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
             }
         }
 
+        foreach ((Type type, int index) in AlwaysRejected(steps))
+        {
+            _neverAccepted[type] = $"No {type.Name} was ever accepted. "
+                + $"Command {index + 1}, {steps[index].Text}, was {ObjectCodec.Describe(steps[index].Result)}{Environment.NewLine}";
+        }
+
         return new StoredSample(version, steps, await first.SaveAsync().ConfigureAwait(false));
     }
 
-    private async Task CheckSamplesAsync(string folder, StoredSample current)
+    private IEnumerable<(Type Type, int First)> AlwaysRejected(IEnumerable<StoredSample.Step> steps) =>
+        from step in steps.Index()
+        group step by Codec.DecodeCommand(step.Item.Command).GetType() into ofType
+        where ofType.All(step => ObjectCodec.IsRejection(step.Item.Result))
+        select (ofType.Key, ofType.First().Index);
+
+    private async Task CheckSamplesAsync(string folder, int version)
     {
         _where = $"Folder {folder}";
         Directory.CreateDirectory(folder);
         foreach (string file in Directory.GetFiles(folder, "*.json").Order(StringComparer.Ordinal))
         {
             _where = $"Sample {file}";
-            await CheckSampleAsync(await StoredSample.ReadAsync(file).ConfigureAwait(false), current.Version).ConfigureAwait(false);
+            await CheckSampleAsync(await StoredSample.ReadAsync(file).ConfigureAwait(false), version).ConfigureAwait(false);
         }
+    }
 
+    private async Task WriteSampleAsync(string folder, StoredSample current)
+    {
         string path = Path.Combine(folder, FormattableString.Invariant($"version-{current.Version}-{(uint)Codec.Contracts:x8}.json"));
         if (!File.Exists(path))
         {
@@ -166,6 +199,12 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
             {
                 Compare("The result", wasRejected ? step.Result : InCurrentTypes(step.Result), result, NotReplayed);
             }
+        }
+
+        // Only a check that passes writes a sample. So this test passed like that with release 0.3.0, and keeps passing.
+        foreach ((Type type, _) in AlwaysRejected(sample.Steps))
+        {
+            _neverAccepted.Remove(type);
         }
 
         _where = $"{file}, snapshot";
