@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Win32.SafeHandles;
 
@@ -7,6 +8,7 @@ namespace WalShipping;
 /// The replicated state: the files of the write-ahead log, the same on every member, from which a standby can be restored. Only what is
 /// committed is ever written, so whatever files an earlier run has left are right.
 /// </summary>
+[SuppressMessage("Determinism", "RAFT007", Justification = "The files are the state, and writing an entry again gives the same bytes.")]
 internal sealed class WalArchive : IStateMachine
 {
     // Takes the place of the timeline at the start of a snapshot that has an identity; older snapshots have none.
