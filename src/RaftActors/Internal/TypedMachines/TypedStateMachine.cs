@@ -9,6 +9,7 @@ using RaftActors.Features.Versions;
 using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Stores;
 using RaftActors.Internal.Values;
+using RaftActors.Threads;
 
 namespace RaftActors.Internal.TypedMachines;
 
@@ -243,6 +244,10 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
         if (ObjectCodec.IsRejection(reply))
         {
             Ineffective.Add(entry.Index);
+        }
+        else if (Context.Events is { } events)
+        {
+            Tables.Get<ReaderTable>().Events.Add(entry.Index, events);
         }
 
         entry.Reply(reply);

@@ -1,8 +1,12 @@
 using Akka.Actor;
 
-namespace RaftActors.Internal.TypedMachines;
+namespace RaftActors.Threads;
 
-/// <summary>Work on a large state takes seconds. The pool has few threads, and timers and requests need them.</summary>
+/// <summary>
+/// Runs work on a state that takes seconds or waits for the disk, on a thread that ends with it. The pool has few threads, and timers and
+/// requests need them.
+/// </summary>
+/// <remarks>The file is part of every assembly that needs it.</remarks>
 internal static class OwnThread
 {
     /// <summary>Only with Akka's own scheduler. Another may keep virtual time, in which nothing may happen beside it.</summary>
