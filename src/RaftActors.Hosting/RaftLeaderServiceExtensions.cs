@@ -44,7 +44,7 @@ public static class RaftLeaderServiceExtensions
             [.. typeof(THandler).GetInterfaces().Where(i => i.IsGenericType && i.GetGenericTypeDefinition() == typeof(IRaftReader<>))];
         if (contracts is not [Type contract])
         {
-            throw new ArgumentException($"{typeof(THandler).Name} must implement IRaftReader<TCommand> once.", nameof(THandler));
+            throw new ArgumentException($"{typeof(THandler).Name} must implement IRaftReader<TCommand> once.", nameof(reader));
         }
 
         LeaderServiceKey key = new(typeof(THandler), name, reader);

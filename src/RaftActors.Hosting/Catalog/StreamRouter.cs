@@ -146,7 +146,7 @@ internal sealed class StreamRouter(CatalogLink catalog, Type commands, Cancellat
         async Task AfterStopTimeoutAsync()
         {
             await Task.Delay(Timeout.Infinite, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await Task.Delay(catalog.Streams.Settings.StreamDefaults.StopTimeout, catalog.Time).ConfigureAwait(false);
+            await Task.Delay(catalog.Streams.Settings.StreamDefaults.StopTimeout, catalog.Time, end.Token).ConfigureAwait(false);
         }
     }
 

@@ -122,6 +122,7 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
             byte[] result = first.Apply(entry, step, version);
             steps.Add(new(ObjectCodec.Describe(entry), entry, result));
             Compare("The result", result, second.Apply(entry, step, version), NotDeterministic);
+            CompareEvents(first, second, NotDeterministic);
             await CompareAsync(first, second, NotDeterministic).ConfigureAwait(false);
             follower.Apply(entry, step, version, hasCaller: false, endsBatch: (commands.Length - step - 1) % FollowerBatch == 0);
             await CompareAsync(first, follower, NotDeterministic).ConfigureAwait(false);
@@ -131,6 +132,7 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
             }
 
             Compare("The result", result, restarted.Apply(entry, step, version), notRestored);
+            CompareEvents(first, restarted, notRestored);
             if (await restarted.SaveAsync().ConfigureAwait(false) is { } snapshot)
             {
                 _running.Remove(restarted);
@@ -251,6 +253,19 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
             }
 
             Compare($"The answer to {ObjectCodec.Describe(query)}", answer, actual.Answer(query), cause);
+        }
+    }
+
+    private void CompareEvents(Replica<TCommand, TResult> expected, Replica<TCommand, TResult> actual, string cause)
+    {
+        if (expected.Events.Length != actual.Events.Length)
+        {
+            throw Mistake($"{cause} It emits {actual.Events.Length} events, not {expected.Events.Length}.");
+        }
+
+        foreach ((byte[] one, byte[] other) in expected.Events.Zip(actual.Events))
+        {
+            Compare("An event", one, other, cause);
         }
     }
 

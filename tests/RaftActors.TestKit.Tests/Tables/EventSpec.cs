@@ -96,6 +96,18 @@ public sealed class EventSpec
     }
 
     [Fact]
+    public async Task Check_must_find_an_event_that_differs_between_members()
+    {
+        await StateMachineCheck.RunAsync(() => new Bell(), commands: [new Ring(2), new Mute()]);
+        int instances = 0;
+
+        StateMachineCheckException found = await Assert.ThrowsAsync<StateMachineCheckException>(
+            () => StateMachineCheck.RunAsync(() => new Bell { Offset = instances++ }, commands: [new Ring(2)]));
+
+        Assert.Contains("An event is", found.Message);
+    }
+
+    [Fact]
     public void Handler_without_a_result_must_not_count_for_a_command_that_declares_one()
     {
         Exception refusal = Assert.ThrowsAny<Exception>(() =>
@@ -167,11 +179,13 @@ public sealed class EventSpec
     {
         private int _count;
 
+        public int Offset { get; init; }
+
         public void Apply(Ring command, IApplyContext context)
         {
             for (int i = 1; i <= command.Times; i++)
             {
-                context.Emit(new Rang(_count + i, new string('x', command.Padding)));
+                context.Emit(new Rang(Offset + _count + i, new string('x', command.Padding)));
             }
 
             _count += command.ThenReject ? throw new CommandRejectedException("On second thought.") : command.Times;

@@ -43,7 +43,7 @@ internal static class ClientWatches
     {
         // Never disposed: it has no timer, and the watch holds its token.
         CancellationTokenSource stopped = new();
-        Task ended = Task.WhenAny(client.WatchAsync(), description.Codec.System.WhenTerminated);
+        Task ended = Task.WhenAny(client.WatchAsync(CancellationToken.None), description.Codec.System.WhenTerminated);
         _ = ended.ContinueWith(_ => stopped.Cancel(), TaskScheduler.Default);
         return new(description.Codec, description.Options.Timeout, new RetryHandle { Actor = client }.SendAsync, stopped.Token);
     }
