@@ -1,7 +1,9 @@
 using System.IO.Compression;
+using System.Net;
 using System.Text;
 using System.Xml.Linq;
 using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
 using Xunit.Abstractions;
 
 namespace RaftActors.Hosting.Tests.Packages;
@@ -95,15 +97,29 @@ public sealed class PackagesSpec(PackagesFixture made, ITestOutputHelper log) : 
         string hive = Path.Combine(made.Folder, "templates");
         string package = Path.Combine(PackagesFixture.Packages, $"RaftActors.Templates.{made.Version}.nupkg");
         await made.RunAsync(made.Folder, "dotnet", "new", "install", package, "--debug:custom-hive", hive);
-        await made.RunAsync(made.Folder, "dotnet", "new", "raft-app", "-n", "Shop", "--debug:custom-hive", hive);
-        string output = await made.RunAsync(Path.Combine(made.Folder, "Shop"), "dotnet", "test");
+        await made.RunAsync(made.Folder, "dotnet", "new", "raft-app", "-n", "my-shop 2", "--debug:custom-hive", hive);
+        string project = Path.Combine(made.Folder, "my-shop 2", "my-shop 2");
+        string output = await made.RunAsync(Path.Combine(made.Folder, "my-shop 2"), "dotnet", "test");
 
         Assert.Contains("Passed!", output, StringComparison.Ordinal);
-        Assert.Contains("Shop.Tests.dll", output, StringComparison.Ordinal);
+        Assert.Contains("my-shop 2.Tests.dll", output, StringComparison.Ordinal);
 
         // .NET runs it as it runs the benchmark.
-        string runtime = Path.Combine(made.Folder, "Shop", "Shop", "bin", "Debug", "net10.0", "Shop.runtimeconfig.json");
+        string runtime = Path.Combine(project, "bin", "Debug", "net10.0", "my-shop 2.runtimeconfig.json");
         Assert.Contains("CallCountingDelayMs", await File.ReadAllTextAsync(runtime), StringComparison.Ordinal);
+
+        await MustRunAsOneDevelopmentNodeAsync(project);
+
+        // Without the launch profile, as when it is deployed.
+        TestProgram deployed = TestProgram.Dotnet(runtime.Replace(".runtimeconfig.json", ".dll", StringComparison.Ordinal)).In(project);
+        Assert.Contains("Say which node this process is", (await deployed.RunAsync()).Errors, StringComparison.Ordinal);
+
+        // The project references RaftActors only through RaftActors.Hosting.
+        foreach (string way in (string[])["PublishTrimmed", "PublishAot"])
+        {
+            TestProgram publish = new TestProgram("dotnet", "publish", "--no-restore", $"-p:{way}=true").In(project).AsBuild();
+            (await publish.RunAsync()).MustBe(1, $"error RAFT9001: RaftActors does not support {way}.");
+        }
     }
 
     [Fact]
@@ -119,6 +135,22 @@ public sealed class PackagesSpec(PackagesFixture made, ITestOutputHelper log) : 
         await made.RunAsync(web, "dotnet", "build");
 
         await ReadmeCounter.MustCountTogetherAsync(Path.Combine(web, "bin", "Debug", "net10.0", "Web.dll"), log);
+    }
+
+    private async Task MustRunAsOneDevelopmentNodeAsync(string project)
+    {
+        using WebProcesses server = new(log) { Host = "localhost" };
+        string profile = Path.Combine(project, "Properties", "launchSettings.json");
+        await File.WriteAllTextAsync(profile, (await File.ReadAllTextAsync(profile))
+            .Replace("http://localhost:5080", server.UrlOf(1), StringComparison.Ordinal)
+            .Replace("localhost:4080", server.AddressOf(1), StringComparison.Ordinal));
+        server.Start(1, new TestProgram("dotnet", "run", "--no-build").In(project).AsBuild());
+
+        await server.GetAsync(1, "/health/ready");
+        Assert.Equal(5, await server.TryAddAsync(1, 5, "/stock/nails"));
+        Assert.Equal(HttpStatusCode.UnprocessableEntity, (await server.TrySendAsync(1, HttpMethod.Post, "/stock/nails/-6"))?.Status);
+        string program = await File.ReadAllTextAsync(Path.Combine(project, "Program.cs"));
+        Assert.Contains("AddAkka(\"my-shop-2\"", program, StringComparison.Ordinal);
     }
 
     // The README's program, as it is printed.
