@@ -3,6 +3,7 @@ using Akka.Configuration;
 using Akka.Dispatch;
 using Akka.Dispatch.MessageQueues;
 using Akka.Event;
+using RaftActors.Hosting.Logs;
 using RaftActors.Remoting;
 
 namespace RaftActors.Hosting;
@@ -14,7 +15,15 @@ namespace RaftActors.Hosting;
 internal sealed class FilteringLoggerMailbox(Settings settings, Config config)
     : MailboxType(settings, config), IProducesMessageQueue<FilteringLoggerMailbox.LogQueue>
 {
-    public override IMessageQueue Create(IActorRef owner, ActorSystem system) => new LogQueue(Settings);
+    public static string Setting { get; } =
+        $"akka.actor.mailbox.logger-queue.mailbox-type = \"{typeof(FilteringLoggerMailbox).FullName}, RaftActors.Hosting\"";
+
+    public override IMessageQueue Create(IActorRef owner, ActorSystem system)
+    {
+        // No other code of ours sees the system before its first lines are written.
+        (Settings.StdoutLogger as HostLogger)?.Attach(system);
+        return new LogQueue(Settings);
+    }
 
     internal sealed class LogQueue(Settings settings) : IMessageQueue, ILoggerMessageQueueSemantics
     {

@@ -6,6 +6,8 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using RaftActors.Hosting.Health;
+using RaftActors.Hosting.Logs;
+using RaftActors.Internal.Diagnostics;
 
 namespace RaftActors.Hosting;
 
@@ -35,6 +37,10 @@ internal sealed class HostShutdown : IExtension
         Start = new InterruptedStart(system, Stopping, lifetime?.ApplicationStarted ?? CancellationToken.None);
         TimeSpan timeout = (_services.GetService<IOptions<HostOptions>>()?.Value ?? new HostOptions()).ShutdownTimeout;
         Stopping.Register(() => _ = StopAsync(timeout));
+        if (_services.GetService<IHostEnvironment>()?.IsDevelopment() == true)
+        {
+            DevelopmentMode.Enable(system);
+        }
     }
 
     /// <summary>The host has been told to stop. Streams still serve.</summary>
@@ -44,9 +50,9 @@ internal sealed class HostShutdown : IExtension
 
     public static HostShutdown Of(ActorSystem system) => system.WithExtension<HostShutdown, Provider>();
 
-    /// <summary>May be called more than once.</summary>
+    /// <summary>Also sends the log to the host. May be called more than once.</summary>
     public static AkkaConfigurationBuilder AddTo(AkkaConfigurationBuilder builder) =>
-        builder.AddHocon(NoSignalHandler, HoconAddMode.Append).WithActors((system, _) => Of(system).StopAkkaLast());
+        HostLogger.AddTo(builder).AddHocon(NoSignalHandler, HoconAddMode.Append).WithActors((system, _) => Of(system).StopAkkaLast());
 
     /// <summary>
     /// The host stops its services in the reverse order of an array that the container has cached, and has no API to change that order.

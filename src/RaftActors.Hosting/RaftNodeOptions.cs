@@ -60,7 +60,7 @@ public sealed class RaftNodeOptions
         Config own = ConfigurationFactory.ParseString(
             $$"""
             akka.actor.provider = remote
-            akka.actor.mailbox.logger-queue.mailbox-type = "{{typeof(FilteringLoggerMailbox).FullName}}, RaftActors.Hosting"
+            {{FilteringLoggerMailbox.Setting}}
             akka.remote {
               retry-gate-closed-for = 200 ms
               transport-failure-detector.heartbeat-interval = 1 s

@@ -8,7 +8,7 @@ namespace RaftActors.Hosting.Tests.Health;
 public sealed class InterruptedStartSpec : IDisposable
 {
     private const string SnapshotAtOnce = "raft-actors.stream-defaults.snapshot-every-entries = 1";
-    private const string SnapshotTaken = "[EventId=22]";
+    private const string SnapshotTaken = "snapshot of entry";
 
     private readonly TemporaryFolder _folder = new();
     private readonly int _port = FreePort.Next();

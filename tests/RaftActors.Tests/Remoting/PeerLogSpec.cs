@@ -25,13 +25,16 @@ public sealed class PeerLogSpec
         await StartAsync(system, stream, 1, ports);
 
         // Five attempts a second for each member, and one of the application's own.
-        await UntilAsync(() => lines.Count(l => l.Contains("cannot be reached", StringComparison.Ordinal)) == 2, lines);
+        await UntilAsync(() => lines.Count(l => l.Contains("cannot be reached at the moment", StringComparison.Ordinal)) == 2, lines);
         system.ActorSelection($"akka.tcp://log@127.0.0.1:{strangers}/user/x").Tell("hello");
         await UntilAsync(() => ports[1..].All(p => FailedAttempts(p) >= 4) && FailedAttempts(strangers) > 0, unfiltered);
         string[] about = [.. lines.Where(l => ports[1..].Any(p => l.Contains($":{p}", StringComparison.Ordinal) || l.Contains($"%3A{p}", StringComparison.Ordinal)))];
 
         // After four election timeouts, which a slow run may take, the stream also advises once to check the address.
         about = [.. about.Where(l => !l.Contains("no other address is known", StringComparison.Ordinal))];
+
+        // And after ten seconds, the absence becomes a warning.
+        about = [.. about.Where(l => !l.Contains("[EventId=19]", StringComparison.Ordinal))];
         Assert.True(about.Length == 2, string.Join('\n', about));
         Assert.Contains(lines, l => l.Contains($":{strangers}", StringComparison.Ordinal) && l.Contains("Tried to associate", StringComparison.Ordinal));
 

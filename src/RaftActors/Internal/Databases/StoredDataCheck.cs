@@ -86,7 +86,7 @@ internal sealed class StoredDataCheck(ActorSystem system, RaftSettings settings)
 
         if (_inventory is not null)
         {
-            FoundingLogLines.EmptyJournal(_log, node, _inventory.Place, _inventory.IsRelative);
+            FoundingLogLines.EmptyJournal(_log, node, _inventory.Place, _inventory.IsRelative && !DevelopmentMode.IsOn(system));
         }
 
         if (system.Settings.Config.GetString(WalDirectory, null) is { Length: > 0 } wal && Directory.Exists(wal)

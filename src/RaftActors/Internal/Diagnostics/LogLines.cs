@@ -105,6 +105,9 @@ internal static class LogLines
             + "({Suppressed} similar messages suppressed)",
             stream, node, peer, suppressed);
 
+    public static void PeerAway(ILoggingAdapter log, Address member, string reason) =>
+        log.Event(863).Info("The member at {Member} cannot be reached at the moment: {Reason}", member, reason);
+
     public static void PeerUnreachable(ILoggingAdapter log, Address member, string reason, TimeSpan reminder) =>
         log.Event(19).Warning(
             "The member at {Member} cannot be reached: {Reason}. Retrying; the next message follows when it is reachable, or in "

@@ -38,6 +38,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     private readonly ProposalForwarder _forwarder;
     private readonly RateLimitedLog _badFrames;
     private readonly RateLimitedLog _lacking;
+    private readonly LastingProblem _lack = new();
     private readonly ILoggingAdapter _log;
     private readonly int _run;
     private (Term Term, int Run) _peerRun;
@@ -306,7 +307,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 break;
             case PeerFrameType.UnknownStream:
                 _forwarder.OnPeerStopped();
-                if (_lacking.MayWrite(Now, out long suppressed))
+                if (_lack.Lasts(Now) && _lacking.MayWrite(Now, out long suppressed))
                 {
                     LogLines.PeerLacksStream(_log, _link.Id, _link.Self, _peer, suppressed);
                 }

@@ -26,6 +26,7 @@ internal sealed class RaftSupervisor : UntypedActor
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly RateLimitedLog _badFrames;
     private readonly RateLimitedLog _unknown;
+    private readonly LastingProblems _missing = new();
     private readonly Dictionary<StreamId, Entry> _entries = [];
     private readonly Dictionary<IActorRef, Entry> _byActor = [];
     private readonly HashSet<string> _keptDispatchers = [];
@@ -263,7 +264,7 @@ internal sealed class RaftSupervisor : UntypedActor
         }
 
         _environment.Traffic.UnknownStream();
-        if (_unknown.MayWrite(Now, out long suppressed))
+        if (_missing.Lasts(header.Stream, Now) && _unknown.MayWrite(Now, out long suppressed))
         {
             LogLines.UnknownStream(_log, $"{Sender.Path.Address} (node {header.Source})", header.Stream, header.Destination, suppressed);
         }

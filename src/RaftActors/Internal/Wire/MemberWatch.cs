@@ -8,7 +8,7 @@ namespace RaftActors.Internal.Wire;
 
 /// <summary>
 /// Follows Akka.Remote's connections to the members' nodes. It passes each event to the channels that it concerns, renegotiates bundles,
-/// and logs once when a node becomes unreachable and once when it returns, with a reminder now and then.
+/// and logs once when a node becomes unreachable and once when it returns, with a warning if it stays away.
 /// </summary>
 /// <remarks>
 /// The event stream looks through all its subscribers for each new one, and tells each of them everything: thousands of channels would
@@ -42,6 +42,9 @@ internal sealed class MemberWatch : UntypedActor, IWithTimers
                 break;
             case RemotingLifecycleEvent change:
                 OnChange(change);
+                break;
+            case StaysAway away:
+                LogLines.PeerUnreachable(_log, away.Member, away.Reason, ReminderInterval);
                 break;
             case BundleNegotiation due:
                 due.Ask();
@@ -95,7 +98,8 @@ internal sealed class MemberWatch : UntypedActor, IWithTimers
         if (neighbour.Absence is not { } absence)
         {
             neighbour.Absence = (now, now);
-            LogLines.PeerUnreachable(_log, member, reason, ReminderInterval);
+            LogLines.PeerAway(_log, member, reason);
+            Timers.StartSingleTimer(member, new StaysAway(member, reason), LastingProblem.Grace);
         }
         else if (now - absence.LastLine >= ReminderInterval)
         {
@@ -109,6 +113,7 @@ internal sealed class MemberWatch : UntypedActor, IWithTimers
         if (neighbour.Absence is { } absence)
         {
             neighbour.Absence = null;
+            Timers.Cancel(member);
             LogLines.PeerReachable(_log, member, Context.System.Scheduler.MonotonicClock - absence.Since);
         }
     }
@@ -121,6 +126,8 @@ internal sealed class MemberWatch : UntypedActor, IWithTimers
 
     /// <summary>It does not any more.</summary>
     public sealed record Unsubscribe(Address Member, IActorRef Channel) : IDeadLetterSuppression;
+
+    private sealed record StaysAway(Address Member, string Reason) : INoSerializationVerificationNeeded;
 
     private sealed class Neighbour
     {

@@ -1,0 +1,91 @@
+using System.Collections.Concurrent;
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Event;
+using Akka.Hosting;
+using Akka.Hosting.Logging;
+using Microsoft.Extensions.Logging;
+using AkkaLevel = Akka.Event.LogLevel;
+using LogLevel = Microsoft.Extensions.Logging.LogLevel;
+
+namespace RaftActors.Hosting.Logs;
+
+/// <summary>Sends Akka's log to the host's <see cref="ILogger"/>, unless the application has chosen loggers. Thread-safe.</summary>
+/// <remarks>
+/// It replaces the console behind Akka's default logger, not that logger. So it also gets the lines of a stop, and leaves
+/// <c>akka.loggers</c> to the application, even in HOCON that is appended after ours. Akka.Hosting's own logger would keep Akka's format,
+/// with one category for all lines and no event ids.
+/// </remarks>
+internal sealed class HostLogger : StandardOutLogger
+{
+    private const string OfAkka = "Akka";
+    private const string Ours = "RaftActors";
+
+    private static readonly Config Fallback = ConfigurationFactory.ParseString(
+        $"""
+        akka.stdout-logger-class = "{typeof(HostLogger).FullName}, RaftActors.Hosting"
+        {FilteringLoggerMailbox.Setting}
+        """);
+
+    private readonly ConcurrentDictionary<Type, ILogger> _loggers = new();
+    private volatile ILoggerFactory? _factory;
+
+    /// <summary>May be called more than once.</summary>
+    public static AkkaConfigurationBuilder AddTo(AkkaConfigurationBuilder builder) => builder.AddHocon(Fallback, HoconAddMode.Append);
+
+    /// <summary>Akka creates this class without arguments. Call this before its loggers start, and before remoting does.</summary>
+    public void Attach(ActorSystem system)
+    {
+        Config own = system.Settings.Setup.Get<BootstrapSetup>().GetOrElse(BootstrapSetup.Create()).Config.GetOrElse(Config.Empty);
+        if (own.HasPath("akka.loggers") || system.Settings.Setup.Get<LoggerFactorySetup>() is not { HasValue: true } setup)
+        {
+            return;
+        }
+
+        ILoggerFactory factory = _factory = setup.Value.LoggerFactory;
+        if (!own.HasPath("akka.loglevel") && ((string[])[OfAkka, Ours]).Any(name => factory.CreateLogger(name).IsEnabled(LogLevel.Debug)))
+        {
+            system.EventStream.SetLogLevel(AkkaLevel.DebugLevel);
+        }
+    }
+
+    protected override void Log(object message)
+    {
+        if (_factory is not { } factory || message is not LogEvent line)
+        {
+            base.Log(message);
+            return;
+        }
+
+        try
+        {
+            Type source = line.LogClass ?? typeof(ActorSystem);
+            ILogger logger = _loggers.GetOrAdd(source, static (type, f) => f.CreateLogger(CategoryOf(type)), factory);
+            LogLevel level = LevelOf(line);
+            if (logger.IsEnabled(level) && Filter.ShouldTryKeepMessage(line, out _))
+            {
+                LogState state = new(line);
+                logger.Log(level, state.Id, state, line.Cause, static (s, _) => s.ToString());
+            }
+        }
+        catch (Exception e) when (e is ObjectDisposedException or AggregateException)
+        {
+            // The host is gone, or a provider has failed. An exception would be logged in turn, or hit an actor that is stopping.
+        }
+    }
+
+    // Our classes are internal and get renamed, so filters go by their area.
+    private static string CategoryOf(Type source) =>
+        source == typeof(DummyClassForStringSources) ? OfAkka
+        : source.Namespace is { } area && (area == Ours || area.StartsWith($"{Ours}.", StringComparison.Ordinal))
+            ? area.Replace(".Internal", string.Empty, StringComparison.Ordinal)
+        : (source.IsGenericType ? source.GetGenericTypeDefinition() : source).FullName!.Split('`')[0].Replace('+', '.');
+
+    private static LogLevel LevelOf(LogEvent line) => line.LogLevel() switch
+    {
+        AkkaLevel.DebugLevel => LogLevel.Debug,
+        AkkaLevel.InfoLevel => LogLevel.Information,
+        AkkaLevel.WarningLevel => LogLevel.Warning,
+        _ => LogLevel.Error,
+    };
+}

@@ -1,0 +1,80 @@
+using System.Text.Json.Nodes;
+using Akka.Event;
+using RaftActors.Hosting.Tests.Catalog;
+using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
+using Xunit.Abstractions;
+
+namespace RaftActors.Hosting.Tests;
+
+/// <summary>What an application logs that has not configured Akka's loggers.</summary>
+public sealed class HostLogSpec(ITestOutputHelper output)
+{
+    // A slow disk, and what follows from it. These are right on a machine that pauses.
+    private static readonly int[] OfSlowMachine = [34, 49];
+
+    [Fact]
+    public async Task Every_line_from_start_to_stop_must_go_through_ILogger()
+    {
+        string[] printed = await RunAsync(
+            "--environment=Development", "--Logging:Console:FormatterName=json", "--Logging:LogLevel:Default=Information",
+            "--Logging:LogLevel:RaftActors.Streams=None", "--Logging:LogLevel:Akka=Debug");
+
+        Assert.All(printed, line => Assert.StartsWith("{\"EventId\":", line, StringComparison.Ordinal));
+        JsonNode[] lines = [.. printed.Select(line => JsonNode.Parse(line)!)];
+        JsonNode leads = lines.First(line => $"{line["State"]?["Role"]}" == "Leader");
+        Assert.Equal("RaftActors.Node 1 counter", $"{leads["Category"]} {leads["EventId"]} {leads["State"]!["StreamName"]}");
+        Assert.StartsWith("Stream counter node 1: Leader", $"{leads["Message"]}", StringComparison.Ordinal);
+        Assert.Contains(lines, line => $"{line["Message"]}".StartsWith("Remoting started", StringComparison.Ordinal));
+        Assert.Contains(lines, line => $"{line["LogLevel"]}" == "Debug");
+        Assert.DoesNotContain(lines, line => $"{line["Category"]}" == "RaftActors.Streams");
+
+        // The first probe may come before the election.
+        Assert.Empty(
+            from line in lines
+            where $"{line["LogLevel"]}" is not ("Debug" or "Information") && !OfSlowMachine.Contains((int)line["EventId"]!)
+                && !$"{line["Category"]}".Contains("HealthChecks", StringComparison.Ordinal)
+            select line.ToJsonString());
+    }
+
+    [Fact]
+    public async Task Loggers_that_the_application_has_chosen_must_stay()
+    {
+        string[] printed = await RunAsync("--Logging:LogLevel:Default=None", "--Raft:Hocon=akka.loggers = [\"Akka.Event.DefaultLogger\"]");
+
+        Assert.Contains(printed, line => line.StartsWith("[INFO]", StringComparison.Ordinal) && line.Contains("[EventId=1]"));
+    }
+
+    [Fact]
+    public async Task Starting_nodes_creating_streams_and_stopping_must_log_no_warning()
+    {
+        await using HostCluster cluster = new(
+            3, host => host.Services.AddRaftCatalog<Account, Deposit>("accounts"), akka => akka.WithRaftStream<Counter>("counter"));
+        foreach (int node in cluster.Founders)
+        {
+            await cluster.StartAsync(node);
+        }
+
+        await cluster.ElectAsync();
+        await cluster.FillAsync(10);
+        await cluster.Catalog(2).DeleteAsync("a1");
+        foreach (int node in cluster.Founders)
+        {
+            await cluster.StopAsync(node);
+        }
+
+        Assert.Empty(
+            from line in cluster.Log
+            where line.LogLevel() >= LogLevel.WarningLevel && !OfSlowMachine.Any(id => $"{line}".Contains($"[EventId={id}]"))
+            select $"{line}");
+    }
+
+    private async Task<string[]> RunAsync(params string[] arguments)
+    {
+        using WebProcesses server = new(output);
+        string[] node = [$"--urls={server.UrlOf(1)}", "--Raft:NodeId=1", .. server.NodeList([1])];
+        TestProcess process = server.Start(1, TestProgram.Dotnet("WebCounter.dll", [.. node, .. arguments]).In(server.FolderOf(1)));
+        await server.GetAsync(1, "/health/ready");
+        return (await process.TerminateAsync()).MustBe(0).Lines;
+    }
+}
