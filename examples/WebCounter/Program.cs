@@ -9,6 +9,7 @@ builder.Services.AddAkka("counter", akka => akka
 builder.Services.AddRaftStream<Add>("counter").AddHealthChecks();
 
 WebApplication app = builder.Build();
+app.UseRaftProblemDetails();
 app.MapPost("/add/{amount}", (long amount, RaftStream<Add> counter) => counter.ProposeAsync(new Add(amount)));
 app.MapGet("/", (RaftStream<Add> counter) => counter.QueryAsync(new Total()));
 app.MapRaftHealthChecks("/health");

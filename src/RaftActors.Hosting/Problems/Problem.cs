@@ -17,7 +17,7 @@ internal sealed record Problem(int Status, string Name, string Title)
 
     // Elections and full queues pass within a second or two. Operators and deployments take longer.
     private const int Soon = 1;
-    private const int Later = 30;
+    private const int Later = 5;
 
     private const string Misconfigured = "RaftActors.Misconfigured";
 

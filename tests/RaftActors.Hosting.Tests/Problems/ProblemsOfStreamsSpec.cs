@@ -39,7 +39,7 @@ public sealed class ProblemsOfStreamsSpec
         Assert.Equal("500 internal-error - -", (await Reply.OfAsync(http, "GET /undeclared")).Summary);
 
         await cluster.Stream(1, "account").EnterReadOnlyModeAsync();
-        Assert.Equal("503 read-only not-applied 30", (await Reply.OfAsync(http, "POST /deposit/6", "third")).Summary);
+        Assert.Equal("503 read-only not-applied 5", (await Reply.OfAsync(http, "POST /deposit/6", "third")).Summary);
     }
 
     [Fact]

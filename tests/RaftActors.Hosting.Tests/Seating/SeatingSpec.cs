@@ -4,7 +4,6 @@ using Akka.Actor;
 using Akka.Streams;
 using Akka.Streams.Dsl;
 using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Mvc;
 using Microsoft.Extensions.DependencyInjection;
 using RaftActors.Tests.Shared;
@@ -34,8 +33,8 @@ public sealed class SeatingSpec : IAsyncLifetime
         (HttpStatusCode Status, string Body) first = await PostAsync(1, "A1", "order-1");
         Assert.Equal(HttpStatusCode.OK, first.Status);
         Assert.Equal(first, await PostAsync(2, "A1", "order-1"));
-        Assert.Equal(HttpStatusCode.Conflict, (await PostAsync(3, "A1", "order-2")).Status);
-        Assert.Equal(HttpStatusCode.UnprocessableEntity, (await PostAsync(3, "A2", "order-1")).Status);
+        Assert.Contains("urn:raftactors:rejected", (await PostAsync(3, "A1", "order-2")).Body, StringComparison.Ordinal);
+        Assert.Contains("urn:raftactors:idempotency-key-reused", (await PostAsync(3, "A2", "order-1")).Body, StringComparison.Ordinal);
         Assert.Equal(HttpStatusCode.BadRequest, (await PostAsync(3, "A2", new string('k', 300))).Status);
         DateTimeOffset due = await Seats(2).ProposeOnceAsync("order-3", new Hold("B1", TimeSpan.FromSeconds(3)));
         foreach (int node in _cluster.Running)
@@ -88,23 +87,9 @@ public sealed class SeatingSpec : IAsyncLifetime
 
     private static void Map(WebApplication app)
     {
-        app.MapPost("/{seat}", async (string seat, [FromHeader(Name = "Idempotency-Key")] string key, RaftStream<ISeatCommand> seats) =>
-        {
-            try
-            {
-                return Results.Ok(await seats.ProposeOnceAsync(key, new Hold(seat, TimeSpan.FromMinutes(15))));
-            }
-            catch (Exception e) when (e is ArgumentException or CommandRejectedException or ProposalFailedException)
-            {
-                return Results.Problem(e.Message, statusCode: e switch
-                {
-                    ArgumentException => 400,
-                    CommandRejectedException => 409,
-                    ProposalFailedException { Answer: ProposalRefused { Code: RefusalCode.IdempotencyKeyReused } } => 422,
-                    _ => 503,
-                });
-            }
-        });
+        app.UseRaftProblemDetails();
+        app.MapPost("/{seat}", (string seat, [FromHeader(Name = "Idempotency-Key")] string key, RaftStream<ISeatCommand> seats) =>
+            seats.ProposeOnceAsync(key, new Hold(seat, TimeSpan.FromMinutes(15))));
     }
 
     private async Task<IEnumerable<ISeatCommand>> ReadWithAkkaStreamsAsync(int node, LogIndex saved)

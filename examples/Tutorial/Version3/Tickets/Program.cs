@@ -12,21 +12,7 @@ builder.Services.AddRaftStream<Review>("reviews");
 builder.Services.AddRaftStream<ITicketCommand>("seats").AddHealthChecks();
 
 WebApplication app = builder.Build();
-app.Use(async (context, next) =>
-{
-    try
-    {
-        await next(context);
-    }
-    catch (CommandRejectedException e)
-    {
-        await Results.Text(e.Message, statusCode: 409).ExecuteAsync(context);
-    }
-    catch (Exception e) when (e is ProposalFailedException or QueryFailedException)
-    {
-        await Results.Text(e.Message, statusCode: 503).ExecuteAsync(context);
-    }
-});
+app.UseRaftProblemDetails();
 app.MapPut("/{customer}/seats/{seat}", (string customer, string seat, RaftStream<ITicketCommand> seats) =>
     seats.ProposeAsync(new Book(seat, customer)));
 app.MapGet("/{customer}/seats", (string customer, RaftStream<ITicketCommand> seats) =>
