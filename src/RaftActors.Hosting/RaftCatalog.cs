@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using RaftActors.Hosting.Catalog;
+using RaftActors.Hosting.Problems;
 
 namespace RaftActors.Hosting;
 
@@ -75,6 +76,13 @@ public sealed class RaftCatalog<TCommand>
                 async limit => await OpenAsync((await Link.ReadAsync(limit).ConfigureAwait(false)).Find(name), limit).ConfigureAwait(false),
                 cancellationToken);
 
+    /// <summary>Like <see cref="FindAsync"/>, for a stream that is expected to exist.</summary>
+    /// <param name="name">The stream's name.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <exception cref="StreamNotFoundException">There is no such stream.</exception>
+    public async Task<CatalogStream<TCommand>> GetAsync(string name, CancellationToken cancellationToken = default) =>
+        await FindAsync(name, cancellationToken).ConfigureAwait(false) ?? throw _host.Router.NotFound(name);
+
     /// <summary>Finds a stream in this node's copy of the catalog, which may lack the latest changes. Never waits.</summary>
     /// <param name="name">The stream's name.</param>
     /// <param name="stream">The stream.</param>
@@ -132,10 +140,15 @@ public sealed class RaftCatalog<TCommand>
 
     private static void CheckName(string name)
     {
-        ArgumentException.ThrowIfNullOrWhiteSpace(name);
+        ArgumentNullException.ThrowIfNull(name);
+        if (string.IsNullOrWhiteSpace(name))
+        {
+            throw Invalid("must not be blank");
+        }
+
         if (name.Length > MaxNameLength)
         {
-            throw new ArgumentException($"A stream's name may have {MaxNameLength} characters, not {name.Length}.", nameof(name));
+            throw Invalid($"may have {MaxNameLength} characters, not {name.Length}");
         }
 
         // An unpaired surrogate would be stored as U+FFFD, and two names would become one.
@@ -143,9 +156,11 @@ public sealed class RaftCatalog<TCommand>
         {
             if (Rune.DecodeFromUtf16(name.AsSpan(at), out Rune rune, out length) != OperationStatus.Done || Rune.IsControl(rune))
             {
-                throw new ArgumentException($"A stream's name must not contain the character U+{(int)name[at]:X4}.", nameof(name));
+                throw Invalid($"must not contain the character U+{(int)name[at]:X4}");
             }
         }
+
+        ArgumentException Invalid(string why) => Problem.Own(new ArgumentException($"A stream's name {why}.", nameof(name)));
     }
 
     // On a founder, the caller should find the local replica.
