@@ -118,7 +118,7 @@ public sealed class PackagesSpec(PackagesFixture made, ITestOutputHelper log) : 
         foreach (string way in (string[])["PublishTrimmed", "PublishAot"])
         {
             TestProgram publish = new TestProgram("dotnet", "publish", "--no-restore", $"-p:{way}=true").In(project).AsBuild();
-            (await publish.RunAsync()).MustBe(1, $"error RAFT9001: RaftActors does not support {way}.");
+            (await publish.RunAsync()).MustBe(1, $"error RAFT100: RaftActors does not support {way}.");
         }
     }
 
