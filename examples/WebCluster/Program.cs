@@ -30,6 +30,7 @@ builder.Services.AddAkka("shop", akka =>
 builder.Services.AddOpenTelemetry().WithMetrics(metrics => metrics.AddMeter("RaftActors").AddPrometheusExporter());
 
 WebApplication app = builder.Build();
+app.UseRaftProblemDetails();
 app.MapPrometheusScrapingEndpoint("/metrics");
 app.MapPost("/add/{amount}", (long amount, IRequiredActor<Add> counter) => counter.ActorRef.Ask<long>(new Add(amount)));
 app.MapGet("/", (IRequiredActor<Add> counter) => counter.ActorRef.Ask<long>(new StreamQuery("total")));

@@ -7,6 +7,7 @@ using Akka.Event;
 using RaftActors.Coordination.Holder;
 using RaftActors.Coordination.Table;
 using RaftActors.Hosting;
+using RaftActors.Hosting.Problems;
 
 namespace RaftActors.Coordination;
 
@@ -95,7 +96,7 @@ public sealed class RaftLocks : IExtension
         ArgumentNullException.ThrowIfNull(name);
         if (LockClient.WhyInvalid(name) is { } reason)
         {
-            throw new ArgumentException(reason, nameof(name));
+            throw Problem.Own(new ArgumentException(reason, nameof(name)));
         }
 
         cancellationToken.ThrowIfCancellationRequested();
@@ -115,7 +116,12 @@ public sealed class RaftLocks : IExtension
         {
             _ = Client.Release(claim);
             cancellationToken.ThrowIfCancellationRequested();
-            throw new LeaseException($"The lock '{name}' was not acquired, and the host is stopping.");
+            throw Problem.Own(new LeaseException($"The lock '{name}' was not acquired, and the host is stopping."));
+        }
+        catch (LeaseException e)
+        {
+            Problem.Own(e);
+            throw;
         }
     }
 

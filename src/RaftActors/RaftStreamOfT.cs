@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using RaftActors.Features.Commands;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Codecs;
 
@@ -91,12 +92,24 @@ public partial class RaftStream<TCommand, TResult>
     /// <inheritdoc/>
     public override string ToString() => Started?.ToString() ?? "a stream that has not started";
 
+    private async Task<RaftStream> WaitForStartAsync(TimeSpan? timeout, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await _stream.WaitAsync(timeout ?? Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false);
+        }
+        catch (TimeoutException e)
+        {
+            OwnFailure.Mark(e);
+            throw;
+        }
+    }
+
     private async Task<T> SendAsync<T>(object command, TimeSpan? timeout, CancellationToken cancellationToken)
     {
         ProposeOptions options = timeout is null ? ProposeOptions.Default : new ProposeOptions { Timeout = timeout };
         byte[] data = _codec.EncodeCommand(command, Declared<TCommand>.Shape);
-        RaftStream stream = Started
-            ?? await _stream.WaitAsync(timeout ?? Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false);
+        RaftStream stream = Started ?? await WaitForStartAsync(timeout, cancellationToken).ConfigureAwait(false);
 
         // The continuations of a batch run together, which costs less than a thread pool work item for each.
         ProposalOutcome outcome = await stream.ProposePooledAsync(data, options, cancellationToken).ConfigureAwait(false);

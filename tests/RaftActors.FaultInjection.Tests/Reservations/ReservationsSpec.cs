@@ -71,7 +71,7 @@ public sealed class ReservationsSpec(ITestOutputHelper output) : IAsyncLifetime
         }
 
         // Deleting a venue is no failure of its leader service.
-        Assert.DoesNotContain(_nodes.Processes.Lines, line => line.Contains("EventId=631") && line.Contains("being stopped"));
+        Assert.DoesNotContain(_nodes.Processes.Lines, line => line.Contains("[631]") && line.Contains("being stopped"));
         Note("verified");
     }
 
