@@ -61,6 +61,7 @@ public sealed class PackagesSpec(PackagesFixture made, ITestOutputHelper log) : 
         await made.RunAsync(web, "dotnet", "build", "-o", "out");
 
         await ReadmeCounter.MustCountTogetherAsync(Path.Combine(web, "out", "Web.dll"), log);
+        await MustWarnAboutAClockAsync(web, "--no-restore");
     }
 
     [Fact]
@@ -134,6 +135,13 @@ public sealed class PackagesSpec(PackagesFixture made, ITestOutputHelper log) : 
         await WriteProgramAsync(Path.Combine(folder, "external", "RaftActors"), web);
         await made.RunAsync(web, "dotnet", "build");
 
+        // The line of docs/DETERMINISM.md.
+        string manual = await File.ReadAllTextAsync(Path.Combine(Repository.Root, "docs", "DETERMINISM.md"));
+        XDocument project = XDocument.Load(Path.Combine(web, "Web.csproj"));
+        project.Root!.Add(XElement.Parse(manual.Split("```xml")[1].Split("```")[0]));
+        project.Save(Path.Combine(web, "Web.csproj"));
+        await MustWarnAboutAClockAsync(web, "--no-dependencies");
+
         await ReadmeCounter.MustCountTogetherAsync(Path.Combine(web, "bin", "Debug", "net10.0", "Web.dll"), log);
     }
 
@@ -158,6 +166,20 @@ public sealed class PackagesSpec(PackagesFixture made, ITestOutputHelper log) : 
     {
         string readme = await File.ReadAllTextAsync(Path.Combine(repository, "README.md"));
         await File.WriteAllTextAsync(Path.Combine(folder, "Program.cs"), readme.Split("```csharp")[1].Split("```")[0]);
+    }
+
+    // The analyzer arrives, and does not break a build that treats warnings as errors.
+    private async Task MustWarnAboutAClockAsync(string folder, string shortcut)
+    {
+        await File.WriteAllTextAsync(
+            Path.Combine(folder, "Alarm.cs"),
+            "class Alarm : RaftActors.IStateMachine<DateTime, bool> { public bool Apply(DateTime due) => DateTime.UtcNow < due; }");
+        string output = await made.RunAsync(
+            folder, "dotnet", "build", shortcut, "-warnaserror", "-p:TreatWarningsAsErrors=true", "-p:RunAnalyzers=true");
+
+        string[] warnings = [.. output.Split('\n').Where(line => line.Contains(": warning RAFT", StringComparison.Ordinal))];
+        Assert.NotEmpty(warnings);
+        Assert.All(warnings, warning => Assert.Matches(@"Alarm\.cs.* RAFT001: DateTime\.UtcNow", warning));
     }
 
     private static string Text(ZipArchiveEntry entry)
