@@ -20,7 +20,7 @@ app.MapGet("/q/{tenant}", async (string tenant) => await (await queues.GetAsync(
 app.MapGet("/q/{tenant}/jobs", async (string tenant, JobState? state) =>
     await (await queues.GetAsync(tenant)).QueryAsync(new GetJobs(state)));
 app.MapPost("/q/{tenant}/jobs", async (string tenant, [FromHeader(Name = "Idempotency-Key")] string key, Enqueue job) =>
-    await (await queues.GetAsync(tenant)).ProposeOnceAsync($"enqueue/{key}", job));
+    await (await queues.GetAsync(tenant)).ProposeOnceAsync(key, job));
 app.MapPost("/q/{tenant}/lease", LeaseAsync);
 app.MapPost("/q/{tenant}/jobs/{id}/ack", async (string tenant, long id, string token) =>
 {

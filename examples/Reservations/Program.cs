@@ -40,9 +40,6 @@ app.MapRaftDashboard("/raft");
 app.StopWithLauncher();
 app.Run();
 
-// All callers of a stream share its keys, so each customer gets a prefix.
-async Task<T> OnceAsync<T>(string venue, string customer, string key, ICommand<T> command)
-{
-    ArgumentException.ThrowIfNullOrWhiteSpace(key, "Idempotency-Key");
-    return await (await venues.GetAsync(venue)).ProposeOnceAsync($"{customer}/{key}", command);
-}
+// All callers of a stream share its keys, so each customer gets a prefix. An empty key stays empty, and is refused.
+async Task<T> OnceAsync<T>(string venue, string customer, string key, ICommand<T> command) =>
+    await (await venues.GetAsync(venue)).ProposeOnceAsync(key is "" ? key : $"{customer}/{key}", command);

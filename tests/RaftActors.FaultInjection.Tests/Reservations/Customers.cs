@@ -75,7 +75,7 @@ internal sealed class Customers : IAsyncDisposable
     {
         string key = Guid.NewGuid().ToString();
         WebReply reply = await _nodes.SendAsync(random.Next(1, 4), HttpMethod.Post, path, key);
-        Assert.True(reply.Status is HttpStatusCode.OK or HttpStatusCode.Conflict, $"{path}: {reply}");
+        Assert.True(reply.Status is HttpStatusCode.OK or HttpStatusCode.UnprocessableEntity, $"{path}: {reply}");
         Requests.Enqueue((path, key, reply));
         return reply.Status == HttpStatusCode.OK ? reply : null;
     }

@@ -45,7 +45,7 @@ public sealed class ReservationsSpec(ITestOutputHelper output) : IAsyncLifetime
 
         Note($"{customers.Requests.Count} requests, {customers.Holds.Count} holds, {customers.Purchases.Count} purchases");
         Assert.NotEmpty(customers.Purchases);
-        Assert.Contains(customers.Requests, request => request.Reply.Status == HttpStatusCode.Conflict);
+        Assert.Contains(customers.Requests, request => request.Reply.Status == HttpStatusCode.UnprocessableEntity);
 
         // Keys have survived all of it. That the repetitions change nothing is part of the comparison below.
         foreach ((string path, string key, WebReply reply) in customers.Requests.Where((_, i) => i % 10 == 0))
@@ -100,7 +100,7 @@ public sealed class ReservationsSpec(ITestOutputHelper output) : IAsyncLifetime
         await ExpectAsync(HttpStatusCode.BadRequest, 1, HttpMethod.Post, "/venues/club/A1/hold/ann", new string('k', 300));
         await ExpectAsync(HttpStatusCode.BadRequest, 1, HttpMethod.Put, $"/venues/{new string('v', 300)}");
         await ExpectAsync(HttpStatusCode.NotFound, 2, HttpMethod.Post, "/venues/nowhere/A1/hold/ann", "a");
-        await ExpectAsync(HttpStatusCode.Conflict, 3, HttpMethod.Post, $"/venues/club/{new string('s', 300)}/hold/ann", "b");
+        await ExpectAsync(HttpStatusCode.UnprocessableEntity, 3, HttpMethod.Post, $"/venues/club/{new string('s', 300)}/hold/ann", "b");
     }
 
     private async Task IsolateLeaderAsync(Customers customers)
