@@ -1,10 +1,9 @@
 using RaftActors.Protocol;
 using RaftActors.TestKit.Tests.Replicas;
-
-namespace RaftActors.TestKit.Tests.Tables;
-
 using static RaftActors.TestKit.Tests.Replicas.Clusters;
 using static RaftActors.TestKit.Tests.Tables.Diaries;
+
+namespace RaftActors.TestKit.Tests.Tables;
 
 /// <summary>Events, commands without a result, and waiting for a condition.</summary>
 public sealed class EventSpec
