@@ -5,9 +5,11 @@ using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
+using RaftActors.Configuration;
 using RaftActors.Hosting.Health;
 using RaftActors.Hosting.Logs;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Subscriptions;
 
 namespace RaftActors.Hosting;
 
@@ -89,6 +91,9 @@ internal sealed class HostShutdown : IExtension
         {
             streams.BeginShutdown();
         }
+
+        WatchLimit.Of(_system).BeginShutdown(streams?.Settings.StreamDefaults.StopTimeout
+            ?? _system.Settings.Config.WithFallback(RaftSettings.Reference()).GetTimeSpan("raft-actors.stream-defaults.stop-timeout"));
 
         // For a program that starts its host and then waits for the actor system, and so never stops the host.
         await _system.WhenTerminated.WaitAsync(timeout, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

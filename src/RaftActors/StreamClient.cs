@@ -72,7 +72,7 @@ public static class StreamClient
 
     /// <summary>
     /// The commands that took effect after an index, with their events, in order and without gaps. It reads from any member that answers,
-    /// waits while none does, and ends when the client stops.
+    /// waits while none does, and ends when the client stops, or <c>stop-timeout</c> after the host has begun to stop.
     /// </summary>
     /// <typeparam name="TCommand">The base type of all commands.</typeparam>
     /// <param name="client">A stream client in this process.</param>

@@ -32,7 +32,7 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
             : Forced;
         Link = link;
         Replicas = new LocalReplicas(link, _stateMachine, _settings);
-        Router = new StreamRouter(link, commands, _host.Stopping);
+        Router = new StreamRouter(link, commands);
         _reconciler = new Reconciler(link, Replicas, Router);
         _host.Start.OnAbandoned("the catalog", reason =>
         {

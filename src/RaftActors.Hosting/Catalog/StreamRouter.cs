@@ -16,7 +16,7 @@ namespace RaftActors.Hosting.Catalog;
 /// Sends commands and queries to the streams of a catalog, wherever they are. Each stream that is used gets a
 /// <see cref="StreamClientActor"/>, which is told when the stream moves or a node is away. Thread-safe.
 /// </summary>
-internal sealed class StreamRouter(CatalogLink catalog, Type commands, CancellationToken stopping)
+internal sealed class StreamRouter(CatalogLink catalog, Type commands)
 {
     private static readonly StreamClientOptions Defaults = new() { Stream = default, Members = [] };
 
@@ -25,9 +25,6 @@ internal sealed class StreamRouter(CatalogLink catalog, Type commands, Cancellat
     private readonly Shape _commands = Shape.Of(commands);
     private readonly Lock _gate = new();
     private long _updatedAt;
-
-    // As long as a subscription to a local replica lasts.
-    private CancellationToken WatchesEnd => field == default ? field = EndOfWatches() : field;
 
     /// <summary>Encodes the command before it returns, so the caller may then change it.</summary>
     /// <exception cref="StreamNotFoundException">The stream was deleted.</exception>
@@ -130,24 +127,11 @@ internal sealed class StreamRouter(CatalogLink catalog, Type commands, Cancellat
     {
         lock (_gate)
         {
-            return ClientOf(id) is { } client ? client.Watch ??= Create() : Create();
+            return ClientOf(id) is not { } client ? Create() : client.Watch is { IsOver: false } open ? open : client.Watch = Create();
         }
 
-        RemoteWatch Create() => new(_codec, Defaults.Timeout, (call, token) => SendAsync(id, name, call, token), WatchesEnd);
-    }
-
-    private CancellationToken EndOfWatches()
-    {
-        // Never disposed: it has no timer, and watches hold its token.
-        CancellationTokenSource end = new();
-        _ = Task.WhenAny(AfterStopTimeoutAsync(), catalog.System.WhenTerminated).ContinueWith(_ => end.Cancel(), TaskScheduler.Default);
-        return end.Token;
-
-        async Task AfterStopTimeoutAsync()
-        {
-            await Task.Delay(Timeout.Infinite, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await Task.Delay(catalog.Streams.Settings.StreamDefaults.StopTimeout, catalog.Time, end.Token).ConfigureAwait(false);
-        }
+        RemoteWatch Create() =>
+            new(_codec, Defaults.Timeout, (call, token) => SendAsync(id, name, call, token), WatchLimit.Of(catalog.System).Next());
     }
 
     private Client? ClientOf(uint id)

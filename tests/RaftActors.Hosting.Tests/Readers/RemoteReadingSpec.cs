@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests.Readers;
@@ -52,6 +53,7 @@ public sealed class RemoteReadingSpec
         int outsider = cluster.NewOutsider();
         string remoting = $$"""
             akka.actor.provider = remote
+            raft-actors.stream-defaults.stop-timeout = 200ms
             akka.remote.dot-netty.tcp { hostname = "{{cluster.HostName}}", port = {{cluster.Port(outsider)}} }
             """;
         IServiceProvider outside = await cluster.StartHostAsync(outsider, null, (akka, _) => akka
@@ -76,10 +78,34 @@ public sealed class RemoteReadingSpec
         Assert.True(await subscription.MoveNextAsync());
         Assert.Equal(new Noted(2, "b"), subscription.Current.Noted());
 
+        // The host waits for its open requests before it stops the actor system.
         Task<bool> next = subscription.MoveNextAsync().AsTask();
         Task never = client.WaitForAsync(new NoteCount(), _ => false);
-        await cluster.StopAsync(outsider);
+        outside.GetRequiredService<IHostApplicationLifetime>().StopApplication();
         Assert.False(await next.WaitAsync(Poll.Limit));
         await Assert.ThrowsAsync<QueryFailedException>(() => never.WaitAsync(Poll.Limit));
+        Assert.False(cluster.System(outsider).WhenTerminated.IsCompleted);
+        Assert.Equal(Akka.Done.Instance, await client.Ask(new Note("c"), Poll.Limit));
+        await Poll.UntilAsync(async () => await client.SubscribeAsync<Note>(index).AnyAsync());
+    }
+
+    [Fact]
+    public async Task Subscription_and_wait_must_end_with_their_client()
+    {
+        await using HostCluster cluster = new(1, streams: akka => akka.WithRaftStream<Notes>("notes"));
+        await cluster.StartAllAsync();
+        await cluster.ElectAsync();
+        ActorSystem system = cluster.System(1);
+        StreamClientOptions options = new() { Stream = cluster.Notes(1).Stream.Id, Members = [cluster.Address(1)], Timeout = Poll.Limit };
+        IActorRef client = system.ActorOf(StreamClient.Props<Note>(system, options));
+        await client.QueryWithIndexAsync(new NoteCount());
+        Task<bool> any = client.SubscribeAsync<Note>().AnyAsync().AsTask();
+        Task never = client.WaitForAsync(new NoteCount(), _ => false);
+
+        system.Stop(client);
+
+        Assert.False(await any.WaitAsync(Poll.Limit));
+        await Assert.ThrowsAsync<QueryFailedException>(() => never.WaitAsync(Poll.Limit));
+        await Assert.ThrowsAsync<QueryFailedException>(() => client.WaitForAsync(new NoteCount(), _ => true).WaitAsync(Poll.Limit));
     }
 }

@@ -8,15 +8,15 @@ namespace RaftActors.Internal.Subscriptions;
 internal static class ClientWatches
 {
     private static readonly TimeSpan AnswerWithin = TimeSpan.FromSeconds(10);
-    private static readonly ConditionalWeakTable<IActorRef, RemoteWatch> Known = [];
+    private static readonly ConditionalWeakTable<IActorRef, Client> Known = [];
 
     /// <exception cref="ArgumentException">It is not a running stream client of this process.</exception>
     public static async Task<RemoteWatch> OfAsync(IActorRef client, CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(client);
-        if (Known.TryGetValue(client, out RemoteWatch? known))
+        if (Known.TryGetValue(client, out Client? known))
         {
-            return known;
+            return known.Watch;
         }
 
         StreamClientActor.Description? description = null;
@@ -32,19 +32,33 @@ internal static class ClientWatches
             // Reported below.
         }
 
-        lock (Known)
-        {
-            return Known.GetValue(client, _ => Create(client, description
-                ?? throw new ArgumentException($"{client.Path} is not a running stream client of this process.", nameof(client))));
-        }
+        return Known.GetValue(client, _ => new(client, description
+            ?? throw new ArgumentException($"{client.Path} is not a running stream client of this process.", nameof(client)))).Watch;
     }
 
-    private static RemoteWatch Create(IActorRef client, StreamClientActor.Description description)
+    private sealed class Client(IActorRef actor, StreamClientActor.Description description)
     {
-        // Never disposed: it has no timer, and the watch holds its token.
-        CancellationTokenSource stopped = new();
-        Task ended = Task.WhenAny(client.WatchAsync(CancellationToken.None), description.Codec.System.WhenTerminated);
-        _ = ended.ContinueWith(_ => stopped.Cancel(), TaskScheduler.Default);
-        return new(description.Codec, description.Options.Timeout, new RetryHandle { Actor = client }.SendAsync, stopped.Token);
+        private readonly Lock _gate = new();
+        private Task? _stopped;
+
+        public RemoteWatch Watch
+        {
+            get
+            {
+                lock (_gate)
+                {
+                    return field is { IsOver: false } ? field : field = Create();
+                }
+            }
+        }
+
+        private RemoteWatch Create()
+        {
+            // Never disposed: it has no timer, and the watch holds its token.
+            CancellationTokenSource over = new();
+            _stopped ??= actor.WatchAsync(CancellationToken.None);
+            _ = _stopped.WaitAsync(WatchLimit.Of(description.Codec.System).Next()).ContinueWith(_ => over.Cancel(), TaskScheduler.Default);
+            return new(description.Codec, description.Options.Timeout, new RetryHandle { Actor = actor }.SendAsync, over.Token);
+        }
     }
 }

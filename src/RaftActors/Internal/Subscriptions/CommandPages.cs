@@ -57,6 +57,8 @@ internal sealed class CommandPages(
     /// <summary>Answers the waiting requests that can be answered now.</summary>
     public void Review()
     {
+        // An answered request holds its page.
+        _attaching.RemoveAll(static earlier => earlier.IsAnswered);
         if (_waiting.Count > 0)
         {
             _waiting.RemoveAll(TryServe);

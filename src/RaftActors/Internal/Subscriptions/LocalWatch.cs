@@ -7,7 +7,7 @@ internal sealed class LocalWatch(RaftStream stream, ObjectCodec codec) : StreamW
 {
     private readonly Subscription _changes = new(stream, LogIndex.Zero, PageContent.Index);
 
-    protected override bool IsOver => _changes.IsOver;
+    public override bool IsOver => _changes.IsOver;
 
     protected override Task<ReadAnswer> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation) =>
         stream.QueryAsync(query, ReadConsistency.Linearizable, cancellation);

@@ -20,7 +20,7 @@ internal sealed class RemoteWatch(
     // All waiters share one request, so that any number of them takes no room from commands.
     private (LogIndex After, Task<ReadAnswer> Answer)? _change;
 
-    protected override bool IsOver => over.IsCancellationRequested;
+    public override bool IsOver => over.IsCancellationRequested;
 
     public Task<TAnswer> WaitForAsync<TAnswer>(IQuery<TAnswer> query, Func<TAnswer, bool> condition, CancellationToken cancellation)
     {

@@ -12,12 +12,12 @@ internal abstract class StreamWatch(ObjectCodec codec, RaftClock clock)
     private static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(2);
     private static readonly TimeSpan MaxInterval = TimeSpan.FromMilliseconds(50);
 
+    /// <summary>The node stops, and waits for its open requests.</summary>
+    public abstract bool IsOver { get; }
+
     protected ObjectCodec Codec => codec;
 
     protected RaftClock Clock => clock;
-
-    /// <summary>The node stops, and waits for its open requests.</summary>
-    protected abstract bool IsOver { get; }
 
     public async Task<TAnswer> WaitForAsync<TAnswer>(byte[] query, Func<TAnswer, bool> condition, CancellationToken cancellation)
     {
