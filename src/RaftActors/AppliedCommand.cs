@@ -9,4 +9,12 @@ public sealed record AppliedCommand<TCommand>(LogIndex Index, TCommand Command, 
 {
     /// <summary>What its handler passed to <see cref="IApplyContext.Emit"/>, in that order.</summary>
     public IReadOnlyList<IRaftEvent> Events { get; init; } = [];
+
+    /// <summary>Also compares the events, one by one.</summary>
+    /// <param name="other">The other command.</param>
+    public bool Equals(AppliedCommand<TCommand>? other) => other is not null && Index == other.Index && Time == other.Time
+        && EqualityComparer<TCommand>.Default.Equals(Command, other.Command) && Events.SequenceEqual(other.Events);
+
+    /// <inheritdoc/>
+    public override int GetHashCode() => HashCode.Combine(Index, Command, Time);
 }

@@ -55,6 +55,24 @@ internal sealed class EmittedEvents
         _added++;
     }
 
+    /// <summary>Replaces each event in memory with another form of it, or with none.</summary>
+    public void Rewrite(Func<byte[], byte[]?> formOf)
+    {
+        if (_storage is not EventsInMemory earlier)
+        {
+            return;
+        }
+
+        (_storage, _bytes) = (new EventsInMemory(), 0);
+        foreach ((long index, byte[] events) in earlier.After(0))
+        {
+            if (Split(events).Select(formOf).OfType<byte[]>().ToList() is [_, ..] left)
+            {
+                Add(new LogIndex(index), Join(left));
+            }
+        }
+    }
+
     /// <summary>The commands after an index that have events, in order.</summary>
     public IEnumerable<(long Index, byte[] Events)> After(long index) => _storage.After(index);
 

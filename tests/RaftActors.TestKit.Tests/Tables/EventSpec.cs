@@ -28,6 +28,8 @@ public sealed class EventSpec
             List<AppliedCommand<IBellCommand>> applied = await TakeAsync(cluster, member, LogIndex.Zero, 5);
             Assert.Equal(["1 2", "3", "", "", "4"], applied.Select(a => string.Join(' ', a.Events.Cast<Rang>().Select(e => e.Count))));
             Assert.Equal(applied.SelectMany(a => a.Events), cluster.Events(member));
+            Assert.Equal(applied, await TakeAsync(cluster, follower, LogIndex.Zero, 5));
+            Assert.NotEqual(applied[0], applied[0] with { Events = [] });
         }
     }
 
@@ -75,11 +77,13 @@ public sealed class EventSpec
         Assert.Equal(Enumerable.Range(6, 15), rest.Select(applied => ((Rang)applied.Events.Single()).Count));
     }
 
-    [Fact]
-    public void New_event_must_start_at_the_same_command_on_all_members_and_in_replays()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void New_event_must_start_at_the_same_command_on_all_members_and_in_replays(bool isGeneric)
     {
         HashSet<NodeId> deployed = [];
-        using LocalCluster cluster = Start(4, member => deployed.Contains(member) ? new Bell() : new SilentBell());
+        using LocalCluster cluster = Start(4, member => deployed.Contains(member) ? new Bell { IsGeneric = isGeneric } : new SilentBell());
         foreach (NodeId member in cluster.Members)
         {
             cluster.Propose(cluster.Serving(), new Ring(1));
@@ -91,7 +95,32 @@ public sealed class EventSpec
         cluster.Propose(cluster.Serving(), new Ring(1));
         cluster.Redeploy(Two);
 
-        Assert.All(cluster.Running, member => Assert.Equal([new Rang(4)], cluster.Events(member)));
+        IRaftEvent expected = isGeneric ? new Changed<int>(4) : new Rang(4);
+        Assert.All(cluster.Running, member => Assert.Equal([expected], cluster.Events(member)));
+    }
+
+    // Founders that disagree leave a log like that of release 0.3.0: its first commands precede any record of types.
+    [Theory]
+    [InlineData(false, new[] { 2 })]
+    [InlineData(true, new[] { 1, 2 })]
+    public void Commands_before_the_first_record_of_types_must_have_only_the_events_of_that_record(bool hasEvents, int[] expected)
+    {
+        Func<NodeId, object> build = member => member == One ? new Bell() : new SilentBell();
+        using LocalCluster cluster = Start(8, member => build(member));
+        cluster.Propose(cluster.Serving(), new Ring(1));
+        Deploy(_ => hasEvents ? new Bell() : new SilentBell());
+        Deploy(_ => hasEvents ? new NextBell() : new Bell());
+        cluster.Propose(cluster.Serving(), new Ring(1));
+        cluster.Pass(1);
+
+        Assert.All(cluster.Running, member => Assert.Equal(expected, cluster.Events(member).Select(e => ((Rang)e).Count)));
+
+        void Deploy(Func<NodeId, object> next)
+        {
+            build = next;
+            Array.ForEach([.. cluster.Members], member => cluster.Redeploy(member));
+            cluster.Pass(10);
+        }
     }
 
     [Fact]
@@ -171,20 +200,26 @@ public sealed class EventSpec
 
     private sealed record Rang(int Count, string Padding = "") : IRaftEvent;
 
+    private sealed record Changed<T>(T Value) : IRaftEvent;
+
+    private sealed record Volume : IQuery<int>;
+
     private sealed record Counted : ICommand<int>;
 
-    private sealed class Bell : IStateMachine<IBellCommand>, ISnapshotOf<int>,
+    private class Bell : IStateMachine<IBellCommand>, ISnapshotOf<int>,
         ITimedApply<Ring>, ITimedApply<RingLater>, IApply<Mute>, IAnswer<Rings, int>
     {
         private int _count;
 
         public int Offset { get; init; }
 
+        public bool IsGeneric { get; init; }
+
         public void Apply(Ring command, IApplyContext context)
         {
             for (int i = 1; i <= command.Times; i++)
             {
-                context.Emit(new Rang(Offset + _count + i, new string('x', command.Padding)));
+                context.Emit(IsGeneric ? new Changed<int>(_count + i) : new Rang(Offset + _count + i, new string('x', command.Padding)));
             }
 
             _count += command.ThenReject ? throw new CommandRejectedException("On second thought.") : command.Times;
@@ -201,6 +236,11 @@ public sealed class EventSpec
         public int Save() => _count;
 
         public void Load(int state) => _count = state;
+    }
+
+    private sealed class NextBell : Bell, IAnswer<Volume, int>
+    {
+        public int Answer(Volume query) => 0;
     }
 
     private sealed class SilentBell : IStateMachine<IBellCommand>, ISnapshotOf<int>, IApply<IBellCommand>, IAnswer<Rings, int>

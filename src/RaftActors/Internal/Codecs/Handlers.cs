@@ -36,10 +36,12 @@ internal static class Handlers
         Implemented(machine, false).Concat(Implemented(machine, true)).SelectMany(i => i.GenericTypeArguments);
 
     /// <summary>The events that a state machine may emit: those of the assemblies that it or its commands lead to.</summary>
+    /// <remarks>The interface stands for the generic ones, which a schema then finds as its subtypes.</remarks>
     public static IEnumerable<Type> EventsOf(Type machine, Type commands) => !IsTimed(machine)
         ? []
         : ApplicationTypes.AssembliesOf(machine).Union(ApplicationTypes.AssembliesOf(commands)).SelectMany(ApplicationTypes.TypesIn)
-            .Where(t => t is { IsAbstract: false, ContainsGenericParameters: false } && t.IsAssignableTo(typeof(IRaftEvent)))
+            .Where(t => !t.IsAbstract && t.IsAssignableTo(typeof(IRaftEvent)))
+            .Select(t => t.ContainsGenericParameters ? typeof(IRaftEvent) : t).Distinct()
             .OrderBy(t => t.FullName, StringComparer.Ordinal);
 
     /// <summary>A command without a handler would be committed and then stop every member.</summary>

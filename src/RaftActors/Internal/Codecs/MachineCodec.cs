@@ -82,18 +82,19 @@ internal sealed class MachineCodec
     /// During a deployment, an event is what the finalized build would emit: under its names, and without the members that it lacks.
     /// Null if that build has no form for it. So all members have the same events, whichever build has applied the command.
     /// </summary>
-    public byte[]? EncodeEvent(IRaftEvent emitted)
-    {
-        byte[] own = _codec.Values.Encode(emitted, Shape.Any, ValueUse.Request);
-        if (Form is null || own is not [ValueFormat.Kind, ..])
-        {
-            return own;
-        }
+    public byte[]? EncodeEvent(IRaftEvent emitted) => Finalized(_codec.Values.Encode(emitted, Shape.Any, ValueUse.Request));
 
-        // From the bytes, so that a lazy sequence in the event runs once on every member.
-        Translation translation = new(Form, ValueUse.Request);
-        byte[] translated = translation.Write(_codec.Decode(own, Shape.Any, ValueUse.Request)!, Shape.Any, System);
-        return translation.Lack is null ? translated : null;
+    /// <summary>The same for a stored event. One that this build cannot read stays as it is.</summary>
+    public byte[]? RewriteEvent(byte[] stored)
+    {
+        try
+        {
+            return Finalized(stored);
+        }
+        catch (Exception e) when (e is NewerVersionNeededException or InvalidDataException)
+        {
+            return stored;
+        }
     }
 
     public object DecodeCommand(ReadOnlyMemory<byte> command) => Decode(command, Command, ValueUse.Request);
@@ -187,6 +188,19 @@ internal sealed class MachineCodec
         {
             throw NotFinalizedException.OfSnapshot(lack);
         }
+    }
+
+    private byte[]? Finalized(byte[] emitted)
+    {
+        if (Form is null || emitted is not [ValueFormat.Kind, ..])
+        {
+            return emitted;
+        }
+
+        // From the bytes, so that a lazy sequence in the event runs once on every member.
+        Translation translation = new(Form, ValueUse.Request);
+        byte[] translated = translation.Write(_codec.Decode(emitted, Shape.Any, ValueUse.Request)!, Shape.Any, System);
+        return translation.Lack is null ? translated : null;
     }
 
     private byte[] EncodeState(object state, bool exact, out Action? readBack)

@@ -76,7 +76,17 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
 
     public void OnVersionRaised(int previous, int current) => machine.OnVersionRaised(previous, current);
 
-    public void Adopt(LogRules rules) => (_rules, _codec.Form) = (rules, rules.Format > 0 ? FormUnder(rules.Schema) : null);
+    public void Adopt(LogRules rules)
+    {
+        bool isFirstSchema = _rules.Schema.IsEmpty && !rules.Schema.IsEmpty;
+        (_rules, _codec.Form) = (rules, rules.Format > 0 ? FormUnder(rules.Schema) : null);
+
+        // A log of release 0.3.0 tells only now which build has applied the commands so far, and so which events they had.
+        if (isFirstSchema && _codec.Form is not null)
+        {
+            Tables.Get<ReaderTable>().Events.Rewrite(_codec.RewriteEvent);
+        }
+    }
 
     public FinalizedForm? FormUnder(ImmutableArray<byte> finalized) => _codec.Schema.FormUnder(finalized);
 
