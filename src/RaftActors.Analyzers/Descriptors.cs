@@ -23,10 +23,7 @@ internal static class Descriptors
             "A state machine uses a hash code",
             "{0} differs from process to process. Hash the bytes with a fixed algorithm, such as XxHash64 or SHA256"),
         [Rule.Culture] = Warning("RAFT005", "A state machine depends on the culture", "{0}"),
-        [Rule.Environment] = Warning(
-            "RAFT006",
-            "A state machine reads its environment",
-            "{0} depends on the node, and may have changed before a replay. Put the value into a command, and keep it in the state"),
+        [Rule.Environment] = Warning("RAFT006", "A state machine reads its environment", "{0}"),
         [Rule.IO] = Warning(
             "RAFT007",
             "A state machine does IO",

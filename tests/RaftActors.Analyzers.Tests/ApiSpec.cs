@@ -41,6 +41,11 @@ public sealed class ApiSpec
         return string.Format("{0} {1} {2} {3}", 1, 2, 3, c.Price); // RAFT005
         return new StringBuilder().Append($"{c.Price}"); // RAFT005
         return decimal.Parse(c.Name); // RAFT005
+        return DateTime.ParseExact(c.Name, "dd/MM/yyyy", null); // RAFT005
+        return c.Names.Select(decimal.Parse); // RAFT005
+        Order order = c; return $"{order}"; // RAFT005
+        Order order = c; return order.ToString(); // RAFT005
+        return (DateOnly.ParseExact(c.Name, "dd/MM/yyyy", CultureInfo.InvariantCulture), c.Names.Select(int.Parse));
         return Convert.ToDouble(c.Name); // RAFT005
         return c.Price.ToString(CultureInfo.CurrentCulture); // RAFT005
         return c.Name.ToUpper(); // RAFT005
@@ -86,6 +91,30 @@ public sealed class ApiSpec
         """);
 
     [Fact]
+    public Task Times_that_are_read_in_the_local_zone_must_be_reported() => Sample.CheckHandlersAsync("""
+        context.Schedule("midnight", c, context.Now.Date.AddDays(1)); // RAFT006
+        var today = context.Now.Date; return context.Now > today + TimeSpan.FromHours(9); // RAFT006
+        DateTimeOffset? end = new DateTime(2030, 1, 1); // RAFT006
+        return new DateTimeOffset(DateOnly.MaxValue.ToDateTime(default)); // RAFT006
+        return context.Now.DateTime.ToUniversalTime(); // RAFT006
+        context.Schedule("midnight", c, context.Now.UtcDateTime.Date.AddDays(1));
+        context.Schedule("midnight", c, new DateTimeOffset(context.Now.Date.AddDays(1), TimeSpan.Zero));
+        return context.Now > c.At || context.Now > new DateTime(2030, 1, 1, 0, 0, 0, DateTimeKind.Utc) || context.Now.Date > c.At;
+        var day = context.Now.Date; day = DateTime.SpecifyKind(day, DateTimeKind.Utc); return context.Now > day;
+        """);
+
+    [Fact]
+    public Task The_request_and_the_caches_of_the_node_must_be_reported() => Sample.CheckHandlersAsync(
+        """
+        return _request.HttpContext?.User.Identity?.Name; // RAFT006
+        return Thread.CurrentPrincipal; // RAFT006
+        return Activity.Current?.TraceId.ToString(); // RAFT006
+        return _cache.TryGetValue(c.Name, out _); // RAFT006
+        _log.LogInformation("{Trace}", Activity.Current?.Id);
+        """,
+        "Microsoft.AspNetCore.Http.IHttpContextAccessor _request; Microsoft.Extensions.Caching.Memory.IMemoryCache _cache; ILogger _log;");
+
+    [Fact]
     public Task Statics_must_be_reported_if_anything_changes_them() => Sample.CheckHandlersAsync(
         """
         return ++s_next; // RAFT009
@@ -121,6 +150,8 @@ public sealed class ApiSpec
         var watch = Stopwatch.StartNew(); watch.Stop(); if (watch.ElapsedMilliseconds > 5) { _log?.LogWarning("Slow"); }
         var start = DateTime.UtcNow; Record(DateTime.UtcNow - start);
         Activity.Current?.SetTag("age", Age(c));
+        using var scope = _log.BeginScope(new Dictionary<string, object> { ["Node"] = Environment.MachineName });
+        return new Dictionary<string, object> { ["Node"] = Environment.MachineName }; // RAFT006
         throw new CommandRejectedException($"{c.Price:C} is too much at {DateTime.UtcNow}.");
         var now = DateTime.UtcNow; _log.LogInformation("{Now}", now); return now; // RAFT001
         if (DateTime.UtcNow > c.At) { _log.LogWarning("Late"); throw No(); } // RAFT001

@@ -23,6 +23,9 @@ public sealed class LateRejectionSpec
         Count(); return Find(1); // RAFT011
         if (c.Count > 0) { _jobs[1] = new Job(); } return c.Name ?? throw No(); // RAFT011
         var job = Find(1); job.Tries++; Validate(c); // RAFT011
+        var (from, to) = (new Job(), Find(2)); to.Retry(); Validate(c); // RAFT011
+        (Job from, Job to) = (Find(1), new Job()); from.Retry(); Validate(c); // RAFT011
+        var (from, to) = (new Job(), Find(2)); from.Retry(); Validate(c);
         if (_jobs.TryGetValue(1, out var job)) { job.Retry(); } Validate(c); // RAFT011
         if (_jobs.GetValueOrDefault(1) is { } job) { Touch(job); } Validate(c); // RAFT011
         foreach (Job job in _jobs.Values.ToList()) { job.Tries = 0; } Validate(c); // RAFT011

@@ -7,6 +7,7 @@ internal static class CultureUse
 {
     private const string PassCulture = "Pass CultureInfo.InvariantCulture";
     private const string FormatFirst = "Format it with ToString(CultureInfo.InvariantCulture)";
+    private const string FormatMembers = "Override the record's ToString, and format its members with CultureInfo.InvariantCulture";
     private const string PassComparer = "Pass StringComparer.Ordinal";
 
     public static Finding? Check(IOperation operation) => AdviceFor(operation) is { } advice
@@ -21,6 +22,10 @@ internal static class CultureUse
             member.ContainingType.Name is "StringComparer" or "StringComparison"
                 ? $"Use {member.ContainingType.Name}.Ordinal or OrdinalIgnoreCase"
                 : "Use CultureInfo.InvariantCulture",
+        IInterpolationOperation hole when PrintsFormatted(hole.Expression) => FormatMembers,
+        IInvocationOperation { TargetMethod.Name: "ToString", Instance: { } value } when PrintsFormatted(value) => FormatMembers,
+        IMethodReferenceOperation { Method: { Name: "Parse", Parameters.Length: 1 } parse } when IsFormattedType(parse.ContainingType) =>
+            "Call it in a lambda, with CultureInfo.InvariantCulture",
         IInterpolationOperation hole when IsFormatted(hole.Expression, hole.FormatString)
             && hole.Parent?.Parent?.Type?.Name is not ("FormattableString" or "IFormattable") =>
             "Write string.Create(CultureInfo.InvariantCulture, $\"...\")",
@@ -53,7 +58,7 @@ internal static class CultureUse
             (_, "AppendFormatted") => first is not null && IsFormatted(first, format) && !HasProvider(call) ? PassCulture : null,
             ("Convert", "ToString") => IsFormattedType(first?.Type) ? PassCulture : null,
             ("Convert", _) => first?.Type.IsString() == true && IsFormattedType(method.ReturnType) ? PassCulture : null,
-            (_, "Parse" or "TryParse") => IsFormattedType(type) ? PassCulture : null,
+            (_, "Parse" or "TryParse" or "ParseExact" or "TryParseExact") => IsFormattedType(type) ? PassCulture : null,
             (_, "ToString") => call.Instance is { } value && IsFormatted(value, format) ? PassCulture : null,
             (_, "ToShortDateString" or "ToLongDateString" or "ToShortTimeString" or "ToLongTimeString") => FormatFirst,
             _ when Takes(call, "IComparer", "Comparison") => null,
@@ -94,6 +99,12 @@ internal static class CultureUse
         return type.IsInteger() ? text is { Length: > 0 } && "CcEeFfNnPp".IndexOf(text[0]) >= 0
             : IsFormattedType(type) && (type.IsFloatingPoint() || text is not ("O" or "o" or "R" or "r" or "s" or "u"));
     }
+
+    // The ToString that the compiler writes for a record takes no culture.
+    private static bool PrintsFormatted(IOperation value) => value.Unconverted().Type is { IsRecord: true } type
+        && type.GetMembers("ToString").Concat(type.GetMembers("PrintMembers")).All(method => method.IsImplicitlyDeclared)
+        && type.GetMembers().OfType<IPropertySymbol>()
+            .Any(member => member is { IsStatic: false, DeclaredAccessibility: Accessibility.Public } && IsFormattedType(member.Type));
 
     private static bool IsFormattedType(ITypeSymbol? type) => type.WithoutNullable() is
     { Name: "Single" or "Double" or "Decimal" or "Half" or "DateTime" or "DateTimeOffset" or "DateOnly" or "TimeOnly" } known

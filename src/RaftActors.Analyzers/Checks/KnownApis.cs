@@ -5,6 +5,9 @@ namespace RaftActors.Analyzers.Checks;
 /// <summary>The members of the framework and of common libraries that give each member of a stream another result.</summary>
 internal sealed class KnownApis(CallGraph graph)
 {
+    private const string OfNode =
+        " depends on the node, and may have changed before a replay. Put the value into a command, and keep it in the state";
+
     // A type stands for all of its members and those of its subtypes, unless a member has an entry of its own.
     private static readonly Dictionary<string, Rule> Rules = new (Rule Rule, string Namespace, string Names)[]
     {
@@ -28,6 +31,10 @@ internal sealed class KnownApis(CallGraph graph)
         (Rule.Environment, "System.IO.Path", "GetTempPath GetFullPath"),
         (Rule.Environment, "Microsoft.Extensions.Configuration", "IConfiguration ConfigurationBinder ConfigurationExtensions"),
         (Rule.Environment, "Microsoft.Extensions", "Hosting.IHostEnvironment Hosting.HostEnvironmentEnvExtensions Options.IOptionsMonitor"),
+        (Rule.Environment, "Microsoft.Extensions.Caching.Memory", "IMemoryCache MemoryCache CacheExtensions"),
+        (Rule.Environment, "Microsoft.AspNetCore.Http", "IHttpContextAccessor HttpContextAccessor"),
+        (Rule.Environment, "System", "Threading.Thread.CurrentPrincipal Security.Claims.ClaimsPrincipal.Current"),
+        (Rule.Environment, "System.Diagnostics.Activity", "Id RootId SpanId TraceId"),
         (Rule.None, "System.Environment", "FailFast"),
         (Rule.None, "System.GC", "AllocateArray AllocateUninitializedArray Collect KeepAlive SuppressFinalize"),
         (Rule.IO, "System.IO", "File Directory FileSystemInfo DriveInfo FileStream RandomAccess Path.Exists Path.GetTempFileName"),
@@ -58,6 +65,11 @@ internal sealed class KnownApis(CallGraph graph)
             return IsUnseeded(operation) ? new Finding(Rule.Random, operation, operation.Quote()) : null;
         }
 
+        if (LocalZone.Check(operation, graph) is { } local)
+        {
+            return local;
+        }
+
         if (operation.Member() is not { } member || operation.ConstantValue.HasValue)
         {
             return null;
@@ -82,7 +94,8 @@ internal sealed class KnownApis(CallGraph graph)
         bool waitsForCall = rule == Rule.Tasks
             && (operation.Container() ?? (operation as IInvocationOperation)?.Instance) is IInvocationOperation inner
             && IsAsynchronous(inner.TargetMethod);
-        return rule == Rule.None || isSetting || waitsForCall ? null : new Finding(rule, operation, member.Title());
+        return rule == Rule.None || isSetting || waitsForCall ? null
+            : new Finding(rule, operation, member.Title() + (rule == Rule.Environment ? OfNode : ""));
     }
 
     private Rule RuleOf(ISymbol member)

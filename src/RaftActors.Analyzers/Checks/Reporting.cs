@@ -57,6 +57,9 @@ internal sealed class Reporting(CallGraph graph)
 
         return user switch
         {
+            // As in the dictionary of a logging scope.
+            IAssignmentOperation { Parent: IObjectOrCollectionInitializerOperation { Parent: IObjectCreationOperation table } }
+                when table.Type?.IsIn("System.Collections") == true => (null, table),
             IAssignmentOperation assignment => (Sinks.IsSink(assignment.Target), value),
             IConditionalOperation { Type: null } test => (OnlyReports(test.WhenTrue) && OnlyReports(test.WhenFalse), value),
             IReturnOperation exit when exit.LambdaAround() is { } lambda => (null, lambda),

@@ -247,6 +247,8 @@ internal sealed class Owners
                     (IPatternOperation, _) => (MatchedBy(reference), false),
                     (IVariableDeclaratorOperation or ILocalReferenceOperation { IsDeclaration: true }, IForEachLoopOperation loop) =>
                         (loop.Collection, true),
+                    (_, IDeconstructionAssignmentOperation assignment) when reference.IsOverwritten() =>
+                        (PartFor(reference, assignment), false),
                     (_, IAssignmentOperation assignment) when reference.IsOverwritten() => (assignment.Value, false),
                     (_, IArgumentOperation { Parent: IInvocationOperation call }) when reference.IsOverwritten() => (call.Receiver(), true),
                     _ => ((IOperation?)null, false),
@@ -259,6 +261,16 @@ internal sealed class Owners
         }
 
         return values;
+    }
+
+    // In var (from, to) = (Find(a), Find(b)), each variable has a value of its own.
+    private static IOperation PartFor(IOperation variable, IDeconstructionAssignmentOperation assignment)
+    {
+        IOperation target = variable.Parent is IDeclarationExpressionOperation declaration ? declaration : variable;
+        return target.Parent is ITupleOperation { Parent: not ITupleOperation } targets
+            && assignment.Value.Unconverted() is ITupleOperation values && values.Elements.Length == targets.Elements.Length
+                ? values.Elements[targets.Elements.IndexOf(target)]
+                : assignment.Value;
     }
 
     private static IOperation? MatchedBy(IOperation pattern) => pattern.AndAncestors()

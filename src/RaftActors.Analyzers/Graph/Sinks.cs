@@ -25,7 +25,10 @@ internal static class Sinks
 
             // What LoggerMessage.Define returns.
             || (method is { MethodKind: MethodKind.DelegateInvoke, ReturnsVoid: true } && IsSink(method.Parameters.FirstOrDefault()?.Type)),
-        IPropertyReferenceOperation property => IsSink(property.Property.ContainingType),
+
+        // The IDs of a trace do come back, for example into an audit record.
+        IPropertyReferenceOperation { Property: var property } =>
+            IsSink(property.ContainingType) && property.Name is not ("Id" or "RootId" or "SpanId" or "TraceId"),
         _ => false,
     };
 
