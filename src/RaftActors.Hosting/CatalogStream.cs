@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using RaftActors.Hosting.Catalog;
+using RaftActors.Internal.Clients;
 
 namespace RaftActors.Hosting;
 
@@ -127,7 +128,8 @@ public sealed class CatalogStream<TCommand>
     {
         ArgumentNullException.ThrowIfNull(command);
         return command is TCommand
-            ? _host.Router.ProposeAsync<T>(Id.Value, Name, key is null ? command : new IdempotentCommand(key, command), cancellationToken)
+            ? SentCommands.Note(_host.Router.ProposeAsync<T>(
+                Id.Value, Name, key is null ? command : new IdempotentCommand(key, command), cancellationToken))
             : throw new ArgumentException($"{command.GetType().Name} is not a {typeof(TCommand).Name}.", nameof(command));
     }
 }

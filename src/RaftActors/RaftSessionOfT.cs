@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using RaftActors.Internal.Clients;
 using RaftActors.Internal.Codecs;
 
 namespace RaftActors;
@@ -32,7 +33,7 @@ public sealed class RaftSession<TCommand, TResult> : IAsyncDisposable
     /// </exception>
     /// <exception cref="RaftSerializationException">The command or its result would not arrive unchanged.</exception>
     public Task<TResult> ProposeAsync(TCommand command, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        SendAsync<TResult>(command, timeout, cancellationToken);
+        SentCommands.Note(SendAsync<TResult>(command, timeout, cancellationToken));
 
     /// <inheritdoc cref="ProposeAsync(TCommand, TimeSpan?, CancellationToken)"/>
     /// <typeparam name="TDeclared">The result type that the command declares.</typeparam>
@@ -40,7 +41,7 @@ public sealed class RaftSession<TCommand, TResult> : IAsyncDisposable
     [OverloadResolutionPriority(1)]
     public Task<TDeclared> ProposeAsync<TDeclared>(
         ICommand<TDeclared> command, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        SendAsync<TDeclared>(command, timeout, cancellationToken);
+        SentCommands.Note(SendAsync<TDeclared>(command, timeout, cancellationToken));
 
     /// <summary>Waits for the pending commands, then closes the session.</summary>
     public ValueTask DisposeAsync() => Session.DisposeAsync();

@@ -47,7 +47,7 @@ public partial class RaftStream<TCommand, TResult>
     /// </exception>
     /// <exception cref="RaftSerializationException">The command or its result would not arrive unchanged.</exception>
     public Task<TResult> ProposeAsync(TCommand command, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        SendAsync<TResult>(command, timeout, cancellationToken);
+        SentCommands.Note(SendAsync<TResult>(command, timeout, cancellationToken));
 
     /// <inheritdoc cref="ProposeAsync(TCommand, TimeSpan?, CancellationToken)"/>
     /// <typeparam name="TDeclared">The result type that the command declares.</typeparam>
@@ -55,7 +55,7 @@ public partial class RaftStream<TCommand, TResult>
     [OverloadResolutionPriority(1)]
     public Task<TDeclared> ProposeAsync<TDeclared>(
         ICommand<TDeclared> command, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        SendAsync<TDeclared>(command, timeout, cancellationToken);
+        SentCommands.Note(SendAsync<TDeclared>(command, timeout, cancellationToken));
 
     /// <summary>Queries the state machine on this member, with the requested consistency.</summary>
     /// <typeparam name="TAnswer">The answer type of the query.</typeparam>

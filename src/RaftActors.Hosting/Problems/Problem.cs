@@ -30,6 +30,7 @@ internal sealed record Problem(int Status, string Name, string Title)
         Detail = "It may have been applied, or may still be. Repeat it only if that is harmless, or with the same idempotency key.",
         Outcome = Unknown,
         RetryAfter = Soon,
+        MayApplyTwice = true,
     };
 
     public string? Detail { get; private init; }
@@ -42,6 +43,9 @@ internal sealed record Problem(int Status, string Name, string Title)
 
     /// <summary>The operator needs the reason, although the status blames the request.</summary>
     public bool ConcernsOperator { get; private init; }
+
+    /// <summary>A repetition of the request may apply a command again.</summary>
+    private bool MayApplyTwice { get; init; }
 
     /// <inheritdoc cref="OwnFailure"/>
     public static T Own<T>(T exception)
@@ -89,7 +93,10 @@ internal sealed record Problem(int Status, string Name, string Title)
     };
 
     /// <summary>Clients and proxies obey <c>Retry-After</c> blindly, so it must not make them apply a command twice.</summary>
-    public int? RetryAfterFor(bool isRequestIdempotent) => ReferenceEquals(this, Undecided) && !isRequestIdempotent ? null : RetryAfter;
+    public int? RetryAfterFor(bool isRequestIdempotent) => MayApplyTwice && !isRequestIdempotent ? null : RetryAfter;
+
+    /// <summary>The same problem in a request that has also sent another command, which may have taken effect.</summary>
+    public Problem BesideAnotherCommand() => this with { Outcome = Outcome == Applied ? Applied : Unknown, MayApplyTwice = true };
 
     private static Problem Of(ProposalAnswer answer) => answer switch
     {

@@ -7,6 +7,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
+using RaftActors.Internal.Clients;
 
 namespace RaftActors.Hosting.Problems;
 
@@ -18,6 +19,7 @@ internal sealed class ProblemMiddleware(
 
     public async Task InvokeAsync(HttpContext context)
     {
+        SentCommands sent = SentCommands.Begin();
         try
         {
             await next(context).ConfigureAwait(false);
@@ -25,7 +27,7 @@ internal sealed class ProblemMiddleware(
         catch (Exception e) when (CanAnswer(context, e) && Problem.Of(e) is { } problem)
         {
             Log(context, problem, e);
-            await WriteAsync(context, problem, e).ConfigureAwait(false);
+            await WriteAsync(context, sent.HasOtherThan(e) ? problem.BesideAnotherCommand() : problem, e).ConfigureAwait(false);
         }
     }
 

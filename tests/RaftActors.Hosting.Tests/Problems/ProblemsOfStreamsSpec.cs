@@ -56,6 +56,30 @@ public sealed class ProblemsOfStreamsSpec
         await cluster.WarnedAsync("is answered with 503: Catalog 'accounts' could not create stream 'a'");
     }
 
+    [Fact]
+    public async Task A_failure_after_another_command_must_not_say_that_nothing_was_applied()
+    {
+        await using HostCluster cluster = Cluster(1, _ => { });
+        await cluster.StartAsync(1);
+        HttpClient http = cluster.Http(1);
+        Assert.Equal("200 a", (await Reply.OfAsync(http, "PUT /accounts/a")).Summary);
+
+        foreach ((string steps, string? key, string summary) in new (string, string?, string)[]
+        {
+            ("deposit,rejected", null, "422 rejected unknown -"),
+            ("session,rejected", null, "422 rejected unknown -"),
+            ("catalog,rejected", null, "422 rejected unknown -"),
+            ("deposit,cancelled", null, "503 unavailable unknown -"),
+            ("deposit,cancelled", "key", "503 unavailable unknown 1"),
+            ("deposit,outage", null, "503 unavailable unknown -"),
+            ("query,rejected", null, "422 rejected not-applied -"),
+            ("query,cancelled", null, "503 unavailable not-applied 1"),
+        })
+        {
+            Assert.Equal($"{steps}: {summary}", $"{steps}: {(await Reply.OfAsync(http, $"POST /steps/{steps}", key)).Summary}");
+        }
+    }
+
     private static HostCluster Cluster(int nodes, Action<RaftCatalogOptions> catalog) => new(
         nodes,
         host => host.Services.AddRaftCatalog<Account, Deposit>("accounts", catalog).AddRaftStream<Deposit>("account")
@@ -71,6 +95,23 @@ public sealed class ProblemsOfStreamsSpec
         app.UseRaftProblemDetails();
         app.MapPost("/deposit/{amount}", (long amount, [FromHeader(Name = "Idempotency-Key")] string key, RaftStream<Deposit> account) =>
             account.ProposeOnceAsync(key, new Deposit(amount)));
+        app.MapPost("/steps/{steps}", async (string steps, RaftStream<Deposit> account, RaftCatalog<Deposit> accounts) =>
+        {
+            await using RaftSession<Deposit, object?> session = await account.OpenSessionAsync();
+            foreach (string step in steps.Split(','))
+            {
+                await (step switch
+                {
+                    "deposit" => account.ProposeAsync(new Deposit(1)),
+                    "session" => session.ProposeAsync(new Deposit(1)),
+                    "catalog" => (await accounts.GetAsync("a")).ProposeAsync(new Deposit(1)),
+                    "rejected" => account.ProposeAsync(new Deposit(0)),
+                    "cancelled" => account.ProposeAsync(new Deposit(1), cancellationToken: new CancellationToken(canceled: true)),
+                    "query" => account.QueryAsync(new Balance()),
+                    _ => Task.FromException(new RaftActorsException("The host is stopping.")),
+                });
+            }
+        });
         app.MapGet("/balance", (RaftStream<Deposit> account) => account.QueryAsync(new Balance()));
         app.MapGet("/after/{index}", async (long index, RaftStream<Deposit> account) =>
             (await account.SubscribeAsync(new LogIndex(index)).FirstAsync()).Command);
