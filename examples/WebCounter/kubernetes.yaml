@@ -65,7 +65,8 @@ spec:
   # A member alone is never ready, so OrderedReady would wait for ever: at the first start, and after an outage of all.
   podManagementPolicy: Parallel
   # With Parallel, a RollingUpdate stops a second member while one is down, and ignores the budget. Apply a change, then run rollout.sh.
-  updateStrategy: { type: OnDelete }
+  # The null removes what Kubernetes has filled in if the set was created without a strategy; otherwise it refuses the change.
+  updateStrategy: { type: OnDelete, rollingUpdate: null }
   selector:
     matchLabels: { app: counter }
   template:

@@ -35,6 +35,7 @@ public sealed partial class KubernetesSpec(ITestOutputHelper output)
         YamlMappingNode budget = (YamlMappingNode)_manifest.Of("PodDisruptionBudget", "spec");
 
         Assert.Equal("OnDelete", $"{_manifest.Of("StatefulSet", "spec", "updateStrategy", "type")}");
+        Assert.Equal("null", $"{_manifest.Of("StatefulSet", "spec", "updateStrategy", "rollingUpdate")}");
         Assert.Equal(["maxUnavailable", "selector"], budget.Children.Keys.Select(key => $"{key}"));
         Assert.Equal("1", $"{budget["maxUnavailable"]}");
         Assert.Equal($"{_manifest.Of("StatefulSet", "spec", "template", "metadata", "labels")}", $"{budget["selector"]["matchLabels"]}");
