@@ -65,6 +65,7 @@ public sealed class RaftLease : Lease
     public override Task<bool> Acquire() => Acquire(null);
 
     /// <summary>Acquires the lease, retrying through elections for <c>lease-operation-timeout</c>. The task is never cancelled.</summary>
+    /// <remarks>For a singleton's manager or a shard, it waits for the voters as long as that actor runs.</remarks>
     /// <param name="leaseLostCallback">Called before anybody else can acquire the lease. It must not block.</param>
     /// <returns>False if another owner has it, or if <see cref="Release"/> was called meanwhile.</returns>
     /// <exception cref="LeaseException">The voters did not answer, or a limit is reached. The lease is not held.</exception>
@@ -94,6 +95,9 @@ public sealed class RaftLease : Lease
             {
                 Scope = ClusterLeaseNames.ScopeOfCaller(_system, Settings.LeaseName),
                 OnLost = leaseLostCallback,
+
+                // After a failure it would only ask again, but pause for lease-retry-interval first, even if the voters are back.
+                IsStillWanted = ClusterLeaseNames.LifeOfCaller(_system, Settings.LeaseName),
 
                 // A singleton's manager ignores a loss that overtakes the result of Acquire, and would then run without the lease.
                 RepeatsLoss = _isSingleton,

@@ -36,13 +36,7 @@ public static class RaftLeaseExtensions
             {
                 // In front, because WithClustering may already have added Akka's defaults.
                 builder.AddHocon($"{section}.use-lease = \"{CoordinationSettings.Path}\"", HoconAddMode.Prepend);
-                ShortenRetry(builder, $"{section}.lease-retry-interval");
             }
-        }
-
-        if (options.Voters.Count > 0)
-        {
-            ShortenRetry(builder, "akka.remote.retry-gate-closed-for");
         }
 
         builder.WithClientRemoting(options.Tls).WithActors((system, _) => RaftLocks.Get(system).CheckVoters());
@@ -73,13 +67,5 @@ public static class RaftLeaseExtensions
         ArgumentNullException.ThrowIfNull(services);
         services.TryAddSingleton(provider => RaftLocks.Get(provider.GetRequiredService<ActorSystem>()));
         return services;
-    }
-
-    /// <summary>Replaces Akka's default of 5 s, which would keep guarded actors down for that long after the voters are back.</summary>
-    private static void ShortenRetry(AkkaConfigurationBuilder builder, string path)
-    {
-        bool hasAkkasDefault = builder.Configuration is { HasValue: true, Value: var config }
-            && config.GetTimeSpan(path, TimeSpan.Zero) == TimeSpan.FromSeconds(5);
-        builder.AddHocon($"{path} = 1s", hasAkkasDefault ? HoconAddMode.Prepend : HoconAddMode.Append);
     }
 }

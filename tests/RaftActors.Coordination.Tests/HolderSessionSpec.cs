@@ -140,6 +140,36 @@ public sealed class HolderSessionSpec
     }
 
     [Fact]
+    public void Claim_must_outlast_its_timeout_only_while_it_is_wanted()
+    {
+        bool isWanted = true;
+        Claim kept = new("kept", TimeSpan.Zero, TimeSpan.FromSeconds(10)) { IsStillWanted = () => true };
+        Claim left = new("left", TimeSpan.Zero, TimeSpan.FromSeconds(10)) { IsStillWanted = () => isWanted };
+        _session.Acquire(kept, _now);
+        _session.Acquire(left, _now);
+        FailForAMinute();
+        Assert.Equal(ClaimState.Waiting, left.State);
+
+        isWanted = false;
+        FailForAMinute();
+        _now += TimeSpan.FromSeconds(1);
+        Settle();
+
+        Assert.True(IsHeld(kept));
+        Assert.IsType<LeaseTimeoutException>(left.Outcome.Task.Exception!.InnerException);
+        Assert.True(IsFree("left"));
+
+        void FailForAMinute()
+        {
+            for (int second = 0; second < 60; second++)
+            {
+                _now += TimeSpan.FromSeconds(1);
+                _session.Failed(_session.NextRequest(_now)!, "no leader", _now);
+            }
+        }
+    }
+
+    [Fact]
     public void Callers_on_one_node_must_exclude_each_other()
     {
         Claim first = Hold("a");

@@ -21,6 +21,9 @@ internal sealed class Claim(string name, TimeSpan? wait, TimeSpan? timeout)
     /// <summary>Whether <see cref="OnLost"/> is called again each second until the claim is released.</summary>
     public bool RepeatsLoss { get; init; }
 
+    /// <summary>Asked whenever the timeout is over: whether to try for as long again.</summary>
+    public Func<bool>? IsStillWanted { get; init; }
+
     public ClaimState State { get; set; }
 
     public long Token { get; set; }
@@ -51,6 +54,14 @@ internal sealed class Claim(string name, TimeSpan? wait, TimeSpan? timeout)
 
     public void Begin(TimeSpan now) =>
         (NextTry, WaitUntil, Deadline) = (now, now + wait ?? TimeSpan.MaxValue, now + timeout ?? TimeSpan.MaxValue);
+
+    public void ExtendIfWanted(TimeSpan now)
+    {
+        if (now >= Deadline && IsStillWanted?.Invoke() == true)
+        {
+            Deadline = now + timeout ?? TimeSpan.MaxValue;
+        }
+    }
 }
 
 internal enum ClaimState

@@ -31,6 +31,10 @@ internal static class ClusterLeaseNames
     public static ActorPath? Caller(ActorSystem system, string name) =>
         ActorCell.GetCurrentSelfOrNoSender()?.Path is { } path && NamesOf(system, path).Contains(name) ? path : null;
 
+    /// <summary>Tells, on any thread, whether the <see cref="Caller"/> still runs; null if there is none.</summary>
+    public static Func<bool>? LifeOfCaller(ActorSystem system, string name) =>
+        Caller(system, name) is not null && RunningActor.Cell is { } cell ? () => !cell.IsTerminated : null;
+
     /// <summary>Whatever cannot be found out is left out, which only makes the lease exclude more.</summary>
     public static string ScopeOfCaller(ActorSystem system, string name)
     {
@@ -63,6 +67,8 @@ internal static class ClusterLeaseNames
     /// <summary>Only a class that derives from an actor can see the context of the current thread.</summary>
     private abstract class RunningActor : UntypedActor
     {
+        public static ActorCell? Cell => Context as ActorCell;
+
         // By name, because this package does not depend on Akka.Cluster.
         public static string? Role => Context?.Props.Arguments?.Select(argument => argument?.GetType() switch
         {

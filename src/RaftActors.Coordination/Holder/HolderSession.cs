@@ -300,6 +300,7 @@ internal sealed class HolderSession(string owner, LeaseTimings timings, int maxL
     /// <summary>Ends a waiting claim if it can be decided here, and otherwise plans its next step.</summary>
     private void Examine(Claim claim, TimeSpan now)
     {
+        claim.ExtendIfWanted(now);
         if (now >= claim.Deadline)
         {
             string cause = _lastFailure ?? "the voters did not answer";

@@ -11,8 +11,11 @@ namespace RaftActors.Coordination.Tests.Guarded;
 /// <summary>Starts members of an Akka.Cluster in this process, and knows which of their actors run under which fencing token.</summary>
 internal sealed class GuardedActors(HostCluster cluster, string leaseTimeout)
 {
-    // Only what makes the cluster form sooner. Everything about leases has its default.
+    // Only what shortens Akka's pauses.
     private const string Settings = """
+        akka.remote.retry-gate-closed-for = 200ms
+        akka.cluster { singleton.lease-retry-interval = 500ms, sharding.lease-retry-interval = 500ms }
+        akka.cluster.sharded-daemon-process.sharding.lease-retry-interval = 500ms
         akka.cluster { gossip-interval = 100ms, leader-actions-interval = 100ms, failure-detector.acceptable-heartbeat-pause = 30s }
         akka.cluster.sharding.retry-interval = 200ms
         akka.coordinated-shutdown.phases.cluster-sharding-shutdown-region.timeout = 500ms
@@ -36,7 +39,8 @@ internal sealed class GuardedActors(HostCluster cluster, string leaseTimeout)
                 .WithClustering(new ClusterOptions { SeedNodes = [_seed], Roles = [role] })
                 .WithRaftLease(configuration.GetSection("Lease"))),
             $"Lease:Voters:0={cluster.Address(1)}",
-            $"Lease:Timeout={leaseTimeout}");
+            $"Lease:Timeout={leaseTimeout}",
+            "Lease:OperationTimeout=00:00:02");
     }
 
     public Props Actor(string name) => Props.Create(() => new Worker(name, _running));
