@@ -50,7 +50,7 @@ public sealed class ReservationsSpec(ITestOutputHelper output) : IAsyncLifetime
         // Keys have survived all of it. That the repetitions change nothing is part of the comparison below.
         foreach ((string path, string key, WebReply reply) in customers.Requests.Where((_, i) => i % 10 == 0))
         {
-            Assert.Equal(reply, await _nodes.SendAsync(2, HttpMethod.Post, path, key));
+            Assert.Equal(WithoutTrace(reply), WithoutTrace(await _nodes.SendAsync(2, HttpMethod.Post, path, key)));
         }
 
         List<(string Venue, Seat Seat)> expected = SeatsAccordingTo(customers);
@@ -92,6 +92,9 @@ public sealed class ReservationsSpec(ITestOutputHelper output) : IAsyncLifetime
 
         return seats;
     }
+
+    // The last field of a problem is the ID of its own request.
+    private static (HttpStatusCode, string) WithoutTrace(WebReply reply) => (reply.Status, reply.Body.Split(",\"traceId\":")[0]);
 
     private async Task RefuseBadRequestsAsync()
     {

@@ -108,7 +108,8 @@ public sealed class GuestSpec
 
         Assert.All(Keys(node.Root.GetChildObject("akka").GetChildObject("remote")),
             k => Assert.Contains($"{k}`", manual, StringComparison.Ordinal));
-        Assert.Equal(["run-by-clr-shutdown-hook", "transport-class"], Keys(client.Root));
+        Assert.Equal(["run-by-clr-shutdown-hook", "stdout-logger-class", "mailbox-type", "transport-class"], Keys(client.Root));
+        Assert.All(Keys(client.Root), k => Assert.Contains($"{k}`", manual, StringComparison.Ordinal));
 
         static IEnumerable<string> Keys(Akka.Configuration.Hocon.HoconValue section) =>
             section.GetObject().Items.SelectMany(item => item.Value.IsObject() ? Keys(item.Value) : [item.Key]);
