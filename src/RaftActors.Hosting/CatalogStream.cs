@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using RaftActors.Hosting.Catalog;
-using RaftActors.Internal.Clients;
 
 namespace RaftActors.Hosting;
 
@@ -128,8 +127,7 @@ public sealed class CatalogStream<TCommand>
     {
         ArgumentNullException.ThrowIfNull(command);
         return command is TCommand
-            ? SentCommands.Note(_host.Router.ProposeAsync<T>(
-                Id.Value, Name, key is null ? command : new IdempotentCommand(key, command), cancellationToken))
+            ? _host.Router.ProposeAsync<T>(Id.Value, Name, key is null ? command : new IdempotentCommand(key, command), cancellationToken)
             : throw new ArgumentException($"{command.GetType().Name} is not a {typeof(TCommand).Name}.", nameof(command));
     }
 }

@@ -8,13 +8,13 @@ internal sealed class WakeUpActor(Lazy<LockClient> client) : UntypedActor
 {
     protected override void OnReceive(object message)
     {
-        if (message is not byte[] wakeUp)
+        if (message is not ReadCompleted wakeUp)
         {
             Unhandled(message);
         }
         else if (client.IsValueCreated)
         {
-            client.Value.Wake(LockFormat.DecodeWakeUp(wakeUp));
+            client.Value.Wake(LockFormat.DecodeWakeUp(wakeUp.Result.ToArray()));
         }
     }
 }

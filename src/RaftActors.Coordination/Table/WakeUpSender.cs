@@ -13,7 +13,10 @@ internal sealed class WakeUpSender(ActorSystem system)
         try
         {
             ActorPath receiver = new RootActorPath(Address.Parse(owner)) / "system" / WakeUp.Receiver;
-            system.ActorSelection(receiver).Tell(LockFormat.Encode(wakeUp), ActorRefs.NoSender);
+
+            // A node with only the role client receives nothing but the answers of the client protocol, and no actor selections.
+            IActorRef node = ((ExtendedActorSystem)system).Provider.ResolveActorRef(receiver);
+            node.Tell(new ReadCompleted(LockFormat.Encode(wakeUp), default), ActorRefs.NoSender);
         }
         catch (Exception e)
         {

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using Akka.Actor;
+using RaftActors.Internal.Clients;
 using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
@@ -28,30 +29,8 @@ internal sealed class StreamRouter(CatalogLink catalog, Type commands)
 
     /// <summary>Encodes the command before it returns, so the caller may then change it.</summary>
     /// <exception cref="StreamNotFoundException">The stream was deleted.</exception>
-    public async Task<T> ProposeAsync<T>(uint id, string name, object command, CancellationToken cancellationToken)
-    {
-        byte[] data = _codec.EncodeCommand(command, _commands);
-        Activity? span = RaftTrace.BeginCommand(new StreamId(id));
-        string? error = null;
-        try
-        {
-            AwaitedCall<ProposalAnswer> call = new(CallKind.Command, data)
-            {
-                Deadline = catalog.Now + Defaults.Timeout,
-                Span = span is { Recorded: true } ? span.Context : default,
-            };
-            return TypedAnswers.ResultOf<T>(_codec, await SendAsync(id, name, call, cancellationToken).ConfigureAwait(false));
-        }
-        catch (Exception e) when (span is not null)
-        {
-            error = ProposalMeasure.ErrorOf(e);
-            throw;
-        }
-        finally
-        {
-            RaftTrace.End(span, error);
-        }
-    }
+    public Task<T> ProposeAsync<T>(uint id, string name, object command, CancellationToken cancellationToken) =>
+        SentCommands.Note(SendCommandAsync<T>(id, name, command, cancellationToken));
 
     /// <inheritdoc cref="ProposeAsync"/>
     public async Task<T> QueryAsync<T>(uint id, string name, object query, ReadConsistency consistency, CancellationToken cancellationToken)
@@ -103,6 +82,31 @@ internal sealed class StreamRouter(CatalogLink catalog, Type commands)
                     client.Handle.Actor.Tell(new StreamClientActor.MembersChanged(members), ActorRefs.NoSender);
                 }
             }
+        }
+    }
+
+    private async Task<T> SendCommandAsync<T>(uint id, string name, object command, CancellationToken cancellationToken)
+    {
+        byte[] data = _codec.EncodeCommand(command, _commands);
+        Activity? span = RaftTrace.BeginCommand(new StreamId(id));
+        string? error = null;
+        try
+        {
+            AwaitedCall<ProposalAnswer> call = new(CallKind.Command, data)
+            {
+                Deadline = catalog.Now + Defaults.Timeout,
+                Span = span is { Recorded: true } ? span.Context : default,
+            };
+            return TypedAnswers.ResultOf<T>(_codec, await SendAsync(id, name, call, cancellationToken).ConfigureAwait(false));
+        }
+        catch (Exception e) when (span is not null)
+        {
+            error = ProposalMeasure.ErrorOf(e);
+            throw;
+        }
+        finally
+        {
+            RaftTrace.End(span, error);
         }
     }
 
