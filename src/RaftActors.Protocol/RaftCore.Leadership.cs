@@ -12,6 +12,10 @@ public sealed partial class RaftCore
     /// <summary>True for a leader with a successor that the other voters could elect without this member's vote.</summary>
     public bool IsReplaceable => _state.Leadership is { } leadership && _succession.IsReplaceable(leadership);
 
+    /// <summary>True for a candidate that has not counted an answer of this member in the present round, and so has to ask again.</summary>
+    /// <param name="member">The member.</param>
+    public bool AwaitsVoteOf(NodeId member) => _state.Tally?.HasAnswerOf(member) == false;
+
     private void ReviewLeadership(Leadership leadership)
     {
         if (leadership.Transfer is { } transfer)

@@ -23,7 +23,7 @@ public sealed partial class RaftCore
     /// <summary>Everything but the end of the leader's own work, and what is judged by <see cref="IsActivity(NodeId, PeerMessage)"/>.</summary>
     private static bool IsActivity(RaftInput input) => input is not (
         RaftInput.Received or RaftInput.TimerElapsed or RaftInput.Durable or RaftInput.Applied or RaftInput.TellCommits
-        or RaftInput.SnapshotTaken or RaftInput.TruncateLog or RaftInput.PeerSilent);
+        or RaftInput.SnapshotTaken or RaftInput.TruncateLog or RaftInput.PeerSilent or RaftInput.PeerAlive);
 
     /// <summary>Everything but answers that say that nothing has changed, or that come too late to matter.</summary>
     private bool IsActivity(NodeId from, PeerMessage message) => message switch
@@ -33,6 +33,26 @@ public sealed partial class RaftCore
         RequestVoteReply or ReadIndexReply => false,
         _ => true,
     };
+
+    /// <summary>It proves only that the peer is there. Reads and leases still need answers to this member's own messages.</summary>
+    private void OnPeerAlive(RaftInput.PeerAlive alive)
+    {
+        TimeSpan at = alive.At < _state.Now ? alive.At : _state.Now;
+        if (alive.Term != _state.Term)
+        {
+            return;
+        }
+
+        if (_state.Leadership?.Find(alive.Peer) is { IsAnotherIncarnation: false } follower)
+        {
+            follower.HeardByNode(at);
+        }
+        else if (_state.Role == Role.Follower && alive.Peer == _state.Leader && at > _state.LeaderHeardAt)
+        {
+            _state.LeaderHeardAt = _state.LeaderContactAt = at;
+            _state.Clock.HeardLeader(at);
+        }
+    }
 
     private void OnPeerSilent(NodeId peer)
     {

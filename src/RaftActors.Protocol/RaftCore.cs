@@ -250,6 +250,7 @@ public sealed partial class RaftCore
         {
             _leaderReads.Continue(leadership);
             _leader.Sender.ContinueSparing(leadership);
+            _leader.Heartbeats.Continue(leadership);
         }
 
         return _state.Effects;
@@ -315,6 +316,9 @@ public sealed partial class RaftCore
                 OnPeerSilent(silent.Peer);
                 break;
 
+            case RaftInput.PeerAlive alive:
+                OnPeerAlive(alive);
+                break;
             case RaftInput.EntriesRead read:
                 OnEntriesRead(read.Ticket, read.Batches);
                 break;

@@ -41,7 +41,7 @@ internal sealed class ElectionClock
     }
 
     /// <summary>The leader was heard: the wait begins again, without touching the timer.</summary>
-    public void HeardLeader(TimeSpan now) => _since = now;
+    public void HeardLeader(TimeSpan at) => _since = at > _since ? at : _since;
 
     /// <summary>Nobody waits for an election.</summary>
     public void Stop() => _timers.Stop(RaftTimer.Election);

@@ -16,6 +16,9 @@ public sealed record AppendEntries(
     LogIndex Commit,
     IReadOnlyList<EntryBatch> Batches) : PeerMessage(Term), IMayLeaveAtOnce
 {
+    /// <summary>The token of a commit notice that needs no answer. A leader drops the answer that releases up to 0.3.0 send.</summary>
+    internal const ulong NoAnswer = ulong.MaxValue;
+
     /// <summary>
     /// The stream quiesces: no heartbeats follow until there is activity. Sent only to members that have announced support for it.
     /// </summary>

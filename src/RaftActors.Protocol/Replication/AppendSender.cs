@@ -122,7 +122,17 @@ internal sealed class AppendSender(RaftState state, SendPolicy policy)
         }
 
         bool isIdle = peer.State == PeerState.Replicating && peer.InFlight.Count == 0 && peer.Next > state.Log.Last.Index;
-        if (isIdle && peer.CommitSent < news)
+        if (!isIdle || peer.CommitSent >= news)
+        {
+            return;
+        }
+
+        if (leadership.ReliesOnNodeHeartbeats && peer.AliveAt != TimeSpan.MinValue && peer.Match >= state.Log.Base.Index)
+        {
+            // The answer would leave before the follower has applied anything. A later heartbeat asks, and repeats a lost notice.
+            Send(peer, new AppendEntries(state.Term, AppendEntries.NoAnswer, state.Log.IdAt(peer.Match), state.CommitIndex, []));
+        }
+        else
         {
             SendAppend(leadership, peer, peer.Match, []);
         }

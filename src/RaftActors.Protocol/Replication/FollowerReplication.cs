@@ -40,7 +40,10 @@ internal sealed partial class FollowerReplication
 
         message = TakeWhatThereIsRoomFor(message);
         Append(message);
-        Acknowledge(from, message);
+        if (message.Token != AppendEntries.NoAnswer)
+        {
+            Acknowledge(from, message);
+        }
 
         // What lies behind the last entry of this message is not known to match: "min(leaderCommit, index of last new entry)".
 #if RAFT_MUTANTS

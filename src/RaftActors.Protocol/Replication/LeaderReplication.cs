@@ -24,12 +24,15 @@ internal sealed class LeaderReplication
         _fullConsensus = new FullConsensus(state);
         Sender = new AppendSender(state, _policy);
         Feed = new StorageFeed(state, Sender);
+        Heartbeats = new HeartbeatPolicy(state, Sender);
         Quiescence = new LeaderQuiescence(state, Sender);
     }
 
     public AppendSender Sender { get; }
 
     public StorageFeed Feed { get; }
+
+    public HeartbeatPolicy Heartbeats { get; }
 
     public LeaderQuiescence Quiescence { get; }
 
@@ -214,9 +217,9 @@ internal sealed class LeaderReplication
             return;
         }
 
-        Sender.SendHeartbeats(leadership);
+        Heartbeats.Send(leadership);
         leadership.Reads.Expire(_state.Now - _state.Options.ElectionTimeoutMax, "no quorum has confirmed the leader in time");
-        _state.Timers.Start(RaftTimer.Heartbeat, _state.Options.HeartbeatInterval);
+        Heartbeats.StartTimer(leadership);
     }
 
     /// <summary>

@@ -40,6 +40,12 @@ internal sealed class Leadership
     /// <summary>When something happened last that is more than heartbeats and their answers.</summary>
     public TimeSpan BusyAt { get; set; }
 
+    /// <summary>Node heartbeats keep the followers from campaigning (<see cref="HeartbeatPolicy"/>).</summary>
+    public bool ReliesOnNodeHeartbeats { get; set; }
+
+    /// <summary>Messages from this token on were sent after the last heartbeats.</summary>
+    public ulong FirstTokenSinceHeartbeat { get; set; } = 1;
+
     /// <summary>How far its state machine was lately.</summary>
     public AppliedHistory Applied { get; } = new();
 

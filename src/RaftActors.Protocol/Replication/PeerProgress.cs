@@ -147,6 +147,11 @@ internal sealed class PeerProgress
     /// <summary>Its node has spoken for it while the stream rested.</summary>
     public void HeardByWatch(TimeSpan now) => LastHeard = now;
 
+    /// <summary>When a node heartbeat last said that it follows this leader.</summary>
+    public TimeSpan AliveAt { get; private set; } = TimeSpan.MinValue;
+
+    public void HeardByNode(TimeSpan at) => (AliveAt, LastHeard) = (at > AliveAt ? at : AliveAt, at > LastHeard ? at : LastHeard);
+
     /// <summary>
     /// The peer's log matches up to <paramref name="current"/>, on its disk. Replies may come late, twice or out of order:
     /// what they say stays true, so only the highest counts.

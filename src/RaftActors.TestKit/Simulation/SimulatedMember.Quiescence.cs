@@ -2,7 +2,7 @@ using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
 
-// While its core rests, a member's node says so to the nodes of those that it watches, and listens to them.
+// The heartbeats between nodes: for a quiesced member, and in some profiles for an active one too.
 public sealed partial class SimulatedMember
 {
     private QuiescenceWatch? _watch;
@@ -37,6 +37,34 @@ public sealed partial class SimulatedMember
         }
 
         Later(SimulationProfile.HeartbeatInterval, () => SpeakForRested(watch));
+    }
+
+    private void SendNodeHeartbeats()
+    {
+        if (Core is not { } core)
+        {
+            return;
+        }
+
+        (Term term, StreamIdentity identity, bool leads) = (core.Term, core.Identity, core.Role == Role.Leader);
+        foreach (NodeId peer in leads ? core.Peers.Select(follower => follower.Id) : core.Leader.IsNone ? [] : [core.Leader])
+        {
+            _cluster.Network.Send(Id, peer, new StillQuiescent(term), _ => _cluster[peer.Value].HearNode(Id, term, identity, leads));
+        }
+
+        Later(core.Options.ElectionTimeoutMin / 4, SendNodeHeartbeats);
+    }
+
+    private void HearNode(NodeId from, Term term, StreamIdentity identity, bool isLeader)
+    {
+        if (!IsPaused && Core?.Identity == identity)
+        {
+            Take(new RaftInput.PeerAlive(from, term, Clock));
+            if (isLeader)
+            {
+                HearOfRested(from, term);
+            }
+        }
     }
 
     private void HearOfRested(NodeId from, Term term)

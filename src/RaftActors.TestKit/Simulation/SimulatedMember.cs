@@ -138,6 +138,10 @@ public sealed partial class SimulatedMember
         RestoreAfterCrash();
         Take(new RaftInput.Start());
         Replica?.Start();
+        if (_cluster.Profile.NodeHeartbeats)
+        {
+            SendNodeHeartbeats();
+        }
     }
 
     /// <summary>Power fails: everything but the disk is lost, and of that, perhaps, what was not confirmed.</summary>

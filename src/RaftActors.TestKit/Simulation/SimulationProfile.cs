@@ -160,6 +160,9 @@ public sealed record SimulationProfile
     /// <summary>After which time without requests the stream quiesces; zero for never.</summary>
     public TimeSpan QuiesceAfter { get; init; }
 
+    /// <summary>The nodes share other streams too, so their heartbeats also speak for active members.</summary>
+    internal bool NodeHeartbeats { get; init; }
+
     /// <summary>Which member campaigns first (<see cref="RaftOptions.ElectionOrder"/>); 0 for a random order.</summary>
     public ulong ElectionOrder { get; init; }
 
@@ -299,6 +302,7 @@ public sealed record SimulationProfile
         PaceLagEntries = 0,
         PaceApplyTime = TimeSpan.Zero,
         QuiesceAfter = TimeSpan.FromMilliseconds(200),
+        NodeHeartbeats = true,
         ElectionOrder = 1,
         CoalesceAppendsBelow = 400,
         SpareAppendsBelow = 2400,

@@ -47,6 +47,7 @@ public static class TraceText
         RaftInput.Applied i => $"applied {i.Index}",
         RaftInput.PeerUnreachable i => $"lost the connection to {i.Peer}",
         RaftInput.PeerSilent i => $"{i.Peer} is silent",
+        RaftInput.PeerAlive i => $"{i.Peer} is alive in term {i.Term}",
         RaftInput.StepDown => "step down",
         RaftInput.Start => "start",
         Effect.Send e => $"to {e.To} {Of(e.Message)}",

@@ -58,6 +58,13 @@ public readonly record struct PeerFrameHeader(
     /// <param name="member">The member.</param>
     internal bool IsFor(NodeId member) => Destination == member || Destination.IsNone;
 
+    /// <summary>Whether it is from the one member of the stream, and for the other.</summary>
+    internal bool IsBetween(StreamId stream, NodeId from, NodeId to) => Stream == stream && Source == from && IsFor(to);
+
+    /// <summary>The message in its body, with all that the header says about its sender.</summary>
+    internal RaftInput.Received ToInput(PeerMessage message) =>
+        new(Source, message) { Incarnation = Identity.Incarnation, Generation = Identity.Generation, Identity = Identity.Stream };
+
     private byte Flags => (byte)((Stream.Value == 0 ? 0 : FlagStream) | (Identity.IsUnknown ? 0 : FlagIdentity));
 
     /// <summary>

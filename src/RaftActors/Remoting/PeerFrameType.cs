@@ -54,7 +54,7 @@ public enum PeerFrameType : byte
     /// <summary>Tells which incarnations of the members its sender knows, and may ask the same.</summary>
     Introduction = 20,
 
-    /// <summary>A node reports that all its quiesced members are alive. Replaces their heartbeats.</summary>
+    /// <summary>A node heartbeat: it names the members that are alive, quiesced or not, and replaces their own heartbeats.</summary>
     Quiescent = 21,
 
     /// <summary>Forwarded proposals that are commands of client sessions, or that manage sessions.</summary>

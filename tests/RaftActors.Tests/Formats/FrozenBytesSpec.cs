@@ -24,7 +24,7 @@ public sealed class FrozenBytesSpec : Akka.TestKit.Xunit2.TestKit
     private static readonly StreamMembership Membership = new([new Member(From, MemberKind.Voter, "a:1"), new Member(To, MemberKind.Learner, "b:2")]);
     private static readonly SnapshotInfo Snapshot = new(new EntryId(new Term(2), new LogIndex(9)), Membership);
 
-    private static readonly QuiescentMember[] Resting =
+    private static readonly AliveMember[] Resting =
     [
         new(new StreamId(7), From, To, new StreamIdentity(0x123456), new Term(3)),
         new(new StreamId(8), To, From, new StreamIdentity(0x654321), new Term(4)),
@@ -61,7 +61,8 @@ public sealed class FrozenBytesSpec : Akka.TestKit.Xunit2.TestKit
         ("UserMessage", UserMessageBody.Encode(7, "abc"u8, Stream, From, To)),
         ("Fragment", Fragments.Split(new PeerFrame(new byte[100]), 99, 7, Stream, From, To).First()),
         ("FragmentReceived", Fragments.Acknowledge([7, 0, 0, 0, 0, 0, 0, 0], Stream, From, To)),
-        ("Quiescent", QuiescenceBody.Encode(Resting, 1000).Single()),
+        ("Quiescent", HeartbeatBody.Encode(new(Resting, AreActive: false, CoversActive: false), 1000).Single()),
+        ("Quiescent for active members", HeartbeatBody.Encode(new(Resting, AreActive: true, CoversActive: true), 1000).Single()),
         ("Compressed", FrozenFrame("Compressed")),
         ("Bundle", BundleBody.Encode([FrozenFrame("RequestVote"), FrozenFrame("TimeoutNow")])),
         ("UnknownStream", PeerFrameHeader.Seal(new PeerFrameHeader(PeerFrameType.UnknownStream, From, To, Term.Zero, LogIndex.Zero, false, new StreamId(7)).Allocate(0))),
@@ -114,14 +115,16 @@ public sealed class FrozenBytesSpec : Akka.TestKit.Xunit2.TestKit
     [Fact]
     public void Members_that_rest_must_be_read_as_they_were_written_in_as_many_frames_as_it_takes()
     {
-        PeerFrame[] frames = [.. QuiescenceBody.Encode([.. Enumerable.Repeat(Resting, 50).SelectMany(r => r)], 1000)];
+        NodeHeartbeat many = new([.. Enumerable.Repeat(Resting, 50).SelectMany(r => r)], AreActive: false, CoversActive: true);
+        PeerFrame[] frames = [.. HeartbeatBody.Encode(many, 1000)];
         Assert.Equal(3, frames.Length);
         Assert.All(frames, f => Assert.True(f.Bytes.Length <= 1000));
-        Assert.Equal(100, frames.Sum(f => QuiescenceBody.TryDecode(f, out IReadOnlyList<QuiescentMember> read) ? read.Count : 0));
-        Assert.True(QuiescenceBody.TryDecode(frames[0], out IReadOnlyList<QuiescentMember> first));
-        Assert.Equal(Resting, first.Take(2));
-        Assert.False(QuiescenceBody.TryDecode(new PeerFrame(frames[0].Bytes[..^1]), out _));
-        Assert.Empty(QuiescenceBody.Encode([], 1000));
+        Assert.Equal(many.Members, frames.SelectMany(f => HeartbeatBody.Decode(f)!.Members));
+        Assert.True(HeartbeatBody.Decode(frames[0]) is { AreActive: false, CoversActive: true });
+        Assert.True(HeartbeatBody.Decode(FrozenFrame("Quiescent")) is { AreActive: false, CoversActive: false });
+        Assert.True(HeartbeatBody.Decode(FrozenFrame("Quiescent for active members")) is { AreActive: true, CoversActive: true });
+        Assert.Null(HeartbeatBody.Decode(new PeerFrame(frames[0].Bytes[..^1])));
+        Assert.Empty(HeartbeatBody.Encode(many with { Members = [] }, 1000));
     }
 
     [Fact]

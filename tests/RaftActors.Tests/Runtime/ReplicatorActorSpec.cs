@@ -45,7 +45,8 @@ public sealed class ReplicatorActorSpec : Akka.TestKit.Xunit2.TestKit
         NodeEnvironment environment = new(settings, _wire, _traffic, clock, MaxFrame, string.Empty, string.Empty);
 
         // On the calling thread: when a tell returns, everything that follows from it has happened.
-        _replicator = ActorOfAsTestActorRef<UntypedActor>(Props.Create(() => new ReplicatorActor(_link, peer, environment)).WithDispatcher(CallingThreadDispatcher.Id), TestActor);
+        _replicator = new PeerChannel(_link, peer, environment, TestActor, props =>
+            ActorOfAsTestActorRef<UntypedActor>(props.WithDispatcher(CallingThreadDispatcher.Id), TestActor));
     }
 
     [Fact]
@@ -91,6 +92,33 @@ public sealed class ReplicatorActorSpec : Akka.TestKit.Xunit2.TestKit
         }
 
         Assert.NotNull(whole);
+    }
+
+    [Fact]
+    public void Steady_replication_must_bypass_the_actor_but_overtake_nothing_in_its_mailbox()
+    {
+        AppendEntriesReply reply = new(new Term(1), 9, Accepted: true, new LogIndex(4));
+        PeerFrame answer = PeerBody.Encode(reply, new StreamId(5), Peer, Me);
+        In(answer);
+        ReceiveN(2);
+        IInternalActorRef actor = (IInternalActorRef)((PeerChannel)_replicator).Replicator;
+        actor.Suspend();
+
+        _replicator.Tell(Append(1, 10));
+        In(answer);
+        Assert.Single(_wire.Sent);
+        ExpectMsg(new RaftInput.Received(Peer, reply));
+
+        _replicator.Tell(Append(2, 2000));
+        _replicator.Tell(Append(3, 10));
+        In(answer);
+        Assert.Single(_wire.Sent);
+        ExpectNoMsg(TimeSpan.Zero);
+
+        actor.Resume();
+        ExpectMsg(new RaftInput.Received(Peer, reply));
+        Assert.Equal(PeerFrameType.Fragment, TypeOf(_wire.Sent[1]));
+        Assert.Equal(PeerFrameType.AppendEntries, TypeOf(_wire.Sent[^1]));
     }
 
     [Fact]

@@ -17,13 +17,20 @@ internal sealed class ConsensusThreads(string id, int maxThreads, TimeSpan turn)
     /// <summary>How long a chain goes on usually before what is left of it gets in line behind other work.</summary>
     public static readonly TimeSpan UsualTurn = TimeSpan.FromMicroseconds(250);
 
+    /// <summary>Threads that take no work for so long are stuck, not busy. Node heartbeats then stop, so that others take over.</summary>
+    private static readonly TimeSpan StuckAfter = TimeSpan.FromSeconds(10);
+
     [ThreadStatic]
     private static WorkChain? _here;
 
     private readonly long _turnTicks = (long)(turn.TotalSeconds * Stopwatch.Frequency);
+    private readonly PlainThreads _urgent = new($"{id}-urgent", 1);
+    private long _tookWorkAt = Stopwatch.GetTimestamp();
     private int _inUserCode;
 
     protected override int ThreadLimit => maxThreads + Volatile.Read(ref _inUserCode);
+
+    private bool IsStuck => AnyWaits && Stopwatch.GetElapsedTime(Volatile.Read(ref _tookWorkAt)) > StuckAfter;
 
     /// <summary>The chain of the calling thread; null if that is no consensus thread.</summary>
     public static WorkChain? Current => _here;
@@ -46,10 +53,20 @@ internal sealed class ConsensusThreads(string id, int maxThreads, TimeSpan turn)
 
     public override void Execute(IRunnable run)
     {
-        if (_here?.Owner != this || !_here.TryAdd(run))
+        if (run is Mailbox { MessageQueue: UrgentMailbox.UrgentQueue } && !IsStuck)
+        {
+            _urgent.Execute(run);
+        }
+        else if (_here?.Owner != this || !_here.TryAdd(run))
         {
             Queue(run);
         }
+    }
+
+    public override void Shutdown()
+    {
+        base.Shutdown();
+        _urgent.Shutdown();
     }
 
     protected override void Run(IRunnable work)
@@ -58,7 +75,9 @@ internal sealed class ConsensusThreads(string id, int maxThreads, TimeSpan turn)
         chain.Open();
         try
         {
-            long end = Stopwatch.GetTimestamp() + _turnTicks;
+            long end = Stopwatch.GetTimestamp();
+            Volatile.Write(ref _tookWorkAt, end);
+            end += _turnTicks;
             for (IRunnable? next = work; next is not null; next = MayGoOn(ref end) ? chain.Take() : null)
             {
                 if (next is IGuest userCode)

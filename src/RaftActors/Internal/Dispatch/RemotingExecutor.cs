@@ -12,14 +12,5 @@ internal sealed class RemotingExecutor(Config config, IDispatcherPrerequisites p
 {
     private const int MaxThreads = 32;
 
-    public override ExecutorService Produce(string id) => new RemotingThreads(id);
-
-    private sealed class RemotingThreads(string id) : WorkerThreads(id)
-    {
-        protected override int ThreadLimit => MaxThreads;
-
-        public override void Execute(IRunnable run) => Queue(run);
-
-        protected override void Run(IRunnable work) => work.Run();
-    }
+    public override ExecutorService Produce(string id) => new PlainThreads(id, MaxThreads);
 }

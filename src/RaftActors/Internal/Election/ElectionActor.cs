@@ -71,7 +71,8 @@ internal sealed class ElectionActor(ElectionState state, StreamSettings settings
                 break;
             case VoteAnswered answered:
                 _retryAfter = settings.VoteRetryInterval;
-                if (state.Round is { } current && answered.RequestTerm == current.Request.Term && answered.PreVote == current.Request.PreVote)
+                if (answered.IsCounted && state.Round is { } current
+                    && answered.RequestTerm == current.Request.Term && answered.PreVote == current.Request.PreVote)
                 {
                     state.Silent.Remove(answered.From);
                 }

@@ -3,7 +3,23 @@ namespace RaftActors.Internal.MemberState;
 /// <summary>What outlives the actor that speaks with a peer: what the peer has sent already, and what waits for it.</summary>
 internal sealed class PeerMemory(long maxQueueBytes)
 {
+    private volatile Heartbeat? _alive;
+    private volatile bool _readsNodeHeartbeats;
     private long _heardAt;
+
+    /// <summary>The latest node heartbeat that has spoken for it, from a node that also does so while the stream is active.</summary>
+    public Heartbeat? Alive
+    {
+        get => _alive;
+        set => _alive = value;
+    }
+
+    /// <summary>False until it has shown that it is newer than release 0.1.0.</summary>
+    public bool ReadsNodeHeartbeats
+    {
+        get => _readsNodeHeartbeats;
+        set => _readsNodeHeartbeats = value;
+    }
 
     /// <summary>When the peer last spoke, from where it belongs; by the clock of the node.</summary>
     public TimeSpan HeardAt
@@ -29,6 +45,10 @@ internal sealed class PeerMemory(long maxQueueBytes)
 
     /// <summary>What waited for the application is lost.</summary>
     public void RenewIncoming() => Incoming = new ByteBudget(maxQueueBytes);
+
+    /// <param name="Term">The peer's term.</param>
+    /// <param name="At">When it arrived, less the pauses of this process until then.</param>
+    internal sealed record Heartbeat(Term Term, TimeSpan At);
 }
 
 /// <summary>Counts bytes that wait, up to a bound. Thread-safe.</summary>

@@ -283,7 +283,9 @@ internal sealed class Association : AssociationHandle, IHandleEventListener
             _sender = _adapter.ActorSystem.Provider.ResolveActorRef(Encoding.UTF8.GetString(_senderPath));
         }
 
-        receiver.Actor.Tell(new PeerFrame(envelope.Message.Bytes.ToArray()), _sender);
+        bool isHeartbeat = envelope.Message.Bytes is [_, (byte)PeerFrameType.Quiescent, ..];
+        IActorRef actor = (isHeartbeat ? _adapter.Heartbeats : null) ?? receiver.Actor;
+        actor.Tell(new PeerFrame(envelope.Message.Bytes.ToArray()), _sender);
         return true;
     }
 

@@ -45,6 +45,9 @@ internal sealed class TransportAdapter(Transport inner, ExtendedActorSystem syst
     /// <summary>Null until the extension has started.</summary>
     public FrameReceiver? Receiver { get; set; }
 
+    /// <summary>Gets node heartbeats, which must not wait in the receiver's mailbox.</summary>
+    public IActorRef? Heartbeats { get; set; }
+
     /// <summary>Null if the system was created without the adapter.</summary>
     public static TransportAdapter? Of(ActorSystem system) => BySystem.TryGetValue(system, out TransportAdapter? adapter) ? adapter : null;
 

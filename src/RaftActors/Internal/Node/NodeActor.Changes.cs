@@ -4,7 +4,6 @@ using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.MemberState;
 using RaftActors.Internal.Peers;
-using RaftActors.Internal.Quiescence;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.StateMachine;
 
@@ -18,8 +17,7 @@ internal sealed partial class NodeActor
 
     private void Rest(Effect.Quiesced quiesced)
     {
-        string[] addresses = [.. quiesced.Watched.Select(peer => _channels.AddressOf(peer)!)];
-        _environment.Quiescence.Tell(new MemberRests(_link, Self, quiesced, addresses));
+        _heartbeats.OnQuiescence(quiesced);
         if (quiesced.IsComplete)
         {
             _missing.Stop();
@@ -28,7 +26,7 @@ internal sealed partial class NodeActor
 
     private void Resume()
     {
-        _environment.Quiescence.Tell(new MemberResumes(_link, Self));
+        _heartbeats.OnQuiescence(null);
         if (!_isEnding)
         {
             _missing.Start();
@@ -41,6 +39,7 @@ internal sealed partial class NodeActor
         bool isNewLeader = change.Leader != (_lastRole?.Leader ?? NodeId.None);
         if ((change.Role, change.Term, change.Leader) != (_lastRole?.Role, _lastRole?.Term, _lastRole?.Leader))
         {
+            _heartbeats.OnChanged();
             _features.Step(new RoleChanged());
         }
 

@@ -192,8 +192,9 @@ internal sealed partial class NodeActor
         AbandonOpen(reason, code);
         Timers.Cancel(SweepKey);
         _missing.Stop();
+        _heartbeats.Stop();
         EndTimersAndTransfers();
-        foreach (IActorRef child in _channels.Actors.Values.Append(_journal))
+        foreach (IActorRef child in _channels.Actors.Values.Select(channel => ((PeerChannel)channel).Replicator).Append(_journal))
         {
             Context.Stop(child);
         }

@@ -10,11 +10,11 @@ using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.Election;
 using RaftActors.Internal.FeatureHosting;
 using RaftActors.Internal.Health;
+using RaftActors.Internal.Heartbeats;
 using RaftActors.Internal.Journaling;
 using RaftActors.Internal.Log;
 using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Peers;
-using RaftActors.Internal.Quiescence;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.StateMachine;
 using RaftActors.Internal.Subscriptions;
@@ -50,6 +50,7 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
     private readonly EntryTraces _traces;
     private readonly SharedAppends _appends;
     private readonly MissingMembers _missing;
+    private readonly MemberHeartbeats _heartbeats;
     private readonly MemberIdentity _identity;
     private readonly DiskWatch _disk;
     private readonly MemberHealth _health;
@@ -95,6 +96,7 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
         _writes = new JournalWrites(this, _traces);
         _journalReads = new JournalReads(this, _journal);
         _missing = new MissingMembers(this, _channels, environment);
+        _heartbeats = new MemberHeartbeats(this, Self, _channels, environment);
         _identity = new MemberIdentity(this, _channels);
         _applying = new Applying(link.Settings.ApplyWindowEntries, _openProposals);
         _disk = new DiskWatch(this, _writes);
@@ -143,17 +145,20 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
     /// </summary>
     public void Step(RaftInput input)
     {
-        _inputs.Enqueue(input);
         if (_isStepping)
         {
+            _inputs.Enqueue(input);
             return;
         }
 
         _isStepping = true;
+        TimeSpan now = Now;
+        _heartbeats.Read(now, _inputs);
+        _inputs.Enqueue(input);
         while (_inputs.TryDequeue(out RaftInput? next))
         {
             _environment.Watcher?.OnInput(_core, next);
-            IReadOnlyList<Effect> effects = _core.Step(Now, next);
+            IReadOnlyList<Effect> effects = _core.Step(now, next);
             for (int i = 0; i < effects.Count; i++)
             {
                 _environment.Watcher?.OnEffect(_core, effects[i]);
@@ -168,17 +173,15 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
 
     public void Publish(object streamEvent) => Context.System.EventStream.Publish(streamEvent);
 
-    IActorRef IChannelHost.StartChannel(Member peer, string name) => Start(ReplicatorActor.Props(_link, peer, _environment), name);
+    IActorRef IChannelHost.StartChannel(Member peer, string name) =>
+        new PeerChannel(_link, peer, _environment, Self, replicator => Start(replicator, name));
 
-    void IChannelHost.StopChannel(IActorRef channel)
-    {
-        Context.Unwatch(channel);
-        Context.Stop(channel);
-    }
+    void IChannelHost.StopChannel(IActorRef channel) => Context.Stop(Context.Unwatch(((PeerChannel)channel).Replicator));
 
     void IChannelHost.OnChannelsChanged(FrozenDictionary<NodeId, IActorRef> channels)
     {
         _election.Tell(new ChannelsChanged(channels));
+        _heartbeats.OnChanged();
         if (!_isEnding)
         {
             _link.Gate.Open(Self, channels);
@@ -192,7 +195,7 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
         (string reason, RefusalCode code) = RequestGate.Closed;
         _link.Gate.Close(Self, reason, code);
         _link.Status.Leading.SetElected(Term.Zero, Context.System.EventStream);
-        _environment.Quiescence.Tell(new MemberResumes(_link, Self));
+        _heartbeats.Stop();
         AbandonOpen(reason, code);
     }
 
@@ -214,6 +217,7 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
 
         if (_start is null && !_isEnding)
         {
+            _heartbeats.Publish();
             _features.AfterMessage();
             if (_features.RestartReason is { } reason && !_isEnding)
             {
@@ -374,12 +378,13 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
 
     private void OnReceived(RaftInput.Received received)
     {
+        Step(received);
         if (received.Message is RequestVoteReply reply)
         {
-            _election.Tell(new VoteAnswered(received.From, reply.RequestTerm, reply.PreVote));
+            // The core holds back the vote of a member that it has not met. If the introduction is lost, only another answer repeats it.
+            _election.Tell(new VoteAnswered(received.From, reply.RequestTerm, reply.PreVote, !_core.AwaitsVoteOf(received.From)));
         }
 
-        Step(received);
         _health.OnReceived(received);
         if (received.Message is ReadIndexRequest)
         {

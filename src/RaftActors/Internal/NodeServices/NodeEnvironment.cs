@@ -32,8 +32,10 @@ internal sealed record NodeEnvironment(
     /// <summary>What the members run, and what is finalized.</summary>
     public LocalBuilds Builds { get; } = new();
 
-    /// <summary>Speaks for the members that rest.</summary>
-    public IActorRef Quiescence { get; set; } = ActorRefs.Nobody;
+    /// <summary>Sends and receives the node heartbeats.</summary>
+    public IActorRef Heartbeats { get; set; } = ActorRefs.Nobody;
+
+    public ProcessPauses Pauses { get; } = new();
 
     /// <summary>Who looks at the cores; null, as in production, for nobody.</summary>
     public ICoreWatcher? Watcher { get; set; }
@@ -41,4 +43,6 @@ internal sealed record NodeEnvironment(
     public const string Consensus = "raft-actors.dispatchers.consensus";
     public const string UserCode = "raft-actors.dispatchers.user-code";
     public const string TwoLanes = "raft-actors.mailboxes.two-lanes";
+
+    public const string Urgent = "raft-actors.mailboxes.urgent";
 }

@@ -4,42 +4,24 @@ using RaftActors.Remoting;
 
 namespace RaftActors.Internal.Peers;
 
-/// <summary>What a peer can read, as it has said or shown since the connection was made: an older version would drop the rest as bad frames.</summary>
-internal sealed class PeerAbilities
+/// <summary>
+/// What a peer can read, as it has said or shown since the connection was made: an older version would drop the rest as bad frames.
+/// </summary>
+/// <param name="TakesUnaddressed">Appends that are addressed to nobody in particular.</param>
+/// <param name="ReadsCompressed">Compressed batches and frames.</param>
+/// <param name="NamesStream">Its frames name the stream's identity. Such releases also read traces and node heartbeats.</param>
+internal readonly record struct PeerAbilities(bool TakesUnaddressed, bool ReadsCompressed, bool NamesStream)
 {
-    /// <summary>Appends that are addressed to nobody in particular.</summary>
-    public bool TakesUnaddressed { get; private set; }
-
-    public bool ReadsCompressed { get; private set; }
-
-    /// <summary>Which writes belong to a trace.</summary>
-    public bool TakesTraces { get; private set; }
-
-    /// <summary>Versions that name the stream's identity know traces.</summary>
-    public void Learn(in PeerFrameHeader header) => TakesTraces |= header.Identity.Stream != StreamIdentity.Unknown;
+    public PeerAbilities After(in PeerFrameHeader header) =>
+        this with { NamesStream = NamesStream || header.Identity.Stream != StreamIdentity.Unknown };
 
     /// <summary>Its answers to appends say what it takes; and who sends something compressed can read it.</summary>
-    public void Learn(PeerMessage message, ReadOnlySpan<byte> body)
+    public PeerAbilities After(PeerMessage message, ReadOnlySpan<byte> body) => message switch
     {
-        if (message is AppendEntriesReply { Accepted: true })
-        {
-            TakesUnaddressed = PeerBody.TakesUnaddressed(body);
-            ReadsCompressed = PeerBody.ReadsCompressed(body);
-        }
-        else if (message is AppendEntries { Batches: [var first, ..] })
-        {
-            ReadsCompressed |= BatchPacking.IsPacked(first);
-        }
-    }
+        AppendEntriesReply { Accepted: true } => new(PeerBody.TakesUnaddressed(body), PeerBody.ReadsCompressed(body), NamesStream),
+        AppendEntries { Batches: [var first, ..] } when BatchPacking.IsPacked(first) => this with { ReadsCompressed = true },
+        _ => this,
+    };
 
-    /// <summary>It has sent a compressed frame.</summary>
-    public void HasCompressed() => ReadsCompressed = true;
-
-    /// <summary>The connection is lost: another version may come back.</summary>
-    public void Forget()
-    {
-        TakesUnaddressed = false;
-        ReadsCompressed = false;
-        TakesTraces = false;
-    }
+    public bool Takes(AppendToAll append) => append.IsCompressed ? ReadsCompressed : TakesUnaddressed;
 }

@@ -18,8 +18,8 @@ using RaftActors.Remoting;
 namespace RaftActors.Internal.Peers;
 
 /// <summary>
-/// The channel to one peer: encodes, splits and sends what the node says; checks, puts together and decodes what the peer says. What it holds can be lost: the
-/// protocol sends again.
+/// Speaks with one peer: encodes, splits and sends what the node says, and checks, reassembles and decodes what the peer says. Its state
+/// can be lost, because the protocol sends again. In steady replication its <see cref="PeerChannel"/> bypasses it.
 /// </summary>
 internal sealed class ReplicatorActor : UntypedActor, IWithTimers
 {
@@ -33,7 +33,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     private readonly RemotingSettings _settings;
     private readonly FragmentAssembler _assembler;
     private readonly PeerMemory _memory;
-    private readonly PeerAbilities _can = new();
+    private readonly PeerChannel _channel;
     private readonly OutgoingFrames _frames;
     private readonly ProposalForwarder _forwarder;
     private readonly RateLimitedLog _badFrames;
@@ -41,14 +41,18 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     private readonly LastingProblem _lack = new();
     private readonly ILoggingAdapter _log;
     private readonly int _run;
+    private PeerAbilities _can;
+    private IActorRef? _sender;
+    private PeerChannel.Bypass? _bypass;
     private (Term Term, int Run) _peerRun;
     private ulong _nextMessage;
     private ulong _nextToken;
     private TimeSpan _pausedUntil;
     private bool _open = true;
 
-    public ReplicatorActor(StreamLink link, Member peer, NodeEnvironment environment)
+    public ReplicatorActor(StreamLink link, Member peer, NodeEnvironment environment, PeerChannel channel)
     {
+        _channel = channel;
         _link = link;
         _log = StreamLog.Of(Context, link.Definition);
         _peer = peer.Id;
@@ -76,8 +80,8 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     /// <summary>What a peer may make this member hold, compressed or not.</summary>
     private int MaxPlainBytes => Math.Max(_settings.MaxMessageBytes, _environment.MaxFrameBytes);
 
-    public static Props Props(StreamLink link, Member peer, NodeEnvironment environment) =>
-        ActorProps.Of(() => new ReplicatorActor(link, peer, environment)).WithDispatcher(NodeEnvironment.Consensus);
+    public static Props Props(StreamLink link, Member peer, NodeEnvironment environment, PeerChannel channel) =>
+        ActorProps.Of(() => new ReplicatorActor(link, peer, environment, channel)).WithDispatcher(NodeEnvironment.Consensus);
 
     protected override void PreStart()
     {
@@ -86,7 +90,12 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         _connection.Subscribe(Self);
     }
 
-    protected override void PostStop() => _connection.Unsubscribe(Self);
+    // Also before a restart.
+    protected override void PostStop()
+    {
+        _channel.Allow(null);
+        _connection.Unsubscribe(Self);
+    }
 
     protected override void PreRestart(Exception reason, object message)
     {
@@ -103,6 +112,40 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
 
     protected override void OnReceive(object message)
     {
+        PeerChannel.Queued? queued = message as PeerChannel.Queued;
+        PeerChannel.Bypass? bypass = null;
+        try
+        {
+            Handle(queued?.Message ?? message);
+            bypass = CurrentBypass();
+        }
+        finally
+        {
+            _channel.Allow(bypass);
+            if (queued is not null)
+            {
+                _channel.OnHandled();
+            }
+        }
+    }
+
+    private PeerChannel.Bypass? CurrentBypass()
+    {
+        if (!_open || _frames.AreWaiting || _sender is null)
+        {
+            return null;
+        }
+
+        if (_bypass is null || _bypass.Peer != _can || _bypass.PeerRun != _peerRun || !_bypass.Sender.Equals(_sender))
+        {
+            _bypass = new PeerChannel.Bypass(_can, _sender, _peerRun, _run);
+        }
+
+        return _bypass;
+    }
+
+    private void Handle(object message)
+    {
         switch (message)
         {
             case InboundFrame inbound:
@@ -112,7 +155,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 Send(append, null);
                 break;
             case AppendToAll append:
-                Send(append.Append, (append.IsCompressed ? _can.ReadsCompressed : _can.TakesUnaddressed) ? append.Frame : null);
+                Send(append.Append, _can.Takes(append) ? append.Frame : null);
                 break;
             case AppendEntriesReply reply:
                 Send(PeerBody.EncodeTakesUnaddressed(reply, _link.Id, _link.Self, _peer, Identity, _run), FrameLane.Free);
@@ -173,7 +216,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
             case PeerConnectionChange.Lost:
                 // What was on its way is gone. Entries would only pile up in the transport, so they pause; heartbeats go on trying.
                 _open = false;
-                _can.Forget();
+                (_can, _sender, _memory.ReadsNodeHeartbeats) = (default, null, false);
                 _peerRun = _peerRun with { Run = -1 };
                 _pausedUntil = Now + _settings.UnreachablePause;
                 _frames.Clear();
@@ -194,7 +237,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
 
     private void SendTraces(IReadOnlyList<TracedWrite>? writes, bool areEntries, Term term)
     {
-        if (writes is not null && _can.TakesTraces && Now >= _pausedUntil)
+        if (writes is not null && _can.NamesStream && Now >= _pausedUntil)
         {
             PeerFrame frame = TraceBody.Encode(writes, areEntries, term, _link.Id, _link.Self, _peer, Identity.OfStream);
             Send(frame, areEntries ? FrameLane.Free : FrameLane.Forward);
@@ -246,7 +289,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
             return;
         }
 
-        if (header.Source != _peer || !header.IsFor(_link.Self) || header.Stream != _link.Id)
+        if (!header.IsBetween(_link.Id, _peer, _link.Self))
         {
             Refuse($"it is from node {header.Source} to node {header.Destination} in stream {header.Stream}");
             return;
@@ -275,7 +318,8 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         // Anyone who speaks can be reached, whatever the transport said before.
         OnConnection(PeerConnectionChange.Open);
         _memory.HeardAt = Now;
-        _can.Learn(header);
+        (_can, _sender) = (_can.After(header), Sender);
+        _memory.ReadsNodeHeartbeats = _can.NamesStream;
         switch (header.Type)
         {
             case PeerFrameType.Traces:
@@ -321,13 +365,8 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                         break;
                     }
 
-                    _can.Learn(message, body.Span);
-                    Context.Parent.Tell(new RaftInput.Received(_peer, message)
-                    {
-                        Incarnation = header.Identity.Incarnation,
-                        Generation = header.Identity.Generation,
-                        Identity = header.Identity.Stream,
-                    });
+                    _can = _can.After(message, body.Span);
+                    Context.Parent.Tell(header.ToInput(message));
                     if (message is AppendEntriesReply { Accepted: true } && _peerRun != (header.Term, PeerBody.RunOf(body.Span)))
                     {
                         _peerRun = (header.Term, PeerBody.RunOf(body.Span));
@@ -365,7 +404,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     {
         if (FramePacking.TryUnpack(body.Span, MaxPlainBytes, out PeerFrame? frame, out string? error))
         {
-            _can.HasCompressed();
+            _can = _can with { ReadsCompressed = true };
             Take(frame, whole: true);
         }
         else

@@ -6,9 +6,10 @@ using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.Node;
+using RaftActors.Internal.Heartbeats;
+using RaftActors.Internal.Network;
 using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Peers;
-using RaftActors.Internal.Quiescence;
 using RaftActors.Internal.Wire;
 using RaftActors.Remoting;
 using RaftActors.Storage;
@@ -52,7 +53,8 @@ internal sealed class RaftSupervisor : UntypedActor
     {
         Dependencies.Preload();
         _environment.Builds.Finalizer = Self;
-        _environment.Quiescence = Context.ActorOf(QuiescenceActor.Props(_environment), "quiescence");
+        _environment.Heartbeats = Context.ActorOf(HeartbeatActor.Props(_environment), "heartbeats");
+        TransportAdapter.Of(Context.System)?.Heartbeats = _environment.Heartbeats;
         if (_environment.Settings.BalanceLeaders)
         {
             Context.ActorOf(LeaderBalanceActor.Props(_streams, _environment), "leader-balance");
@@ -162,16 +164,16 @@ internal sealed class RaftSupervisor : UntypedActor
 
     private void Route(PeerFrame frame)
     {
+        if (HeartbeatBody.IsHeartbeat(frame.Bytes.Span))
+        {
+            _environment.Heartbeats.Forward(frame);
+            return;
+        }
+
         _environment.Traffic.Received(frame.Bytes.Length);
         if (!PeerFrameHeader.TryReadRoute(frame.Bytes.Span, out PeerFrameHeader header, out string? error))
         {
             Refuse(error);
-            return;
-        }
-
-        if (header.Type == PeerFrameType.Quiescent)
-        {
-            _environment.Quiescence.Forward(frame);
             return;
         }
 

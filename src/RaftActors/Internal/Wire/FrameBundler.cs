@@ -38,7 +38,7 @@ internal sealed class FrameBundler(int maxFrameBytes, Action<PeerFrame> transmit
         int size = BundleBody.SizeOf(frame);
         lock (_guard)
         {
-            if (!_isOn || size > _room / 2)
+            if (!_isOn || size > _room / 2 || HeartbeatBody.IsHeartbeat(frame.Bytes.Span))
             {
                 Flush();
                 transmit(frame);

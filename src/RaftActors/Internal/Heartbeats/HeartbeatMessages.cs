@@ -1,0 +1,19 @@
+using Akka.Actor;
+using Akka.Event;
+using RaftActors.Internal.Clients;
+
+namespace RaftActors.Internal.Heartbeats;
+
+/// <summary>From a node: its member leads these peers, or follows this one. Replaces what it has said before.</summary>
+/// <param name="Link">The stream.</param>
+/// <param name="Node">The sender.</param>
+/// <param name="Term">The member's term.</param>
+/// <param name="Leads">It is the leader.</param>
+/// <param name="Peers">With their addresses.</param>
+/// <param name="Quiesced">Null while it is active.</param>
+internal sealed record WatchMember(
+    StreamLink Link, IActorRef Node, Term Term, bool Leads, IReadOnlyList<(NodeId Id, string Address)> Peers, Effect.Quiesced? Quiesced)
+    : IDeadLetterSuppression;
+
+/// <summary>From a node: its member knows no leader, or ends.</summary>
+internal sealed record UnwatchMember(StreamLink Link, IActorRef Node) : IDeadLetterSuppression;

@@ -1,0 +1,76 @@
+using Akka.Actor;
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.MemberState;
+using RaftActors.Internal.NodeServices;
+using RaftActors.Internal.Peers;
+
+namespace RaftActors.Internal.Heartbeats;
+
+/// <summary>
+/// A node actor's side of the node heartbeats. It tells the <see cref="HeartbeatActor"/> whom to speak to, and reads what that actor has
+/// heard only when the core runs anyway, so a heartbeat costs a stream no message.
+/// </summary>
+internal sealed class MemberHeartbeats(INode node, IActorRef self, MemberChannels channels, NodeEnvironment environment)
+{
+    private (NodeId Id, PeerMemory Memory)[] _peers = [];
+    private Effect.Quiesced? _quiesced;
+    private TimeSpan _readAt;
+    private bool _isChanged;
+
+    /// <summary>The role, the leader or the peers have changed.</summary>
+    public void OnChanged() => _isChanged = true;
+
+    /// <param name="quiesced">Null when the member is active again.</param>
+    public void OnQuiescence(Effect.Quiesced? quiesced) => (_quiesced, _isChanged) = (quiesced, true);
+
+    /// <summary>After each message: passes a change on.</summary>
+    public void Publish()
+    {
+        if (!_isChanged)
+        {
+            return;
+        }
+
+        _isChanged = false;
+        RaftCore core = node.Core;
+        bool leads = core.Role == Role.Leader;
+        IEnumerable<NodeId> ids = _quiesced?.Watched ?? (leads ? [.. channels.All.Where(c => c.Value.IsMember).Select(c => c.Key)] : [core.Leader]);
+        (NodeId Id, string Address)[] peers = [.. from id in ids let at = channels.AddressOf(id) where at is not null select (id, at)];
+        if (peers.Length == 0)
+        {
+            Stop();
+            return;
+        }
+
+        _peers = Array.ConvertAll(peers, peer => (peer.Id, node.Link.Status.Peer(peer.Id)));
+        environment.Heartbeats.Tell(new WatchMember(node.Link, self, core.Term, leads, peers, _quiesced), self);
+    }
+
+    public void Stop()
+    {
+        if (_peers.Length > 0)
+        {
+            _peers = [];
+            environment.Heartbeats.Tell(new UnwatchMember(node.Link, self), self);
+        }
+    }
+
+    /// <summary>Before an input of the core: adds what was heard meanwhile.</summary>
+    public void Read(TimeSpan now, Queue<RaftInput> inputs)
+    {
+        if (now < _readAt)
+        {
+            return;
+        }
+
+        _readAt = now + (node.Link.Settings.HeartbeatInterval / 2);
+        foreach ((NodeId id, PeerMemory memory) in _peers)
+        {
+            if (memory.Alive is { } alive && alive.At + environment.Pauses.Until(now) is var at
+                && now - at < node.Link.Settings.ElectionTimeoutMax)
+            {
+                inputs.Enqueue(new RaftInput.PeerAlive(id, alive.Term, at));
+            }
+        }
+    }
+}
