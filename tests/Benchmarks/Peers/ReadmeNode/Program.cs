@@ -1,11 +1,12 @@
 // One of three nodes of the README's program: Hosting, a plain record, and the data folder below the content root.
 //
-//   ReadmeNode --id I --data DIR --ports P0,P1,P2 [--client | --token] [--snapshots]
-//   ReadmeNode --id 3 --data DIR --ports P0,P1,P2,P3 --remote
+//   ReadmeNode --id I --data DIR --ports P0,P1,P2 [--client | --token | --catalog STREAMS] [--snapshots] [--count]
+//   ReadmeNode --id 3 --data DIR --ports P0,P1,P2,P3 --remote [--count]
 //
 // --client writes through the exactly-once StreamClient; --token passes a cancellation token, as a web endpoint does.
 // --snapshots runs a state machine that takes them; --remote is no member, but a client of the three.
-// The web server listens on a free port and gets no load.
+// --catalog writes to random streams of a catalog, instead of one declared stream; --count counts actor messages.
+// The web server listens 500 above the node's port, and gets only health checks.
 using Akka.Actor;
 using Akka.Hosting;
 using Peers;
@@ -22,21 +23,29 @@ if (arguments.Has("--remote"))
 
 WebApplicationBuilder builder = WebApplication.CreateBuilder(
 [
-    "--urls=http://127.0.0.1:0",
+    $"--urls=http://127.0.0.1:{arguments.Port + 500}",
     "--Logging:LogLevel:Default=Warning",
     $"--Raft:NodeId={arguments.Id + 1}",
     .. arguments.Ports.Select((port, i) => $"--Raft:Nodes:{i + 1}=127.0.0.1:{port}"),
 ]);
+int streams = arguments.Number("--catalog", 0);
 builder.Services.AddAkka("orders", akka =>
 {
-    akka.WithRaft(builder.Configuration.GetSection("Raft"));
-    _ = arguments.Has("--snapshots") ? akka.WithRaftStream<SavedOrders>("orders") : akka.WithRaftStream<Orders>("orders");
+    akka.WithRaft(builder.Configuration.GetSection("Raft")).WithCounters(arguments);
+    if (streams == 0)
+    {
+        _ = arguments.Has("--snapshots") ? akka.WithRaftStream<SavedOrders>("orders") : akka.WithRaftStream<Orders>("orders");
+    }
+
     if (arguments.Has("--client"))
     {
         akka.WithRaftClient<Order>("orders");
     }
 });
-builder.Services.AddRaftStream<Order>("orders").AddHealthChecks();
+_ = streams == 0 ? builder.Services.AddRaftStream<Order>("orders")
+    : arguments.Has("--snapshots") ? builder.Services.AddRaftCatalog<SavedOrders, Order>("orders")
+    : builder.Services.AddRaftCatalog<Orders, Order>("orders");
+builder.Services.AddHealthChecks();
 
 await using WebApplication app = builder.Build();
 app.MapRaftHealthChecks("/health");
@@ -44,6 +53,8 @@ app.MapRaftDashboard("/raft");
 await app.StartAsync();
 
 IActorRef? client = arguments.Has("--client") ? app.Services.GetRequiredService<IRequiredActor<Order>>().ActorRef : null;
-OrdersNode node = new(app.Services.GetRequiredService<RaftStream<Order>>(), client, arguments.Has("--token"));
-await new ControlServer(node).ServeAsync(arguments.Port, app.Lifetime.ApplicationStopping);
+IMeasuredNode node = streams == 0
+    ? new OrdersNode(app.Services.GetRequiredService<RaftStream<Order>>(), client, arguments.Has("--token"))
+    : new CatalogNode(app.Services.GetRequiredService<RaftCatalog<Order>>(), streams);
+await new ControlServer(node, Counters.ToJson).ServeAsync(arguments.Port, app.Lifetime.ApplicationStopping);
 await app.StopAsync();

@@ -14,12 +14,13 @@ internal sealed class RemoteClient(IActorRef client) : IMeasuredNode
         string remoting = $"akka.actor.provider = remote, akka.remote.dot-netty.tcp {{ hostname = 127.0.0.1, port = {arguments.Port} }}";
         builder.Services.AddAkka("orders", akka => akka
             .AddHocon(remoting, HoconAddMode.Prepend)
+            .WithCounters(arguments)
             .WithRaftClient<Order>("orders", client => client.Members = [.. arguments.Ports[..^1].Select(port => $"127.0.0.1:{port}")]));
         using IHost host = builder.Build();
         await host.StartAsync();
         RemoteClient node = new(host.Services.GetRequiredService<IRequiredActor<Order>>().ActorRef);
         CancellationToken stopping = host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
-        await new ControlServer(node).ServeAsync(arguments.Port, stopping);
+        await new ControlServer(node, Counters.ToJson).ServeAsync(arguments.Port, stopping);
         await host.StopAsync();
     }
 

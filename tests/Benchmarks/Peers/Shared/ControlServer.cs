@@ -4,8 +4,10 @@ using System.Net.Sockets;
 
 namespace Peers;
 
-/// <summary>The control protocol that the head of braft_node.cpp describes, and <c>rate</c> for a fixed arrival rate.</summary>
-internal sealed class ControlServer(IMeasuredNode node)
+/// <summary>
+/// The control protocol that the head of braft_node.cpp describes, <c>rate</c> for a fixed arrival rate, and <c>counters</c>.
+/// </summary>
+internal sealed class ControlServer(IMeasuredNode node, Func<string>? counters = null)
 {
     public async Task ServeAsync(int raftPort, CancellationToken stop = default)
     {
@@ -66,6 +68,10 @@ internal sealed class ControlServer(IMeasuredNode node)
                 return await new FixedRateLoad(node.Writer(bytes), rate, seconds).RunAsync();
             case ["rate", ..]:
                 return "error: rate WRITES-A-SECOND SECONDS BYTES";
+            case ["counters"] when counters is not null:
+                return counters();
+            case [var command] when node.AnswerAsync(command) is { } answer:
+                return await answer;
             default:
                 return "error: unknown command";
         }

@@ -10,6 +10,9 @@ internal interface IMeasuredNode
 
     /// <summary>Creates one client: a function that writes an entry of this size and completes when it is applied.</summary>
     Func<ValueTask> Writer(int bytes);
+
+    /// <summary>Answers a command that only this kind of node has; null if it is unknown.</summary>
+    Task<string>? AnswerAsync(string command) => null;
 }
 
 /// <summary>A node <c>Leads</c> once it has committed an entry of its term.</summary>
