@@ -5,6 +5,7 @@ using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Peers;
 using RaftActors.Hosting;
 
 namespace RaftActors.Bench.Catalog;
@@ -23,6 +24,7 @@ internal sealed class BenchmarkNode(RaftCatalog<Deposit> catalog, int streams)
     private Task _load = Task.CompletedTask;
     private volatile bool _isLoading;
     private int _failures;
+    private long _leaderChanges;
 
     public static async Task RunAsync(string[] args)
     {
@@ -32,17 +34,10 @@ internal sealed class BenchmarkNode(RaftCatalog<Deposit> catalog, int streams)
         builder.Services.AddAkka(SystemName, akka => akka
             .ConfigureLoggers(loggers => loggers.ClearLoggers().AddLoggerFactory().LogLevel = Akka.Event.LogLevel.WarningLevel)
             .WithRaft(builder.Configuration.GetSection("Raft"))
+            .WithActors((system, _) => LeaderChanges.Watch(system))
             .WithRaftStream<Account>("declared"));
         int streams = int.Parse(builder.Configuration["Streams"]!);
-        builder.Services.AddRaftCatalog<Account, Deposit>("accounts", options =>
-        {
-            if (streams > 100)
-            {
-                options.Settings = "heartbeat-interval = 1s, election-timeout-min = 3s, election-timeout-max = 6s, quiesce-after = 2s";
-            }
-
-            options.Timeout = TimeSpan.FromMinutes(2);
-        });
+        builder.Services.AddRaftCatalog<Account, Deposit>("accounts");
         using IHost host = builder.Build();
         await host.StartAsync();
         BenchmarkNode node = new(host.Services.GetRequiredService<RaftCatalog<Deposit>>(), streams);
@@ -59,7 +54,7 @@ internal sealed class BenchmarkNode(RaftCatalog<Deposit> catalog, int streams)
         switch (words)
         {
             case ["list"]:
-                IReadOnlyList<CatalogStream<Deposit>> all = await catalog.ListAsync();
+                IReadOnlyList<CatalogStream<Deposit>> all = await ListAsync();
                 return all.SelectMany(s => s.Nodes).CountBy(node => node.Value).OrderBy(n => n.Key).ToDictionary();
             case ["create"]:
                 return await EachAsync(async n => (await catalog.CreateAsync($"a{n}")).Id.Value);
@@ -71,11 +66,28 @@ internal sealed class BenchmarkNode(RaftCatalog<Deposit> catalog, int streams)
                 return true;
             case ["phase"]:
                 double[] latencies = [.. Enumerable.Range(0, _latencies.Count).Select(_ => _latencies.TryDequeue(out double ms) ? ms : 0)];
-                return new Phase(latencies, Interlocked.Exchange(ref _failures, 0));
+                long before = Interlocked.Exchange(ref _leaderChanges, LeaderChanges.Count);
+                return new Phase(latencies, Interlocked.Exchange(ref _failures, 0), _leaderChanges - before);
             default:
                 _isLoading = false;
                 await _load;
                 return new Writes(_acknowledged, _unknown);
+        }
+    }
+
+    // The first call after a start, which can take longer than the catalog's calls wait. The benchmark has the time limit.
+    private async Task<IReadOnlyList<CatalogStream<Deposit>>> ListAsync()
+    {
+        while (true)
+        {
+            try
+            {
+                return await catalog.ListAsync();
+            }
+            catch (TimeoutException e)
+            {
+                await Console.Error.WriteLineAsync(e.Message);
+            }
         }
     }
 
@@ -107,7 +119,7 @@ internal sealed class BenchmarkNode(RaftCatalog<Deposit> catalog, int streams)
         }
     }
 
-    internal sealed record Phase(double[] Latencies, int Failures);
+    internal sealed record Phase(double[] Latencies, int Failures, long LeaderChanges);
 
     internal sealed record Writes(long[] Acknowledged, long[] Unknown);
 }

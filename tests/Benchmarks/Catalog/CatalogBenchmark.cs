@@ -44,7 +44,8 @@ internal sealed class CatalogBenchmark(int streams) : IDisposable
         await StartAsync(1, 2, 3, 4, 5);
         _clock.Restart();
         await AskAsync<long[]>(1, "create");
-        Console.WriteLine($"created {streams} streams in {_clock.Elapsed.TotalSeconds:0.0} s");
+        Console.WriteLine($"created {streams} streams in {_clock.Elapsed.TotalSeconds:0.0} s, "
+            + $"{(await EndPhaseAsync()).Sum(p => p.LeaderChanges)} leader changes, including the first leader of each stream");
         Console.WriteLine($"replicas: {await AskAsync<object>(1, "list")}");
 
         await Task.WhenAll(Writers.Select(node => AskAsync<bool>(node, $"load {ClientsPerNode}")));
@@ -94,13 +95,17 @@ internal sealed class CatalogBenchmark(int streams) : IDisposable
         _clock.Restart();
         await work();
         double seconds = _clock.Elapsed.TotalSeconds;
-        BenchmarkNode.Phase[] phases = await Task.WhenAll(Writers.Select(node => AskAsync<BenchmarkNode.Phase>(node, "phase")));
+        BenchmarkNode.Phase[] phases = await EndPhaseAsync();
         double[] ms = [.. phases.SelectMany(p => p.Latencies).Order()];
         Console.WriteLine($"{name}: {seconds:0.0} s, {ms.Length / seconds:0} writes/s, "
             + $"median {ms.ElementAtOrDefault(ms.Length / 2):0} ms, "
             + $"p99 {ms.ElementAtOrDefault((int)(ms.Length * 0.99)):0} ms, max {ms.LastOrDefault():0} ms, "
-            + $"{phases.Sum(p => p.Failures)} failed");
+            + $"{phases.Sum(p => p.Failures)} failed, {phases.Sum(p => p.LeaderChanges)} leader changes");
     }
+
+    // From all running nodes: those without clients win elections too.
+    private Task<BenchmarkNode.Phase[]> EndPhaseAsync() =>
+        Task.WhenAll(_nodes.Keys.Select(node => AskAsync<BenchmarkNode.Phase>(node, "phase")));
 
     private Task StartAsync(params int[] nodes)
     {
