@@ -49,7 +49,11 @@ def profiled(o: argparse.Namespace, cluster: Cluster) -> Iterator[None]:
     file = o.stacks or os.path.join(cluster.data, "perf.data")
     pids = ",".join(str(node.pid) for node in cluster.nodes.values())
     record = ["perf", "record", "-q", "-N", "-B", "-e", "cpu-clock", "-F", "2000", *["-g"] * bool(o.stacks), "-o", file, "-p", pids]
-    with subprocess.Popen([*record, "sleep", str(o.seconds)]) as perf:
+
+    # perf starts this command when it has begun to record, and stops when the command's input is closed.
+    with subprocess.Popen([*record, "sh", "-c", "echo; cat"], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as perf:
+        assert perf.stdout
+        perf.stdout.readline()
         yield
     if perf.returncode != 0:
         raise Failure("perf could not record; it needs root, or kernel.perf_event_paranoid = -1")
