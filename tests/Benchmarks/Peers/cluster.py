@@ -27,10 +27,10 @@ def wait_until(attempt: Callable[[], T], what: str, timeout: float = 60) -> T:
 
 
 def cpu_seconds(task: str) -> float:
-    """Of the process or thread that has this folder in /proc."""
+    """Of the process or thread that has this folder in /proc, and of its children that have ended."""
     with open(f"{task}/stat") as stat:
         fields = stat.read().rsplit(")", 1)[1].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+    return sum(map(int, fields[11:15])) / os.sysconf("SC_CLK_TCK")
 
 
 def proc_number(path: str, name: str) -> int:
@@ -61,8 +61,10 @@ class Processes:
         return path
 
     def spawn(self, node: int, command: list[str]) -> None:
-        with open(self.folder(node) + ".log", "a") as log:
-            self.nodes[node] = subprocess.Popen(command, stdout=log, stderr=log, stdin=subprocess.DEVNULL)
+        # A .NET process that is killed leaves its diagnostic sockets in the temporary folder.
+        folder, environment = self.folder(node), {**os.environ, "TMPDIR": self.data}
+        with open(folder + ".log", "a") as log:
+            self.nodes[node] = subprocess.Popen(command, stdout=log, stderr=log, stdin=subprocess.DEVNULL, env=environment)
 
     def kill(self, node: int) -> None:
         self.nodes[node].kill()

@@ -113,7 +113,7 @@ def main() -> None:
     dll = os.path.abspath(o.dll) if o.dll else build(row.project, skip=False, publish=row.published)
     with tempfile.TemporaryDirectory(prefix="cost-", dir=o.data) as data:
         began = time.monotonic()
-        with started(row, [*(FOR_PERF if o.perf else []), "dotnet", dll, "--count"], data, o.port) as cluster:
+        with started(o.row, row, [*(FOR_PERF if o.perf else []), "dotnet", dll, "--count"], data, o.port) as cluster:
             print(f"started in {time.monotonic() - began:.1f} s", flush=True)
             pids = {node.pid for node in cluster.nodes.values()}
             try:

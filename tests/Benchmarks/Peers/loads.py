@@ -4,9 +4,13 @@
 Each load runs with and without deferred batches (spare-appends-below). Progress goes to stderr.
 """
 import argparse, contextlib, os, signal, statistics, subprocess, sys, tempfile
+from typing import Callable, Iterator
 
 sys.dont_write_bytecode = True
-from table import BENCHMARKS, PLACE, README_NODE, Cluster, build, table
+from cluster import PLACE, Cluster, Run
+from rows import README_NODE, build, table
+
+Figures = Iterator[tuple[str, Run, str]]  # The title of a row, its run, and which figure of the run it shows.
 
 SETTINGS = {
     "defaults": "",
@@ -14,20 +18,20 @@ SETTINGS = {
 }
 
 
-def options():
+def options() -> argparse.Namespace:
     a = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     a.add_argument("--rounds", type=int, default=3)
-    a.add_argument("--warm-up", type=float, default=15, help="seconds; the other ways in get a third each")
+    a.add_argument("--warm-up", type=float, default=15, help="seconds; the followers get a third")
     a.add_argument("--seconds", type=float, default=3, help="for each load; three times as long at a fixed rate")
     a.add_argument("--bytes", type=int, default=128)
-    a.add_argument("--port", type=int, default=21100, help="the first of four ports; control ports are 1000 higher")
+    a.add_argument("--port", type=int, default=21100, help="the first of three ports; those 500 and 1000 higher are used too")
     a.add_argument("--data", help="a folder on the disk to measure; the default is the temporary folder")
     a.add_argument("--no-build", action="store_true")
     return a.parse_args()
 
 
 @contextlib.contextmanager
-def running(command):
+def running(command: list[str]) -> Iterator[None]:
     process = subprocess.Popen(command, stdout=subprocess.DEVNULL, stdin=subprocess.DEVNULL)
     try:
         yield
@@ -36,13 +40,13 @@ def running(command):
         process.wait()
 
 
-def rates(o, way, load, warm_up):
+def rates(o: argparse.Namespace, way: str, load: Callable[[int, float], Run], warm_up: float) -> Figures:
     load(64, warm_up)
     yield f"{way}, 1 client: writes a second", load(1, o.seconds), "per_s"
     yield f"{way}, 64 clients: writes a second", load(64, o.seconds), "per_s"
 
 
-def on_loopback(o, node, data):
+def on_loopback(o: argparse.Namespace, node: list[str], data: str) -> Figures:
     with Cluster("loopback", [*node, *PLACE], data, o.port) as cluster:
         yield from rates(o, "at the leader", lambda clients, seconds: cluster.load(clients, seconds, o.bytes), o.warm_up)
 
@@ -56,19 +60,14 @@ def on_loopback(o, node, data):
         followers = [i for i in range(3) if i != cluster.leader()]
         yield from rates(o, "at both followers", lambda clients, seconds: cluster.load(clients, seconds, o.bytes, followers), o.warm_up / 3)
 
-        cluster.ports.append(o.port + 3)
-        with running([*node, "--remote", "--id", "3", "--data", data, "--ports", ",".join(map(str, cluster.ports))]):
-            cluster.wait_for(3)
-            yield from rates(o, "remote StreamClient", lambda clients, seconds: cluster.load(clients, seconds, o.bytes, [3]), o.warm_up / 3)
 
-
-def with_delay(o, node, data):
-    relay = [sys.executable, os.path.join(BENCHMARKS, "Peers", "relay.py"), "0.5", *(str(o.port + i) for i in range(3))]
+def with_delay(o: argparse.Namespace, node: list[str], data: str) -> Figures:
+    relay = [sys.executable, os.path.join(os.path.dirname(__file__), "relay.py"), "0.5", *(str(o.port + i) for i in range(3))]
     with running(relay), Cluster("delayed", ["env", "Raft__ListenOn=127.0.0.2", *node, *PLACE], data, o.port) as cluster:
         yield from rates(o, "1 ms more between nodes", lambda clients, seconds: cluster.load(clients, seconds, o.bytes), o.warm_up)
 
 
-def main():
+def main() -> None:
     o = options()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))  # So that the nodes are stopped.
     program = build(README_NODE, skip=o.no_build)

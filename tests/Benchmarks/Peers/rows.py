@@ -1,6 +1,6 @@
-"""The programs that are measured, how they are built, and how a cluster of each is brought to its first write."""
-import contextlib, dataclasses, os, subprocess, sys, time, urllib.request
-from typing import Iterator
+"""The programs that are measured: how they are built, how a cluster of each is brought to its first write, and the output."""
+import contextlib, dataclasses, functools, os, subprocess, sys, time, traceback, urllib.request
+from typing import IO, Iterable, Iterator
 
 from cluster import PLACE, Cluster, Failure, wait_until
 
@@ -9,6 +9,8 @@ README_NODE = "tests/Benchmarks/Peers/ReadmeNode/ReadmeNode"
 BENCH_NODE = "tests/Benchmarks/Cluster/RaftActors.Bench"
 RUNTIME = "linux-arm64" if os.uname().machine == "aarch64" else "linux-x64"
 WEB = 500  # How far the web server of a ReadmeNode is above its own port.
+BRAFT, README = "braft", "readme"
+BEGAN = time.monotonic()
 
 
 @dataclasses.dataclass(frozen=True)
@@ -16,6 +18,7 @@ class Row:
     title: str
     project: str = README_NODE
     arguments: tuple[str, ...] = ()
+    base: str = BRAFT  # What it is compared to.
     published: bool = False
     remote: bool = False  # The clients are in a fourth process.
     catalog: int = 0  # So many streams of a catalog, with all clients on one node.
@@ -23,14 +26,15 @@ class Row:
 
 
 def catalog(streams: int) -> Row:
-    return Row(f"a catalog with {streams:,} stream{'s' * (streams > 1)}", arguments=("--catalog", str(streams)), catalog=streams)
+    title = f"a catalog with {streams:,} stream{'s' * (streams > 1)}"
+    return Row(title, arguments=("--catalog", str(streams)), base=README, catalog=streams)
 
 
 ROWS = {
-    "readme": Row("README's program"),
-    "client": Row("through StreamClient", arguments=("--client",)),
-    "remote": Row("a client in a fourth process", remote=True),
-    "token": Row("with cancellation tokens", arguments=("--token",)),
+    README: Row("README's program"),
+    "client": Row("through StreamClient", arguments=("--client",), base=README),
+    "remote": Row("a client in a fourth process", base=README, remote=True),
+    "token": Row("with cancellation tokens", arguments=("--token",), base=README),
     "published": Row("published as raft-app", published=True),
     **{f"catalog{streams}": catalog(streams) for streams in (1, 10, 100, 1000)},
     "bytes": Row("bytes", BENCH_NODE, ("bench-node",)),
@@ -39,21 +43,27 @@ ROWS = {
 }
 
 
-def build(project: str, skip: bool, publish: bool = False) -> str:
-    """The path of the project's program."""
-    folder = os.path.join(ROOT, os.path.dirname(project))
-    published = os.path.join(ROOT, "artifacts", "published-peer")
-    verb = ["publish", "-r", RUNTIME, "-p:AsTemplate=true", "--artifacts-path", published, "-o", published] if publish else ["build"]
-    command = ["dotnet", *verb, folder, "-c", "Release", "-v", "quiet", "-nologo", "-clp:NoSummary"]
-    if not skip and subprocess.run(command, stdout=sys.stderr).returncode != 0:
-        raise Failure(f"{project} could not be built")
-    return os.path.join(published if publish else os.path.join(folder, "bin", "Release", "net10.0"), os.path.basename(project) + ".dll")
+@functools.cache
+def build(project: str, skip: bool, publish: bool = False, built: str | None = None) -> str:
+    """The path of the project's program. With a folder of built programs, it is in the subfolder of its name, or in "published"."""
+    folder, name = os.path.split(os.path.join(ROOT, project))
+    output = os.path.join(ROOT, "artifacts", "published-peer") if publish else os.path.join(folder, "bin", "Release", "net10.0")
+    if built:
+        output = os.path.join(os.path.abspath(built), "published" if publish else name)
+    elif not skip:
+        as_template = ["publish", "-r", RUNTIME, "-p:AsTemplate=true", "-p:RunAnalyzers=false", "--artifacts-path", output, "-o", output]
+        command = ["dotnet", *(as_template if publish else ["build"]), folder, "-c", "Release", "-v", "quiet", "-nologo", "-clp:NoSummary"]
+        if subprocess.run(command, stdout=sys.stderr).returncode != 0:
+            raise Failure(f"{project} could not be built")
+    if not os.path.exists(program := os.path.join(output, name + ".dll")):
+        raise Failure(f"{program} is missing")
+    return program
 
 
 @contextlib.contextmanager
-def started(row: Row, program: list[str], data: str, port: int) -> Iterator[Cluster]:
+def started(name: str, row: Row, program: list[str], data: str, port: int) -> Iterator[Cluster]:
     """A cluster that has its streams and their leaders, and knows where its loads run."""
-    with Cluster("row", [*program, *row.arguments, *PLACE], data, port) as cluster:
+    with Cluster(name, [*program, *row.arguments, *PLACE], data, port) as cluster:
         for node in range(3):
             cluster.wait_for(node)
         if row.catalog:
@@ -70,9 +80,13 @@ def started(row: Row, program: list[str], data: str, port: int) -> Iterator[Clus
         yield cluster
 
 
-def get(url: str) -> str:
+def opened(url: str) -> IO[bytes]:
     """Never through a proxy. A status of 400 or more is an OSError."""
-    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=30) as response:
+    return urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=30)
+
+
+def get(url: str) -> str:
+    with opened(url) as response:
         return response.read().decode()
 
 
@@ -87,3 +101,25 @@ def restart(cluster: Cluster) -> tuple[float, float]:
     cluster.wait_for(node)
     cluster.ask(node, "read", 120)
     return ready, time.monotonic() - began
+
+
+def say(text: str) -> None:
+    print(f"[{time.monotonic() - BEGAN:4.0f} s] {text}", file=sys.stderr, flush=True)
+
+
+@contextlib.contextmanager
+def failures_noted(title: str, failed: list[str]) -> Iterator[None]:
+    """Whatever goes wrong with one row, the others are still measured."""
+    try:
+        yield
+    except Exception as error:
+        failed.append(title)
+        lines = traceback.format_exception_only(error) if isinstance(error, Failure) else traceback.format_exception(error)
+        say(f"{title} FAILED: {''.join(lines).rstrip()}")
+
+
+def table(corner: str, columns: Iterable[str], rows: Iterable[tuple[str, list[str]]]) -> None:
+    """Leaves out the rows that have no figure."""
+    if filled := [[title, *cells] for title, cells in rows if any(cells)]:
+        head = [corner, *columns]
+        print(f"\n| {' | '.join(head)} |\n|{'---|' * len(head)}", *(f"| {' | '.join(cells)} |" for cells in filled), sep="\n", flush=True)

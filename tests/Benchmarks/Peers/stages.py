@@ -4,13 +4,15 @@
     python3 stages.py [--warm-up 15] [--seconds 3] [--port 21100] -- COMMAND...
     python3 stages.py --trace FILE --leader PID
 
-COMMAND starts a node, as for compare.py. Two are started: with one follower, every message in the trace is on the path of the write.
+COMMAND starts a node; {id}, {dir} and {ports} are filled in, for instance
+    dotnet RaftActors.Bench.dll bench-node --id {id} --data {dir} --ports {ports}
+Two are started: with one follower, every message in the trace is on the path of the write.
 FILE is what `perf script -F comm,pid,tid,time,event,trace` has printed. Tracing makes a write slower: compare traces with traces.
 """
 import argparse, bisect, collections, os, re, shutil, statistics, subprocess, sys, tempfile
 
 sys.dont_write_bytecode = True
-from compare import Cluster
+from cluster import Cluster
 
 CALLS = {"enter_sendto": "send", "enter_sendmsg": "send", "exit_recvfrom": "receive", "exit_recvmsg": "receive",
          "enter_pwrite64": "write", "enter_pwritev": "write", "exit_fdatasync": "synced"}
@@ -27,7 +29,7 @@ def record(o):
             print(f"warming up for {o.warm_up} s", file=sys.stderr)
             cluster.load(1, o.warm_up, 128)
             events = ",".join(["sched:sched_waking", *(f"syscalls:sys_{call}" for call in CALLS)])
-            file, pids = os.path.join(data, "perf.data"), ",".join(str(node.pid) for node in cluster.nodes)
+            file, pids = os.path.join(data, "perf.data"), ",".join(str(node.pid) for node in cluster.nodes.values())
             perf = subprocess.Popen(["perf", "record", "-q", "-m", "4096", "-e", events, "-o", file, "-p", pids, "sleep", str(o.seconds)])
             cluster.load(1, o.seconds + 1, 128)
             if perf.wait() != 0:

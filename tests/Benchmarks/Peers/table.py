@@ -2,164 +2,207 @@
 """Measures the README's program beside its peers, in turns on one machine, and prints the medians as Markdown tables. Linux only.
 
 Each round starts every cluster afresh, measures its first 3 seconds with 64 clients, warms it up, and measures each load.
-With --braft, a cluster of braft takes turns with each row, slice by slice, and ratios are medians of those pairs: the speed of a
-virtual machine changes from one second to the next. Progress goes to stderr.
+The speed of a virtual machine changes from one second to the next. So a row takes turns, slice by slice, with the cluster that it is
+compared to, and ratios are medians of those pairs. Clients and catalogs are compared to the README's program, all else to braft.
+Progress goes to stderr. A row that fails keeps the figures that it has, and makes the exit code 1.
 """
-import argparse, contextlib, os, shlex, signal, statistics, subprocess, sys, tempfile, time
+import argparse, collections, contextlib, os, shlex, signal, statistics, sys, tempfile
+from typing import Callable
 
-BENCHMARKS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.dont_write_bytecode = True
-from compare import Cluster
+from cluster import Cluster, Run, proc_number
+from rows import BRAFT, README, ROWS, Row, build, failures_noted, restart, say, started, table
 
-PLACE = ["--id", "{id}", "--data", "{dir}", "--ports", "{ports}"]
-FIRST = "first 3 s, 64 clients"
-BRAFT = "braft"
-README_NODE = "Peers/ReadmeNode/ReadmeNode"
-RUNTIME = "linux-arm64" if os.uname().machine == "aarch64" else "linux-x64"
+FIRST = 0  # In place of a number of clients: the first 3 s.
+BUSY = 0.05  # The share of the machine above which a cluster without load slows the other one down.
 
-# Name: title, project below tests/Benchmarks, arguments.
-ROWS = {
-    "readme": ("README's program", README_NODE, []),
-    "client": ("the same through StreamClient", README_NODE, ["--client"]),
-    "token": ("the same with cancellation tokens", README_NODE, ["--token"]),
-    "published": ("the same published as raft-app", README_NODE, []),
-    "bytes": ("bytes, bench-node", "Cluster/RaftActors.Bench", ["bench-node"]),
-    "streams": ("bytes, 1,000 streams", "Cluster/RaftActors.Bench", ["bench-node", "--streams", "1000"]),
-    "dotnext": ("DotNext", "Peers/DotNextNode/DotNextNode", []),
+# The ratios that the project aims for, by row and number of clients.
+GOALS = {
+    "readme": {1: 1.1, 64: 2, 512: 2},
+    "client": {64: 0.8, 512: 0.8},
+    "remote": {64: 0.5},
+    "catalog10": {64: 0.5},
+    "catalog100": {64: 0.25},
+    "catalog1000": {64: 0.125},
+    "published": {FIRST: 1},
 }
 
 
-def options():
+def options() -> argparse.Namespace:
     a = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    a.add_argument("--braft", metavar="PATH", help="braft_node, built from braft_node.cpp")
-    a.add_argument("--rows", nargs="*", choices=ROWS, default=[name for name in ROWS if name != "token"])
+    a.add_argument("--braft", metavar="PATH", help="braft_node, built from braft_node.cpp (measured with braft ab0017f on brpc 71871ee9)")
+    a.add_argument("--goals", action="store_true", help="of the rows that have goals, measure only the loads that have one")
+    a.add_argument("--rows", nargs="*", choices=ROWS, help="default: all but token; with --goals, those that have one")
     a.add_argument("--extra", action="append", default=[], metavar="TITLE=COMMAND", help="another node that speaks the control protocol")
     a.add_argument("--clients", type=int, nargs="+", default=[1, 64, 512])
-    a.add_argument("--rounds", type=int, default=3)
+    a.add_argument("--rounds", type=int, default=3, help="0 only builds")
+    a.add_argument("--starts", type=int, default=1, help="for each round of a row of which only the first 3 s are measured")
     a.add_argument("--warm-up", type=float, default=25, help="seconds; braft compiles nothing, and gets none")
     a.add_argument("--seconds", type=float, default=4, help="for each load")
     a.add_argument("--slices", type=int, default=4, help="into how many runs those seconds are divided")
     a.add_argument("--bytes", type=int, default=128)
-    a.add_argument("--port", type=int, default=21100, help="the first of thirteen ports; control ports are 1000 higher")
+    a.add_argument("--port", type=int, default=21100, help="the first of 24 ports; those 500 and 1000 higher are used too")
     a.add_argument("--data", help="a folder on the disk to measure; the default is the temporary folder")
     a.add_argument("--no-build", action="store_true")
-    return a.parse_args()
+    a.add_argument("--built", metavar="FOLDER", help="another build's programs: ReadmeNode/ReadmeNode.dll, published/ReadmeNode.dll, ...")
+    o = a.parse_args()
+    if o.rows is None:
+        o.rows = list(GOALS) if o.goals else [name for name in ROWS if name != "token"]
+    if min(o.clients) < 1 or o.slices < 1 or o.seconds <= 0:
+        a.error("--clients, --slices and --seconds must be positive")
+    if any("=" not in extra for extra in o.extra):
+        a.error("--extra takes TITLE=COMMAND")
+    return o
 
 
-def build(project, skip, publish=False):
-    """The path of the project's program."""
-    folder = os.path.join(BENCHMARKS, os.path.dirname(project))
-    published = os.path.join(os.path.dirname(os.path.dirname(BENCHMARKS)), "artifacts", "published-peer")
-    verb = ["publish", "-r", RUNTIME, "-p:AsTemplate=true", "--artifacts-path", published, "-o", published] if publish else ["build"]
-    command = ["dotnet", *verb, folder, "-c", "Release", "-v", "quiet", "-nologo", "-clp:NoSummary"]
-    if not skip and subprocess.run(command, stdout=sys.stderr).returncode != 0:
-        raise SystemExit(f"{project} could not be built")
-    return os.path.join(published if publish else os.path.join(folder, "bin", "Release", "net10.0"), os.path.basename(project) + ".dll")
+def heading(column: int) -> str:
+    return "first 3 s, 64 clients" if column == FIRST else f"{column} client{'s' * (column > 1)}"
 
 
-def commands(o):
-    """The command of a node, by the title of its row."""
-    rows = {}
-    for name in o.rows:
-        title, project, arguments = ROWS[name]
-        rows[title] = ["dotnet", build(project, o.no_build, publish=name == "published"), *arguments, *PLACE]
-    for title, command in (extra.split("=", 1) for extra in o.extra):
-        rows[title] = [*shlex.split(command), *PLACE]
-    return rows
+class Measurement:
+    def __init__(self, o: argparse.Namespace) -> None:
+        self.o = o
+        self.rows = {name: row for name, row in ROWS.items() if name in o.rows}  # In this order, a base comes before its rows.
+        self.programs: dict[str, list[str]] = {}
+        self.runs: dict[tuple[str, int], list[Run]] = collections.defaultdict(list)
+        self.peaks: dict[str, list[float]] = collections.defaultdict(list)
+        self.restarts: dict[str, list[tuple[float, float]]] = collections.defaultdict(list)
+        self.bases: dict[str, Cluster] = {}
+        self.failed: list[str] = []
 
-
-def peak_megabytes(process):
-    with open(f"/proc/{process.pid}/status") as status:
-        return next(int(line.split()[1]) for line in status if line.startswith("VmHWM")) / 1024
-
-
-def spread_leaders(cluster, streams, patience=120):
-    """Waits until each node leads about a third of the streams."""
-    for node in range(3):
-        cluster.wait_for(node)
-    end = time.time() + patience
-    while min(int(cluster.ask(node, "leads", 10)) for node in range(3)) < streams * 0.3:
-        if time.time() > end:
-            raise SystemExit(f"{cluster.name}: the leaders did not spread; its log: {cluster.data}")
-        time.sleep(0.5)
-
-
-def measure(o, title, command, data):
-    """One round of one row. For each slice: the column, the row's run, and braft's run before it or None."""
-    with contextlib.ExitStack() as clusters:
-        braft = None
+    def build(self) -> None:
+        o = self.o
+        for name, row in self.rows.items():
+            with failures_noted(row.title, self.failed):
+                self.programs[name] = ["dotnet", build(row.project, o.no_build, row.published, o.built)]
+        for title, command in (extra.split("=", 1) for extra in o.extra):
+            self.rows[title], self.programs[title] = Row(title, project=""), shlex.split(command)
         if o.braft:
-            node = [os.path.abspath(o.braft), *PLACE, "--raft_use_fsync_rather_than_fdatasync=false"]
-            braft = clusters.enter_context(Cluster(BRAFT, node, data, o.port + 10))
-        first = braft and braft.load(64, 3, o.bytes)
-        cluster = clusters.enter_context(Cluster("row", command, data, o.port))
-        cluster.leader()
-        nodes = None
-        if "--streams" in command:
-            # Each node writes to the streams that it leads.
-            nodes = [0, 1, 2]
-            spread_leaders(cluster, int(command[command.index("--streams") + 1]))
-        runs = [(FIRST, cluster.load(64, 3, o.bytes, nodes), first)]
-        cluster.load(64, o.warm_up, o.bytes, nodes)
-        for clients in [c for c in o.clients for _ in range(o.slices)]:
-            beside = braft and braft.load(clients, o.seconds / o.slices, o.bytes)
-            runs.append((clients, cluster.load(clients, o.seconds / o.slices, o.bytes, nodes), beside))
-        for column, run, beside in runs:
-            for result, of in [(run, cluster)] + [(beside, braft)] * bool(braft):
-                result["leader_mb"] = peak_megabytes(of.nodes[of.leader()])
-            other = f", braft {beside['per_s']:.0f}/s" if braft else ""
-            print(f"{title}, {heading(column)}: {run['per_s']:.0f}/s, {run['errors']} errors{other}", file=sys.stderr, flush=True)
-        return runs
+            self.rows[BRAFT] = Row(BRAFT, project="", arguments=("--raft_use_fsync_rather_than_fdatasync=false",))
+
+    def round(self, data: str) -> None:
+        o = self.o
+        with contextlib.ExitStack() as kept:
+            self.bases = {}
+            if o.braft:
+                with failures_noted(BRAFT, self.failed):
+                    self.bases[BRAFT] = kept.enter_context(started(BRAFT, self.rows[BRAFT], [os.path.abspath(o.braft)], data, o.port + 10))
+            for name, program in self.programs.items():
+                columns = list(GOALS[name]) if o.goals and name in GOALS else [*o.clients, FIRST]
+                if name == README:
+                    columns = list(dict.fromkeys([*columns, FIRST]))
+                for _ in range(o.starts if columns == [FIRST] else 1):
+                    with failures_noted(self.rows[name].title, self.failed), contextlib.ExitStack() as own:
+                        port, folder = (o.port + 20, README) if name == README else (o.port, "row")
+                        start = lambda: own.enter_context(started(folder, self.rows[name], program, data, port))
+                        cluster = self.measure(name, start, columns)
+                        if name == README:
+                            self.bases[README] = cluster
+                            kept.push(own.pop_all())
+            if BRAFT in self.bases:
+                with failures_noted(BRAFT, self.failed):
+                    self.note_peak(BRAFT, self.bases[BRAFT])
+
+    def measure(self, name: str, start: Callable[[], Cluster], columns: list[int]) -> Cluster:
+        o, row = self.o, self.rows[name]
+        beside = self.base_run(row, FIRST, 3) if FIRST in columns else None
+        cluster = start()
+        if FIRST in columns:
+            self.note(name, FIRST, cluster.load(64, 3, o.bytes), beside)
+        if loads := [column for column in columns if column != FIRST]:
+            if o.warm_up:
+                cluster.load(64, o.warm_up, o.bytes)
+            for clients in [c for c in loads for _ in range(o.slices)]:
+                idle = sum(cluster.cpu())
+                if beside := self.base_run(row, clients, o.seconds / o.slices):
+                    beside["disturbed"] = (sum(cluster.cpu()) - idle) / beside["secs"] / len(os.sched_getaffinity(0))
+                self.note(name, clients, cluster.load(clients, o.seconds / o.slices, o.bytes), beside)
+            self.note_peak(name, cluster)
+        if row.catalog >= 1000:
+            self.restarts[name].append(restart(cluster))
+            say("{}: ready after {:.1f} s, all replicas answer after {:.1f} s".format(row.title, *self.restarts[name][-1]))
+        return cluster
+
+    def base_run(self, row: Row, column: int, seconds: float) -> Run | None:
+        """None if the row has no base to take turns with. A base that fails is not asked again."""
+        if row.base not in self.bases or (column == FIRST and row.base != BRAFT):
+            return None
+        base = self.bases.pop(row.base)
+        with failures_noted(self.rows[row.base].title, self.failed):
+            run = base.load(column or 64, seconds, self.o.bytes)
+            self.bases[row.base] = base
+            if row.base == BRAFT:
+                self.runs[BRAFT, column].append(run)
+            return run
+        return None
+
+    def note(self, name: str, column: int, run: Run, beside: Run | None) -> None:
+        self.runs[name, column].append({**run, "beside": beside})
+        other = f"; {self.rows[name].base} {beside['per_s']:,.0f}/s" if beside else ""
+        say(f"{self.rows[name].title}, {heading(column)}: {run['per_s']:,.0f}/s, {run['errors']} failed, "
+            f"JIT compiler {run['jit_us'] / max(run['cpu_us'], 1e-9):.0%}{other}")
+
+    def note_peak(self, name: str, cluster: Cluster) -> None:
+        self.peaks[name].append(proc_number(f"/proc/{cluster.nodes[cluster.leader()].pid}/status", "VmHWM") / 1024)
+
+    def median(self, name: str, column: int, key: str) -> float | None:
+        values = [run[key] for run in self.runs[name, column] if key in run]
+        return statistics.median(values) if values else None
+
+    def ratio(self, name: str, column: int) -> str:
+        pairs = [(run["per_s"], run["beside"]) for run in self.runs[name, column] if run.get("beside")]
+        if not pairs:
+            return ""
+        busy = statistics.median(base.get("disturbed", 0) for _, base in pairs) > BUSY
+        undisturbed = (busy and self.median(self.rows[name].base, column, "per_s")) or 0
+        ratios = [rate / max(base["per_s"], undisturbed) for rate, base in pairs]
+        goal = GOALS.get(name, {}).get(column)
+        return f"{statistics.median(ratios):.2f}{'*' * busy} ({min(ratios):.2f} to {max(ratios):.2f}{f'; goal {goal:g}' if goal else ''})"
+
+    def report(self) -> None:
+        measured = {column for (_, column), runs in self.runs.items() if runs}
+        columns = sorted(measured, key=lambda column: (column == FIRST, column))
+        headings, titles = list(map(heading, columns)), {name: row.title for name, row in self.rows.items()}
+
+        def medians(corner: str, *keys: str, digits: int = 0) -> None:
+            def cell(name: str, column: int) -> str:
+                return "; ".join(f"{value:,.{digits}f}" for key in keys if (value := self.median(name, column, key)) is not None)
+            table(corner, headings, [(titles[name], [cell(name, c) for c in columns]) for name in titles])
+
+        def total(name: str, key: str) -> str:
+            counts = [run[key] for column in columns for run in self.runs[name, column] if key in run]
+            return f"{sum(counts):,}" if counts else ""
+
+        medians("Writes a second", "per_s")
+        ratios = [(f"{row.title} / {titles.get(row.base)}", [self.ratio(name, c) for c in columns]) for name, row in self.rows.items()]
+        table("Ratio (lowest to highest pair)", headings, ratios)
+        if any("*" in cell for _, cells in ratios for cell in cells):
+            print(f"\n\\* Without load, the row used over {BUSY:.0%} of the machine. Its base counts with at least its own median.")
+        medians("Latency in ms: p50; p99", "p50_ms", "p99_ms", digits=2)
+        medians("Processor time a write, all processes, in µs", "cpu_us", digits=1)
+        medians("Bytes allocated a write: the clients' process; all", "writer_bytes", "bytes")
+        table("Row", ["leader's peak memory", "failed writes", "leader changes"], [
+            (titles[name], [f"{statistics.median(self.peaks[name]):.0f} MB" if self.peaks[name] else "",
+                            total(name, "errors"), total(name, "leader_changes")]) for name in titles])
+        table("Seconds from the start of a node after kill -9", ["until it is ready", "until all its replicas answer"], [
+            (titles[name], [f"{statistics.median(s):.1f}" for s in zip(*times)]) for name, times in self.restarts.items()])
+        if "dotnext" in titles:
+            print("\nDotNext's followers acknowledge an entry before they sync it, which favours DotNext.")
 
 
-def heading(column):
-    return column if column == FIRST else f"{column} client{'' if column == 1 else 's'}"
-
-
-def table(corner, columns, rows):
-    print(f"\n| {' | '.join([corner, *columns])} |\n|{'---|' * (len(columns) + 1)}")
-    for title, cells in rows:
-        print(f"| {' | '.join([title, *cells])} |")
-
-
-def report(results, columns):
-    """The results are lists of runs by title and column. A run of a row has its ratio to braft, if braft was measured."""
-    def median(title, column, key="per_s"):
-        return statistics.median(run.get(key, 1) for run in results[title][column])
-
-    def ratios(title, base):
-        key = "to_braft" if BRAFT in results else "per_s"
-        return [f"{median(title, c, key) / median(base, c, key):.2f}" for c in columns]
-
-    headings = [heading(c) for c in columns]
-    table("Writes a second", headings, [(t, [f"{median(t, c):,.0f}" for c in columns]) for t in results])
-    readme, client, dotnext, one, many = (ROWS[name][0] for name in ("readme", "client", "dotnext", "bytes", "streams"))
-    pairs = [(t, BRAFT) for t in results if t != BRAFT] + [(client, readme), (readme, dotnext), (many, one)]
-    if pairs := [(t, base) for t, base in pairs if t in results and base in results]:
-        table("Ratio", headings, [(f"{t} / {base}", ratios(t, base)) for t, base in pairs])
-    table("Processor time a write, all nodes, in µs", [*headings, "leader's peak memory", "failed writes"], [
-        (t, [*(f"{median(t, c, 'cpu_us'):.1f}" for c in columns), f"{median(t, FIRST, 'leader_mb'):.0f} MB",
-             str(sum(run["errors"] for runs in results[t].values() for run in runs))])
-        for t in results])
-    if dotnext in results:
-        print("\nDotNext's followers acknowledge an entry before they sync it, which favours DotNext.")
-
-
-def main():
+def main() -> None:
     o = options()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))  # So that the nodes are stopped.
-    rows = commands(o)
-    columns = [*o.clients, FIRST]
-    results = {title: {column: [] for column in columns} for title in [*rows, *[BRAFT] * bool(o.braft)]}
-    with tempfile.TemporaryDirectory(prefix="peers-", dir=o.data) as data:
-        for r in range(o.rounds):
-            for title in rows if r % 2 == 0 else reversed(rows):
-                for column, run, beside in measure(o, title, rows[title], data):
-                    results[title][column].append(run)
-                    if beside:
-                        run["to_braft"] = run["per_s"] / beside["per_s"]
-                        results[BRAFT][column].append(beside)
-    report(results, columns)
+    measurement = Measurement(o)
+    measurement.build()
+    try:
+        with tempfile.TemporaryDirectory(prefix="peers-", dir=o.data) as data:
+            for _ in range(o.rounds):
+                measurement.round(data)
+    finally:
+        measurement.report()
+    if measurement.failed:
+        sys.exit(f"failed: {', '.join(measurement.failed)}")
 
 
 if __name__ == "__main__":
