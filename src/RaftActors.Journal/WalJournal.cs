@@ -6,6 +6,7 @@ using Akka.Event;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
 using RaftActors.Journal.Wal;
+using RaftActors.Protocol;
 
 namespace RaftActors.Journal;
 
@@ -15,7 +16,7 @@ namespace RaftActors.Journal;
 /// </summary>
 /// <remarks>
 /// It implements the journal protocol directly. <see cref="AsyncWriteJournal"/> sends every answer through an actor on another dispatcher,
-/// which wakes two more threads for each write.
+/// which wakes two more threads for each write. The streams of a node write together, through an <see cref="IWriteGroup"/>.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
@@ -31,6 +32,7 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
     private readonly bool _publishes;
     private readonly EventEncoder _encoder;
     private readonly WriteAnswers _answers;
+    private readonly GroupCommit _groups;
     private readonly Queue<(object Request, IActorRef Sender)> _early = new();
     private readonly Task<WriteAheadLog> _opening;
     private readonly TaskCompletionSource _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -48,6 +50,7 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
         _publishes = Persistence.Instance.Apply(_system).Settings.Internal.PublishPluginCommands;
         _encoder = new EventEncoder(_system, config.GetString("serializer", null), _settings.MaxAtomicWriteBytes);
         _answers = new WriteAnswers(Self);
+        _groups = new GroupCommit(Self, _encoder, _settings.MaxBatchBytes, Submit);
         _opening = WriteAheadLog.OpenAsync(_settings, null, line => line.WriteTo(_log));
     }
 
@@ -104,8 +107,15 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
             case CheckJournalHealth:
                 Sender.Tell(new JournalHealthCheckResponse(Health()), Self);
                 return true;
-            case WriteMessages or ReplayMessages or DeleteMessagesTo when _opened is null && _notOpened is null:
+            case WriteMessages or ReplayMessages or DeleteMessagesTo or GroupCommit.Round or IWriteGroup
+                when _opened is null && _notOpened is null:
                 _early.Enqueue((message, Sender));
+                return true;
+            case GroupCommit.Round round:
+                _groups.End(round);
+                return true;
+            case IWriteGroup group:
+                _groups.Begin(group);
                 return true;
             case WriteMessages write:
                 Write(write);
@@ -121,6 +131,7 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
                 return true;
             case LookForOverdue:
                 _answers.GiveUp(_callTimeout, _settings.Directory);
+                _groups.GiveUp(_callTimeout, _settings.Directory);
                 return true;
             case Opened opened:
                 _opened = opened.Log;
@@ -187,6 +198,20 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
         else
         {
             _opened.Append(new JournalWrite(write, _answers, place));
+        }
+    }
+
+    private void Submit(IReadOnlyList<Request> requests)
+    {
+        if (_opened is not null)
+        {
+            _opened.Append(requests);
+            return;
+        }
+
+        foreach (Request request in requests)
+        {
+            request.Fail(_notOpened!);
         }
     }
 

@@ -9,6 +9,7 @@ using RaftActors.Databases;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Databases;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Log;
 using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Stores;
 using RaftActors.Internal.Streams;
@@ -72,6 +73,7 @@ public sealed partial class RaftStreams : IExtension
                 _databases.SnapshotPlugin)
             {
                 StateDirectory = StoreFolder.RootOf(system, Settings, _databases.SnapshotPlugin),
+                WriteGroup = new(() => WriteGroups.Of(system, Settings)),
             };
             Backups = new BackupRequests(system, this);
             Environment.AskSnapshotStore = Backups.Pins.Guard(Environment.AskSnapshotStore);

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
+using RaftActors.Protocol;
 
 namespace RaftActors.Journal.Wal;
 
@@ -65,29 +66,53 @@ internal sealed class EventEncoder(ExtendedActorSystem system, string? defaultSe
         return new EncodedWrite(persistenceId ?? string.Empty, events, rejections);
     }
 
+    /// <summary>Encodes a stream's write like that of a persistent actor, and adds its size to <paramref name="bytes"/>.</summary>
+    public EventToWrite[] Encode(IWriteGroup.IWrite write, ref long bytes)
+    {
+        EventToWrite[] writes = new EventToWrite[write.Events.Count];
+        long now = DateTime.UtcNow.Ticks;
+        for (int i = 0; i < writes.Length; i++)
+        {
+            writes[i] = Encode(write.Events[i], write.FirstSequenceNr + i, "", write.Writer, now);
+        }
+
+        bytes += CheckSize(write.PersistenceId, writes);
+        return writes;
+    }
+
     private EventToWrite[] Encode(string persistenceId, IPersistentRepresentation[] events)
     {
         EventToWrite[] writes = new EventToWrite[events.Length];
-        long total = 0;
         for (int i = 0; i < writes.Length; i++)
         {
             IPersistentRepresentation e = events[i];
             object payload = e.Payload is Tagged tagged ? tagged.Payload : e.Payload;
-            Akka.Serialization.Serializer serializer = system.Serialization.FindSerializerForType(payload.GetType(), defaultSerializer);
-            ReadOnlyMemory<byte> bytes = PayloadBytes.Of(system, serializer, payload);
-            total += bytes.Length;
-            writes[i] = new EventToWrite(
-                e.SequenceNr,
-                serializer.Identifier,
-                Akka.Serialization.Serialization.ManifestFor(serializer, payload) ?? "",
-                e.Manifest ?? "",
-                e.WriterGuid ?? "",
-                e.Timestamp > 0 ? e.Timestamp : DateTime.UtcNow.Ticks,
-                bytes);
+            long ticks = e.Timestamp > 0 ? e.Timestamp : DateTime.UtcNow.Ticks;
+            writes[i] = Encode(payload, e.SequenceNr, e.Manifest ?? "", e.WriterGuid ?? "", ticks);
+        }
+
+        CheckSize(persistenceId, writes);
+        return writes;
+    }
+
+    private EventToWrite Encode(object payload, long sequenceNr, string adapterManifest, string writer, long ticks)
+    {
+        Akka.Serialization.Serializer serializer = system.Serialization.FindSerializerForType(payload.GetType(), defaultSerializer);
+        ReadOnlyMemory<byte> bytes = PayloadBytes.Of(system, serializer, payload);
+        string manifest = Akka.Serialization.Serialization.ManifestFor(serializer, payload) ?? "";
+        return new EventToWrite(sequenceNr, serializer.Identifier, manifest, adapterManifest, writer, ticks, bytes);
+    }
+
+    private long CheckSize(string persistenceId, EventToWrite[] writes)
+    {
+        long total = 0;
+        foreach (ref readonly EventToWrite e in writes.AsSpan())
+        {
+            total += e.Payload.Length;
         }
 
         return total <= maxAtomicWriteBytes
-            ? writes
+            ? total
             : throw new JournalException($"An atomic write of [{persistenceId}] has {total} bytes; max-atomic-write-bytes is {maxAtomicWriteBytes}.");
     }
 }

@@ -73,7 +73,10 @@ internal sealed partial class LogWriter
     /// <summary>Why it takes no writes at the moment, or any more; null when it does.</summary>
     public JournalException? Trouble => Volatile.Read(ref _failure) ?? Volatile.Read(ref _postponed) ?? Volatile.Read(ref _full);
 
-    public void Submit(Request request)
+    public void Submit(Request request) => Submit([request]);
+
+    /// <summary>The thread takes all of them at once.</summary>
+    public void Submit(IReadOnlyList<Request> requests)
     {
         bool isClosed;
         bool wakes = false;
@@ -82,8 +85,8 @@ internal sealed partial class LogWriter
             isClosed = _closing;
             if (!isClosed)
             {
-                _queue.Add(request);
-                _unanswered++;
+                _queue.AddRange(requests);
+                _unanswered += requests.Count;
 
                 // The thread looks for what has come before it rests.
                 wakes = !_atWork;
@@ -92,7 +95,10 @@ internal sealed partial class LogWriter
 
         if (isClosed)
         {
-            request.Fail(new JournalException($"The journal in {_settings.Directory} is closed."));
+            foreach (Request request in requests)
+            {
+                request.Fail(new JournalException($"The journal in {_settings.Directory} is closed."));
+            }
         }
         else if (wakes)
         {
@@ -251,8 +257,9 @@ internal sealed partial class LogWriter
     {
         StreamState stream = StreamOf(request.PersistenceId);
         stream.Accepted = Math.Max(stream.Accepted, stream.Highest);
-        foreach (EventToWrite[] write in request.Writes)
+        for (int at = 0; at < request.Writes.Count; at++)
         {
+            EventToWrite[] write = request.Writes[at];
             if (write[0].SequenceNr <= stream.Accepted)
             {
                 Refuse(request, new JournalException(

@@ -19,11 +19,11 @@ internal abstract class Request
 }
 
 /// <summary>Atomic writes of one persistence id, in order.</summary>
-internal abstract class AppendRequest(string persistenceId, List<EventToWrite[]> writes) : Request
+internal abstract class AppendRequest(string persistenceId, IReadOnlyList<EventToWrite[]> writes) : Request
 {
     public string PersistenceId { get; } = persistenceId;
 
-    public List<EventToWrite[]> Writes { get; } = writes;
+    public IReadOnlyList<EventToWrite[]> Writes { get; } = writes;
 }
 
 /// <summary>A write that somebody awaits.</summary>

@@ -47,6 +47,9 @@ internal sealed class WriteAheadLog : IAsyncDisposable
     /// <summary>Writes; the request is answered on the log's thread.</summary>
     public void Append(AppendRequest request) => _writer.Submit(request);
 
+    /// <summary>Writes them with one sync, if they fit into one.</summary>
+    public void Append(IReadOnlyList<Request> requests) => _writer.Submit(requests);
+
     /// <summary>Done when all of it is durable.</summary>
     public Task AppendAsync(string persistenceId, List<EventToWrite[]> writes)
     {

@@ -43,9 +43,12 @@ internal sealed class WriteAnswers(IActorRef journal)
 
         foreach (Place place in overdue)
         {
-            Fail(place, new TimeoutException($"The disk of the journal in {directory} has not answered for {timeout.TotalSeconds} s (circuit-breaker.call-timeout)."));
+            Fail(place, Overdue(timeout, directory));
         }
     }
+
+    public static TimeoutException Overdue(TimeSpan timeout, string directory) =>
+        new($"The disk of the journal in {directory} has not answered for {timeout.TotalSeconds} s (circuit-breaker.call-timeout).");
 
     private void End(Place place, IReadOnlyList<Exception?>? rejections, Exception? failure)
     {

@@ -28,14 +28,16 @@ internal sealed record JournalInventory(string Place, bool IsRelative, Func<Task
         }
 
         string plugin = PluginOf(config, settings);
-        if (plugin.Length == 0 || config.GetString($"{plugin}.class", null)?.StartsWith(WalClass, StringComparison.Ordinal) != true
-            || config.GetString($"{plugin}.directory", null) is not { Length: > 0 } directory)
+        if (!IsWal(config, plugin) || config.GetString($"{plugin}.directory", null) is not { Length: > 0 } directory)
         {
             return null;
         }
 
         return new(Path.GetFullPath(directory), !Path.IsPathRooted(directory), () => ReadWalAsync(system, plugin));
     }
+
+    public static bool IsWal(Config config, string plugin) =>
+        plugin.Length > 0 && config.GetString($"{plugin}.class", null)?.Split(',')[0].Trim() == WalClass;
 
     public static string PluginOf(Config config, RaftSettings settings) =>
         settings.JournalPlugin.Length > 0 ? settings.JournalPlugin : config.GetString(SqlPlugin.JournalKey, null) ?? string.Empty;

@@ -4,8 +4,10 @@ namespace RaftActors.Internal.Log;
 /// Knows which journal event holds which entries: so where to read entries back, and which prefix of the journal a compaction makes superfluous, everything in front of the first
 /// event that held an entry behind the base when the log was compacted.
 /// </summary>
+/// <remarks>Only the actor that writes the journal changes it. <see cref="Find"/> may be called by another.</remarks>
 internal sealed class JournalIndex
 {
+    private readonly Lock _gate = new();
     private readonly List<JournalPlace> _live = [];
     private const int LargestGap = 16;
     private long _deleted;
@@ -14,6 +16,7 @@ internal sealed class JournalIndex
     /// <summary>An event stands in the journal at this sequence number.</summary>
     public void Follow(RaftEvent raftEvent, long sequenceNr)
     {
+        using Lock.Scope held = _gate.EnterScope();
         switch (raftEvent)
         {
             case EntriesAppended appended:
@@ -53,6 +56,7 @@ internal sealed class JournalIndex
     /// </summary>
     public IReadOnlyList<JournalPlace> Find(LogIndex first, LogIndex last, long maxBytes)
     {
+        using Lock.Scope held = _gate.EnterScope();
         int low = 0;
         int high = _live.Count;
         while (low < high)

@@ -20,6 +20,7 @@ internal sealed partial class LogActor
 
     protected override void PostStop()
     {
+        _tail?.Close();
         _turns.Leave(Self);
         base.PostStop();
     }
@@ -28,6 +29,8 @@ internal sealed partial class LogActor
     {
         if (message is RecoveryCompleted)
         {
+            JournalTail.Actors actors = new(Context.Parent, Self, Journal);
+            _tail = new JournalTail(PersistenceId, LastSequenceNr, _settings.MaxJournalWriteBytes, _index, actors) { Group = Group?.Value };
             Config config = Context.System.Settings.Config;
             bool mayMix = config.GetBoolean("raft-actors.journal.allow-repairing-replay-filter");
             _pages = new JournalPages(LastSequenceNr, checkWriters: !mayMix);
@@ -36,12 +39,14 @@ internal sealed partial class LogActor
         }
     }
 
-    protected override void OnRecoveryFailure(Exception reason, object? message = null) =>
-        Fail(
-            reason is JournalCorruptException
-                ? reason.Message
-                : $"the journal of '{PersistenceId}' could not be read after sequence number {_lastRecovered}: {StorageTrouble.Say(reason)}",
-            reason);
+    protected override void OnRecoveryFailure(Exception reason, object? message = null)
+    {
+        _tail?.Close();
+        string text = reason is JournalCorruptException
+            ? reason.Message
+            : $"the journal of '{PersistenceId}' could not be read after sequence number {_lastRecovered}: {StorageTrouble.Say(reason)}";
+        Context.Parent.Tell(new JournalFailed(text, reason));
+    }
 
     private void OnPage(JournalPage page)
     {
@@ -66,8 +71,8 @@ internal sealed partial class LogActor
             _reader.Tell(PoisonPill.Instance);
             TakeJoined();
             HandOver();
-            DeletePrefix();
-            Context.Parent.Tell(new RecoveryFinished(_replayed));
+            _tail.DeletePrefix();
+            Context.Parent.Tell(new RecoveryFinished(_replayed) { Tail = _tail.Group is null ? null : _tail });
         }
         else if (_turns.TryEnter(Self))
         {

@@ -1,34 +1,29 @@
 using Akka.Actor;
 using Akka.Persistence;
 using RaftActors.Configuration;
-using RaftActors.Internal.Databases;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.MemberState;
 using RaftActors.Internal.NodeServices;
-using RaftActors.Persistence;
 
 namespace RaftActors.Internal.Log;
 
 /// <summary>
-/// The member's journal: recovers it, and writes what the core asks for. One write is under way at a time, and everything that waits meanwhile becomes the next, so
-/// nothing can be in the journal behind a write that was rejected. After a failure or rejection it takes nothing more.
+/// The member's journal: recovers it, reads entries back, and persists the events of its <see cref="JournalTail"/>, unless the write-ahead
+/// log takes them from there itself.
 /// </summary>
 internal sealed partial class LogActor : UntypedPersistentActor
 {
     private const string NoSnapshotStore = "akka.persistence.no-snapshot-store";
 
-    private readonly int _maxWriteBytes;
-    private readonly Queue<Effect.Persist> _waiting = new();
-    private int _confirmationsDue;
-    private JournalMark _newest;
-    private bool _writing;
-    private bool _flushQueued;
-    private bool _failed;
     private readonly BatchJoiner _joiner;
     private readonly StreamSettings _settings;
     private readonly JournalIndex _index = new();
-    private readonly Action<JournaledEvent> _onWritten;
+    private readonly Action<object> _onWritten;
+
+    // Null until the highest sequence number is known; no command is handled before that.
+    private JournalTail _tail = null!;
+    private int _confirmationsDue;
 
     public LogActor(StreamId stream, NodeId node, string journalPlugin, string snapshotPlugin, StreamSettings settings, ReplayTurns turns)
     {
@@ -41,7 +36,6 @@ internal sealed partial class LogActor : UntypedPersistentActor
 
         // Without a plugin of its own this actor takes no snapshots, and the default store would make a folder for nothing.
         SnapshotPluginId = snapshotPlugin.Length > 0 ? snapshotPlugin : NoSnapshotStore;
-        _maxWriteBytes = settings.MaxJournalWriteBytes;
     }
 
     public override string PersistenceId { get; }
@@ -49,28 +43,27 @@ internal sealed partial class LogActor : UntypedPersistentActor
     // Only the highest number: the events are read page by page, see LogActor.Recovery.cs.
     public override Recovery Recovery => new(SnapshotSelectionCriteria.None, 0);
 
+    private Lazy<WriteGroup?>? Group { get; init; }
+
     public static Props Props(StreamId stream, NodeId node, NodeEnvironment environment, StreamSettings settings) =>
-        ActorProps.Of(() => new LogActor(stream, node, environment.JournalPlugin, environment.SnapshotPlugin, settings, environment.ReplayTurns))
-            .WithDispatcher(NodeEnvironment.Consensus);
+        ActorProps.Of(() => new LogActor(stream, node, environment.JournalPlugin, environment.SnapshotPlugin, settings, environment.ReplayTurns)
+        {
+            Group = environment.WriteGroup,
+        }).WithDispatcher(NodeEnvironment.Consensus);
 
     protected override void OnCommand(object message)
     {
         switch (message)
         {
-            case Effect.Persist when _failed:
-                break;
             case Effect.Persist write:
-                _waiting.Enqueue(write);
-                if (!_writing && !_flushQueued)
+                if (_tail.Add(write) && _tail.Group is null)
                 {
                     // Behind the writes that are in the mailbox already: they become one.
-                    _flushQueued = true;
                     Self.Tell(FlushRequests.Instance);
                 }
 
                 break;
             case FlushRequests:
-                _flushQueued = false;
                 WriteNext();
                 break;
             case ReadJournal read:
@@ -94,69 +87,39 @@ internal sealed partial class LogActor : UntypedPersistentActor
         }
     }
 
-    protected override void OnPersistFailure(Exception cause, object @event, long sequenceNr) =>
-        Fail($"the journal failed to write '{PersistenceId}' at sequence number {sequenceNr}: {StorageTrouble.Say(cause)}", cause);
+    protected override void OnPersistFailure(Exception cause, object @event, long sequenceNr) => _tail.Failed(cause, isRejected: false);
 
     protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr)
     {
-        Fail($"the journal rejected a write of '{PersistenceId}' at sequence number {sequenceNr}: {StorageTrouble.Say(cause)}", cause);
+        _tail.Failed(cause, isRejected: true);
         Context.Stop(Self);
     }
 
     private void WriteNext()
     {
-        if (_writing || _failed || !_waiting.TryDequeue(out Effect.Persist? first))
+        if (_tail.Take() is not { Events: var events })
         {
             return;
-        }
-
-        _writing = true;
-        _newest = first.Mark;
-        JournaledEvent written = JournaledEvent.For(first.Event);
-        if (_waiting.Count == 0)
-        {
-            _confirmationsDue = 1;
-            PersistAsync(written, _onWritten);
-            return;
-        }
-
-        List<JournaledEvent> events = [written];
-        long bytes = SizeOf(first);
-        while (_waiting.TryPeek(out Effect.Persist? next))
-        {
-            int size = SizeOf(next);
-            if (bytes + size > _maxWriteBytes)
-            {
-                break;
-            }
-
-            _waiting.Dequeue();
-            bytes += size;
-            events.Add(JournaledEvent.For(next.Event));
-            _newest = next.Mark;
         }
 
         _confirmationsDue = events.Count;
-        PersistAllAsync(events, _onWritten);
+        if (events.Count == 1)
+        {
+            PersistAsync(events[0], _onWritten);
+        }
+        else
+        {
+            PersistAllAsync(events, _onWritten);
+        }
     }
 
-    private static int SizeOf(Effect.Persist write) => write.Event is EntriesAppended entries ? entries.Batch.Encoded.Length : 0;
-
-    private void OnWritten(JournaledEvent written)
+    private void OnWritten(object written)
     {
-        if (!_failed)
+        if (--_confirmationsDue == 0)
         {
-            Follow(written);
+            _tail.Written();
+            WriteNext();
         }
-
-        if (--_confirmationsDue > 0 || _failed)
-        {
-            return;
-        }
-
-        _writing = false;
-        Context.Parent.Tell(new RaftInput.Durable(_newest));
-        WriteNext();
     }
 
     /// <summary>A reader of its own: this actor goes on to write meanwhile.</summary>
@@ -175,40 +138,4 @@ internal sealed partial class LogActor : UntypedPersistentActor
 
     private IActorRef StartReader(TimeSpan timeout) =>
         Context.ActorOf(JournalReader.Props(Extension.JournalFor(JournalPluginId), PersistenceId, timeout));
-
-    private void Follow(JournaledEvent written)
-    {
-        switch (written)
-        {
-            case JournaledEntries entries:
-                _index.Follow(entries.Entries, LastSequenceNr);
-                break;
-            case JournaledRecovery recovery:
-                _index.Follow(recovery.Event, LastSequenceNr);
-                break;
-            case JournaledCompaction compaction:
-                _index.Follow(compaction.Compaction, LastSequenceNr);
-                Context.Parent.Tell(new CompactionOnDisk(compaction.Compaction));
-                DeletePrefix();
-                break;
-        }
-    }
-
-    private void DeletePrefix()
-    {
-        if (_index.TakeDeletable() is { } last)
-        {
-            DeleteMessages(last);
-        }
-    }
-
-    private void Fail(string reason, Exception cause)
-    {
-        if (!_failed)
-        {
-            _failed = true;
-            _waiting.Clear();
-            Context.Parent.Tell(new JournalFailed(reason, cause));
-        }
-    }
 }

@@ -42,7 +42,11 @@ internal sealed record RecoveredEvents(IReadOnlyList<RaftEvent> Events);
 
 /// <summary>From the journal's actor: that was everything.</summary>
 /// <param name="Events">How many the journal holds; small ones were joined on their way.</param>
-internal sealed record RecoveryFinished(long Events);
+internal sealed record RecoveryFinished(long Events)
+{
+    /// <summary>Takes events without a message to the journal's actor; null unless the journal is the write-ahead log.</summary>
+    public JournalTail? Tail { get; init; }
+}
 
 /// <summary>From the journal's actor: a read, write or event failed. It takes nothing more.</summary>
 internal sealed record JournalFailed(string Reason, Exception? Cause);

@@ -42,6 +42,9 @@ internal sealed class NodeStart(
     /// <summary>The snapshot that the log begins behind.</summary>
     public LogIndex Snapshot { get; private set; }
 
+    /// <inheritdoc cref="RecoveryFinished.Tail"/>
+    public JournalTail? Tail { get; private set; }
+
     public long SnapshotBytes { get; private set; }
 
     /// <summary>An older snapshot had to be loaded.</summary>
@@ -69,7 +72,7 @@ internal sealed class NodeStart(
 
                 return null;
             case RecoveryFinished finished:
-                _journaled = finished.Events;
+                (_journaled, Tail) = (finished.Events, finished.Tail);
                 _readTime = node.Now - _begin;
                 _isJournalRead = true;
                 return MakeCoreWhenReady();

@@ -26,6 +26,9 @@ internal sealed record NodeEnvironment(
     /// <summary>Who may read a page of its journal at the start.</summary>
     public ReplayTurns ReplayTurns { get; } = new();
 
+    /// <summary>How the streams write together; null for a journal that takes only the messages of Akka.Persistence.</summary>
+    public Lazy<WriteGroup?>? WriteGroup { get; init; }
+
     /// <summary>Who is missed, by any stream.</summary>
     public MissingAddresses Missing { get; } = new(Settings.Remoting.LogInterval);
 
