@@ -11,12 +11,27 @@ internal sealed class CommitNotice(INode node)
     private static readonly object Key = new();
     private static readonly TimeSpan Delay = TimeSpan.FromMilliseconds(5);
 
+    /// <summary>After a longer gap between writes, the next one is unlikely to come within the delay.</summary>
+    private static readonly TimeSpan Sparse = Delay * 4;
+
+    private TimeSpan _appliedAt = -Sparse;
     private bool _isDue;
 
     /// <summary>Entries were applied, so clients are answered and may propose again.</summary>
     public void OnApplied()
     {
-        if (!_isDue && node.Core.Role == Role.Leader)
+        bool isSparse = node.Core.Now - _appliedAt >= Sparse;
+        _appliedAt = node.Core.Now;
+        if (_isDue || node.Core.Role != Role.Leader)
+        {
+            return;
+        }
+
+        if (isSparse)
+        {
+            Send();
+        }
+        else
         {
             _isDue = true;
             node.Timers.StartSingleTimer(Key, CommitsTellable.Instance, Delay);

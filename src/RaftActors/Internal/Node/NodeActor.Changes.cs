@@ -79,6 +79,7 @@ internal sealed partial class NodeActor
             _health.OnNewLeader();
             Publish(new StreamLeaderChanged(_link.Id, Me, change.Leader, change.Term));
             _forwarded.OnNewLeader(change.Leader);
+            SweepForwarded();
             _operators.OnNewLeader(change.Leader, change.Term);
         }
 
@@ -111,7 +112,17 @@ internal sealed partial class NodeActor
         if (_start is null && !reachability.Reachable)
         {
             _forwarded.OnUnreachable(reachability.Peer);
+            SweepForwarded();
             Step(new RaftInput.PeerUnreachable(reachability.Peer));
+        }
+    }
+
+    /// <summary>Their deadlines may be earlier now.</summary>
+    private void SweepForwarded()
+    {
+        if (_openProposals.Forwarded.Count > 0)
+        {
+            EnsureSweep();
         }
     }
 

@@ -85,6 +85,7 @@ internal sealed partial class NodeActor
     private void Begin(RaftCore core, NodeStart start)
     {
         _core = core;
+        _tail = start.Tail;
         _start = null;
         _identity.Start();
         _channels.Adopt(core.Membership);

@@ -16,7 +16,7 @@ internal sealed partial class NodeActor
 
     private readonly TimerLag _timerLag = new();
     private readonly TimeSpan _sweepEvery;
-    private bool _isSweepDue;
+    private TimeSpan _sweepAt = TimeSpan.MaxValue;
     private bool _isElectionRequested;
 
     private void Serve(ClientRequest request)
@@ -55,12 +55,28 @@ internal sealed partial class NodeActor
         }
     }
 
-    private void EnsureSweep()
+    private void EnsureSweep() => SweepWithin(_sweepEvery);
+
+    /// <summary>
+    /// Nothing is due for a proposal on its way to a leader's log before its deadline, or the first inquiry. With many streams, a timer
+    /// for each would cost as much as the proposal.
+    /// </summary>
+    private void EnsureSweep(PendingProposal proposal)
     {
-        if (!_isSweepDue)
+        if (proposal.Deadline <= _sweepAt)
         {
-            _isSweepDue = true;
-            Timers.StartSingleTimer(SweepKey, SweepRequests.Instance, _sweepEvery);
+            long ticks = Math.Min((proposal.Deadline - Now).Ticks, _link.Settings.ElectionTimeoutMax.Ticks / 2);
+            SweepWithin(TimeSpan.FromTicks(Math.Max(ticks, _sweepEvery.Ticks)));
+        }
+    }
+
+    private void SweepWithin(TimeSpan delay)
+    {
+        TimeSpan at = Now + delay;
+        if (at < _sweepAt)
+        {
+            _sweepAt = at;
+            Timers.StartSingleTimer(SweepKey, SweepRequests.Instance, delay);
         }
     }
 
@@ -69,7 +85,7 @@ internal sealed partial class NodeActor
     /// </summary>
     private void Sweep()
     {
-        _isSweepDue = false;
+        _sweepAt = TimeSpan.MaxValue;
         TimeSpan now = Now;
         _openRequests.Sweep(request =>
         {

@@ -71,6 +71,7 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
     /// <summary>Null when the node has started.</summary>
     private NodeStart? _start;
     private RaftCore _core = null!;
+    private JournalTail? _tail;
     private bool _isStepping;
     private bool _isFlushQueued;
 
@@ -217,6 +218,11 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
 
         if (_start is null && !_isEnding)
         {
+            if (_openProposals.Leaderless > 0 || _gate.IsHolding)
+            {
+                EnsureSweep();
+            }
+
             _heartbeats.Publish();
             _features.AfterMessage();
             if (_features.RestartReason is { } reason && !_isEnding)
@@ -341,12 +347,15 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
             return;
         }
 
-        EnsureSweep();
         if (request is not PendingProposal proposal)
         {
+            EnsureSweep();
             Serve(request);
+            return;
         }
-        else if (_proposals.Take(proposal))
+
+        EnsureSweep(proposal);
+        if (_proposals.Take(proposal))
         {
             _proposals.Flush();
         }
@@ -476,7 +485,14 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
         }
 
         _writes.Add(persist);
-        _journal.Tell(persist);
+        if (_tail is null)
+        {
+            _journal.Tell(persist);
+        }
+        else
+        {
+            _tail.Add(persist);
+        }
     }
 
     /// <summary>Gives the state machine as much of what is committed as it may have now.</summary>
