@@ -47,10 +47,9 @@ public sealed partial class RaftCore
         {
             follower.HeardByNode(at);
         }
-        else if (_state.Role == Role.Follower && alive.Peer == _state.Leader && at > _state.LeaderHeardAt)
+        else if (_state.Role == Role.Follower && alive.Peer == _state.Leader)
         {
-            _state.LeaderHeardAt = _state.LeaderContactAt = at;
-            _state.Clock.HeardLeader(at);
+            _election.OnLeaderAlive(at);
         }
     }
 
@@ -58,7 +57,7 @@ public sealed partial class RaftCore
     {
         if (_state.Leadership is { } leadership)
         {
-            _leader.Quiescence.OnPeerSilent(leadership, peer);
+            _leader.OnPeerSilent(leadership, peer);
         }
         else if (peer == _state.Leader)
         {

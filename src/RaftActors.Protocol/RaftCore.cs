@@ -250,7 +250,7 @@ public sealed partial class RaftCore
         {
             _leaderReads.Continue(leadership);
             _leader.Sender.ContinueSparing(leadership);
-            _leader.Heartbeats.Continue(leadership);
+            _leader.ReviewHeartbeats(leadership);
         }
 
         return _state.Effects;

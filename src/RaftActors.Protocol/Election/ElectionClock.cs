@@ -21,13 +21,16 @@ internal sealed class ElectionClock
     /// <summary>Says how long a wait may be; counts from the next one on.</summary>
     public RaftOptions Options { get; set; }
 
+    /// <summary>When a node heartbeat last spoke for the leader; null if none has during this wait.</summary>
+    public TimeSpan? LeaderAliveAt { get; set; }
+
     /// <summary>A new wait of random length begins.</summary>
     public void Restart(TimeSpan now) => Restart(now, ElectionTurn.Any);
 
     /// <summary>The same, from a part of the range.</summary>
     public void Restart(TimeSpan now, ElectionTurn turn)
     {
-        _since = now;
+        (_since, LeaderAliveAt) = (now, null);
         _timeout = RandomTimeout(turn);
         _timers.Start(RaftTimer.Election, _timeout);
     }
@@ -35,7 +38,7 @@ internal sealed class ElectionClock
     /// <summary>The shortest wait is over already. A part of it is left, so that members that notice one after the other do not all stand at once.</summary>
     public void RestartAfterSilence(TimeSpan now, ElectionTurn turn)
     {
-        _since = now;
+        (_since, LeaderAliveAt) = (now, null);
         _timeout = RandomTimeout(turn) - (Options.ElectionTimeoutMin * 0.75);
         _timers.Start(RaftTimer.Election, _timeout);
     }
@@ -47,7 +50,9 @@ internal sealed class ElectionClock
     public void Stop() => _timers.Stop(RaftTimer.Election);
 
     /// <summary>The timer ran out. True when the wait is really over; otherwise it is set for the rest.</summary>
-    public bool IsDue(TimeSpan now)
+    /// <param name="now">The time.</param>
+    /// <param name="isWatched">The leader's silence will be reported, so the timer need not run out before.</param>
+    public bool IsDue(TimeSpan now, bool isWatched = false)
     {
         TimeSpan rest = _since + _timeout - now;
         if (rest <= TimeSpan.Zero)
@@ -55,7 +60,7 @@ internal sealed class ElectionClock
             return true;
         }
 
-        _timers.Start(RaftTimer.Election, rest);
+        _timers.Start(RaftTimer.Election, isWatched ? NodeHeartbeats.LongTimer(Options) : rest);
         return false;
     }
 

@@ -58,7 +58,8 @@ internal sealed class ElectionLogic
             return;
         }
 
-        if (!_state.Clock.IsDue(_state.Now))
+        bool isWatched = _state.Clock.LeaderAliveAt is { } alive && NodeHeartbeats.IsFresh(_state, alive);
+        if (!_state.Clock.IsDue(_state.Now, isWatched))
         {
             _turnsWaited = 0;
             _silentRounds = 0;
@@ -107,6 +108,21 @@ internal sealed class ElectionLogic
         if (_state.Quiescence.End(_state.Now))
         {
             _state.Clock.RestartAfterSilence(_state.Now, ElectionTurns.Of(_state));
+        }
+        else if (_state.Clock.LeaderAliveAt is not null)
+        {
+            OnElectionTimeout();
+        }
+    }
+
+    /// <summary>A node heartbeat has spoken for the leader.</summary>
+    public void OnLeaderAlive(TimeSpan at)
+    {
+        _state.Clock.LeaderAliveAt = at;
+        if (at > _state.LeaderHeardAt)
+        {
+            _state.LeaderHeardAt = _state.LeaderContactAt = at;
+            _state.Clock.HeardLeader(at);
         }
     }
 

@@ -21,6 +21,12 @@ internal sealed class AppliedHistory
         _samples.Add((nextToken, applied));
     }
 
+    public void Restart(ulong nextToken, LogIndex applied)
+    {
+        _samples.Clear();
+        Add(nextToken, applied);
+    }
+
     /// <summary>What the leader had applied one to two heartbeats before it sent the message with this token.</summary>
     public LogIndex Before(ulong token) => _samples[Math.Max(0, _samples.FindLastIndex(s => s.NextToken <= token) - 1)].Applied;
 }

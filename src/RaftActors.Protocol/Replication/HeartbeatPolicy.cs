@@ -9,8 +9,6 @@ internal sealed class HeartbeatPolicy(RaftState state, AppendSender sender)
     /// <summary>Beside so many batches in a heartbeat interval, heartbeats cost nothing, and <see cref="SendPolicy"/> needs them.</summary>
     private const int ManyBatches = 20;
 
-    private TimeSpan LongInterval => state.Options.ElectionTimeoutMin / 2;
-
     public void Send(Leadership leadership)
     {
         leadership.ReliesOnNodeHeartbeats = MayRely(leadership);
@@ -25,20 +23,20 @@ internal sealed class HeartbeatPolicy(RaftState state, AppendSender sender)
         leadership.FirstTokenSinceHeartbeat = leadership.NextToken;
     }
 
-    public void StartTimer(Leadership leadership) =>
-        state.Timers.Start(RaftTimer.Heartbeat, leadership.ReliesOnNodeHeartbeats ? LongInterval : state.Options.HeartbeatInterval);
-
-    /// <summary>At the end of every step of a leader: whatever needs prompt heartbeats does not wait for the long interval.</summary>
-    public void Continue(Leadership leadership)
+    /// <summary>A peer that is away has to hear of this leader soon after its return, or it campaigns.</summary>
+    public void StartTimer(Leadership leadership)
     {
-        if (leadership.ReliesOnNodeHeartbeats && !state.Quiescence.IsOn && !MayRely(leadership))
+        bool isAnyAway = false;
+        foreach (PeerProgress peer in leadership.Peers)
         {
-            leadership.ReliesOnNodeHeartbeats = false;
-            StartTimer(leadership);
+            isAnyAway |= !NodeHeartbeats.IsFresh(state, peer.AliveAt);
         }
+
+        TimeSpan longInterval = state.Options.ElectionTimeoutMin / (isAnyAway ? 2 : 1);
+        state.Timers.Start(RaftTimer.Heartbeat, leadership.ReliesOnNodeHeartbeats ? longInterval : state.Options.HeartbeatInterval);
     }
 
-    private bool MayRely(Leadership leadership)
+    public bool MayRely(Leadership leadership)
     {
         bool isAnyCovered = false;
         foreach (PeerProgress peer in leadership.Peers)
@@ -61,18 +59,23 @@ internal sealed class HeartbeatPolicy(RaftState state, AppendSender sender)
             && state.Fitness == Fitness.Fit
             && leadership is { Transfer: null, Change: null }
             && leadership.Rate.PerSecond * state.Options.HeartbeatInterval.TotalSeconds < ManyBatches
-            && LongInterval > state.Options.HeartbeatInterval;
+            && state.Options.ElectionTimeoutMin > 2 * state.Options.HeartbeatInterval;
     }
 
     /// <summary>A heartbeat repairs what was lost, and its answer says how far the follower has applied.</summary>
     private bool IsNeeded(Leadership leadership, PeerProgress peer)
     {
         bool hasJustAnswered = peer.AnsweredToken >= leadership.FirstTokenSinceHeartbeat;
-        bool hasEverything = peer.MayQuiesce && peer.Match == state.Log.Last.Index && peer.Flow.LastApplied >= state.CommitIndex;
-        return peer.AliveAt <= state.Now - LongInterval
+
+        // A stream that should have quiesced by now waits for something, perhaps for news from this peer.
+        bool hasNoNews = peer is { MayQuiesce: true, Flow.Fitness: Fitness.Fit }
+            && peer.Match == state.Log.Last.Index
+            && peer.Flow.LastApplied >= state.CommitIndex
+            && state.Now - leadership.BusyAt < state.Options.QuiesceAfter;
+        return !NodeHeartbeats.IsFresh(state, peer.AliveAt)
             || peer.State != PeerState.Replicating
             || peer.IsStalled(state.Now, state.Options.HeartbeatInterval)
             || leadership.Reads.Count > 0
-            || !(hasJustAnswered || hasEverything);
+            || !(hasJustAnswered || hasNoNews);
     }
 }

@@ -12,6 +12,7 @@ internal sealed class LeaderReplication
     private readonly RaftState _state;
     private readonly RoleTransitions _roles;
     private readonly SendPolicy _policy;
+    private readonly HeartbeatPolicy _heartbeats;
     private readonly Pacing _pacing;
     private readonly FullConsensus _fullConsensus;
 
@@ -24,15 +25,13 @@ internal sealed class LeaderReplication
         _fullConsensus = new FullConsensus(state);
         Sender = new AppendSender(state, _policy);
         Feed = new StorageFeed(state, Sender);
-        Heartbeats = new HeartbeatPolicy(state, Sender);
+        _heartbeats = new HeartbeatPolicy(state, Sender);
         Quiescence = new LeaderQuiescence(state, Sender);
     }
 
     public AppendSender Sender { get; }
 
     public StorageFeed Feed { get; }
-
-    public HeartbeatPolicy Heartbeats { get; }
 
     public LeaderQuiescence Quiescence { get; }
 
@@ -217,9 +216,10 @@ internal sealed class LeaderReplication
             return;
         }
 
-        Heartbeats.Send(leadership);
+        _heartbeats.Send(leadership);
         leadership.Reads.Expire(_state.Now - _state.Options.ElectionTimeoutMax, "no quorum has confirmed the leader in time");
-        Heartbeats.StartTimer(leadership);
+        _heartbeats.StartTimer(leadership);
+        WatchQuorum(leadership);
     }
 
     /// <summary>
@@ -228,14 +228,58 @@ internal sealed class LeaderReplication
     /// </summary>
     public void OnQuorumCheckDue()
     {
-        TimeSpan rest = QuorumHeardAt() + _state.Options.ElectionTimeoutMin - _state.Now;
-        if (rest <= TimeSpan.Zero)
+        if (QuorumHeardAt() + _state.Options.ElectionTimeoutMin <= _state.Now)
         {
             _roles.BecomeFollower(_state.Term, NodeId.None, NodeId.None, "no contact with a quorum for an election timeout");
             return;
         }
 
-        _state.Timers.Start(RaftTimer.StepDown, rest);
+        WatchQuorum(_state.Leadership!);
+    }
+
+    /// <summary>Sets the timer for the next check. None is needed while a silent follower will be reported, and a quorum is heard.</summary>
+    private void WatchQuorum(Leadership leadership)
+    {
+        if (!_state.Options.CheckQuorum || _state.Quiescence.IsOn || _state.Timers.IsRunning(RaftTimer.StepDown))
+        {
+            return;
+        }
+
+        TimeSpan heardAt = QuorumHeardAt();
+        if (!leadership.ReliesOnNodeHeartbeats || !NodeHeartbeats.IsFresh(_state, heardAt))
+        {
+            TimeSpan rest = heardAt + _state.Options.ElectionTimeoutMin - _state.Now;
+            _state.Timers.Start(RaftTimer.StepDown, TimeSpan.FromTicks(Math.Max(1, rest.Ticks)));
+        }
+    }
+
+    /// <summary>At the end of every step of a leader: whatever needs prompt heartbeats does not wait for the long interval.</summary>
+    public void ReviewHeartbeats(Leadership leadership)
+    {
+        if (leadership.ReliesOnNodeHeartbeats && !_state.Quiescence.IsOn && !_heartbeats.MayRely(leadership))
+        {
+            // Lag is measured in heartbeats, and the last ones are too far apart to judge a successor by.
+            leadership.Applied.Restart(leadership.NextToken, _state.AppliedIndex);
+            SendHeartbeatsNow(leadership);
+        }
+    }
+
+    /// <summary>The node heartbeats of a peer have stopped. It may still be there, and must not wait for the long interval.</summary>
+    public void OnPeerSilent(Leadership leadership, NodeId peer)
+    {
+        bool isWaiting = leadership.ReliesOnNodeHeartbeats && !_state.Quiescence.IsOn;
+        Quiescence.OnPeerSilent(leadership, peer);
+        if (isWaiting)
+        {
+            SendHeartbeatsNow(leadership);
+        }
+    }
+
+    private void SendHeartbeatsNow(Leadership leadership)
+    {
+        _heartbeats.Send(leadership);
+        _heartbeats.StartTimer(leadership);
+        WatchQuorum(leadership);
     }
 
     /// <summary>When a quorum was heard last: one that every new leader would need a vote of.</summary>

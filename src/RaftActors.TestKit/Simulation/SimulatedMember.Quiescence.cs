@@ -5,6 +5,7 @@ namespace RaftActors.TestKit.Simulation;
 // The heartbeats between nodes: for a quiesced member, and in some profiles for an active one too.
 public sealed partial class SimulatedMember
 {
+    private readonly Dictionary<NodeId, TimeSpan> _aliveAt = [];
     private QuiescenceWatch? _watch;
 
     /// <summary>How often its core has quiesced.</summary>
@@ -50,6 +51,11 @@ public sealed partial class SimulatedMember
         foreach (NodeId peer in leads ? core.Peers.Select(follower => follower.Id) : core.Leader.IsNone ? [] : [core.Leader])
         {
             _cluster.Network.Send(Id, peer, new StillQuiescent(term), _ => _cluster[peer.Value].HearNode(Id, term, identity, leads));
+            if (_watch is null && _aliveAt.TryGetValue(peer, out TimeSpan at) && Clock - at >= core.Options.ElectionTimeoutMin * 0.625)
+            {
+                _aliveAt.Remove(peer);
+                Later(TimeSpan.Zero, () => Take(new RaftInput.PeerSilent(peer)));
+            }
         }
 
         Later(core.Options.ElectionTimeoutMin / 4, SendNodeHeartbeats);
@@ -57,8 +63,9 @@ public sealed partial class SimulatedMember
 
     private void HearNode(NodeId from, Term term, StreamIdentity identity, bool isLeader)
     {
-        if (!IsPaused && Core?.Identity == identity)
+        if (!IsPaused && Core?.Identity == identity && Core.Term == term)
         {
+            _aliveAt[from] = Clock;
             Take(new RaftInput.PeerAlive(from, term, Clock));
             if (isLeader)
             {

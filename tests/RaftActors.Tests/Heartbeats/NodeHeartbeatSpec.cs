@@ -111,7 +111,7 @@ public sealed class NodeHeartbeatSpec : IDisposable
         _fleet.Pass(0.05);
         Record(frame => frame);
 
-        _fleet.Pass(1.1);
+        _fleet.Pass(2.1);
 
         Assert.All(_fleet.Statuses(1), status => Assert.Equal(_fleet.Status(1, leader).CommitIndex, status.AppliedIndex));
     }

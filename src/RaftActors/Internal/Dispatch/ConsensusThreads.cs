@@ -43,7 +43,7 @@ internal sealed class ConsensusThreads(string id, int maxThreads, TimeSpan turn)
             return false;
         }
 
-        if (chain.Owner.AnyWaits || !chain.TryAdd(work))
+        if (chain.Owner.AnyWaits || !chain.TryDefer(work))
         {
             chain.Owner.Queue(work);
         }

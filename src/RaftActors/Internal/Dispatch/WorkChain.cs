@@ -15,6 +15,7 @@ internal sealed class WorkChain(ConsensusThreads owner, Action<IRunnable> elsewh
     private readonly Lock _guard = new();
     private readonly Queue<IRunnable> _next = new();
     private readonly Queue<IRunnable> _last = new();
+    private readonly Queue<IRunnable> _deferred = new();
     private IGuest? _guest;
     private bool _isOpen;
     private bool _isWatched;
@@ -51,6 +52,20 @@ internal sealed class WorkChain(ConsensusThreads owner, Action<IRunnable> elsewh
         }
     }
 
+    /// <summary>The same for work that waits until the chain has nothing else to do.</summary>
+    public bool TryDefer(IRunnable work)
+    {
+        lock (_guard)
+        {
+            if (_isOpen)
+            {
+                _deferred.Enqueue(work);
+            }
+
+            return _isOpen;
+        }
+    }
+
     /// <summary>The thread begins.</summary>
     public void Open()
     {
@@ -76,7 +91,7 @@ internal sealed class WorkChain(ConsensusThreads owner, Action<IRunnable> elsewh
     {
         lock (_guard)
         {
-            return _next.TryDequeue(out IRunnable? next) || _last.TryDequeue(out next) ? next : null;
+            return _next.TryDequeue(out IRunnable? next) || _last.TryDequeue(out next) || _deferred.TryDequeue(out next) ? next : null;
         }
     }
 

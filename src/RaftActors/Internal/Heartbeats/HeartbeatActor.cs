@@ -19,6 +19,9 @@ internal sealed class HeartbeatActor(NodeEnvironment environment) : UntypedActor
     /// <summary>So many frames may be lost before a node counts as silent.</summary>
     private const int BeatsPerTimeout = 4;
 
+    /// <summary>The part of an election timeout after which two beats are missing.</summary>
+    private const double SilentAfter = 2.5 / BeatsPerTimeout;
+
     private static readonly object Beat = new();
 
     private readonly Dictionary<(StreamId Stream, NodeId Member), Watched> _members = [];
@@ -146,6 +149,14 @@ internal sealed class HeartbeatActor(NodeEnvironment environment) : UntypedActor
                     (watch is null ? peer.Node.Active : peer.Node.Quiesced)
                         .Add(new AliveMember(link.Id, link.Self, peer.Id, link.Status.Identity.Stream, member.Term));
                 }
+
+                // Once for each silence. Its core has put its timers off, and has to set them before an election timeout is over.
+                if (watch is null && peer.Memory.Alive is { } alive && alive.Term == member.Term && !ReferenceEquals(alive, peer.Reported)
+                    && now - alive.At >= link.Settings.ElectionTimeoutMin * SilentAfter)
+                {
+                    peer.Reported = alive;
+                    member.Node.Tell(new RaftInput.PeerSilent(peer.Id));
+                }
             }
 
             if (watch?.FindSilent(now, link.Settings.ElectionTimeoutMin) is { IsNone: false } silent)
@@ -196,6 +207,7 @@ internal sealed class HeartbeatActor(NodeEnvironment environment) : UntypedActor
         (TimeSpan now, DateTimeOffset date, IActorRef sender) = (Now, environment.Clock.Date, Sender);
         TimeSpan at = WithoutPauses(now);
         Neighbour? verified = null;
+        PeerMemory.Heartbeat? heard = null;
         foreach (AliveMember alive in heartbeat.Members)
         {
             // Another cluster may have the same numbers, and another node may have had this address before.
@@ -213,7 +225,7 @@ internal sealed class HeartbeatActor(NodeEnvironment environment) : UntypedActor
             watched.Member.Link.Status.Touch(date);
             if (heartbeat.CoversActive && peer.Node.IsShared)
             {
-                peer.Memory.Alive = new PeerMemory.Heartbeat(alive.Term, at);
+                peer.Memory.Alive = heard = heard?.Term == alive.Term ? heard : new PeerMemory.Heartbeat(alive.Term, at);
             }
 
             // A quiesced leader has to wake for a follower that has missed the order to quiesce.
@@ -242,7 +254,11 @@ internal sealed class HeartbeatActor(NodeEnvironment environment) : UntypedActor
         public bool IsShared { get; set; }
     }
 
-    private sealed record Peer(NodeId Id, PeerMemory Memory, Neighbour Node);
+    private sealed record Peer(NodeId Id, PeerMemory Memory, Neighbour Node)
+    {
+        /// <summary>The heartbeat after which it was reported as silent.</summary>
+        public PeerMemory.Heartbeat? Reported { get; set; }
+    }
 
     /// <summary>A member of this node. It has a watch while it is quiesced.</summary>
     private sealed record Watched(WatchMember Member, Peer[] Peers, QuiescenceWatch? Watch)

@@ -254,7 +254,7 @@ internal sealed class Association : AssociationHandle, IHandleEventListener
             Table.RecordSystemMessage(peer);
         }
 
-        if (!TryDeliver(envelope))
+        if (!TryDeliver(envelope, pdu.Payload.Memory))
         {
             WireMessage content = envelope.Message.Content;
             _isClient |= content.IsOfClients || content.IsOfOperators;
@@ -267,7 +267,7 @@ internal sealed class Association : AssociationHandle, IHandleEventListener
         }
     }
 
-    private bool TryDeliver(WireEnvelope envelope)
+    private bool TryDeliver(WireEnvelope envelope, ReadOnlyMemory<byte> pdu)
     {
         if (envelope is not { Message.IsPeerFrame: true, IsSystemMessage: false, HasAck: false, Sender.IsEmpty: false }
             || _adapter is not { MayBypassAkka: true, Receiver: { } receiver }
@@ -285,7 +285,8 @@ internal sealed class Association : AssociationHandle, IHandleEventListener
 
         bool isHeartbeat = envelope.Message.Bytes is [_, (byte)PeerFrameType.Quiescent, ..];
         IActorRef actor = (isHeartbeat ? _adapter.Heartbeats : null) ?? receiver.Actor;
-        actor.Tell(new PeerFrame(envelope.Message.Bytes.ToArray()), _sender);
+        _ = pdu.Span.Overlaps(envelope.Message.Bytes, out int offset);
+        actor.Tell(new PeerFrame(pdu.Slice(offset, envelope.Message.Bytes.Length)), _sender);
         return true;
     }
 

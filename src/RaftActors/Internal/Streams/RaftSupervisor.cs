@@ -7,6 +7,7 @@ using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.Node;
 using RaftActors.Internal.Heartbeats;
+using RaftActors.Internal.MemberState;
 using RaftActors.Internal.Network;
 using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Peers;
@@ -32,6 +33,7 @@ internal sealed class RaftSupervisor : UntypedActor
     private readonly Dictionary<IActorRef, Entry> _byActor = [];
     private readonly HashSet<string> _keptDispatchers = [];
     private IActorRef? _finalizer;
+    private DateTimeOffset _receivedAt;
 
     public RaftSupervisor(RaftStreams streams, NodeEnvironment environment)
     {
@@ -80,11 +82,8 @@ internal sealed class RaftSupervisor : UntypedActor
     {
         switch (message)
         {
-            case PeerFrame bundle when BundleBody.IsBundle(bundle):
-                RouteAll(bundle);
-                break;
             case PeerFrame frame:
-                Route(frame);
+                Receive(frame);
                 break;
             case AddStream add:
                 Add(add);
@@ -140,15 +139,20 @@ internal sealed class RaftSupervisor : UntypedActor
         _streams.SupervisorEnded();
     }
 
-    private void RouteAll(PeerFrame bundle)
+    private void Receive(PeerFrame frame)
     {
-        if (BundleBody.TryDecode(bundle, out List<PeerFrame>? frames, out string? error))
+        _receivedAt = _environment.Clock.Date;
+        if (!BundleBody.IsBundle(frame))
+        {
+            Route(frame);
+        }
+        else if (BundleBody.TryDecode(frame, out List<PeerFrame>? frames, out string? error))
         {
             frames.ForEach(Route);
         }
         else
         {
-            _environment.Traffic.Received(bundle.Bytes.Length);
+            _environment.Traffic.Received(frame.Bytes.Length);
             Refuse(error);
         }
     }
@@ -177,7 +181,7 @@ internal sealed class RaftSupervisor : UntypedActor
             return;
         }
 
-        if (!_entries.TryGetValue(header.Stream, out Entry? entry) || (entry.Next is null && !header.IsFor(entry.Link.Self)))
+        if (!_entries.TryGetValue(header.Stream, out Entry? entry) || (entry.Next is null && !header.IsFor(entry.Member)))
         {
             Unknown(frame, header);
         }
@@ -212,8 +216,8 @@ internal sealed class RaftSupervisor : UntypedActor
 
     private void Deliver(PeerFrame frame, in PeerFrameHeader header, Entry entry)
     {
-        entry.Link.Status.Touch(_environment.Clock.Date);
-        if (entry.Link.Gate.Channels is not { } channels)
+        entry.Status.Touch(_receivedAt);
+        if (entry.Gate.Channels is not { } channels)
         {
             // Recovering, or failed: as good as lost, and the protocol lives with loss.
             return;
@@ -401,6 +405,13 @@ internal sealed class RaftSupervisor : UntypedActor
         private readonly List<TaskCompletionSource> _stops = [];
 
         public StreamLink Link { get; } = link;
+
+        // Every frame needs these, and with many streams each reference that is followed is a cache miss.
+        public NodeId Member { get; } = link.Self;
+
+        public PublishedStatus Status { get; } = link.Status;
+
+        public RequestGate Gate { get; } = link.Gate;
 
         /// <summary>Another member of the same stream here; null, as nearly always, for none.</summary>
         public Entry? Next { get; set; }
