@@ -116,6 +116,11 @@ internal sealed class BenchmarkNode(RaftCatalog<Deposit> catalog, int streams)
                 Interlocked.Increment(ref _failures);
                 Interlocked.Add(ref _unknown[n], e.IsCertainlyNotApplied ? 0 : 1);
             }
+            catch (TimeoutException)
+            {
+                // The stream could not be found in time, so nothing was sent.
+                Interlocked.Increment(ref _failures);
+            }
         }
     }
 

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using RaftActors.Bench.Catalog;
 
 switch (args)
@@ -6,9 +7,19 @@ switch (args)
         await BenchmarkNode.RunAsync(settings);
         return 0;
     case [var text] when int.TryParse(text, out int streams) && streams > 0:
+        // A signal ends the run in order, so that no overloaded node outlives it.
+        TaskCompletionSource<bool> interrupted = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        using (PosixSignalRegistration.Create(PosixSignal.SIGTERM, Interrupt))
+        using (PosixSignalRegistration.Create(PosixSignal.SIGINT, Interrupt))
         using (CatalogBenchmark benchmark = new(streams))
         {
-            return await benchmark.RunAsync() ? 0 : 1;
+            return await await Task.WhenAny(benchmark.RunAsync(), interrupted.Task) ? 0 : 1;
+        }
+
+        void Interrupt(PosixSignalContext signal)
+        {
+            signal.Cancel = true;
+            interrupted.TrySetResult(false);
         }
 
     default:
