@@ -81,7 +81,8 @@ def main() -> None:
                         figures.setdefault(row, {}).setdefault(setting, []).append(run[key])
                         failed[setting] += run["errors"] if key == "per_s" else 0
                         print(f"{setting}, {row}: {run[key]:,.1f}", file=sys.stderr, flush=True)
-    rows = [(row, [f"{statistics.median(values[s]):,.{1 if row.endswith('ms') else 0}f}" for s in SETTINGS]) for row, values in figures.items()]
+    rows = [(row, [f"{statistics.median(values[s]):,.{1 if row.endswith('ms') else 0}f}" for s in SETTINGS])
+            for row, values in figures.items()]
     table("Load", SETTINGS, [*rows, ("failed writes", [str(count) for count in failed.values()])])
 
 

@@ -20,7 +20,7 @@ internal sealed class CountingMailbox(Settings settings, Config config)
     private readonly MailboxType _wrapped =
         (MailboxType)Activator.CreateInstance(Type.GetType(config.GetString("wrapped-type"), throwOnError: true)!, settings, config)!;
 
-    /// <summary>Wraps the mailboxes of all actors but the loggers.</summary>
+    /// <summary>Wraps the mailboxes of all actors but the loggers and the one that sends the heartbeats of the node.</summary>
     public static string Hocon => string.Join(
         '\n',
         Wrap<UnboundedMailbox>("akka.actor.default-mailbox"),

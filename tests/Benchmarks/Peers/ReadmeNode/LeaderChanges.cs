@@ -4,20 +4,23 @@ using RaftActors;
 namespace Peers;
 
 /// <summary>Counts how often a member in this process has become the leader of its stream, by an election or a transfer.</summary>
-internal sealed class LeaderChanges : UntypedActor
+internal static class LeaderChanges
 {
     private static long _count;
 
     public static long Count => Interlocked.Read(ref _count);
 
     public static void Watch(ActorSystem system) =>
-        system.EventStream.Subscribe(system.ActorOf(Props.Create<LeaderChanges>(), "leader-changes"), typeof(StreamLeaderChanged));
+        system.EventStream.Subscribe(system.ActorOf(Props.Create<Listener>(), "leader-changes"), typeof(StreamLeaderChanged));
 
-    protected override void OnReceive(object message)
+    private sealed class Listener : UntypedActor
     {
-        if (message is StreamLeaderChanged change && change.Leader == change.Node)
+        protected override void OnReceive(object message)
         {
-            Interlocked.Increment(ref _count);
+            if (message is StreamLeaderChanged change && change.Leader == change.Node)
+            {
+                Interlocked.Increment(ref _count);
+            }
         }
     }
 }
