@@ -23,7 +23,7 @@ internal sealed class ClientSession(ulong id, TimeSpan timeout, int maxResults, 
     /// <summary>Serials below this that are not among the results are refused.</summary>
     public ulong Floor { get; set; } = 1;
 
-    public SortedList<ulong, RememberedResult> Results { get; } = [];
+    public RememberedResults Results { get; } = new();
 
     /// <summary>Bytes of the results.</summary>
     public long Bytes { get; set; }
@@ -36,13 +36,13 @@ internal sealed class ClientSession(ulong id, TimeSpan timeout, int maxResults, 
     /// <summary>Remembers that a command is applied now; the lowest serial makes room, be it this one.</summary>
     public RememberedResult Add(ulong serial, EntryId entry)
     {
-        RememberedResult result = new(this, serial, entry);
-        Results.Add(serial, result);
+        RememberedResult result = new(this, serial, entry) { IsRemembered = true };
+        Results.Add(result);
         ChangedSerials?.Add(serial);
         while (Results.Count > MaxResults)
         {
-            RememberedResult lowest = Results.GetValueAtIndex(0);
-            Results.RemoveAt(0);
+            RememberedResult lowest = Results.RemoveLowest();
+            lowest.IsRemembered = false;
             ChangedSerials?.Add(lowest.Serial);
             Bytes -= lowest.Result.Length;
 #if RAFT_MUTANTS
@@ -60,7 +60,7 @@ internal sealed class ClientSession(ulong id, TimeSpan timeout, int maxResults, 
     /// <summary>The result of a command that is still remembered. Which of them are forgotten depends on serials only, so it is the same however the entries were grouped.</summary>
     public void Keep(RememberedResult result, ReadOnlyMemory<byte> bytes)
     {
-        if (!Results.TryGetValue(result.Serial, out RememberedResult? known) || !ReferenceEquals(known, result))
+        if (!result.IsRemembered)
         {
             return;
         }
@@ -76,7 +76,7 @@ internal sealed class ClientSession(ulong id, TimeSpan timeout, int maxResults, 
         Bytes += bytes.Length;
         for (int i = 0; Bytes > MaxResultBytes; i++)
         {
-            RememberedResult lowest = Results.GetValueAtIndex(i);
+            RememberedResult lowest = Results.Values[i];
             if (!lowest.Result.IsEmpty)
             {
                 Bytes -= lowest.Result.Length;

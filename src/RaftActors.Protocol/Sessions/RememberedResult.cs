@@ -26,4 +26,7 @@ public sealed class RememberedResult
     public bool IsForgotten { get; internal set; }
 
     internal ClientSession Session { get; }
+
+    /// <summary>It is among the results of its session.</summary>
+    internal bool IsRemembered { get; set; }
 }

@@ -182,17 +182,18 @@ public sealed partial class SessionTable
         ulong serial = BinaryPrimitives.ReadUInt64LittleEndian(at);
         EntryId id = new(new Term(BinaryPrimitives.ReadInt64LittleEndian(at[8..])), new LogIndex(BinaryPrimitives.ReadInt64LittleEndian(at[16..])));
         int length = BinaryPrimitives.ReadInt32LittleEndian(at[28..]);
-        if (id.Term.Value <= 0 || id.Index.Value <= 0 || length < 0 || length > at.Length - ResultBytes || session.Results.ContainsKey(serial))
+        if (id.Term.Value <= 0 || id.Index.Value <= 0 || length < 0 || length > at.Length - ResultBytes || session.Results.TryGetValue(serial, out _))
         {
             return false;
         }
 
         RememberedResult result = new(session, serial, id)
         {
+            IsRemembered = true,
             IsForgotten = (at[24] & FlagForgotten) != 0,
             Result = at.Slice(ResultBytes, length).ToArray(),
         };
-        session.Results.Add(serial, result);
+        session.Results.Add(result);
         session.Bytes += length;
         at = at[(ResultBytes + length)..];
         return true;
