@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Akka.Actor;
 using RaftActors.Configuration;
+using RaftActors.Internal.Clients;
 using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Sessions;
 using RaftActors.Internal.Subscriptions;
@@ -41,7 +42,28 @@ public static class StreamClient
         SystemDefaults.AddTo(system);
         ObjectCodec codec = new((ExtendedActorSystem)system);
         codec.Check(typeof(TCommand));
-        return Akka.Actor.Props.Create(() => new StreamClientActor(typeof(TCommand), options, codec, null));
+        return StreamClientActor.Props(() => new StreamCaller(typeof(TCommand), options, codec));
+    }
+
+    /// <summary>
+    /// Sends a command, which is applied once, and returns its result. This costs much less than <c>Ask</c>, and ends when the client stops.
+    /// </summary>
+    /// <typeparam name="TResult">The result type that the command declares.</typeparam>
+    /// <param name="client">A stream client in this process.</param>
+    /// <param name="command">The command. Do not change it before the task has completed.</param>
+    /// <param name="cancellationToken">Stops retrying; <see cref="ProposalCanceledException"/> says whether it may have been applied.</param>
+    /// <exception cref="CommandRejectedException">The state machine refused it.</exception>
+    /// <exception cref="ProposalFailedException">
+    /// There is no result; the exception says whether the command may have been applied.
+    /// </exception>
+    /// <exception cref="ArgumentException">It is not a command of the client's stream.</exception>
+    public static Task<TResult> ProposeAsync<TResult>(
+        this IActorRef client, ICommand<TResult> command, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(command);
+        return SentCommands.Note(KnownClient.Find(client) is { } known
+            ? known.Caller.ProposeAsync<TResult>(command, cancellationToken)
+            : ProposeFirstAsync(client, command, cancellationToken));
     }
 
     /// <inheritdoc cref="RaftStream{TCommand, TResult}.WaitForAsync"/>
@@ -52,7 +74,7 @@ public static class StreamClient
     public static async Task<TAnswer> WaitForAsync<TAnswer>(
         this IActorRef client, IQuery<TAnswer> query, Func<TAnswer, bool> condition, CancellationToken cancellationToken = default)
     {
-        RemoteWatch watch = await ClientWatches.OfAsync(client, cancellationToken).ConfigureAwait(false);
+        RemoteWatch watch = (await KnownClient.OfAsync(client, cancellationToken).ConfigureAwait(false)).Watch;
         return await watch.WaitForAsync(query, condition, cancellationToken).ConfigureAwait(false);
     }
 
@@ -66,7 +88,7 @@ public static class StreamClient
     public static async Task<(TAnswer Answer, LogIndex Index)> QueryWithIndexAsync<TAnswer>(
         this IActorRef client, IQuery<TAnswer> query, CancellationToken cancellationToken = default)
     {
-        RemoteWatch watch = await ClientWatches.OfAsync(client, cancellationToken).ConfigureAwait(false);
+        RemoteWatch watch = (await KnownClient.OfAsync(client, cancellationToken).ConfigureAwait(false)).Watch;
         return await watch.QueryWithIndexAsync(query, cancellationToken).ConfigureAwait(false);
     }
 
@@ -85,11 +107,18 @@ public static class StreamClient
         this IActorRef client, LogIndex after = default, [EnumeratorCancellation] CancellationToken cancellationToken = default)
         where TCommand : notnull
     {
-        RemoteWatch watch = await ClientWatches.OfAsync(client, cancellationToken).ConfigureAwait(false);
+        RemoteWatch watch = (await KnownClient.OfAsync(client, cancellationToken).ConfigureAwait(false)).Watch;
         await foreach (AppliedCommand<TCommand> applied in watch.SubscribeAsync<TCommand>(after, cancellationToken).ConfigureAwait(false))
         {
             yield return applied;
         }
+    }
+
+    // Without the token at first: a cancellation has to say that the command was not sent.
+    private static async Task<TResult> ProposeFirstAsync<TResult>(IActorRef client, ICommand<TResult> command, CancellationToken token)
+    {
+        KnownClient known = await KnownClient.OfAsync(client, CancellationToken.None).ConfigureAwait(false);
+        return await known.Caller.ProposeAsync<TResult>(command, token).ConfigureAwait(false);
     }
 }
 

@@ -1,47 +1,37 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using Akka.Actor;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Codecs;
-using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.Dispatch;
-using RaftActors.Internal.NodeServices;
-using RaftActors.Internal.Retries;
 using RaftActors.Internal.Sessions;
 using RaftActors.Internal.Subscriptions;
-using RaftActors.Internal.Values;
 
 namespace RaftActors.Hosting.Catalog;
 
 /// <summary>
 /// Sends commands and queries to the streams of a catalog, wherever they are. Each stream that is used gets a
-/// <see cref="StreamClientActor"/>, which is told when the stream moves or a node is away. Thread-safe.
+/// <see cref="StreamCaller"/>, which is told when the stream moves or a node is away. Thread-safe.
 /// </summary>
 internal sealed class StreamRouter(CatalogLink catalog, Type commands)
 {
     private static readonly StreamClientOptions Defaults = new() { Stream = default, Members = [] };
 
+    // Every release that has catalogs has idempotency keys. With a shorter retention, a node's first commands wait for a session.
+    private static readonly TimeSpan MinKeyRetention = TimeSpan.FromMinutes(10);
+
     private readonly ConcurrentDictionary<uint, Client> _clients = new();
     private readonly ObjectCodec _codec = new((ExtendedActorSystem)catalog.System);
-    private readonly Shape _commands = Shape.Of(commands);
     private readonly Lock _gate = new();
     private long _updatedAt;
+    private bool? _mayUseKeys;
 
     /// <summary>Encodes the command before it returns, so the caller may then change it.</summary>
     /// <exception cref="StreamNotFoundException">The stream was deleted.</exception>
     public Task<T> ProposeAsync<T>(uint id, string name, object command, CancellationToken cancellationToken) =>
-        SentCommands.Note(SendCommandAsync<T>(id, name, command, cancellationToken));
+        SentCommands.Note(LiveClientOf(id, name)?.Caller.ProposeAsync<T>(command, cancellationToken) ?? Deleted<T>(id, name));
 
     /// <inheritdoc cref="ProposeAsync"/>
-    public async Task<T> QueryAsync<T>(uint id, string name, object query, ReadConsistency consistency, CancellationToken cancellationToken)
-    {
-        AwaitedCall<ReadAnswer> call = new(CallKind.Query, _codec.EncodeQuery(query))
-        {
-            Consistency = consistency,
-            Deadline = catalog.Now + Defaults.Timeout,
-        };
-        return TypedAnswers.AnswerOf<T>(_codec, await SendAsync(id, name, call, cancellationToken).ConfigureAwait(false));
-    }
+    public Task<T> QueryAsync<T>(uint id, string name, object query, ReadConsistency consistency, CancellationToken cancellationToken) =>
+        LiveClientOf(id, name)?.Caller.QueryAsync<T>(query, consistency, cancellationToken) ?? Deleted<T>(id, name);
 
     /// <exception cref="StreamNotFoundException">The stream was deleted.</exception>
     public Task<T> WaitForAsync<T>(uint id, string name, IQuery<T> query, Func<T, bool> condition, CancellationToken cancellationToken) =>
@@ -74,56 +64,30 @@ internal sealed class StreamRouter(CatalogLink catalog, Type commands)
                 if (state.Find(id) is not { } stream)
                 {
                     _clients.TryRemove(id, out _);
-                    catalog.System.Stop(client.Handle.Actor);
+                    catalog.System.Stop(client.Caller.Actor);
                 }
                 else if (AddressesOf(state, stream) is var members && !members.SequenceEqual(client.Members))
                 {
                     client.Members = members;
-                    client.Handle.Actor.Tell(new StreamClientActor.MembersChanged(members), ActorRefs.NoSender);
+                    client.Caller.ChangeMembers(members);
                 }
             }
         }
     }
 
-    private async Task<T> SendCommandAsync<T>(uint id, string name, object command, CancellationToken cancellationToken)
+    private bool IsDeleted(uint id) => catalog.View.State.Find(id) is null;
+
+    private StreamNotFoundException WasDeleted(uint id, string name) =>
+        new(new StreamId(id), $"Stream '{name}' of catalog '{catalog.Name}' was deleted.");
+
+    private Task<T> Deleted<T>(uint id, string name) => Task.FromException<T>(WasDeleted(id, name));
+
+    private Client? LiveClientOf(uint id, string name) => IsDeleted(id) ? null : ClientOf(id, name);
+
+    private async Task<ReadAnswer> SendAsync(uint id, string name, AwaitedCall<ReadAnswer> call, CancellationToken cancellationToken)
     {
-        byte[] data = _codec.EncodeCommand(command, _commands);
-        Activity? span = RaftTrace.BeginCommand(new StreamId(id));
-        string? error = null;
-        try
-        {
-            AwaitedCall<ProposalAnswer> call = new(CallKind.Command, data)
-            {
-                Deadline = catalog.Now + Defaults.Timeout,
-                Span = span is { Recorded: true } ? span.Context : default,
-            };
-            return TypedAnswers.ResultOf<T>(_codec, await SendAsync(id, name, call, cancellationToken).ConfigureAwait(false));
-        }
-        catch (Exception e) when (span is not null)
-        {
-            error = ProposalMeasure.ErrorOf(e);
-            throw;
-        }
-        finally
-        {
-            RaftTrace.End(span, error);
-        }
-    }
-
-    private async Task<TAnswer> SendAsync<TAnswer>(uint id, string name, AwaitedCall<TAnswer> call, CancellationToken cancellationToken)
-    {
-        if (!IsDeleted() && ClientOf(id) is { } client)
-        {
-            TAnswer answer = await client.Handle.SendAsync(call, cancellationToken).ConfigureAwait(false);
-            if (answer is ProposalCommitted or ReadCompleted || !IsDeleted())
-            {
-                return answer;
-            }
-        }
-
-        throw new StreamNotFoundException(new StreamId(id), $"Stream '{name}' of catalog '{catalog.Name}' was deleted.");
-
-        bool IsDeleted() => catalog.View.State.Find(id) is null;
+        StreamCaller caller = LiveClientOf(id, name)?.Caller ?? throw WasDeleted(id, name);
+        return caller.Checked(await caller.SendAsync(call, cancellationToken).ConfigureAwait(false));
     }
 
     // Without a client the stream is deleted, which the watch's first call reports.
@@ -131,36 +95,42 @@ internal sealed class StreamRouter(CatalogLink catalog, Type commands)
     {
         lock (_gate)
         {
-            return ClientOf(id) is not { } client ? Create() : client.Watch is { IsOver: false } open ? open : client.Watch = Create();
+            return ClientOf(id, name) is not { } client ? Create()
+                : client.Watch is { IsOver: false } open ? open
+                : client.Watch = Create();
         }
 
         RemoteWatch Create() =>
             new(_codec, Defaults.Timeout, (call, token) => SendAsync(id, name, call, token), WatchLimit.Of(catalog.System).Next());
     }
 
-    private Client? ClientOf(uint id)
-    {
-        if (_clients.TryGetValue(id, out Client? known))
-        {
-            return known;
-        }
+    private Client? ClientOf(uint id, string name) => _clients.TryGetValue(id, out Client? known) ? known : Add(id, name);
 
+    private Client? Add(uint id, string name)
+    {
         lock (_gate)
         {
             CatalogState state = catalog.View.State;
-            if (_clients.TryGetValue(id, out known) || state.Find(id) is not { } stream)
+            if (_clients.TryGetValue(id, out Client? known) || state.Find(id) is not { } stream)
             {
                 return known;
             }
 
             // Not StreamClient.Props, whose checks of the configuration and the types take too long to repeat for each stream.
-            Client client = new() { Members = AddressesOf(state, stream) };
-            client.Handle = RetryHandle.Start(catalog.System, handle => ActorProps
-                .Of(() => new StreamClientActor(commands, Defaults with { Stream = new(id), Members = client.Members }, _codec, handle))
-                .WithMailbox(NodeEnvironment.TwoLanes));
-            return _clients[id] = client;
+            string[] members = AddressesOf(state, stream);
+            StreamCaller caller = new(commands, Defaults with { Stream = new(id), Members = members }, _codec)
+            {
+                MayUseKeys = _mayUseKeys ??= KeyRetention() >= MinKeyRetention,
+                WhyGone = () => IsDeleted(id) ? WasDeleted(id, name) : null,
+            };
+            caller.Start();
+            return _clients[id] = new Client(caller) { Members = members };
         }
     }
+
+    private TimeSpan KeyRetention() => catalog.Streams.Settings
+        .ForStream(NodeConfiguration.Parse(catalog.Options.Settings, $"Settings of catalog {catalog.Name}"), $"catalog {catalog.Name}.settings")
+        .IdempotencyKeyRetention;
 
     // This node is never away from itself, whatever the catalog's leader sees.
     private string[] AddressesOf(CatalogState state, Placement stream)
@@ -169,11 +139,11 @@ internal sealed class StreamRouter(CatalogLink catalog, Type commands)
         return [.. (up.Length > stream.Nodes.Length / 2 ? up : stream.Holders).Select(node => catalog.MemberOf(state.Nodes[node]).Address)];
     }
 
-    private sealed class Client
+    private sealed class Client(StreamCaller caller)
     {
         public required string[] Members { get; set; }
 
-        public RetryHandle Handle { get; set; } = null!;
+        public StreamCaller Caller => caller;
 
         public RemoteWatch? Watch { get; set; }
     }

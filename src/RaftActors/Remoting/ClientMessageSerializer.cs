@@ -16,7 +16,7 @@ namespace RaftActors.Remoting;
 /// wait milliseconds 8 (-1 for none). S2 and S3, keep and close one: session 8, wait milliseconds 8. C1, a cancellation: cancellation id 8.
 /// T1, the span that a command of a session belongs to: session 8, serial 8, trace id 16, span id 8, as W3C's Trace Context has them. Q1:
 /// consistency 1, timeout 8, request. A1: a proposal's answer (kind 1 and its fields). R1: applied index 8, result. R2: leader 4, can retry
-/// 1, reason.
+/// 1, reason. B1 and B2: batches of such requests and answers, for any streams of a node.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ClientMessageSerializer : SerializerWithStringManifest
@@ -35,7 +35,8 @@ public sealed class ClientMessageSerializer : SerializerWithStringManifest
 
     /// <summary>The types it is for.</summary>
     internal static Type[] Types { get; } =
-        [typeof(Propose), typeof(CancelProposal), typeof(ClientTrace), typeof(SessionRequest), typeof(Query), typeof(ProposalAnswer), typeof(ReadAnswer)];
+        [typeof(Propose), typeof(CancelProposal), typeof(ClientTrace), typeof(SessionRequest), typeof(Query), typeof(ProposalAnswer), typeof(ReadAnswer),
+            typeof(RequestBatch), typeof(AnswerBatch)];
 
     /// <inheritdoc/>
     public override int Identifier => Id;
@@ -55,6 +56,8 @@ public sealed class ClientMessageSerializer : SerializerWithStringManifest
         ProposalAnswer => "A1",
         ReadCompleted => "R1",
         ReadFailed => "R2",
+        RequestBatch => "B1",
+        AnswerBatch => "B2",
         _ => throw new ArgumentException($"Not a client message: {o?.GetType()}.", nameof(o)),
     };
 
@@ -107,21 +110,14 @@ public sealed class ClientMessageSerializer : SerializerWithStringManifest
                 BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(1), Milliseconds(query.Timeout));
                 query.Request.Span.CopyTo(bytes.AsSpan(9));
                 return bytes;
-            case ProposalAnswer answer:
-                bytes = new byte[AnswerCodec.Size(answer)];
-                AnswerCodec.Write(answer, bytes);
+            case ProposalAnswer or ReadAnswer:
+                bytes = new byte[SizeOfAnswer(obj)];
+                WriteAnswer(obj, bytes);
                 return bytes;
-            case ReadCompleted completed:
-                bytes = new byte[8 + completed.Result.Length];
-                BinaryPrimitives.WriteInt64LittleEndian(bytes, completed.AppliedIndex.Value);
-                completed.Result.Span.CopyTo(bytes.AsSpan(8));
-                return bytes;
-            case ReadFailed failed:
-                bytes = new byte[9 + AnswerCodec.TextSize(failed.Reason)];
-                BinaryPrimitives.WriteUInt32LittleEndian(bytes, failed.Leader.Value);
-                bytes[4] = failed.CanRetry ? (byte)1 : (byte)0;
-                AnswerCodec.WriteText(failed.Reason, bytes.AsSpan(5));
-                return bytes;
+            case RequestBatch requests:
+                return requests.Bytes;
+            case AnswerBatch answers:
+                return answers.Bytes;
             default:
                 throw new ArgumentException($"Not a client message: {obj?.GetType()}.", nameof(obj));
         }
@@ -154,16 +150,58 @@ public sealed class ClientMessageSerializer : SerializerWithStringManifest
                 return ReadTrace(bytes);
             case "Q1" when bytes.Length >= 9 && bytes[0] <= (byte)ReadConsistency.Stale:
                 return new Query(bytes.AsMemory(9), (ReadConsistency)bytes[0], Timeout(BinaryPrimitives.ReadInt64LittleEndian(bytes.AsSpan(1))));
-            case "A1" when AnswerCodec.TryRead(bytes, out ProposalAnswer? answer, out int length) && length == bytes.Length:
-                return answer;
-            case "R1" when bytes.Length >= 8:
-                return new ReadCompleted(bytes.AsMemory(8), new LogIndex(BinaryPrimitives.ReadInt64LittleEndian(bytes)));
-            case "R2" when bytes.Length >= 9 && AnswerCodec.TryReadText(bytes.AsSpan(5), out string? reason, out int length) && length == bytes.Length - 5:
-                return new ReadFailed(reason ?? string.Empty, new NodeId(BinaryPrimitives.ReadUInt32LittleEndian(bytes)), bytes[4] != 0);
+            case "B1":
+                return new RequestBatch(bytes);
+            case "B2":
+                return new AnswerBatch(bytes);
             default:
-                throw new SerializationException($"{bytes.Length} bytes with manifest '{manifest}' are not a client message.");
+                return DecodeAnswer(bytes, manifest)
+                    ?? throw new SerializationException($"{bytes.Length} bytes with manifest '{manifest}' are not a client message.");
         }
     }
+
+    internal static int SizeOfAnswer(object answer) => answer switch
+    {
+        ReadCompleted completed => 8 + completed.Result.Length,
+        ReadFailed failed => 9 + AnswerCodec.TextSize(failed.Reason),
+        _ => AnswerCodec.Size((ProposalAnswer)answer),
+    };
+
+    internal static void WriteAnswer(object answer, Span<byte> to)
+    {
+        switch (answer)
+        {
+            case ReadCompleted completed:
+                BinaryPrimitives.WriteInt64LittleEndian(to, completed.AppliedIndex.Value);
+                completed.Result.Span.CopyTo(to[8..]);
+                break;
+            case ReadFailed failed:
+                BinaryPrimitives.WriteUInt32LittleEndian(to, failed.Leader.Value);
+                to[4] = failed.CanRetry ? (byte)1 : (byte)0;
+                AnswerCodec.WriteText(failed.Reason, to[5..]);
+                break;
+            default:
+                AnswerCodec.Write((ProposalAnswer)answer, to);
+                break;
+        }
+    }
+
+    /// <summary>Null if the bytes are no answer with that manifest.</summary>
+    internal static object? DecodeAnswer(ReadOnlyMemory<byte> bytes, string manifest) => manifest switch
+    {
+        "A1" when AnswerCodec.TryRead(bytes, out ProposalAnswer? answer, out int length) && length == bytes.Length => answer,
+        "R1" when bytes.Length >= 8 => new ReadCompleted(bytes[8..], new LogIndex(BinaryPrimitives.ReadInt64LittleEndian(bytes.Span))),
+        "R2" when bytes.Length >= 9 && AnswerCodec.TryReadText(bytes.Span[5..], out string? why, out int size) && size == bytes.Length - 5 =>
+            new ReadFailed(why ?? string.Empty, new NodeId(BinaryPrimitives.ReadUInt32LittleEndian(bytes.Span)), bytes.Span[4] != 0),
+        _ => null,
+    };
+
+    internal static ActivityContext ReadSpan(ReadOnlySpan<byte> bytes) => new(
+        ActivityTraceId.CreateFromBytes(bytes[..16]),
+        ActivitySpanId.CreateFromBytes(bytes.Slice(16, 8)),
+        ActivityTraceFlags.Recorded,
+        traceState: null,
+        isRemote: true);
 
     private static Propose ReadPropose(ReadOnlyMemory<byte> bytes) => new(
         bytes[25..],
@@ -174,12 +212,7 @@ public sealed class ClientMessageSerializer : SerializerWithStringManifest
 
     private static ClientTrace ReadTrace(ReadOnlySpan<byte> bytes) => new(
         new SessionSerial(BinaryPrimitives.ReadUInt64LittleEndian(bytes), BinaryPrimitives.ReadUInt64LittleEndian(bytes[8..])),
-        new ActivityContext(
-            ActivityTraceId.CreateFromBytes(bytes.Slice(16, 16)),
-            ActivitySpanId.CreateFromBytes(bytes.Slice(32, 8)),
-            ActivityTraceFlags.Recorded,
-            traceState: null,
-            isRemote: true));
+        ReadSpan(bytes[16..]));
 
     private static byte[] WriteSession(long what, TimeSpan? wait)
     {

@@ -25,6 +25,8 @@ internal sealed class RetryModel
     private readonly Dictionary<Call, object> _answers = [];
     private readonly HashSet<Attempt> _queued = [];
     private readonly HashSet<Call> _withdrawn = [];
+    private readonly HashSet<Call> _keys = [];
+    private readonly bool _mayUseKeys;
     private TimeSpan _now;
     private Address _leader = Members[0];
     private int _order;
@@ -38,6 +40,7 @@ internal sealed class RetryModel
     {
         (_random, _isExplicit, _heals) = (new Random(seed), hasExplicitSession, heals);
         _faultRate = _random.NextDouble() * 0.9;
+        _mayUseKeys = !hasExplicitSession && _random.Next(2) == 0;
         Address self = _random.Next(2) == 0 ? Members[1] : Address.AllSystems;
         _engine = new RetryEngine(
             new RetryPolicy { HasExplicitSession = hasExplicitSession, MaxPipelined = _random.Next(1, 8), MaxOpen = heals ? 1000 : 20 },
@@ -122,6 +125,7 @@ internal sealed class RetryModel
         {
             TimeSpan timeout = TimeSpan.FromMilliseconds(_heals ? 100_000 : _random.Next(1, 8000));
             Call call = new(_random.Next(4) == 0 ? CallKind.Query : CallKind.Command) { Deadline = _now + timeout };
+            call.MayUseKey = _mayUseKeys && !call.IsRead;
             _applied[call] = 0;
             _engine.Submit(call, _now);
         }
@@ -144,7 +148,7 @@ internal sealed class RetryModel
 
     private void Send(Attempt attempt)
     {
-        SessionSerial serial = attempt.Call.Serial;
+        SessionSerial? serial = attempt.Call.UsesKey ? null : attempt.Call.Serial;
         int limit = (int)attempt.Timeout.TotalMilliseconds;
         _queued.Add(attempt);
         if (!HasFaults || _random.NextDouble() >= _faultRate)
@@ -185,7 +189,7 @@ internal sealed class RetryModel
         };
     }
 
-    private object Serve(Attempt attempt, SessionSerial serial)
+    private object Serve(Attempt attempt, SessionSerial? sent)
     {
         Call call = attempt.Call;
         if (call.IsRead)
@@ -201,6 +205,12 @@ internal sealed class RetryModel
         if (call.Kind == CallKind.Session)
         {
             return Open();
+        }
+
+        if (sent is not { } serial)
+        {
+            _applied[call] += _keys.Add(call) ? 1 : 0;
+            return new ProposalCommitted(new LogIndex(++_index), new Term(1), default);
         }
 
         if (!_sessions.TryGetValue(serial.Session, out SortedSet<ulong>? serials))

@@ -40,6 +40,21 @@ public sealed class StreamClientSpec : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Direct_call_must_say_what_was_not_sent()
+    {
+        IActorRef bank = Client();
+        ProposalCanceledException cancelled = await Assert.ThrowsAsync<ProposalCanceledException>(
+            () => bank.ProposeAsync(new Pay("anna", 1), new CancellationToken(canceled: true)));
+        Assert.True(cancelled.IsCertainlyNotProposed);
+        await Assert.ThrowsAsync<ArgumentException>(() => bank.ProposeAsync(new Stray()));
+
+        await bank.GracefulStop(Poll.Limit);
+
+        ProposalFailedException late = await Assert.ThrowsAsync<ProposalFailedException>(() => bank.ProposeAsync(new Pay("anna", 1)));
+        Assert.True(late.IsCertainlyNotApplied);
+    }
+
+    [Fact]
     public async Task Command_with_a_key_must_be_applied_once_through_different_clients()
     {
         IActorRef one = Client(), other = Client();
@@ -149,6 +164,10 @@ public sealed class StreamClientSpec : IAsyncLifetime
     {
         public string Apply(int command) => new('x', command);
     }
+
+    private sealed record Pay(string To, long Amount) : IAccountCommand, ICommand<long>;
+
+    private sealed record Stray : ICommand<long>;
 
     private sealed record Unwritable(object Amount) : IAccountCommand;
 }

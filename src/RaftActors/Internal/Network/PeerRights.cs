@@ -31,6 +31,7 @@ internal sealed class PeerRights(string name, uint[] nodes)
     public static object? RefusalOf(WireMessage request, string reason) => request switch
     {
         { IsOfOperators: true, Manifest: [(byte)'Q', ..] } => new AdminReply(false, [reason]),
+        { IsOfClients: true, Manifest: [(byte)'B', (byte)'1'] } => RequestBatch.RefusalOf(request.Bytes, reason),
         { IsOfClients: true, Manifest: [(byte)'Q', ..] } => new ReadFailed(reason, NodeId.None, CanRetry: false),
         { IsOfClients: true, Manifest: [(byte)'P' or (byte)'S', ..] } => new ProposalRefused(RefusalCode.Invalid, reason),
         _ => null,

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using RaftActors.Internal.Clients;
 
 namespace RaftActors.Internal.Retries;
 
@@ -16,4 +17,7 @@ internal sealed class Attempt(Call call, Address? member, TimeSpan timeout, bool
     public TimeSpan Timeout => timeout;
 
     public bool Forward => forward;
+
+    /// <summary>For its sender: the write that a member in this process was handed, which may still be taken back.</summary>
+    public PendingProposal? Local { get; set; }
 }

@@ -39,6 +39,15 @@ internal class Call(CallKind kind, ReadOnlyMemory<byte> data = default) : Client
     /// <summary>It is too large for a remote member, so it stays with the local one if there is any.</summary>
     public bool NeedsLocal { get; set; }
 
+    /// <summary>It is a command that its sender can give an idempotency key.</summary>
+    public bool MayUseKey { get; set; }
+
+    /// <summary>Its attempts carry one idempotency key, and no serial.</summary>
+    public bool UsesKey { get; set; }
+
+    /// <summary>For its sender: the command with that key.</summary>
+    public byte[]? Keyed { get; set; }
+
     /// <summary>The attempt that is in flight.</summary>
     public Attempt? Attempt { get; set; }
 

@@ -21,6 +21,7 @@ internal sealed class MemberRotation
     private readonly Address _self;
     private List<Address> _members = [];
     private Address _current;
+    private Address? _lastAnswered;
     private bool _hasLocal;
     private int _configured;
     private int _turn;
@@ -67,6 +68,7 @@ internal sealed class MemberRotation
     {
         Address[] gone = [.. _members.Except(members)];
         _hasEverAnswered.Clear();
+        _lastAnswered = null;
         _members = [.. members.Distinct()];
         (_configured, _hasLocal) = (_members.Count, _members.Contains(_self));
         _turn %= _members.Count;
@@ -77,6 +79,12 @@ internal sealed class MemberRotation
     /// <summary>An attempt has ended, with an answer or without.</summary>
     public void Record(Address member, bool hasAnswered)
     {
+        if (ReferenceEquals(member, _lastAnswered))
+        {
+            return;
+        }
+
+        _lastAnswered = hasAnswered ? member : _lastAnswered;
         bool hadAnswered = _hasEverAnswered.GetValueOrDefault(member);
         _hasEverAnswered[member] = hasAnswered || hadAnswered;
 

@@ -13,6 +13,9 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
 {
     private const int MaxHops = 3;
 
+    // A client whose sessions are full opens another. Each takes one of the stream's max-sessions.
+    private const int MaxSessions = 4;
+
     private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan MaxAttemptTimeout = TimeSpan.FromMinutes(10);
 
@@ -20,6 +23,7 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
     private static readonly TimeSpan MinScanInterval = TimeSpan.FromMilliseconds(20);
 
     private readonly CommandQueue _commands = new(policy.MaxPipelined);
+    private readonly KeyedStart _keyedStart = new();
     private readonly HashSet<Call> _open = [];
     private readonly PriorityQueue<Call, TimeSpan> _backoffs = new();
     private Call? _opening;
@@ -39,6 +43,8 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
 
     public SessionGrant? Session => _commands.Session;
 
+    public IEnumerable<SessionGrant> Sessions => _commands.Sessions;
+
     /// <summary>Whom the next attempt would go to.</summary>
     public Address? Member(TimeSpan now) => members?.Choose(now);
 
@@ -52,19 +58,28 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
             return;
         }
 
+        if (!policy.HasExplicitSession)
+        {
+            _commands.RetireExpired(now);
+        }
+
         Begin(call, now);
         Pump(now);
+        if (call == _commands.LastWaiting)
+        {
+            _scanAt = Min(_scanAt, call.Deadline);
+        }
     }
 
     /// <summary>Gives the engine its explicit session.</summary>
     public void UseSession(SessionGrant session, ulong nextSerial, TimeSpan now)
     {
-        _commands.Begin(session, nextSerial);
+        _commands.Begin(session, nextSerial, now);
         Pump(now);
     }
 
-    /// <summary>Further commands get a new session. True if the current one is idle, and so can be closed.</summary>
-    public bool RetireSession() => _commands.Retire();
+    /// <summary>Further commands get a new session. Returns the current ones that are idle, and so can be closed.</summary>
+    public SessionGrant[] RetireSessions() => _commands.RetireAll();
 
     /// <summary>An attempt has ended.</summary>
     /// <param name="attempt">The attempt.</param>
@@ -86,7 +101,8 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
             End(call, answer);
             if (call == _opening && SessionGrant.Of((ProposalAnswer)answer) is { } session)
             {
-                _commands.Begin(session, 1);
+                _commands.Begin(session, 1, now);
+                _keyedStart.SessionWantedUntil = null;
             }
         }
         else
@@ -135,7 +151,8 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
     /// <summary>Refuses the commands that wait, and sends no more in the current session. Those in flight get their own answers.</summary>
     public void EndSession(ProposalRefused why)
     {
-        _commands.Retire();
+        _commands.RetireAll();
+        _keyedStart.SessionWantedUntil = null;
         Array.ForEach([.. _commands.Waiting], command => Fail(command, why));
     }
 
@@ -145,6 +162,7 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
     public void Stop(ProposalRefused why, Func<Attempt, bool> tryWithdraw)
     {
         _backoffs.Clear();
+        _keyedStart.SessionWantedUntil = null;
         foreach (Call call in _open.ToArray())
         {
             call.IsUncertain |= !call.IsRead && call.Attempt is { } attempt && !tryWithdraw(attempt);
@@ -155,14 +173,17 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
 
     private static TimeSpan Min(TimeSpan a, TimeSpan b) => a < b ? a : b;
 
+    // The stream may have no room for another key, or the entry none for its bytes.
+    private static bool MayConcernKey(object? answer) => answer is Overloaded or ProposalRefused { Code: RefusalCode.EntryTooLarge };
+
     private void Begin(Call call, TimeSpan now)
     {
         _open.Add(call);
         (call.AttemptTimeout, call.Backoff) = (policy.AttemptTimeout, MinBackoff);
-        if (call.Kind == CallKind.Command)
+        call.UsesKey = call.MayUseKey && Session is null && _commands.Waiting.Count == 0 && _keyedStart.TryTake(call, now);
+        if (call.Kind == CallKind.Command && !call.UsesKey)
         {
             _commands.Add(call);
-            _scanAt = Min(_scanAt, call.Deadline);
         }
         else
         {
@@ -172,15 +193,16 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
 
     private void Pump(TimeSpan now)
     {
-        while (_commands.TryTake(out Call? command))
+        while (_commands.TryTake(now, out Call? command))
         {
             Send(command, now);
         }
 
         _opening = _opening is not null && _open.Contains(_opening) ? _opening : null;
-        if (_opening is null && Session is null && !policy.HasExplicitSession && _commands.LastWaiting?.Deadline > now)
+        TimeSpan? wantedUntil = _commands.LastWaiting?.Deadline ?? _keyedStart.SessionWantedUntil;
+        if (_opening is null && !policy.HasExplicitSession && wantedUntil > now && _commands.WantsSession(MaxSessions))
         {
-            _opening = new Call(CallKind.Session) { Request = new OpenSession(), Deadline = _commands.LastWaiting.Deadline };
+            _opening = new Call(CallKind.Session) { Request = new OpenSession(), Deadline = wantedUntil.Value };
             Begin(_opening, now);
         }
 
@@ -216,7 +238,13 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
             _whyNoSession = (ProposalAnswer)answer;
         }
 
-        if (answer is ProposalRefused refused && (isMemberGone || IsFinal(call, refused.Code)))
+        if (call.UsesKey && !call.IsUncertain && MayConcernKey(answer))
+        {
+            call.UsesKey = false;
+            _commands.Add(call);
+            _scanAt = Min(_scanAt, call.Deadline);
+        }
+        else if (answer is ProposalRefused refused && (isMemberGone || IsFinal(call, refused.Code)))
         {
             OnRefused(call, refused);
         }
@@ -243,9 +271,9 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
     private void OnRefused(Call call, ProposalRefused refused)
     {
         bool hasExpired = refused.Code == RefusalCode.SessionExpired && call.Kind == CallKind.Command && !policy.HasExplicitSession;
-        if (hasExpired && call.Serial.Session == Session?.SessionId)
+        if (hasExpired)
         {
-            _commands.Retire();
+            _commands.Retire(call.Serial.Session);
         }
 
         if (hasExpired && !call.IsUncertain)

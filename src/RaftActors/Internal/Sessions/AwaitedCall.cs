@@ -3,9 +3,16 @@ using RaftActors.Internal.Retries;
 namespace RaftActors.Internal.Sessions;
 
 /// <summary>A call whose answer is awaited in this process.</summary>
-internal sealed class AwaitedCall<TAnswer>(CallKind kind, ReadOnlyMemory<byte> data = default) : Call(kind, data)
+/// <param name="kind">What it asks for.</param>
+/// <param name="data">The command or query.</param>
+/// <param name="continuesInline">Its caller continues where it is answered, which must be a thread for clients' code.</param>
+internal sealed class AwaitedCall<TAnswer>(CallKind kind, ReadOnlyMemory<byte> data = default, bool continuesInline = false)
+    : Call(kind, data)
 {
-    private readonly TaskCompletionSource<TAnswer> _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<TAnswer> _completion =
+        new(continuesInline ? TaskCreationOptions.None : TaskCreationOptions.RunContinuationsAsynchronously);
+
+    public override bool IsAwaited => continuesInline;
 
     /// <summary>The answer. A token that is already cancelled withdraws the call before this method returns.</summary>
     /// <exception cref="ProposalCanceledException">A write was cancelled.</exception>

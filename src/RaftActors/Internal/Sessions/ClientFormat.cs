@@ -6,7 +6,7 @@ using RaftActors.Internal.Values;
 namespace RaftActors.Internal.Sessions;
 
 /// <summary>
-/// The format in which a <see cref="StreamClientActor"/> sends. A node of release 0.2.0 would commit a command that it cannot read, so
+/// The format in which a <see cref="StreamCaller"/> sends. A node of release 0.2.0 would commit a command that it cannot read, so
 /// the current format is used only after a session grant has said that all members read it.
 /// </summary>
 internal sealed class ClientFormat(ObjectCodec codec, Type commands)
@@ -15,13 +15,12 @@ internal sealed class ClientFormat(ObjectCodec codec, Type commands)
     private static readonly ConcurrentDictionary<(Type Declared, Type Actual), BuildSchema> Schemas = new();
 
     private readonly Shape _commands = Shape.Of(commands);
-    private bool _isCurrent;
+    private volatile bool _isCurrent;
     private TimeSpan _grantedAt;
 
     public bool IsCommand(object message) => commands.IsInstanceOfType(message) || message is IdempotentCommand;
 
-    public byte[] Encode(object message) =>
-        message is StreamQuery query ? codec.EncodeQuery(query.Query) : codec.EncodeCommand(message, _commands);
+    public byte[] EncodeCommand(object command) => codec.EncodeCommand(command, _commands);
 
     public void Learn(ProposalCommitted grant, TimeSpan now) => (_isCurrent, _grantedAt) = (SessionGrant.AllowsCurrentFormat(grant), now);
 

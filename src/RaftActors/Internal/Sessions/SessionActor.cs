@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Akka.Event;
 using RaftActors.Configuration;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Dispatch;
@@ -20,37 +21,41 @@ internal sealed class SessionActor : RetryActor
     private readonly RaftClock _clock;
     private readonly PendingSession _opening;
     private readonly RetryHandle _handle;
+    private readonly RetryEngine _engine;
     private readonly List<PendingSessionClose> _closing = [];
     private RaftSession? _session;
     private Call? _control;
     private TimeSpan _usedAt;
     private bool _isOver;
+    private bool _isStopped;
 
     private SessionActor(StreamLink link, RaftClock clock, PendingSession opening, RetryHandle handle)
-        : base(new RetryEngine(PolicyOf(link.Settings, opening.Options), members: null), clock, handle)
+        : base(handle)
     {
         (_link, _clock, _opening, _handle) = (link, clock, opening, handle);
+        _engine = new RetryEngine(PolicyOf(link.Settings, opening.Options), members: null);
+        Runner = new SessionRunner(this) { Actor = Self };
         handle.Actor = Self;
     }
 
+    protected override RetryRunner Runner { get; }
+
     protected override ProposalRefused WhyStopped => _isOver ? Over : new(_link.Gate.WhyClosed.Code, _link.Gate.WhyClosed.Reason);
+
+    private TimeSpan Now => _clock.Now;
 
     public static Props Props(StreamLink link, RaftClock clock, PendingSession opening) =>
         ActorProps.Of(() => new SessionActor(link, clock, opening, new RetryHandle()))
             .WithDispatcher(NodeEnvironment.Consensus)
             .WithMailbox(NodeEnvironment.TwoLanes);
 
-    protected override void PreStart()
-    {
-        Control(
-            _opening.Resume is { } old ? new KeepSessionAlive(old.SessionId) : new OpenSession(_opening.Options.Timeout),
-            _opening.Deadline);
-        CarryOut();
-    }
+    protected override void PreStart() => Control(
+        _opening.Resume is { } old ? new KeepSessionAlive(old.SessionId) : new OpenSession(_opening.Options.Timeout), _opening.Deadline);
 
     protected override void PostStop()
     {
         ProposalRefused why = WhyStopped;
+        _isStopped = true;
         _session?.MarkOver();
         base.PostStop();
         _opening.Abandon(why.Reason, why.Code);
@@ -61,6 +66,9 @@ internal sealed class SessionActor : RetryActor
     {
         switch (message)
         {
+            case AttemptEnded ended:
+                Runner.Report(ended.Attempt, ended.Answer);
+                break;
             case Call command when _isOver || _closing.Count > 0:
                 command.Answer(_isOver ? Over : Over with { Reason = "the session is being closed" });
                 break;
@@ -77,10 +85,7 @@ internal sealed class SessionActor : RetryActor
         }
     }
 
-    // Not counted against max-open-requests: the command already is.
-    protected override void Send(Attempt attempt) => _link.Gate.Hand(LocalRequest(attempt, attempt.Call.Data, _link.Settings, Now));
-
-    protected override void OnAnswer(Attempt attempt, object? answer)
+    private void OnAnswer(Attempt attempt, object? answer)
     {
         RequestGate gate = _link.Gate;
         RefusalCode? code = (answer as ProposalRefused)?.Code;
@@ -88,18 +93,23 @@ internal sealed class SessionActor : RetryActor
         if (code == RefusalCode.SessionExpired && _session is not null && !_isOver)
         {
             MarkOver();
-            Engine.EndSession(Over);
+            _engine.EndSession(Over);
 
             // Its client may never dispose it. This request queues behind the commands in the mailbox, so they learn the true reason.
             Self.Tell(new PendingSessionClose());
         }
 
-        Engine.OnAnswer(attempt, answer, Now, isMemberGone && code != RefusalCode.ReadOnly);
+        _engine.OnAnswer(attempt, answer, Now, isMemberGone && code != RefusalCode.ReadOnly);
     }
 
-    protected override void OnOutcome(Call call, object answer)
+    private void OnOutcome(Call call, object answer)
     {
         call.Answer(answer);
+        if (_isStopped)
+        {
+            return;
+        }
+
         if (answer is ProposalCommitted && call.SentAt > _usedAt)
         {
             _usedAt = call.SentAt;
@@ -135,7 +145,7 @@ internal sealed class SessionActor : RetryActor
     };
 
     private void Control(SessionRequest request, TimeSpan deadline) =>
-        Engine.Submit(_control = new Call(CallKind.Session) { Request = request, Deadline = deadline }, Now);
+        Runner.Submit(_control = new Call(CallKind.Session) { Request = request, Deadline = deadline });
 
     private void OnOpened(ProposalAnswer answer)
     {
@@ -147,7 +157,7 @@ internal sealed class SessionActor : RetryActor
             return;
         }
 
-        Engine.UseSession(grant, _opening.NextSerial, Now);
+        _engine.UseSession(grant, _opening.NextSerial, Now);
         _session = new RaftSession(_link, _clock, _handle, grant);
         if (_opening.Answer(_session))
         {
@@ -187,7 +197,7 @@ internal sealed class SessionActor : RetryActor
 
     private void CloseWhenIdle()
     {
-        if (_closing.Count == 0 || Engine.OpenCalls.Count > 0 || Engine.Outcomes.Count > 0)
+        if (_closing.Count == 0 || _engine.OpenCalls.Count > 0 || _engine.Outcomes.Count > 0)
         {
             return;
         }
@@ -206,5 +216,22 @@ internal sealed class SessionActor : RetryActor
     {
         _isOver = true;
         _session?.MarkOver();
+    }
+
+    private sealed record AttemptEnded(Attempt Attempt, object Answer) : IDeadLetterSuppression, INoSerializationVerificationNeeded;
+
+    /// <summary>Only the actor calls it, because the session's life depends on every answer.</summary>
+    private sealed class SessionRunner(SessionActor owner) : RetryRunner(owner._engine, owner._clock)
+    {
+        // Not counted against max-open-requests: the command already is.
+        protected override void Send(Attempt attempt) =>
+            owner._link.Gate.Hand(LocalRequest(attempt, attempt.Call.Data, owner._link.Settings, Now));
+
+        protected override void OnLocalAnswer(Attempt attempt, object answer) =>
+            Actor.Tell(new AttemptEnded(attempt, answer), ActorRefs.NoSender);
+
+        protected override void OnAnswer(Attempt attempt, object? answer) => owner.OnAnswer(attempt, answer);
+
+        protected override void OnOutcome(Call call, object answer) => owner.OnOutcome(call, answer);
     }
 }

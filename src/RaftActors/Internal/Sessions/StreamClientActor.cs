@@ -1,62 +1,66 @@
 using System.Diagnostics;
+using System.Runtime.CompilerServices;
 using Akka;
 using Akka.Actor;
 using Akka.Remote;
-using RaftActors.Configuration;
-using RaftActors.Internal.Clients;
 using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.Retries;
-using RaftActors.Internal.Timing;
 
 namespace RaftActors.Internal.Sessions;
 
-/// <summary>
-/// Behind <see cref="StreamClient"/> and the streams of a catalog: sends typed calls to whichever member the engine chooses, in this
-/// process or elsewhere.
-/// </summary>
-internal sealed class StreamClientActor(Type commands, StreamClientOptions options, ObjectCodec codec, RetryHandle? handle)
-    : RetryActor(EngineOf(options, codec.System), new RaftClock(codec.System.Scheduler, calendar: false), handle)
+/// <summary>The actor of a <see cref="StreamCaller"/>. It also takes commands and queries as messages, and answers their senders.</summary>
+internal sealed class StreamClientActor : RetryActor
 {
-    private static readonly ProposalRefused NotHere =
-        new(RefusalCode.StreamNotFound, "the stream does not run on this node, and no other member has taken the request");
+    // A caller outlives the restarts of its actor, because others may hold it.
+    private static readonly ConditionalWeakTable<IActorRef, StreamCaller> Callers = [];
 
-    // Akka.Remote reports a lost connection a little before it closes its gate.
-    private static readonly TimeSpan GateDelay = TimeSpan.FromMilliseconds(200);
+    private readonly StreamCaller _caller;
+    private readonly Gathered<SenderCall> _arrived;
+    private readonly Gathered<(SenderCall Call, object Answer)> _answers;
 
-    private readonly ClientFormat _format = new(codec, commands);
+    private StreamClientActor(StreamCaller caller)
+        : base(handle: null)
+    {
+        (_caller, _arrived, _answers) = (caller, new(Self), new(Self));
+        caller.Actor = Self;
+    }
 
-    // Parsing a path costs more than the rest of a command.
-    private (Address Member, ActorSelection Stream)? _last;
+    protected override RetryRunner Runner => _caller;
 
-    private Address OwnAddress => codec.System.Provider.DefaultAddress;
+    public static Props Props(StreamCaller caller) => ActorProps.Of(() => new StreamClientActor(caller));
 
-    private int MaxRemoteBytes { get; } = RemotePayload.LimitOf(codec.System);
+    /// <summary>For any number of actors, each with a caller of its own.</summary>
+    public static Props Props(Func<StreamCaller> create) =>
+        ActorProps.Of(() => new StreamClientActor(Callers.GetValue(Context.Self, _ => create())));
 
     protected override void PostStop()
     {
-        CloseSession(Engine.Session);
-        codec.System.EventStream.Unsubscribe(Self);
         base.PostStop();
+        _arrived.Take(Submit);
+        _answers.Take(Reply);
+        _caller.CloseSessions();
+        Context.System.EventStream.Unsubscribe(Self);
     }
 
     protected override void Handle(object message)
     {
         switch (message)
         {
-            case Call call:
-                Submit(call);
+            case Gathered<SenderCall> arrived:
+                arrived.Take(Submit);
                 break;
-            case MembersChanged changed:
-                Engine.OnMembersChanged(Resolve(changed.Members, codec.System), Now);
+            case Gathered<(SenderCall Call, object Answer)> answers:
+                answers.Take(Reply);
                 break;
             case Describe:
-                Sender.Tell(new Description(codec, options));
+                Sender.Tell(new Description(_caller));
                 break;
             case DisassociatedEvent lost:
-                Engine.OnUnreachable(lost.RemoteAddress, Now);
+                _caller.Run((engine, now) => engine.OnUnreachable(lost.RemoteAddress, now));
                 break;
-            case var _ when message is StreamQuery || _format.IsCommand(message):
+            case var _ when message is StreamQuery || _caller.Format.IsCommand(message):
                 Take(message);
                 break;
             default:
@@ -65,63 +69,13 @@ internal sealed class StreamClientActor(Type commands, StreamClientOptions optio
         }
     }
 
-    protected override void Send(Attempt attempt)
-    {
-        ReadOnlyMemory<byte> data = attempt.Call.Data;
-        if (attempt.Call.Kind == CallKind.Command && _format.Adapt(ref data) is { } refusal)
-        {
-            OnAnswer(attempt, refusal);
-        }
-        else if (!attempt.Member!.Equals(OwnAddress) || !codec.System.TryGetExtension(out RaftStreams streams))
-        {
-            SendRemotely(attempt, data);
-        }
-        else if (streams.TryGetStream(options.Stream, out RaftStream? stream))
-        {
-            SendTo(stream, attempt, data);
-        }
-        else
-        {
-            OnAnswer(attempt, attempt.Call.IsRead ? new ReadFailed(NotHere.Reason, NodeId.None, CanRetry: true) : NotHere);
-        }
-    }
-
-    protected override void OnAnswer(Attempt attempt, object? answer)
-    {
-        if (answer is ProposalCommitted grant && attempt.Call.Request is OpenSession && SessionGrant.Of(grant) is not null)
-        {
-            _format.Learn(grant, Now);
-        }
-
-        base.OnAnswer(attempt, answer);
-    }
-
-    private static RetryEngine EngineOf(StreamClientOptions options, ExtendedActorSystem system) => new(
-        new RetryPolicy { MaxOpen = options.MaxOpen },
-        new MemberRotation(Resolve(options.Members, system), system.Provider.DefaultAddress, Random.Shared.Next())
-        {
-            BlockedFor = system.Settings.Config.GetTimeSpan("akka.remote.retry-gate-closed-for", TimeSpan.Zero) + GateDelay,
-        });
-
-    private static Address[] Resolve(IEnumerable<string> members, ExtendedActorSystem system) =>
-        [.. members.Select(member => PeerAddress.Resolve(member, system.Provider.DefaultAddress))];
-
-    /// <summary>Empty if the member has none to give; null if it may have one later.</summary>
-    private async Task<ReadOnlyMemory<byte>?> SchemaAsync(ActorSelection member, TimeSpan limit)
-    {
-        object answer = await AskAsync(member, new Query(ObjectCodec.SchemaQuery, ReadConsistency.Stale), limit).ConfigureAwait(false);
-        return answer is ReadFailed { CanRetry: true } ? default(ReadOnlyMemory<byte>?) : (answer as ReadCompleted)?.Result ?? default;
-    }
-
-    private Task<object> AskAsync(ActorSelection member, object request, TimeSpan limit) =>
-        member.AskWithin<object>(request, limit, codec.System);
-
     private void Take(object message)
     {
+        StreamQuery? query = message as StreamQuery;
         byte[] data;
         try
         {
-            data = _format.Encode(message);
+            data = query is null ? _caller.Format.EncodeCommand(message) : _caller.Codec.EncodeQuery(query.Query);
         }
         catch (Exception e)
         {
@@ -130,153 +84,55 @@ internal sealed class StreamClientActor(Type commands, StreamClientOptions optio
             return;
         }
 
-        StreamQuery? query = message as StreamQuery;
-        Activity? span = query is null ? RaftTrace.BeginCommand(options.Stream) : null;
-        Submit(new SenderCall(query is null ? CallKind.Command : CallKind.Query, data, Sender, codec, span)
+        Activity? span = query is null ? RaftTrace.BeginCommand(_caller.Options.Stream) : null;
+
+        // With those that are in the mailbox already, so that they stay one batch on their way.
+        _arrived.Add(new SenderCall(query is null ? CallKind.Command : CallKind.Query, data, _answers)
         {
+            Sender = Sender,
+            Activity = span,
             Consistency = query?.Consistency ?? default,
-            Deadline = Now + options.Timeout,
+            Deadline = _caller.Now + _caller.Options.Timeout,
             Span = span is { Recorded: true } ? span.Context : default,
         });
     }
 
-    private void Submit(Call call)
+    private void Submit(List<SenderCall> calls) => calls.ForEach(_caller.Submit);
+
+    /// <summary>Each sender gets the result, or a failure that <c>Ask</c> throws, in the order in which the calls ended.</summary>
+    private void Reply(List<(SenderCall Call, object Answer)> answers)
     {
-        if (!call.IsRead && Engine.Session is { } old && _format.IsStale(Now) && Engine.RetireSession())
-        {
-            CloseSession(old);
-        }
-
-        call.NeedsLocal = call.Data.Length > MaxRemoteBytes;
-        Engine.Submit(call, Now);
-    }
-
-    // Whatever becomes of the request: a session that is not closed expires.
-    private void CloseSession(SessionGrant? session)
-    {
-        if (session is not null)
-        {
-            SelectionOf(Engine.Member(Now)!).Tell(new CloseSession(session.SessionId), ActorRefs.NoSender);
-        }
-    }
-
-    private void SendRemotely(Attempt attempt, ReadOnlyMemory<byte> data)
-    {
-        bool isRead = attempt.Call.IsRead;
-        if (data.Length <= MaxRemoteBytes)
-        {
-            _ = AskAsync(attempt, data).PipeTo(
-                Self,
-                success: answer => new AttemptEnded(attempt, isRead ? answer as ReadAnswer : answer as ProposalAnswer),
-                failure: _ => new AttemptEnded(attempt, null));
-            return;
-        }
-
-        string why = RemotePayload.TooLarge(isRead ? "query" : "command", data.Length, MaxRemoteBytes);
-        OnAnswer(attempt, isRead ? new ReadFailed(why, NodeId.None, CanRetry: false) : new ProposalRefused(RefusalCode.EntryTooLarge, why));
-    }
-
-    private Task<object> AskAsync(Attempt attempt, ReadOnlyMemory<byte> data)
-    {
-        Call call = attempt.Call;
-        ActorSelection member = SelectionOf(attempt.Member!);
-
-        // The member has an answer of its own when the time is up, which says more than silence.
-        TimeSpan timeout = TimeSpan.FromMilliseconds(Math.Ceiling(attempt.Timeout.TotalMilliseconds));
-        TimeSpan limit = timeout * 1.25;
-        if (call.IsRead)
-        {
-            return QueryAsync(member, new Query(data, call.Consistency, timeout), limit);
-        }
-
-        if (call.Request is { } request)
-        {
-            return AskAsync(member, request with { Wait = timeout }, limit);
-        }
-
-        if (call.Span != default)
-        {
-            member.Tell(new ClientTrace(call.Serial, call.Span), ActorRefs.NoSender);
-        }
-
-        return ProposeAsync(member, new Propose(data, Forward: attempt.Forward, Timeout: timeout) { Session = call.Serial }, limit);
-    }
-
-    // A member that runs an earlier build refuses names that it does not know. It tells its own, so this client keeps nothing that a
-    // deployment or a rollback could outdate.
-    private async Task<object> ProposeAsync(ActorSelection member, Propose propose, TimeSpan limit)
-    {
-        object answer = await AskAsync(member, propose, limit).ConfigureAwait(false);
-        if (answer is not ProposalRefused { Code: RefusalCode.VersionNotEffective } refused)
-        {
-            return answer;
-        }
-
-        return await SchemaAsync(member, limit).ConfigureAwait(false) is not { } schema
-            ? new NotLeader(NodeId.None, null) { Reason = refused.Reason }
-            : _format.FinalizedFormOf(propose.Data, isQuery: false, schema) is { } earlier
-                ? await AskAsync(member, propose with { Data = earlier }, limit).ConfigureAwait(false)
-                : answer;
-    }
-
-    // An earlier build or release refuses a query that it cannot read like one that has thrown. Asking again is harmless in both cases.
-    private async Task<object> QueryAsync(ActorSelection member, Query query, TimeSpan limit)
-    {
-        object answer = await AskAsync(member, query, limit).ConfigureAwait(false);
-        if (answer is ReadFailed { CanRetry: false } && await SchemaAsync(member, limit).ConfigureAwait(false) is { } schema
-            && _format.FinalizedFormOf(query.Request, isQuery: true, schema) is { } earlier)
-        {
-            answer = await AskAsync(member, query with { Request = earlier }, limit).ConfigureAwait(false);
-        }
-
-        return answer is ReadFailed { CanRetry: false } && _format.OldFormOf(query.Request) is { } old
-            ? await AskAsync(member, query with { Request = old }, limit).ConfigureAwait(false)
-            : answer;
-    }
-
-    private ActorSelection SelectionOf(Address member)
-    {
-        // Most clients on a node with a replica never ask a remote member, and need not hear of every lost connection.
-        if (_last is null)
-        {
-            codec.System.EventStream.Subscribe(Self, typeof(DisassociatedEvent));
-        }
-
-        if (!member.Equals(_last?.Member))
-        {
-            _last = (member, codec.System.ActorSelection($"{member}/user/raft/stream-{options.Stream}"));
-        }
-
-        return _last!.Value.Stream;
-    }
-
-    /// <summary>The members that take turns from now on; at least one.</summary>
-    internal sealed record MembersChanged(IReadOnlyList<string> Members) : INoSerializationVerificationNeeded;
-
-    /// <summary>Asks for what a caller in this process needs to send <see cref="Call"/>s itself.</summary>
-    internal sealed record Describe : INoSerializationVerificationNeeded;
-
-    internal sealed record Description(ObjectCodec Codec, StreamClientOptions Options) : INoSerializationVerificationNeeded;
-
-    /// <summary>A call that came as a message. Its sender gets the result, or a failure that <c>Ask</c> throws.</summary>
-    private sealed class SenderCall(CallKind kind, byte[] data, IActorRef sender, ObjectCodec codec, Activity? span) : Call(kind, data)
-    {
-        protected override void Deliver(object answer)
+        foreach ((SenderCall call, object answer) in answers)
         {
             object reply;
             try
             {
                 reply = (answer is ReadAnswer read
-                    ? TypedAnswers.AnswerOf<object?>(codec, read)
-                    : TypedAnswers.ResultOf<object?>(codec, (ProposalAnswer)answer)) ?? Done.Instance;
+                    ? TypedAnswers.AnswerOf<object?>(_caller.Codec, read)
+                    : TypedAnswers.ResultOf<object?>(_caller.Codec, (ProposalAnswer)answer)) ?? Done.Instance;
             }
             catch (Exception e)
             {
                 reply = new Status.Failure(e);
             }
 
-            RaftTrace.End(span, reply is Status.Failure failure ? ProposalMeasure.ErrorOf(failure.Cause) : null);
-            sender.Tell(reply);
+            RaftTrace.End(call.Activity, reply is Status.Failure failure ? ProposalMeasure.ErrorOf(failure.Cause) : null);
+            call.Sender.Tell(reply, Self);
         }
+    }
+
+    /// <summary>Asks for the caller, which code in this process can use without the actor's mailbox.</summary>
+    internal sealed record Describe : INoSerializationVerificationNeeded;
+
+    internal sealed record Description(StreamCaller Caller) : INoSerializationVerificationNeeded;
+
+    /// <summary>A call that came as a message. The actor decodes its answer, because that runs the application's code.</summary>
+    private sealed class SenderCall(CallKind kind, byte[] data, Gathered<(SenderCall Call, object Answer)> answers) : Call(kind, data)
+    {
+        public required IActorRef Sender { get; init; }
+
+        public Activity? Activity { get; init; }
+
+        protected override void Deliver(object answer) => answers.Add((this, answer));
     }
 }

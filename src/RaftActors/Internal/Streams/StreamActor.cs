@@ -75,9 +75,6 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
     {
         switch (message)
         {
-            case Propose when _link.Definition.WhyClosedToClients is { } reason:
-                Sender.Tell(new ProposalRefused(RefusalCode.Invalid, reason));
-                break;
             case Propose propose:
                 Take(propose);
                 break;
@@ -168,9 +165,8 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
 
     private void Take(Propose propose)
     {
-        if (ProposalCheck.Refusal(propose.Data.Length, propose.ExpectedTerm, propose.Timeout, _link.Settings, propose.Session) is { } refusal)
+        if (ForeignProposal.Refusal(_link, propose.Data.Length, propose.ExpectedTerm, propose.Timeout, propose.Session) is { } refusal)
         {
-            RaftMeter.Failed(_link, refusal);
             Sender.Tell(refusal);
             return;
         }

@@ -97,7 +97,7 @@ internal sealed class CommandPages(
             return;
         }
 
-        int maxBytes = Math.Min(PageBytes, (read as ActorRead)?.MaxResultBytes ?? int.MaxValue);
+        int maxBytes = Math.Min(PageBytes, (read as ForeignRead)?.MaxResultBytes ?? int.MaxValue);
         CancellationTokenSource expiry = new(PageQuery.Wait, clock.Timers);
         PendingCommandPage request = new(query.After, waits: true, query.Content)
         {

@@ -1,0 +1,75 @@
+using System.Diagnostics;
+using RaftActors.Remoting;
+
+namespace RaftActors.Tests.Sessions;
+
+/// <summary>The bytes of the batches between clients and nodes. The samples are frozen: later releases must read and write them.</summary>
+public sealed class ClientBatchSpec
+{
+    private const string Requests = "050000000000000003000000"
+        + "01070007000000D007000003000000" + "09000000000000000A00000000000000" + "0123456789ABCDEF0123456789ABCDEF0123456789ABCDEF616263"
+        + "02000208000000D00700000100000071"
+        + "03000007000000D007000000000000";
+
+    private const string Answers = "05000000000000000118000000" + "010700000000000000020000000000000003000000616263"
+        + "0600000000000000020B000000" + "0700000000000000616263"
+        + "0700000000000000030C000000" + "020000000103000000776879"
+        + "0800000000000000040B000000" + "0200000003000000776879";
+
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
+
+    [Fact]
+    public void Requests_must_stay_as_they_were_frozen()
+    {
+        ActivityContext span = ActivityContext.Parse("00-0123456789abcdef0123456789abcdef-0123456789abcdef-01", null);
+        BatchedRequest[] requests =
+        [
+            new(BatchedKind.Command, new(7), Timeout, "abc"u8.ToArray()) { Forward = true, Session = new(9, 10), Span = span },
+            new(BatchedKind.Query, new(8), Timeout, "q"u8.ToArray()) { Consistency = ReadConsistency.Stale },
+            new(BatchedKind.OpenSession, new(7), Timeout, default),
+        ];
+        List<BatchedRequest> read = [];
+
+        Assert.Equal(Requests, Convert.ToHexString(RequestBatch.Of(5, requests).Bytes));
+        Assert.True(new RequestBatch(Convert.FromHexString(Requests)).TryRead(read, out long first, out _));
+        Assert.Equal(Requests, Convert.ToHexString(RequestBatch.Of(first, [.. read]).Bytes));
+    }
+
+    [Fact]
+    public void Answers_must_stay_as_they_were_frozen_and_unknown_kinds_be_skipped()
+    {
+        BatchedAnswer[] answers =
+        [
+            new(5, new ProposalCommitted(new(7), new(2), "abc"u8.ToArray())),
+            new(6, new ReadCompleted("abc"u8.ToArray(), new(7))),
+            new(7, new ReadFailed("why", new NodeId(2), CanRetry: true)),
+            new(8, new BatchRefused(2, "why")),
+        ];
+        List<BatchedAnswer> read = [];
+
+        Assert.Equal(Answers, Convert.ToHexString(AnswerBatch.Of(answers).Bytes));
+        Assert.True(new AnswerBatch(Convert.FromHexString("09000000000000006301000000FF" + Answers)).TryRead(read));
+        Assert.Equal(Answers, Convert.ToHexString(AnswerBatch.Of([.. read]).Bytes));
+    }
+
+    [Fact]
+    public void Damaged_batches_must_be_read_without_an_exception()
+    {
+        byte[] requests = Convert.FromHexString(Requests), answers = Convert.FromHexString(Answers);
+        Assert.All(Enumerable.Range(0, requests.Length), end => Assert.False(new RequestBatch(requests[..end]).TryRead([], out _, out _)));
+        Assert.False(new RequestBatch([.. requests, 0]).TryRead([], out _, out _));
+        Assert.False(new AnswerBatch(answers[..^1]).TryRead([]));
+        foreach (byte value in (byte[])[0, 1, 4, 0x7F, 0x80, 0xFF])
+        {
+            for (int at = 0; at < requests.Length; at++)
+            {
+                _ = new RequestBatch([.. requests[..at], value, .. requests[(at + 1)..]]).TryRead([], out _, out _);
+            }
+
+            for (int at = 0; at < answers.Length; at++)
+            {
+                _ = new AnswerBatch([.. answers[..at], value, .. answers[(at + 1)..]]).TryRead([]);
+            }
+        }
+    }
+}
