@@ -85,6 +85,7 @@ internal sealed partial class NodeActor
     private void Begin(RaftCore core, NodeStart start)
     {
         _core = core;
+        _tail = start.Tail;
         _start = null;
         _identity.Start();
         _channels.Adopt(core.Membership);
@@ -192,8 +193,9 @@ internal sealed partial class NodeActor
         AbandonOpen(reason, code);
         Timers.Cancel(SweepKey);
         _missing.Stop();
+        _heartbeats.Stop();
         EndTimersAndTransfers();
-        foreach (IActorRef child in _channels.Actors.Values.Append(_journal))
+        foreach (IActorRef child in _channels.Actors.Values.Select(channel => ((PeerChannel)channel).Replicator).Append(_journal))
         {
             Context.Stop(child);
         }

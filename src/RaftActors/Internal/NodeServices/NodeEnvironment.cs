@@ -26,14 +26,19 @@ internal sealed record NodeEnvironment(
     /// <summary>Who may read a page of its journal at the start.</summary>
     public ReplayTurns ReplayTurns { get; } = new();
 
+    /// <summary>How the streams write together; null for a journal that takes only the messages of Akka.Persistence.</summary>
+    public Lazy<WriteGroup?>? WriteGroup { get; init; }
+
     /// <summary>Who is missed, by any stream.</summary>
     public MissingAddresses Missing { get; } = new(Settings.Remoting.LogInterval);
 
     /// <summary>What the members run, and what is finalized.</summary>
     public LocalBuilds Builds { get; } = new();
 
-    /// <summary>Speaks for the members that rest.</summary>
-    public IActorRef Quiescence { get; set; } = ActorRefs.Nobody;
+    /// <summary>Sends and receives the node heartbeats.</summary>
+    public IActorRef Heartbeats { get; set; } = ActorRefs.Nobody;
+
+    public ProcessPauses Pauses { get; } = new();
 
     /// <summary>Who looks at the cores; null, as in production, for nobody.</summary>
     public ICoreWatcher? Watcher { get; set; }
@@ -41,4 +46,6 @@ internal sealed record NodeEnvironment(
     public const string Consensus = "raft-actors.dispatchers.consensus";
     public const string UserCode = "raft-actors.dispatchers.user-code";
     public const string TwoLanes = "raft-actors.mailboxes.two-lanes";
+
+    public const string Urgent = "raft-actors.mailboxes.urgent";
 }
