@@ -9,4 +9,11 @@ internal static class HostLogLines
         log.Event(720).Warning(
             "The hosted services {Services} stop after the actor system, and cannot use streams then. Register them after AddAkka.",
             string.Join(", ", services));
+
+    public static void DataFolderWatched(ILoggingAdapter log, string root, string reason) =>
+        log.Event(910).Info(
+            "The file watcher of {Root} also covers the data folder, which costs processor time for each write. "
+            + "The folder could not be excluded: {Reason}",
+            root,
+            reason);
 }

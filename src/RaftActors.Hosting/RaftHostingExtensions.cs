@@ -7,6 +7,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using RaftActors.Hosting.Health;
+using RaftActors.Hosting.Watchers;
 using RaftActors.Remoting;
 
 namespace RaftActors.Hosting;
@@ -29,6 +30,7 @@ public static class RaftHostingExtensions
         configure(options);
         builder.AddHocon(options.ToConfig(), HoconAddMode.Append).WithRaftHealthChecks();
         builder.WithActors((system, _) => NodeConfiguration.CheckAddress((ExtendedActorSystem)system));
+        builder.WithActors((system, _) => DataFolderExclusion.Start(system));
 
         // The application's own filter stays: only one can be there.
         return builder.Setups.Any(s => s is LogFilterSetup) ? builder : builder.AddSetup(new LogFilterSetup([new PeerLogFilter()]));
