@@ -36,4 +36,11 @@ internal abstract class Shape(Type type)
     public abstract void Write(ValueWriter writer, object value);
 
     public abstract object Read(ref Utf8JsonReader json, ValueReader reader);
+
+    /// <summary>
+    /// A shortcut for most commands and results: a scalar, or a plain object of scalars with exactly the members of this build. It needs no
+    /// <see cref="ValueReader"/>, and runs none of the application's code.
+    /// </summary>
+    /// <returns>What <see cref="Read"/> would return for this whole text. Null, or an exception, leaves the text to that method.</returns>
+    public virtual object? ReadFlat(ReadOnlySpan<byte> json) => null;
 }

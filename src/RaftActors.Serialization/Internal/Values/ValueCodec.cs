@@ -84,7 +84,7 @@ internal sealed class ValueCodec
         reply is not null && IsLegacy(request) ? EncodeLegacyReply(reply, declared) : Encode(reply, declared, ValueUse.Reply, form);
 
     /// <summary>True if <see cref="EncodeReply"/> would certainly run none of the application's code.</summary>
-    public bool IsPlainReply(object? reply, ReadOnlySpan<byte> request) => reply is null
+    public bool IsPlainReply(object? reply, ReadOnlySpan<byte> request) => reply is null or int or long or bool or string
         || (IsLegacy(request) || _akka.IsBound(reply.GetType()) ? PlainData.ByProperties : PlainData.ByFields).Covers(reply);
 
     /// <summary>A snapshot. It counts only when <paramref name="readBack"/>, if there is one, has not thrown.</summary>

@@ -51,7 +51,7 @@ internal static class ValueFormat
     public static object Decode(ReadOnlyMemory<byte> bytes, Shape declared, ValueUse use, ExtendedActorSystem system)
     {
         Shape shape = ShapeOf(bytes.Span, declared, out int start);
-        return new ValueReader(bytes[start..], system, use).ReadRoot(shape);
+        return TryReadFlat(shape, bytes.Span[start..]) ?? new ValueReader(bytes[start..], system, use).ReadRoot(shape);
     }
 
     /// <summary>The type that a value names, and where its JSON starts.</summary>
@@ -135,6 +135,19 @@ internal static class ValueFormat
         if (difference is not null)
         {
             throw new RaftSerializationException($"{TypeNames.Display(type)} does not read back as it was written: {difference}");
+        }
+    }
+
+    private static object? TryReadFlat(Shape shape, ReadOnlySpan<byte> json)
+    {
+        try
+        {
+            return shape.ReadFlat(json);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // The reader decides, and names the member.
+            return null;
         }
     }
 

@@ -12,6 +12,8 @@ internal class MemberCodec(StoredMember member)
 
     public byte[] Utf8Name { get; } = Encoding.UTF8.GetBytes(member.Name);
 
+    public virtual bool IsScalar => false;
+
     protected StoredMember Member { get; } = member;
 
     public static MemberCodec For(StoredMember member)
@@ -36,12 +38,20 @@ internal class MemberCodec(StoredMember member)
         field.SetValue(owner, value);
     }
 
+    /// <summary>For <see cref="Shape.ReadFlat"/>: reads the value at the start of the text. Returns its length, or 0.</summary>
+    public virtual int ReadPrefix(ReadOnlySpan<byte> json, object owner) => 0;
+
     /// <summary>Most fields are numbers and strings. These have neither subtypes nor identity, and need no boxing or reflection.</summary>
     private sealed class OfScalar<T>(StoredMember member) : MemberCodec(member)
         where T : notnull
     {
         private readonly ScalarShape<T> _shape = (ScalarShape<T>)member.Shape;
         private readonly FieldOf<T> _field = FieldAccess.Compile<T>(member.Field);
+
+        public override bool IsScalar => true;
+
+        public override int ReadPrefix(ReadOnlySpan<byte> json, object owner) =>
+            !typeof(T).IsValueType && json.StartsWith("null"u8) ? "null"u8.Length : _shape.ReadPrefix(json, out _field(owner));
 
         public override void Write(ValueWriter writer, object owner)
         {

@@ -81,6 +81,11 @@ internal sealed class ObjectShape : Shape
     // Lazy, because a member may be of the type that is being analysed.
     private MemberCodec[] Codecs => field ??= [.. Members.Select(MemberCodec.For)];
 
+    /// <summary>The text before the value of each member; empty unless <see cref="ReadFlat"/> applies.</summary>
+    private byte[][] FlatPrefixes => field ??= IsPlain && Array.TrueForAll(Codecs, static member => member.IsScalar)
+        ? [.. Codecs.Select(byte[] (member, i) => [.. i == 0 ? "{\""u8 : ",\""u8, .. member.EncodedName.EncodedUtf8Bytes, .. "\":"u8])]
+        : [];
+
     private MissingMembers Missing => field ??= new MissingMembers(this);
 
     public IEnumerable<(string? Name, Type Type)> PartsThrough(Func<StoredMember, bool> filter) => Members.Where(filter)
@@ -161,6 +166,29 @@ internal sealed class ObjectShape : Shape
         }
 
         return instance;
+    }
+
+    public override object? ReadFlat(ReadOnlySpan<byte> json)
+    {
+        if (FlatPrefixes is not [_, ..] prefixes)
+        {
+            return null;
+        }
+
+        object instance = RuntimeHelpers.GetUninitializedObject(Type);
+        MemberCodec[] codecs = Codecs;
+        for (int i = 0; i < codecs.Length; i++)
+        {
+            byte[] prefix = prefixes[i];
+            if (!json.StartsWith(prefix) || codecs[i].ReadPrefix(json[prefix.Length..], instance) is not (> 0 and int length))
+            {
+                return null;
+            }
+
+            json = json[(prefix.Length + length)..];
+        }
+
+        return json is [(byte)'}'] ? instance : null;
     }
 
     private static bool IsImmutable(Type type, HashSet<Type> path)

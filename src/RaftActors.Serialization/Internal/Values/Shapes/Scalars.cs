@@ -31,7 +31,7 @@ internal static class Scalars
     private static readonly Dictionary<Type, Shape> Shapes = new Shape[]
     {
         new BuiltInShape<bool>(), new BuiltInShape<byte>(), new BuiltInShape<sbyte>(), new BuiltInShape<short>(),
-        new BuiltInShape<ushort>(), new BuiltInShape<int>(), new BuiltInShape<uint>(), new BuiltInShape<long>(), new BuiltInShape<ulong>(),
+        new BuiltInShape<ushort>(), new IntegerShape<int>(), new BuiltInShape<uint>(), new IntegerShape<long>(), new BuiltInShape<ulong>(),
         new BuiltInShape<Int128>(), new BuiltInShape<UInt128>(), new BuiltInShape<Guid>(), new BuiltInShape<TimeSpan>(),
         new BuiltInShape<DateTimeOffset>(), new BuiltInShape<DateOnly>(), new BuiltInShape<TimeOnly>(), new BuiltInShape<Version>(),
         new BytesShape<byte[]>(v => [.. v]), new BytesShape<Memory<byte>>(v => v.ToArray()),

@@ -46,6 +46,17 @@ internal sealed class TextShape<T>(Func<T, string> format, Func<string, T> parse
         return parse(text.ToString());
     }
 
+    public override int ReadPrefix(ReadOnlySpan<byte> json, out T value)
+    {
+        if (json is [(byte)'"', .. var rest] && UnescapedText.Read(rest, out int length) is { } text)
+        {
+            value = parse(text);
+            return length + 2;
+        }
+
+        return base.ReadPrefix(json, out value);
+    }
+
     private static bool IsWellFormed(ReadOnlySpan<char> text)
     {
         while (text.IndexOfAnyInRange('\ud800', '\udfff') is >= 0 and int at)
