@@ -297,7 +297,8 @@ public sealed partial class RaftStream : IStreamOperator
     public override string ToString() => $"stream {Id} on node {NodeId}";
 
     /// <summary>The caller must pass an outcome that is not committed to <see cref="PooledProposal.ThrowIfCancelled"/>.</summary>
-    internal ValueTask<ProposalOutcome> ProposePooledAsync(ReadOnlyMemory<byte> data, ProposeOptions? options, CancellationToken token)
+    internal ValueTask<ProposalOutcome> ProposePooledAsync(
+        ReadOnlyMemory<byte> data, ProposeOptions? options, CancellationToken token, bool isCopy = false)
     {
         if (token.IsCancellationRequested)
         {
@@ -305,7 +306,7 @@ public sealed partial class RaftStream : IStreamOperator
         }
 
         PooledProposal proposal = _link.Gate.Proposals.Take();
-        if (Submit(proposal, data, options) is { } refusal)
+        if (Submit(proposal, data, options, isCopy) is { } refusal)
         {
             return ValueTask.FromResult(new ProposalOutcome(refusal));
         }
@@ -315,7 +316,7 @@ public sealed partial class RaftStream : IStreamOperator
     }
 
     /// <summary>Shared by all ways to propose, which differ only in how they deliver the answer. Null if it was submitted.</summary>
-    private ProposalRefused? Submit(CopiedProposal proposal, ReadOnlyMemory<byte> data, ProposeOptions? options)
+    private ProposalRefused? Submit(CopiedProposal proposal, ReadOnlyMemory<byte> data, ProposeOptions? options, bool isCopy = false)
     {
         options ??= ProposeOptions.Default;
         if (ProposalCheck.Refusal(data.Length, options.ExpectedTerm, options.Timeout, _link.Settings, options.Session) is { } refusal)
@@ -324,7 +325,7 @@ public sealed partial class RaftStream : IStreamOperator
             return refusal;
         }
 
-        proposal.Begin(data, options);
+        proposal.Begin(data, options, isCopy);
         proposal.Deadline = _clock.Now + (options.Timeout ?? _link.Settings.ClientTimeout);
         _link.Gate.Submit(proposal);
         return null;

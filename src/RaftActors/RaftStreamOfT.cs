@@ -112,7 +112,7 @@ public partial class RaftStream<TCommand, TResult>
         RaftStream stream = Started ?? await WaitForStartAsync(timeout, cancellationToken).ConfigureAwait(false);
 
         // The continuations of a batch run together, which costs less than a thread pool work item for each.
-        ProposalOutcome outcome = await stream.ProposePooledAsync(data, options, cancellationToken).ConfigureAwait(false);
+        ProposalOutcome outcome = await stream.ProposePooledAsync(data, options, cancellationToken, isCopy: true).ConfigureAwait(false);
         if (outcome.IsCommitted)
         {
             return _codec.DecodeReply<T>(outcome.Result);

@@ -202,9 +202,15 @@ internal abstract class CopiedProposal() : PendingProposal(default, 0, Term.Zero
         }
     }
 
-    /// <summary>Makes it a new proposal, of a copy of these bytes.</summary>
-    public void Begin(ReadOnlyMemory<byte> data, ProposeOptions options)
+    /// <summary>Makes it a new proposal, of a copy of these bytes, unless they are one that nobody else holds.</summary>
+    public void Begin(ReadOnlyMemory<byte> data, ProposeOptions options, bool isCopy = false)
     {
+        if (isCopy)
+        {
+            Rearm(data, options);
+            return;
+        }
+
         byte[] copy = ClientBytes.Rent(data.Length);
         data.Span.CopyTo(copy);
         _rented = copy;

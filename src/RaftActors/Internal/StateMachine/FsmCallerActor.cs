@@ -136,9 +136,7 @@ internal sealed partial class FsmCallerActor : UntypedActor
                 _leadership.Change(notice, CallMachine);
                 break;
             case UserMessageReceived received:
-                _observer.Call(o => o.OnMessage(received.From, received.Data));
-                received.Room.Release(received.Data.Length);
-                Context.System.EventStream.Publish(new StreamMessageReceived(_definition.Id, _definition.NodeId, received.From, received.Data));
+                Deliver(received);
                 break;
             case TellObserver tell:
                 _observer.Call(tell.Call);
@@ -151,6 +149,13 @@ internal sealed partial class FsmCallerActor : UntypedActor
                 Unhandled(message);
                 break;
         }
+    }
+
+    private void Deliver(UserMessageReceived received)
+    {
+        _observer.Call(o => o.OnMessage(received.From, received.Data));
+        received.Room.Release(received.Data.Length);
+        Context.System.EventStream.Publish(new StreamMessageReceived(_definition.Id, _definition.NodeId, received.From, received.Data));
     }
 
     private void Apply(IReadOnlyList<ApplyRun> runs)
@@ -221,7 +226,10 @@ internal sealed partial class FsmCallerActor : UntypedActor
                 }
             }
 
-            TellMembership(run);
+            if (run.Batch.IsMembership)
+            {
+                TellMembership(run);
+            }
         }
         catch (Exception) when (entries?.RolledBackFrom is not null)
         {
@@ -304,7 +312,7 @@ internal sealed partial class FsmCallerActor : UntypedActor
 
     private void TellMembership(ApplyRun run)
     {
-        if (!run.Batch.IsMembership || !MembershipCodec.TryDecode(run.Batch[run.From].Data.Span, out StreamMembership? membership))
+        if (!MembershipCodec.TryDecode(run.Batch[run.From].Data.Span, out StreamMembership? membership))
         {
             return;
         }
