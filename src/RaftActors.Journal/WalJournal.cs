@@ -8,6 +8,10 @@ using Akka.Persistence.Journal;
 using RaftActors.Journal.Wal;
 using RaftActors.Protocol;
 
+// The runtime's request for one page of a replay: the function gets the events, without a replay filter, until it returns false. It has no
+// type of its own, because the runtime and this assembly do not reference each other.
+using ReplayWhile = (Akka.Persistence.ReplayMessages Request, System.Func<Akka.Persistence.IPersistentRepresentation, bool> Take);
+
 namespace RaftActors.Journal;
 
 /// <summary>
@@ -67,13 +71,8 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
         Action<IPersistentRepresentation> recoveryCallback)
     {
         WriteAheadLog log = await _opening.ConfigureAwait(false);
-        await log.ReadAsync(persistenceId, fromSequenceNr, toSequenceNr, max, e => recoveryCallback(new Persistent(
-            _system.Serialization.Deserialize(e.Payload, e.SerializerId, e.Manifest),
-            e.SequenceNr,
-            persistenceId,
-            e.AdapterManifest,
-            writerGuid: e.Writer,
-            timestamp: e.Ticks))).ConfigureAwait(false);
+        await log.ReadAsync(persistenceId, fromSequenceNr, toSequenceNr, max, e => recoveryCallback(Decode(persistenceId, e)))
+            .ConfigureAwait(false);
     }
 
     /// <inheritdoc/>
@@ -107,7 +106,7 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
             case CheckJournalHealth:
                 Sender.Tell(new JournalHealthCheckResponse(Health()), Self);
                 return true;
-            case WriteMessages or ReplayMessages or DeleteMessagesTo or GroupCommit.Round or IWriteGroup
+            case WriteMessages or ReplayMessages or ReplayWhile or DeleteMessagesTo or GroupCommit.Round or IWriteGroup
                 when _opened is null && _notOpened is null:
                 _early.Enqueue((message, Sender));
                 return true;
@@ -121,7 +120,10 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
                 Write(write);
                 return true;
             case ReplayMessages replay:
-                _ = ReplayAsync(replay, _filter.Before(replay.PersistentActor, Context), Context);
+                Replay(replay);
+                return true;
+            case ReplayWhile(var replay, var take):
+                _ = ReplayAsync(replay, replay.PersistentActor, take);
                 return true;
             case DeleteMessagesTo delete:
                 _ = DeleteAsync(delete, Self);
@@ -215,7 +217,19 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
         }
     }
 
-    private async Task ReplayAsync(ReplayMessages request, IActorRef receiver, IActorContext context)
+    private void Replay(ReplayMessages request)
+    {
+        // A filter is an actor, and many requests want only the highest number.
+        bool isEmpty = request.ToSequenceNr < request.FromSequenceNr;
+        IActorRef receiver = isEmpty ? request.PersistentActor : _filter.Before(request.PersistentActor, Context);
+        _ = ReplayAsync(request, receiver, e =>
+        {
+            receiver.Tell(new ReplayedMessage(e), ActorRefs.NoSender);
+            return true;
+        });
+    }
+
+    private async Task ReplayAsync(ReplayMessages request, IActorRef receiver, Func<IPersistentRepresentation, bool> take)
     {
         try
         {
@@ -228,12 +242,16 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
             long to = Math.Min(request.ToSequenceNr, highest);
             if (to > 0 && request.FromSequenceNr <= to)
             {
-                await ReplayMessagesAsync(context, request.PersistenceId, request.FromSequenceNr, to, request.Max, e =>
+                WriteAheadLog log = await _opening.ConfigureAwait(false);
+                await log.ReadWhileAsync(request.PersistenceId, request.FromSequenceNr, to, request.Max, e =>
                 {
-                    foreach (IPersistentRepresentation adapted in AdaptFromJournal(e))
+                    bool wantsMore = true;
+                    foreach (IPersistentRepresentation adapted in AdaptFromJournal(Decode(request.PersistenceId, e)))
                     {
-                        receiver.Tell(new ReplayedMessage(adapted), ActorRefs.NoSender);
+                        wantsMore &= take(adapted);
                     }
+
+                    return wantsMore;
                 }).ConfigureAwait(false);
             }
 
@@ -245,6 +263,14 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
             receiver.Tell(new ReplayMessagesFailure(e.GetBaseException()), ActorRefs.NoSender);
         }
     }
+
+    private Persistent Decode(string persistenceId, in StoredEvent e) => new(
+        _system.Serialization.Deserialize(e.Payload, e.SerializerId, e.Manifest),
+        e.SequenceNr,
+        persistenceId,
+        e.AdapterManifest,
+        writerGuid: e.Writer,
+        timestamp: e.Ticks);
 
     private async Task DeleteAsync(DeleteMessagesTo request, IActorRef self)
     {

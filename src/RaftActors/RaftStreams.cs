@@ -34,7 +34,8 @@ public sealed partial class RaftStreams : IExtension
     private volatile bool _stopping;
     private volatile bool _isShuttingDown;
     private uint _nodeId;
-    private bool _saidMemory;
+    private volatile bool _isFilterChecked;
+    private bool _isMemoryChecked;
 
     internal RaftStreams(ExtendedActorSystem system)
     {
@@ -73,7 +74,7 @@ public sealed partial class RaftStreams : IExtension
                 _databases.SnapshotPlugin)
             {
                 StateDirectory = StoreFolder.RootOf(system, Settings, _databases.SnapshotPlugin),
-                WriteGroup = new(() => WriteGroups.Of(system, Settings)),
+                Journal = new(() => JournalAccesses.Of(system, Settings, _databases.JournalPlugin)),
             };
             Backups = new BackupRequests(system, this);
             Environment.AskSnapshotStore = Backups.Pins.Guard(Environment.AskSnapshotStore);
@@ -132,7 +133,12 @@ public sealed partial class RaftStreams : IExtension
         }
 
         StreamSettings settings = Check(definition);
-        ExtensionSetup.CheckReplayFilter(_system, Settings, _log);
+        if (!_isFilterChecked)
+        {
+            ExtensionSetup.CheckReplayFilter(_system, Settings, _log);
+            _isFilterChecked = true;
+        }
+
         OwnAddress.Check(definition, _transport, _system, StreamLog.Of(_system, this, definition));
         await PrepareDatabasesAsync(definition, cancellationToken).ConfigureAwait(false);
         Interlocked.CompareExchange(ref _nodeId, definition.NodeId.Value, 0);
@@ -142,7 +148,7 @@ public sealed partial class RaftStreams : IExtension
         await EndedOr(started.Task, cancellationToken).ConfigureAwait(false);
 
         // Not before: the settings of Akka's own journals are there when one is opened.
-        if (ExtensionSetup.KeepsNothing(_system, Settings) && !Interlocked.Exchange(ref _saidMemory, true))
+        if (!Interlocked.Exchange(ref _isMemoryChecked, true) && ExtensionSetup.KeepsNothing(_system, Settings))
         {
             LogLines.JournalInMemory(StreamLog.Of(_system, this, definition), definition.Id, definition.NodeId);
         }

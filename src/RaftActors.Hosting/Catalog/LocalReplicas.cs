@@ -27,11 +27,11 @@ internal sealed class LocalReplicas(CatalogLink catalog, Func<IStateMachine> sta
     public bool HasUnconfirmed => !_unconfirmed.IsEmpty;
 
     /// <summary>Null if the replica needs nothing now.</summary>
-    public Func<Placement, CancellationToken, Task>? NextStep(Placement placement) =>
+    public Func<Placement, CancellationToken, Task>? NextStep(Placement placement, bool hasAnyNodeMoved) =>
         !catalog.Streams.TryGetStream(new StreamId(placement.Id), out RaftStream? stream) ? StartAsync
         : !placement.IsSettled && stream.LeadingTerm != Term.Zero ? SettleAsync
         : _unconfirmed.TryGetValue(placement.Id, out var check) && check.Due <= catalog.Now ? ConfirmAsync
-        : stream.LeadingTerm != Term.Zero && HasNewAddresses(placement) ? ReaddressAsync
+        : hasAnyNodeMoved && stream.LeadingTerm != Term.Zero && HasNewAddresses(placement) ? ReaddressAsync
         : null;
 
     public async Task StartAsync(Placement placement, CancellationToken stopping)

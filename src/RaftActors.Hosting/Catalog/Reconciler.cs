@@ -85,9 +85,10 @@ internal sealed class Reconciler(CatalogLink catalog, LocalReplicas replicas, St
             _steps[id] = RunStepAsync(id, () => replicas.DeleteAsync(id, stopping), stopping);
         }
 
+        bool hasAnyNodeMoved = state.Nodes.Values.Any(catalog.HasMoved);
         foreach (Placement stream in OwnStreams(state).Where(s => !_steps.ContainsKey(s.Id)))
         {
-            if (replicas.NextStep(stream) is { } step)
+            if (replicas.NextStep(stream, hasAnyNodeMoved) is { } step)
             {
                 _steps[stream.Id] = RunStepAsync(stream.Id, () => step(stream, stopping), stopping);
             }

@@ -9,6 +9,10 @@ internal sealed class WriteAheadLog : IAsyncDisposable
 {
     private const int ReadPage = 512;
     private const int ReadWindow = 256 * 1024;
+
+    // Reading more than this of other streams' events costs more than another read.
+    private const int MaxReadGap = 8 * 1024;
+
     private readonly LogState _state;
     private readonly LogWriter _writer;
     private readonly SemaphoreSlim _replays;
@@ -86,7 +90,15 @@ internal sealed class WriteAheadLog : IAsyncDisposable
     }
 
     /// <summary>Reads the events from one number to another, at most so many.</summary>
-    public async Task ReadAsync(string persistenceId, long from, long to, long max, Action<StoredEvent> visit)
+    public Task ReadAsync(string persistenceId, long from, long to, long max, Action<StoredEvent> visit) =>
+        ReadWhileAsync(persistenceId, from, to, max, e =>
+        {
+            visit(e);
+            return true;
+        });
+
+    /// <summary>The same, until <paramref name="visit"/> returns false.</summary>
+    public async Task ReadWhileAsync(string persistenceId, long from, long to, long max, Func<StoredEvent, bool> visit)
     {
         await _replays.WaitAsync().ConfigureAwait(false);
         try
@@ -101,9 +113,9 @@ internal sealed class WriteAheadLog : IAsyncDisposable
 
     public ValueTask DisposeAsync() => new(_writer.CloseAsync());
 
-    private void ReadPages(string persistenceId, long from, long to, long max, Action<StoredEvent> visit)
+    private void ReadPages(string persistenceId, long from, long to, long max, Func<StoredEvent, bool> visit)
     {
-        List<(long SequenceNr, RecordLocation Location)> page = new(ReadPage);
+        List<(long SequenceNr, RecordLocation Location)> page = [];
         byte[] window = [];
         long next = from;
         while (max > 0)
@@ -112,7 +124,10 @@ internal sealed class WriteAheadLog : IAsyncDisposable
             List<Segment> pinned = Pin(persistenceId, next, to, (int)Math.Min(max, ReadPage), page);
             try
             {
-                ReadAll(persistenceId, page, pinned, ref window, visit);
+                if (!ReadAll(persistenceId, page, pinned, ref window, visit))
+                {
+                    return;
+                }
             }
             finally
             {
@@ -157,8 +172,12 @@ internal sealed class WriteAheadLog : IAsyncDisposable
         return pinned;
     }
 
-    private static void ReadAll(
-        string persistenceId, List<(long SequenceNr, RecordLocation Location)> page, List<Segment> pinned, ref byte[] window, Action<StoredEvent> visit)
+    private static bool ReadAll(
+        string persistenceId,
+        List<(long SequenceNr, RecordLocation Location)> page,
+        List<Segment> pinned,
+        ref byte[] window,
+        Func<StoredEvent, bool> visit)
     {
         int segmentAt = 0;
         long windowStart = 0;
@@ -204,10 +223,16 @@ internal sealed class WriteAheadLog : IAsyncDisposable
                 writer = names[(int)RecordFormat.WriterOf(record)];
             }
 
-            visit(new StoredEvent(
+            StoredEvent stored = new(
                 number, RecordFormat.SerializerOf(record), manifest, adapterManifest, writer, RecordFormat.TicksOf(record),
-                RecordFormat.PayloadOf(record).ToArray()));
+                RecordFormat.PayloadOf(record).ToArray());
+            if (!visit(stored))
+            {
+                return false;
+            }
         }
+
+        return true;
     }
 
     // As far as the next events of the page lie close behind: one read for many.
@@ -219,7 +244,8 @@ internal sealed class WriteAheadLog : IAsyncDisposable
         {
             RecordLocation next = page[i].Location;
             long end = (long)next.Offset + next.Length - start.Offset;
-            if (next.Segment != start.Segment || next.Offset < start.Offset || end > ReadWindow)
+            if (next.Segment != start.Segment || next.Offset < start.Offset || end > ReadWindow
+                || next.Offset - start.Offset - wanted > MaxReadGap)
             {
                 break;
             }

@@ -1,10 +1,12 @@
 using Akka.Configuration;
+using Akka.Persistence;
+using RaftActors.Persistence;
 
 namespace RaftActors.Internal.Log;
 
 /// <summary>
 /// Cuts the replay of a journal into pages of few bytes. How large an event is shows only when it is there; so the number of events in a
-/// page follows from the sizes in the last one, and grows slowly.
+/// page follows from the sizes in the last one, and grows slowly. Only the write-ahead log can end a page by its size.
 /// </summary>
 /// <param name="highest">The number of the last event.</param>
 /// <param name="checkWriters">Whether events of two processes that wrote at the same time are an error.</param>
@@ -12,6 +14,7 @@ internal sealed class JournalPages(long highest, bool checkWriters)
 {
     private const int PageBytes = 4 << 20;
     private const int MaxEvents = 64;
+    private const int MaxSizedEvents = 1024;
 
     private readonly HashSet<string> _olderWriters = [];
     private string? _writer;
@@ -21,8 +24,14 @@ internal sealed class JournalPages(long highest, bool checkWriters)
     private int _taken;
     private long _largest;
 
+    /// <summary>The journal takes <see cref="ReadPage.MaxBytes"/>.</summary>
+    public bool AreSized { get; init; }
+
     /// <summary>True when there is nothing left to read.</summary>
     public bool IsDone => _next > highest;
+
+    /// <summary>What an event takes in memory, where it is not compressed.</summary>
+    public static int SizeOf(IPersistentRepresentation stored) => (stored.Payload as JournaledEvent)?.Batch?.Encoded.Length ?? 0;
 
     /// <summary>How long a journal may take for a page: what its section says about the time for one event.</summary>
     public static TimeSpan TimeoutOf(Config config, string plugin)
@@ -39,8 +48,8 @@ internal sealed class JournalPages(long highest, bool checkWriters)
     {
         _taken = 0;
         _largest = 0;
-        _end = _events == 1 && _next == 1 ? highest : Math.Min(highest, _next + _events - 1);
-        return new ReadPage(_next, _end, _events);
+        _end = AreSized || (_events == 1 && _next == 1) ? highest : Math.Min(highest, _next + _events - 1);
+        return AreSized ? new ReadPage(_next, _end, MaxSizedEvents) { MaxBytes = PageBytes } : new ReadPage(_next, _end, _events);
     }
 
     /// <summary>An event of the page is there.</summary>

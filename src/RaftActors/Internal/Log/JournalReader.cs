@@ -27,7 +27,8 @@ internal sealed class JournalReader(IActorRef journal, string persistenceId, Tim
         {
             case ReadPage request:
                 (_request, _asker) = (request, Sender);
-                journal.Tell(new ReplayMessages(request.From, request.To, request.Max, persistenceId, Self));
+                ReplayMessages replay = new(request.From, request.To, request.Max, persistenceId, Self);
+                journal.Tell(request.MaxBytes is { } maxBytes ? (replay, Collect(_events, maxBytes)) : replay);
                 Context.SetReceiveTimeout(timeout);
                 break;
             case var _ when _request is null:
@@ -44,10 +45,18 @@ internal sealed class JournalReader(IActorRef journal, string persistenceId, Tim
                 break;
             case ReceiveTimeout:
                 TimeoutException silence = new("it has not answered in time (recovery-event-timeout)");
-                Answer(_request, new JournalPage(_events) { Failure = silence, IsTimedOut = true });
+                Answer(_request, new JournalPage(_request.MaxBytes is null ? _events : []) { Failure = silence, IsTimedOut = true });
                 break;
         }
     }
+
+    // See ReplayWhile in WalJournal. The list belongs to the journal until it has answered.
+    private static Func<IPersistentRepresentation, bool> Collect(List<IPersistentRepresentation> events, long room) => stored =>
+    {
+        events.Add(stored);
+        room -= JournalPages.SizeOf(stored);
+        return room > 0;
+    };
 
     private void Answer(ReadPage request, JournalPage page)
     {

@@ -1,5 +1,4 @@
 using Akka.Actor;
-using Akka.Configuration;
 using Akka.Persistence;
 using RaftActors.Internal.Databases;
 using RaftActors.Internal.NodeServices;
@@ -29,12 +28,11 @@ internal sealed partial class LogActor
     {
         if (message is RecoveryCompleted)
         {
+            JournalAccess access = Access?.Value ?? JournalAccesses.Plain(Context.System.Settings.Config, JournalPluginId);
             JournalTail.Actors actors = new(Context.Parent, Self, Journal);
-            _tail = new JournalTail(PersistenceId, LastSequenceNr, _settings.MaxJournalWriteBytes, _index, actors) { Group = Group?.Value };
-            Config config = Context.System.Settings.Config;
-            bool mayMix = config.GetBoolean("raft-actors.journal.allow-repairing-replay-filter");
-            _pages = new JournalPages(LastSequenceNr, checkWriters: !mayMix);
-            _reader = _pages.IsDone ? _reader : StartReader(JournalPages.TimeoutOf(config, JournalPluginId));
+            _tail = new JournalTail(PersistenceId, LastSequenceNr, _settings.MaxJournalWriteBytes, _index, actors) { Group = access.Group };
+            _pages = new JournalPages(LastSequenceNr, access.ChecksWriters) { AreSized = access is { Group: not null, ChecksWriters: true } };
+            _reader = _pages.IsDone ? _reader : StartReader(access.ReadTimeout);
             ReadNextPage();
         }
     }
@@ -89,8 +87,7 @@ internal sealed partial class LogActor
             {
                 CheckThatNothingIsMissing(stored.SequenceNr);
                 RaftEvent fact = EventOf(stored);
-                int bytes = (stored.Payload as JournaledEvent)?.Batch?.Encoded.Length ?? 0;
-                _pages!.Took(stored.SequenceNr, stored.WriterGuid ?? string.Empty, bytes);
+                _pages!.Took(stored.SequenceNr, stored.WriterGuid ?? string.Empty, JournalPages.SizeOf(stored));
                 Recovered(fact, stored.SequenceNr);
             }
 

@@ -43,12 +43,12 @@ internal sealed partial class LogActor : UntypedPersistentActor
     // Only the highest number: the events are read page by page, see LogActor.Recovery.cs.
     public override Recovery Recovery => new(SnapshotSelectionCriteria.None, 0);
 
-    private Lazy<WriteGroup?>? Group { get; init; }
+    private Lazy<JournalAccess>? Access { get; init; }
 
     public static Props Props(StreamId stream, NodeId node, NodeEnvironment environment, StreamSettings settings) =>
         ActorProps.Of(() => new LogActor(stream, node, environment.JournalPlugin, environment.SnapshotPlugin, settings, environment.ReplayTurns)
         {
-            Group = environment.WriteGroup,
+            Access = environment.Journal,
         }).WithDispatcher(NodeEnvironment.Consensus);
 
     protected override void OnCommand(object message)

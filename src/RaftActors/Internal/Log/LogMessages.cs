@@ -24,6 +24,9 @@ internal sealed record ReadPage(long From, long To, long Max) : INoSerialization
 {
     /// <summary>For a reader's last page: it answers with what this makes of the page, and stops.</summary>
     public Func<JournalPage, object>? Finish { get; init; }
+
+    /// <summary>Ends the page when its entries have this size. For the write-ahead log only, which then applies no replay filter.</summary>
+    public int? MaxBytes { get; init; }
 }
 
 /// <summary>From a <see cref="JournalReader"/>: the events that were asked for, or those before a failure.</summary>

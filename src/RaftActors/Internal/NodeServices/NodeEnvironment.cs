@@ -26,8 +26,8 @@ internal sealed record NodeEnvironment(
     /// <summary>Who may read a page of its journal at the start.</summary>
     public ReplayTurns ReplayTurns { get; } = new();
 
-    /// <summary>How the streams write together; null for a journal that takes only the messages of Akka.Persistence.</summary>
-    public Lazy<WriteGroup?>? WriteGroup { get; init; }
+    /// <summary>How the streams use their journal; known once its plugin is loaded.</summary>
+    public Lazy<JournalAccess>? Journal { get; init; }
 
     /// <summary>Who is missed, by any stream.</summary>
     public MissingAddresses Missing { get; } = new(Settings.Remoting.LogInterval);

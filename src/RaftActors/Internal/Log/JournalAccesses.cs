@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Akka.Configuration;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
 using RaftActors.Configuration;
@@ -8,8 +9,8 @@ using RaftActors.Persistence;
 
 namespace RaftActors.Internal.Log;
 
-/// <summary>Decides whether the streams of a node write as a group.</summary>
-internal static class WriteGroups
+/// <summary>Derives a <see cref="JournalAccess"/> from the configuration.</summary>
+internal static class JournalAccesses
 {
     private static readonly Type[] Events =
     [
@@ -17,8 +18,16 @@ internal static class WriteGroups
         typeof(JournaledRecovery),
     ];
 
+    /// <summary>For the streams of a node, which write as a group if they can.</summary>
+    public static JournalAccess Of(ActorSystem system, RaftSettings settings, string plugin) =>
+        Plain(system.Settings.Config, plugin) with { Group = GroupOf(system, settings) };
+
+    /// <summary>By the messages of Akka.Persistence alone.</summary>
+    public static JournalAccess Plain(Config config, string plugin) =>
+        new(JournalPages.TimeoutOf(config, plugin), ChecksWriters: !config.GetBoolean("raft-actors.journal.allow-repairing-replay-filter"));
+
     /// <summary>Null unless the journal is the write-ahead log, and no event adapter is bound to the events of streams.</summary>
-    public static WriteGroup? Of(ActorSystem system, RaftSettings settings)
+    private static WriteGroup? GroupOf(ActorSystem system, RaftSettings settings)
     {
         string plugin = JournalInventory.PluginOf(system.Settings.Config, settings);
         if (!JournalInventory.IsWal(system.Settings.Config, plugin))
