@@ -245,28 +245,14 @@ internal sealed class LocalProposal : CopiedProposal
 
 /// <summary>Proposed by an actor with a message.</summary>
 internal sealed class ActorProposal(Propose propose, IActorRef replyTo, IActorRef self)
-    : PendingProposal(propose.Data, propose.Key, propose.ExpectedTerm, propose.Forward)
+    : ForeignProposal(propose.Data, propose.Key, propose.ExpectedTerm, propose.Forward)
 {
     public IActorRef ReplyTo { get; } = replyTo;
 
     public ulong CancellationId { get; } = propose.CancellationId;
 
-    /// <summary>The span of the client that sent it.</summary>
-    public ActivityContext ClientSpan { get; init; }
-
-    /// <summary>The largest result that can reach the sender.</summary>
-    public int MaxResultBytes { get; init; } = int.MaxValue;
-
-    protected override ActivityContext Caller => ClientSpan;
-
-    protected override void Deliver(ProposalAnswer answer)
+    protected override void Reply(ProposalAnswer answer)
     {
-        if (answer is ProposalCommitted { Result.Length: var bytes } && bytes > MaxResultBytes)
-        {
-            string why = RemotePayload.TooLarge("result", bytes, MaxResultBytes);
-            answer = new ProposalRefused(RefusalCode.SessionResultForgotten, $"the command was applied, but {why}");
-        }
-
         ReplyTo.Tell(answer, self);
         if (CancellationId != 0)
         {

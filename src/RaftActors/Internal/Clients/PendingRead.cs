@@ -81,14 +81,7 @@ internal sealed class LocalRead(ReadOnlyMemory<byte> request, bool isBarrier, Re
 }
 
 /// <summary>Asked by an actor with a message.</summary>
-internal sealed class ActorRead(Query query, IActorRef replyTo, IActorRef self) : PendingRead(query.Request, isBarrier: false, query.Consistency)
+internal sealed class ActorRead(Query query, IActorRef replyTo, IActorRef self) : ForeignRead(query.Request, query.Consistency)
 {
-    /// <summary>The largest answer that can reach the sender.</summary>
-    public int MaxResultBytes { get; init; } = int.MaxValue;
-
-    protected override void Deliver(ReadAnswer answer) => replyTo.Tell(
-        answer is ReadCompleted { Result.Length: var bytes } && bytes > MaxResultBytes
-            ? new ReadFailed(RemotePayload.TooLarge("answer", bytes, MaxResultBytes), LastLeader, CanRetry: false)
-            : answer,
-        self);
+    protected override void Reply(ReadAnswer answer) => replyTo.Tell(answer, self);
 }

@@ -101,7 +101,7 @@ internal sealed class CommandGate(INode node, FeatureHost features, MachineView 
     private ProposalRefused? ToFinalized(PendingProposal proposal, ITypedMachine typed)
     {
         // A client in another process may be of any build.
-        bool isForeign = proposal is ActorProposal || (proposal is PeerProposal && (_form is not null || !TrustsPeers()));
+        bool isForeign = proposal is ForeignProposal || (proposal is PeerProposal && (_form is not null || !TrustsPeers()));
         if ((_form is null && !isForeign) || _atEnd.Format == 0 || RequiresLaterVersion(proposal.Data))
         {
             return null;

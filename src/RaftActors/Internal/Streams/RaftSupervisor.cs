@@ -5,12 +5,13 @@ using RaftActors.Internal.Balance;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
-using RaftActors.Internal.Node;
 using RaftActors.Internal.Heartbeats;
 using RaftActors.Internal.MemberState;
 using RaftActors.Internal.Network;
+using RaftActors.Internal.Node;
 using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Peers;
+using RaftActors.Internal.Sessions;
 using RaftActors.Internal.Wire;
 using RaftActors.Remoting;
 using RaftActors.Storage;
@@ -54,6 +55,7 @@ internal sealed class RaftSupervisor : UntypedActor
     protected override void PreStart()
     {
         Dependencies.Preload();
+        Context.ActorOf(ClientGateway.Props(_streams, _environment), RequestBatch.Recipient);
         _environment.Builds.Finalizer = Self;
         _environment.Heartbeats = Context.ActorOf(HeartbeatActor.Props(_environment), "heartbeats");
         TransportAdapter.Of(Context.System)?.Heartbeats = _environment.Heartbeats;
