@@ -87,7 +87,7 @@ public sealed class FileWatcherSpec : IAsyncLifetime
         Assert.Equal(Path.Combine(Root, "last"), ofRoot.Paths.First());
     }
 
-    /// <summary>As Kubernetes updates a ConfigMap. .NET notices that only by polling, which must not scan the data folder.</summary>
+    /// <summary>As Kubernetes updates a ConfigMap. .NET notices that only by polling.</summary>
     [Fact]
     public async Task Polled_settings_must_follow_a_replaced_link()
     {

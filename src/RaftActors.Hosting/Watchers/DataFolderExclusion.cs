@@ -58,7 +58,7 @@ internal static class DataFolderExclusion
             _ => [],
         });
 
-    /// <summary>The watcher adds a folder when that is created, and all folders when it restarts. Its next report there shows this.</summary>
+    /// <summary>The watcher adds each new folder, and all of them when it restarts. Its next report there shows that.</summary>
     private static async Task RunAsync(ActorSystem system, PhysicalFileProvider provider, string[] folders)
     {
         try
