@@ -16,7 +16,9 @@ public sealed class QuiescenceSpec
     {
         long resting = StepsOfAMinute("quiesce-after = 5s");
         long awake = StepsOfAMinute("quiesce-after = 0s");
-        Assert.True(resting * 4 < awake, $"{resting} turns of actors at rest, {awake} awake");
+
+        // Each of three nodes has four beats a second, and a beat costs less than four turns.
+        Assert.True(resting < 3 * 4 * 60 * 4 && resting * 2 < awake, $"{resting} turns of actors at rest, {awake} awake");
 
         static long StepsOfAMinute(string settings)
         {
