@@ -46,12 +46,12 @@ public static class StreamClient
     }
 
     /// <summary>
-    /// Sends a command, which is applied once, and returns its result. This costs much less than <c>Ask</c>, and ends when the client stops.
+    /// Sends a command, which is applied once, and returns its result. It costs less than <c>Ask</c>, and ends when the client stops.
     /// </summary>
     /// <typeparam name="TResult">The result type that the command declares.</typeparam>
     /// <param name="client">A stream client in this process.</param>
     /// <param name="command">The command. Do not change it before the task has completed.</param>
-    /// <param name="cancellationToken">Stops retrying; <see cref="ProposalCanceledException"/> says whether it may have been applied.</param>
+    /// <param name="cancellationToken">Stops retrying; <see cref="ProposalCanceledException"/> says whether it may be applied.</param>
     /// <exception cref="CommandRejectedException">The state machine refused it.</exception>
     /// <exception cref="ProposalFailedException">
     /// There is no result; the exception says whether the command may have been applied.

@@ -128,9 +128,12 @@ internal sealed class StreamRouter(CatalogLink catalog, Type commands)
         }
     }
 
-    private TimeSpan KeyRetention() => catalog.Streams.Settings
-        .ForStream(NodeConfiguration.Parse(catalog.Options.Settings, $"Settings of catalog {catalog.Name}"), $"catalog {catalog.Name}.settings")
-        .IdempotencyKeyRetention;
+    private TimeSpan KeyRetention()
+    {
+        string section = $"Settings of catalog {catalog.Name}";
+        return catalog.Streams.Settings.ForStream(NodeConfiguration.Parse(catalog.Options.Settings, section), section)
+            .IdempotencyKeyRetention;
+    }
 
     // This node is never away from itself, whatever the catalog's leader sees.
     private string[] AddressesOf(CatalogState state, Placement stream)

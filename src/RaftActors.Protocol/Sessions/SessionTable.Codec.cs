@@ -182,7 +182,8 @@ public sealed partial class SessionTable
         ulong serial = BinaryPrimitives.ReadUInt64LittleEndian(at);
         EntryId id = new(new Term(BinaryPrimitives.ReadInt64LittleEndian(at[8..])), new LogIndex(BinaryPrimitives.ReadInt64LittleEndian(at[16..])));
         int length = BinaryPrimitives.ReadInt32LittleEndian(at[28..]);
-        if (id.Term.Value <= 0 || id.Index.Value <= 0 || length < 0 || length > at.Length - ResultBytes || session.Results.TryGetValue(serial, out _))
+        if (id.Term.Value <= 0 || id.Index.Value <= 0 || length < 0 || length > at.Length - ResultBytes
+            || session.Results.TryGetValue(serial, out _))
         {
             return false;
         }

@@ -35,8 +35,7 @@ public sealed class ClientMessageSerializer : SerializerWithStringManifest
 
     /// <summary>The types it is for.</summary>
     internal static Type[] Types { get; } =
-        [typeof(Propose), typeof(CancelProposal), typeof(ClientTrace), typeof(SessionRequest), typeof(Query), typeof(ProposalAnswer), typeof(ReadAnswer),
-            typeof(RequestBatch), typeof(AnswerBatch)];
+        [typeof(Propose), typeof(CancelProposal), typeof(ClientTrace), typeof(SessionRequest), typeof(Query), typeof(ProposalAnswer), typeof(ReadAnswer)];
 
     /// <inheritdoc/>
     public override int Identifier => Id;
@@ -191,7 +190,7 @@ public sealed class ClientMessageSerializer : SerializerWithStringManifest
     {
         "A1" when AnswerCodec.TryRead(bytes, out ProposalAnswer? answer, out int length) && length == bytes.Length => answer,
         "R1" when bytes.Length >= 8 => new ReadCompleted(bytes[8..], new LogIndex(BinaryPrimitives.ReadInt64LittleEndian(bytes.Span))),
-        "R2" when bytes.Length >= 9 && AnswerCodec.TryReadText(bytes.Span[5..], out string? why, out int size) && size == bytes.Length - 5 =>
+        "R2" when bytes.Length >= 9 && AnswerCodec.TryReadText(bytes.Span[5..], out string? why, out int n) && n == bytes.Length - 5 =>
             new ReadFailed(why ?? string.Empty, new NodeId(BinaryPrimitives.ReadUInt32LittleEndian(bytes.Span)), bytes.Span[4] != 0),
         _ => null,
     };

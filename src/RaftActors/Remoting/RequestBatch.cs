@@ -5,7 +5,7 @@ using Akka.Event;
 
 namespace RaftActors.Remoting;
 
-/// <summary>Requests of one client process to one node, for any of its streams. The node answers with <see cref="AnswerBatch"/>es.</summary>
+/// <summary>Requests of one client process to one node, for any of its streams. See also <see cref="AnswerBatch"/>.</summary>
 /// <remarks>
 /// Little-endian: the token of the first request 8, and their number 4; the others have the following tokens. Each request: kind 1, flags 1
 /// (1 forward, 2 session, 4 span), consistency 1, stream 4, timeout in milliseconds 4, length 4; with flag 2, session 8 and serial 8; with
@@ -156,7 +156,7 @@ internal enum BatchedKind : byte
 /// <param name="Stream">The stream.</param>
 /// <param name="Timeout">When the member answers at the latest; whole milliseconds above 0.</param>
 /// <param name="Data">The command or query.</param>
-/// <param name="Span">The client's span, if that is recorded. A parameter, because the compiler leaves a property of this type unset.</param>
+/// <param name="Span">The client's span, if recorded. A parameter, because the compiler leaves a property of this type unset.</param>
 internal readonly record struct BatchedRequest(
     BatchedKind Kind, StreamId Stream, TimeSpan Timeout, ReadOnlyMemory<byte> Data, ActivityContext Span = default)
 {

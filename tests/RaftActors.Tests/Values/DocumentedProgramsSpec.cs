@@ -28,7 +28,7 @@ public sealed class DocumentedProgramsSpec(Codecs codecs) : IClassFixture<Codecs
 
         IActorRef client = system.ActorOf(
             StreamClient.Props<IStockCommand>(system, new() { Stream = stream.Id, Members = [self.Address] }));
-        int left = await client.Ask<int>(new Change("nails", 5));
+        int left = await client.ProposeAsync(new Change("nails", 5));
         int count = await client.Ask<int>(new StreamQuery(new CountOf("nails")));
         Assert.Equal((45, 45), (left, count));
         Assert.True(await stock.ProposeAsync(new Discontinue("nails")));

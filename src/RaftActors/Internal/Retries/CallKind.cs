@@ -3,7 +3,7 @@ namespace RaftActors.Internal.Retries;
 /// <summary>What a <see cref="Call"/> asks for, and therefore why it is safe to repeat.</summary>
 internal enum CallKind
 {
-    /// <summary>A write. Every attempt carries the same serial of a session, or the same idempotency key, so members apply it once.</summary>
+    /// <summary>A write. Every attempt carries the same serial of a session or idempotency key, so members apply it once.</summary>
     Command,
 
     /// <summary>A write whose state machine ignores repetitions. It needs no session.</summary>

@@ -70,7 +70,7 @@ internal sealed class CommandQueue(int maxPipelined)
         }
     }
 
-    /// <summary>The next command that may be sent, with its serial. The first session with room gets it, so the others can expire.</summary>
+    /// <summary>The next command that may be sent, with its serial. The first session with room gets it, so others can expire.</summary>
     public bool TryTake(TimeSpan now, [NotNullWhen(true)] out Call? command)
     {
         command = null;

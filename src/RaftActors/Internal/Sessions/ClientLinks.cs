@@ -121,7 +121,7 @@ internal sealed class ClientLinks : UntypedActor, IWithTimers
         else if (_badFrames.MayWrite(Now, out long suppressed))
         {
             // Its requests end in silence, and are repeated.
-            LogLines.BadFrame(Context.GetLogger(), "a member", $"a batch of answers of {batch.Bytes.Length} bytes is malformed", suppressed);
+            LogLines.BadFrame(Context.GetLogger(), "a member", "a batch of answers is malformed", suppressed);
         }
 
         _answers.Clear();

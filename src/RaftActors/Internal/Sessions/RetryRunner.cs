@@ -9,8 +9,8 @@ using RaftActors.Internal.Retries;
 namespace RaftActors.Internal.Sessions;
 
 /// <summary>
-/// Owns a <see cref="RetryEngine"/>: gives it the calls and the time, sends its attempts, and passes its outcomes on. Thread-safe, so a call
-/// goes from its caller straight to the member, and the answer straight back. Its <see cref="RetryActor"/> is its timer and ends it.
+/// Owns a <see cref="RetryEngine"/>: gives it the calls and the time, sends its attempts, and passes its outcomes on. Thread-safe, so a
+/// call goes from its caller straight to the member, and its answer straight back. A <see cref="RetryActor"/> is its timer and ends it.
 /// </summary>
 /// <remarks>The protected members run under its lock. They neither block nor continue a caller.</remarks>
 /// <param name="engine">The engine.</param>
@@ -72,7 +72,7 @@ internal abstract class RetryRunner(RetryEngine engine, RaftClock clock)
         }
     }
 
-    /// <summary>The actor's timer has elapsed, or was lost in a restart.</summary>
+    /// <summary>The actor's timer has elapsed.</summary>
     public void OnTime() => Run((_, now) =>
     {
         _wakeAt = TimeSpan.MaxValue;

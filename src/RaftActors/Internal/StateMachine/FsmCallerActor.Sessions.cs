@@ -10,6 +10,7 @@ internal sealed partial class FsmCallerActor
 {
     private SessionTable _sessions = new();
     private bool _sessionsChanged;
+    private (TimeSpan LogTime, TimeSpan? NextClock) _toldOfSessions;
     private LogIndex _sessionsSince;
 
     /// <summary>Nothing to do when nothing in the run has to do with a session. False when the members would differ from here on: then the state machine has failed.</summary>
@@ -48,7 +49,9 @@ internal sealed partial class FsmCallerActor
                 pass.Show(run, _watcher);
             }
 
-            _sessionsChanged = true;
+
+            // Most commands change neither.
+            _sessionsChanged |= _toldOfSessions != (_sessions.LogTime, _sessions.NextClock);
             _sessionsSince = run.To;
         }
     }
@@ -62,7 +65,7 @@ internal sealed partial class FsmCallerActor
     /// <summary>The leader tells the log's time, so the node has to know what the log has told and when it should be told again.</summary>
     private void TellSessions()
     {
-        _sessionsChanged = false;
+        (_sessionsChanged, _toldOfSessions) = (false, (_sessions.LogTime, _sessions.NextClock));
         Context.Parent.Tell(new SessionsReport(_sessions.LogTime, _sessions.NextClock));
     }
 }
