@@ -9,7 +9,7 @@ using RaftActors.Journal.Wal;
 
 namespace RaftActors.Journal.Tests;
 
-/// <summary>How the events of a stream reach the write-ahead log.</summary>
+/// <summary>How the events of a stream reach the write-ahead log, and come back at a start.</summary>
 public sealed class StreamWritesSpec : IDisposable
 {
     private static readonly string Recorded = $$"""
@@ -55,6 +55,33 @@ public sealed class StreamWritesSpec : IDisposable
 
         await using OneNode again = await StartAsync("");
         Assert.IsType<ProposalCommitted>(await again.WriteAsync(10_000));
+    }
+
+    [Theory]
+    [InlineData("off", 30, 100, 1)]
+    [InlineData("lz4", 10, 1_000_000, 3)]
+    public async Task A_start_must_read_pages_of_a_bounded_size_in_memory(string compression, int entries, int bytes, int pages)
+    {
+        string hocon = $"{Recorded}\nraft-actors.stream-defaults.compression = {compression}";
+        ulong hash;
+        await using (OneNode node = await StartAsync(hocon))
+        {
+            for (int i = 0; i < entries; i++)
+            {
+                Assert.IsType<ProposalCommitted>(await node.WriteAsync(bytes));
+            }
+
+            // Small events behind a page that is full.
+            Assert.IsType<ProposalCommitted>(await node.WriteAsync());
+            hash = (await node.Stream.GetStatusAsync()).StateHash;
+        }
+
+        RecordingMailbox.Seen.Clear();
+        await using OneNode again = await StartAsync(hocon);
+
+        Assert.IsType<ReadCompleted>(await again.Stream.ReadBarrierAsync());
+        Assert.Equal(hash, (await again.Stream.GetStatusAsync()).StateHash);
+        Assert.Equal(pages, RecordingMailbox.Seen.Count(type => type == typeof((ReplayMessages, Func<IPersistentRepresentation, bool>))));
     }
 
     private Task<OneNode> StartAsync(string hocon) =>

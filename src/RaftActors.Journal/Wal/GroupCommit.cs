@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Akka.Actor;
+using Akka.Event;
 using RaftActors.Protocol;
 
 namespace RaftActors.Journal.Wal;
@@ -95,7 +96,7 @@ internal sealed class GroupCommit(IActorRef journal, EventEncoder encoder, int m
     }
 
     /// <summary>Writes of different streams that were submitted together. Each has its own outcome.</summary>
-    internal sealed class Round(IWriteGroup group, IActorRef journal) : INoSerializationVerificationNeeded, Akka.Event.IDeadLetterSuppression
+    internal sealed class Round(IWriteGroup group, IActorRef journal) : INoSerializationVerificationNeeded, IDeadLetterSuppression
     {
         private readonly long _since = Stopwatch.GetTimestamp();
         private readonly List<Part> _parts = [];
@@ -144,7 +145,8 @@ internal sealed class GroupCommit(IActorRef journal, EventEncoder encoder, int m
             }
         }
 
-        private sealed class Part(Round round, IWriteGroup.IWrite write, EventToWrite[] events) : AppendRequest(write.PersistenceId, [events])
+        private sealed class Part(Round round, IWriteGroup.IWrite write, EventToWrite[] events)
+            : AppendRequest(write.PersistenceId, [events])
         {
             private bool _isAnswered;
 

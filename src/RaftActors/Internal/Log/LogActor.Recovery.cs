@@ -31,7 +31,10 @@ internal sealed partial class LogActor
             JournalAccess access = Access?.Value ?? JournalAccesses.Plain(Context.System.Settings.Config, JournalPluginId);
             JournalTail.Actors actors = new(Context.Parent, Self, Journal);
             _tail = new JournalTail(PersistenceId, LastSequenceNr, _settings.MaxJournalWriteBytes, _index, actors) { Group = access.Group };
-            _pages = new JournalPages(LastSequenceNr, access.ChecksWriters) { AreSized = access is { Group: not null, ChecksWriters: true } };
+
+            // Sized pages bypass the replay filter, which has to run if it is meant to repair.
+            bool areSized = access is { Group: not null, ChecksWriters: true };
+            _pages = new JournalPages(LastSequenceNr, access.ChecksWriters) { AreSized = areSized };
             _reader = _pages.IsDone ? _reader : StartReader(access.ReadTimeout);
             ReadNextPage();
         }

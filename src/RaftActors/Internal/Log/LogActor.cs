@@ -45,11 +45,15 @@ internal sealed partial class LogActor : UntypedPersistentActor
 
     private Lazy<JournalAccess>? Access { get; init; }
 
-    public static Props Props(StreamId stream, NodeId node, NodeEnvironment environment, StreamSettings settings) =>
-        ActorProps.Of(() => new LogActor(stream, node, environment.JournalPlugin, environment.SnapshotPlugin, settings, environment.ReplayTurns)
+    public static Props Props(StreamId stream, NodeId node, NodeEnvironment environment, StreamSettings settings)
+    {
+        return ActorProps.Of(Make).WithDispatcher(NodeEnvironment.Consensus);
+
+        LogActor Make() => new(stream, node, environment.JournalPlugin, environment.SnapshotPlugin, settings, environment.ReplayTurns)
         {
             Access = environment.Journal,
-        }).WithDispatcher(NodeEnvironment.Consensus);
+        };
+    }
 
     protected override void OnCommand(object message)
     {
