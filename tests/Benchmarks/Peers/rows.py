@@ -34,6 +34,8 @@ ROWS = {
     README: Row("README's program"),
     "client": Row("through StreamClient", arguments=("--client",), base=README),
     "remote": Row("a client in a fourth process", base=README, remote=True),
+    "ask": Row("through StreamClient, with Ask", arguments=("--client", "--ask"), base=README),
+    "remote-ask": Row("a client in a fourth process, with Ask", arguments=("--ask",), base=README, remote=True),
     "token": Row("with cancellation tokens", arguments=("--token",), base=README),
     "published": Row("published as raft-app", published=True),
     **{f"catalog{streams}": catalog(streams) for streams in (1, 10, 100, 1000)},

@@ -5,7 +5,7 @@ using RaftActors.Protocol;
 namespace Peers;
 
 /// <summary>Writes orders through the stream, or through a <see cref="StreamClient"/> if there is one.</summary>
-internal sealed class OrdersNode(RaftStream<Order> orders, IActorRef? client, bool passesToken) : IMeasuredNode
+internal sealed class OrdersNode(RaftStream<Order> orders, IActorRef? client, NodeArguments arguments) : IMeasuredNode
 {
     public static async Task<NodeState> StateOfAsync(RaftStream<Order> orders)
     {
@@ -23,7 +23,9 @@ internal sealed class OrdersNode(RaftStream<Order> orders, IActorRef? client, bo
         Order order = Order.OfSize(bytes);
 
         // Kestrel, too, reuses one token source for the requests of a connection.
-        CancellationToken token = passesToken ? new CancellationTokenSource().Token : default;
-        return () => new ValueTask(client is null ? orders.ProposeAsync(order, cancellationToken: token) : client.Ask<long>(order));
+        CancellationToken token = arguments.Has("--token") ? new CancellationTokenSource().Token : default;
+        return client is null
+            ? () => new ValueTask(orders.ProposeAsync(order, cancellationToken: token))
+            : new RemoteClient(client, arguments).Writer(bytes);
     }
 }

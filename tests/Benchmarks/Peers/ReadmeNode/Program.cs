@@ -4,6 +4,7 @@
 //   ReadmeNode --id 3 --data DIR --ports P0,P1,P2,P3 --remote [--count]
 //
 // --client writes through the exactly-once StreamClient; --token passes a cancellation token, as a web endpoint does.
+// --ask makes a client use Ask instead of ProposeAsync.
 // --snapshots runs a state machine that takes them; --remote is no member, but a client of the three.
 // --catalog writes to random streams of a catalog, instead of one declared stream; --count counts actor messages.
 // The web server listens 500 above the node's port, and gets only health checks.
@@ -54,7 +55,7 @@ await app.StartAsync();
 
 IActorRef? client = arguments.Has("--client") ? app.Services.GetRequiredService<IRequiredActor<Order>>().ActorRef : null;
 IMeasuredNode node = streams == 0
-    ? new OrdersNode(app.Services.GetRequiredService<RaftStream<Order>>(), client, arguments.Has("--token"))
+    ? new OrdersNode(app.Services.GetRequiredService<RaftStream<Order>>(), client, arguments)
     : new CatalogNode(app.Services.GetRequiredService<RaftCatalog<Order>>(), streams);
 await new ControlServer(node, Counters.ToJson).ServeAsync(arguments.Port, app.Lifetime.ApplicationStopping);
 await app.StopAsync();

@@ -1,11 +1,12 @@
 using Akka.Actor;
 using Akka.Hosting;
+using RaftActors;
 using RaftActors.Hosting;
 
 namespace Peers;
 
-/// <summary>A process without a replica that writes orders through a <see cref="RaftActors.StreamClient"/>.</summary>
-internal sealed class RemoteClient(IActorRef client) : IMeasuredNode
+/// <summary>A process without a replica that writes orders through a <see cref="StreamClient"/>.</summary>
+internal sealed class RemoteClient(IActorRef client, NodeArguments arguments) : IMeasuredNode
 {
     /// <summary>The last of the ports is this client's, the others are those of the members.</summary>
     public static async Task RunAsync(NodeArguments arguments)
@@ -18,7 +19,7 @@ internal sealed class RemoteClient(IActorRef client) : IMeasuredNode
             .WithRaftClient<Order>("orders", client => client.Members = [.. arguments.Ports[..^1].Select(port => $"127.0.0.1:{port}")]));
         using IHost host = builder.Build();
         await host.StartAsync();
-        RemoteClient node = new(host.Services.GetRequiredService<IRequiredActor<Order>>().ActorRef);
+        RemoteClient node = new(host.Services.GetRequiredService<IRequiredActor<Order>>().ActorRef, arguments);
         CancellationToken stopping = host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
         await new ControlServer(node, Counters.ToJson).ServeAsync(arguments.Port, stopping);
         await host.StopAsync();
@@ -31,6 +32,6 @@ internal sealed class RemoteClient(IActorRef client) : IMeasuredNode
     public Func<ValueTask> Writer(int bytes)
     {
         Order order = Order.OfSize(bytes);
-        return () => new ValueTask(client.Ask<long>(order));
+        return arguments.Has("--ask") ? () => new ValueTask(client.Ask<long>(order)) : () => new ValueTask(client.ProposeAsync(order));
     }
 }
