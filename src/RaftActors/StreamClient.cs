@@ -60,9 +60,10 @@ public static class StreamClient
     public static Task<TResult> ProposeAsync<TResult>(
         this IActorRef client, ICommand<TResult> command, CancellationToken cancellationToken = default)
     {
+        ArgumentNullException.ThrowIfNull(client);
         ArgumentNullException.ThrowIfNull(command);
-        return SentCommands.Note(KnownClient.Find(client) is { } known
-            ? known.Caller.ProposeAsync<TResult>(command, cancellationToken)
+        return SentCommands.Note(StreamClientActor.CallerOf(client) is { } caller
+            ? caller.ProposeAsync<TResult>(command, cancellationToken)
             : ProposeFirstAsync(client, command, cancellationToken));
     }
 

@@ -1,4 +1,6 @@
 using Akka.Actor;
+using Akka.Actor.Dsl;
+using RaftActors.Internal.Subscriptions;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Support;
 
@@ -52,6 +54,29 @@ public sealed class StreamClientSpec : IAsyncLifetime
 
         ProposalFailedException late = await Assert.ThrowsAsync<ProposalFailedException>(() => bank.ProposeAsync(new Pay("anna", 1)));
         Assert.True(late.IsCertainlyNotApplied);
+    }
+
+    [Fact]
+    public async Task First_direct_call_to_a_client_that_has_stopped_must_be_refused()
+    {
+        IActorRef bank = Client();
+        await bank.GracefulStop(Poll.Limit);
+
+        ProposalFailedException late = await Assert.ThrowsAsync<ProposalFailedException>(() => bank.ProposeAsync(new Pay("anna", 1)));
+
+        Assert.True(late.IsCertainlyNotApplied);
+    }
+
+    [Fact]
+    public async Task Direct_call_must_follow_a_supervisor_to_its_next_client()
+    {
+        IActorRef client = Client();
+        IActorRef supervisor = _elsewhere.ActorOf(a => a.ReceiveAny((message, _) => Volatile.Read(ref client).Forward(message)));
+        await Assert.ThrowsAsync<ArgumentException>(() => supervisor.ProposeAsync(new Stray()));
+
+        Volatile.Write(ref client, Client());
+
+        Assert.Equal(client, (await KnownClient.OfAsync(supervisor, default)).Caller.Actor);
     }
 
     [Fact]

@@ -32,8 +32,15 @@ internal sealed class StreamClientActor : RetryActor
     public static Props Props(StreamCaller caller) => ActorProps.Of(() => new StreamClientActor(caller));
 
     /// <summary>For any number of actors, each with a caller of its own.</summary>
-    public static Props Props(Func<StreamCaller> create) =>
-        ActorProps.Of(() => new StreamClientActor(Callers.GetValue(Context.Self, _ => create())));
+    public static Props Props(Func<StreamCaller> create) => ActorProps.Of(() =>
+    {
+        StreamClientActor actor = new(CallerOf(Context.Self) ?? create());
+        Callers.AddOrUpdate(Context.Self, actor._caller);
+        return actor;
+    });
+
+    /// <summary>Also after that actor has stopped. Null before it has started, and for any other actor.</summary>
+    public static StreamCaller? CallerOf(IActorRef client) => Callers.TryGetValue(client, out StreamCaller? caller) ? caller : null;
 
     protected override void PostStop()
     {

@@ -26,17 +26,11 @@ internal sealed class KnownClient(StreamCaller caller)
         }
     }
 
-    /// <summary>Null until <see cref="OfAsync"/> has asked the actor.</summary>
-    public static KnownClient? Find(IActorRef client)
-    {
-        ArgumentNullException.ThrowIfNull(client);
-        return Known.TryGetValue(client, out KnownClient? known) ? known : null;
-    }
-
     /// <exception cref="ArgumentException">It is not a running stream client of this process.</exception>
     public static async Task<KnownClient> OfAsync(IActorRef client, CancellationToken cancellation)
     {
-        if (Find(client) is { } known)
+        ArgumentNullException.ThrowIfNull(client);
+        if (Known.TryGetValue(client, out KnownClient? known))
         {
             return known;
         }
@@ -54,8 +48,10 @@ internal sealed class KnownClient(StreamCaller caller)
             // Reported below.
         }
 
-        return Known.GetValue(client, _ => new(description?.Caller
-            ?? throw new ArgumentException($"{client.Path} is not a running stream client of this process.", nameof(client))));
+        // A supervisor or a router that has passed the question on is asked each time, because it replaces its clients.
+        return description?.Caller is { } found
+            ? Known.GetValue(found.Actor, _ => new(found))
+            : throw new ArgumentException($"{client.Path} is not a running stream client of this process.", nameof(client));
     }
 
     private RemoteWatch CreateWatch()
