@@ -10,6 +10,10 @@ namespace RaftActors.Features.Commands;
 /// </remarks>
 internal sealed class CommandAdmission(FeatureContext member)
 {
+    // A dated command is taken only this close to its date. All its attempts are then stamped well within the retention of each other.
+    private static readonly TimeSpan DateTolerance = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan MinRetentionForDated = TimeSpan.FromMinutes(10);
+
     private readonly VersionRaising _versions = member.Get<VersionRaising>();
     private readonly LeaderTime _time = member.Get<LeaderTime>();
 
@@ -62,7 +66,8 @@ internal sealed class CommandAdmission(FeatureContext member)
             flags |= feature.StampFlags(now, member.Options);
         }
 
-        return entry with { Data = CommandEnvelope.Stamp(entry.Data.Span, now, flags, member.Options.IdempotencyKeyRetention) };
+        ReadOnlySpan<byte> proposal = CommandEnvelope.Undated(entry.Data.Span);
+        return entry with { Data = CommandEnvelope.Stamp(proposal, now, flags, member.Options.IdempotencyKeyRetention) };
     }
 
     /// <summary>Why a client's typed command must stay out of the log; null if it need not.</summary>
@@ -73,9 +78,15 @@ internal sealed class CommandAdmission(FeatureContext member)
         command = proposal;
         if (CommandEnvelope.IsPresent(proposal.Span))
         {
-            if (CommandEnvelope.TryRead(proposal) is not { Time: null, Kind: not EnvelopeKind.Timer } envelope)
+            if (CommandEnvelope.TryRead(proposal) is not { Kind: not EnvelopeKind.Timer } envelope
+                || envelope is { Time: not null, Kind: not EnvelopeKind.Idempotent })
             {
                 return new("the command's envelope is damaged, or is one that only a leader writes", AwaitsFinalization: false);
+            }
+
+            if (envelope.Time is { } date && !KeepsKeysOf(date))
+            {
+                return new("the leader may no longer know the key of an earlier attempt", AwaitsFinalization: false);
             }
 
             command = envelope.Command;
@@ -104,8 +115,12 @@ internal sealed class CommandAdmission(FeatureContext member)
         (peer.Match > LogIndex.Zero && peer.Match >= member.Raft.LogBase.Index)
         || member.Now - heardAt(peer.Id) > member.Options.LongestSilence);
 
+    // With typed format 1 only the leader asks, after AwaitsTime.
+    private bool KeepsKeysOf(long date) => Rules.Format > 0 && member.Failure is null
+        && member.Options.IdempotencyKeyRetention >= MinRetentionForDated && Math.Abs(_time.Now() - date) <= DateTolerance.Ticks;
+
     private bool NeedsTime(EntryKind kind, ReadOnlySpan<byte> command) =>
-        (member.Machine.IsTimed || (member.Machine.IsTyped && CommandEnvelope.IsIdempotent(command)))
+        (member.Machine.IsTimed || (member.Machine.IsTyped && CommandEnvelope.IsIdempotent(CommandEnvelope.Undated(command))))
         && kind == EntryKind.Normal && Rules.Format > 0;
 
     // An old leader cannot say that it is old. It shows by sending heartbeats for a while, and no poll.

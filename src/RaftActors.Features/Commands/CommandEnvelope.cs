@@ -11,6 +11,7 @@ namespace RaftActors.Features.Commands;
 /// Two parts, each optional, little-endian. The leader's stamp: 0x11, flags 1, time 8 (UTC, in ticks of 100 ns since the year 1); flag 1
 /// says that the idempotency keys, and flag 2 that the timers, have reached their limit. Then: <see cref="EnvelopeKind"/> 1, number 8,
 /// length of the key 2, key in UTF-8. Limits and retention are in the entry so that members with different settings apply it alike.
+/// Since 0.4.0 a proposal with an idempotency key may come with a stamp of its client (<see cref="Dated"/>), which the leader replaces.
 /// </remarks>
 internal readonly record struct CommandEnvelope(
     long? Time, byte Flags, EnvelopeKind Kind, long Number, string Key, ReadOnlyMemory<byte> Command)
@@ -28,10 +29,20 @@ internal readonly record struct CommandEnvelope(
 
     public static bool IsIdempotent(ReadOnlySpan<byte> proposal) => proposal is [(byte)EnvelopeKind.Idempotent, ..];
 
+    /// <summary>
+    /// A command with a key, and the date of its first attempt. A leader takes it only while it would still know the key of any earlier
+    /// attempt, so that not even a copy that arrives hours later is applied again. Releases up to 0.3.0 refuse it.
+    /// </summary>
+    public static byte[] Dated(ReadOnlySpan<byte> keyed, DateTimeOffset date) => Stamp(keyed, date.UtcTicks, 0, TimeSpan.Zero);
+
+    /// <summary>The proposal without the date of its client.</summary>
+    public static ReadOnlySpan<byte> Undated(ReadOnlySpan<byte> proposal) =>
+        proposal is [StampKind, ..] && proposal.Length > StampSize ? proposal[StampSize..] : proposal;
+
     /// <summary>The bytes as they were proposed.</summary>
     public static byte[] WithoutStamp(ReadOnlySpan<byte> entry)
     {
-        byte[] proposal = (entry is [StampKind, ..] && entry.Length > StampSize ? entry[StampSize..] : entry).ToArray();
+        byte[] proposal = Undated(entry).ToArray();
         if (IsIdempotent(proposal) && proposal.Length >= HeadSize)
         {
             proposal.AsSpan(1, sizeof(long)).Clear();

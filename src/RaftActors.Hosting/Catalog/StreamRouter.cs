@@ -15,14 +15,10 @@ internal sealed class StreamRouter(CatalogLink catalog, Type commands)
 {
     private static readonly StreamClientOptions Defaults = new() { Stream = default, Members = [] };
 
-    // Every release that has catalogs has idempotency keys. With a shorter retention, a node's first commands wait for a session.
-    private static readonly TimeSpan MinKeyRetention = TimeSpan.FromMinutes(10);
-
     private readonly ConcurrentDictionary<uint, Client> _clients = new();
     private readonly ObjectCodec _codec = new((ExtendedActorSystem)catalog.System);
     private readonly Lock _gate = new();
     private long _updatedAt;
-    private bool? _mayUseKeys;
 
     /// <summary>Encodes the command before it returns, so the caller may then change it.</summary>
     /// <exception cref="StreamNotFoundException">The stream was deleted.</exception>
@@ -120,7 +116,7 @@ internal sealed class StreamRouter(CatalogLink catalog, Type commands)
             string[] members = AddressesOf(state, stream);
             StreamCaller caller = new(commands, Defaults with { Stream = new(id), Members = members }, _codec)
             {
-                MayUseKeys = _mayUseKeys ??= KeyRetention() >= MinKeyRetention,
+                MayUseKeys = AreAllNodesUpgraded,
                 WhyGone = () => IsDeleted(id) ? WasDeleted(id, name) : null,
             };
             caller.Start();
@@ -128,12 +124,8 @@ internal sealed class StreamRouter(CatalogLink catalog, Type commands)
         }
     }
 
-    private TimeSpan KeyRetention()
-    {
-        string section = $"Settings of catalog {catalog.Name}";
-        return catalog.Streams.Settings.ForStream(NodeConfiguration.Parse(catalog.Options.Settings, section), section)
-            .IdempotencyKeyRetention;
-    }
+    // The catalog records the build of its streams once no node runs release 0.3.0.
+    private bool AreAllNodesUpgraded() => catalog.Streams.Environment.Builds.OfTenants(catalog.Name) is not null;
 
     // This node is never away from itself, whatever the catalog's leader sees.
     private string[] AddressesOf(CatalogState state, Placement stream)

@@ -11,11 +11,15 @@ public sealed class FirstCommandSpec
     public async Task First_command_must_open_no_session_unless_keys_are_forgotten_soon(string? settings, int sessions)
     {
         await using HostCluster cluster = await Accounts.StartAsync(1, options => options.Settings = settings);
-        CatalogStream<Deposit> account = await cluster.Catalog(1).CreateAsync("ann");
+        int accounts = 0;
 
-        Assert.Equal(5, await account.ProposeAsync(new Deposit(5)));
-
-        Assert.Equal(sessions, (await account.Local!.Stream.GetStatusAsync()).Sessions);
+        // Keys are used from when the catalog has recorded that no node is of an earlier release.
+        await Poll.UntilAsync(async () =>
+        {
+            CatalogStream<Deposit> account = await cluster.Catalog(1).CreateAsync($"a{++accounts}");
+            Assert.Equal(5, await account.ProposeAsync(new Deposit(5)));
+            return (await account.Local!.Stream.GetStatusAsync()).Sessions == sessions;
+        });
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using RaftActors.Features.Commands;
 using RaftActors.Protocol;
 using RaftActors.TestKit.Tests.Replicas;
 using static RaftActors.TestKit.Tests.Replicas.Clusters;
@@ -83,6 +84,32 @@ public sealed class IdempotencySpec
         Assert.Equal(2, Once(cluster, One, "k", 1));
     }
 
+    /// <summary>As a catalog sends its first commands. Its caller has chosen no key, and knows of no retention.</summary>
+    [Fact]
+    public void Dated_command_must_not_be_applied_again_when_its_key_has_expired()
+    {
+        using LocalCluster cluster = Start(10, _ => new Till());
+        cluster.Send(new Pay(0));
+        byte[] command = Dated(cluster, "k", cluster.Date);
+        Assert.IsType<ProposalCommitted>(Attempt(cluster, command));
+        Assert.IsType<ProposalCommitted>(Attempt(cluster, command));
+        AssertRefused(Attempt(cluster, Dated(cluster, "early", cluster.Date.AddHours(2))));
+
+        cluster.Members.ToList().ForEach(member => cluster.SetClockOffset(member, TimeSpan.FromHours(2)));
+
+        AssertRefused(Attempt(cluster, command));
+        Assert.Equal(1, cluster.Send(new Pay(0)));
+    }
+
+    [Fact]
+    public void Dated_command_must_be_refused_by_a_leader_that_forgets_keys_soon()
+    {
+        using LocalCluster cluster = Start(11, _ => new Till(), "idempotency-key-retention = 9m");
+        cluster.Send(new Pay(0));
+
+        AssertRefused(Attempt(cluster, Dated(cluster, "k", cluster.Date)));
+    }
+
     [Fact]
     public void Full_table_must_refuse_new_keys_and_forget_none_early()
     {
@@ -156,6 +183,15 @@ public sealed class IdempotencySpec
 
     private static long Once(LocalCluster cluster, NodeId member, string key, long amount) =>
         cluster.Propose<long>(member, new IdempotentCommand(key, new Pay(amount)));
+
+    private static byte[] Dated(LocalCluster cluster, string key, DateTimeOffset date) =>
+        CommandEnvelope.Dated(cluster.Encode(One, new IdempotentCommand(key, new Pay(1))), date);
+
+    private static ProposalAnswer Attempt(LocalCluster cluster, byte[] command) =>
+        cluster.Wait(cluster.Begin(cluster.Follower(), "propose", stream => stream.ProposeAsync(command), _ => null!));
+
+    private static void AssertRefused(ProposalAnswer answer) =>
+        Assert.Equal(RefusalCode.Invalid, Assert.IsType<ProposalRefused>(answer).Code);
 
     private sealed record Pay(long Amount, Dictionary<string, int>? Items = null);
 

@@ -55,6 +55,23 @@ public sealed class SessionUseSpec
     }
 
     [Fact]
+    public void Command_whose_date_is_refused_must_turn_to_a_session_or_end_as_unknown()
+    {
+        Submit(2, mayUseKey: true);
+        Attempt[] first = Take();
+        ProposalRefused refused = new(RefusalCode.Invalid, "too late");
+        _engine.OnAnswer(first[0], refused, _now);
+        _engine.OnAnswer(first[1], new OutcomeUnknown("lost"), _now);
+        _engine.OnTime(_now += TimeSpan.FromSeconds(1));
+
+        _engine.OnAnswer(Assert.Single(Take()), refused, _now);
+        Assert.IsType<OutcomeUnknown>(Assert.Single(_engine.Outcomes).Answer);
+
+        Grant(first);
+        Assert.Same(first[0].Call, Assert.Single(Take(), attempt => attempt.Call is { UsesKey: false, Serial.Session: 1 }).Call);
+    }
+
+    [Fact]
     public void Full_sessions_must_be_joined_by_a_bounded_number_of_others()
     {
         Submit(100, mayUseKey: false);

@@ -4,7 +4,10 @@ using Akka.Actor.Dsl;
 using Akka.Event;
 using Akka.Remote;
 using RaftActors.Configuration;
+using RaftActors.Features.Commands;
+using RaftActors.Internal.Codecs;
 using RaftActors.Internal.NodeServices;
+using RaftActors.Internal.Sessions;
 using RaftActors.Remoting;
 using RaftActors.Tests.Shared;
 
@@ -64,6 +67,38 @@ public sealed class ClientLinksSpec : IAsyncLifetime
         SessionSerial[] serials =
             [.. _batches.SelectMany(b => b.Requests).Where(r => r.Data.Span.IndexOf("again"u8) >= 0).Select(r => r.Session)];
         Assert.True(serials.Length > 1 && serials.Distinct().Count() == 1, string.Join(", ", serials));
+    }
+
+    [Fact]
+    public async Task Undefined_consistency_must_not_spoil_the_batch_of_others()
+    {
+        _clients[0].Tell(new StreamQuery(new Say("odd"), (ReadConsistency)7));
+
+        await Poll.UntilAsync(() => _batches.Any(batch => batch.Requests.Exists(request => request.Kind == BatchedKind.Query)));
+    }
+
+    [Fact]
+    public async Task Generated_key_that_is_in_use_must_not_count_as_not_applied()
+    {
+        StreamClientOptions options = new() { Stream = new(1), Members = [_cluster.Address(1)], Timeout = Poll.Limit };
+        StreamCaller caller = new(typeof(Say), options, new((ExtendedActorSystem)_system)) { MayUseKeys = () => true };
+        caller.Start();
+        int attempts = 0;
+        _onTheWay = batch =>
+        {
+            List<BatchedAnswer> answers = [];
+            Assert.True(batch.TryRead(answers));
+            byte[] reply = attempts++ == 0
+                ? ObjectCodec.EncodeRefusal(RefusalCode.VersionNotEffective, "this build cannot compare the two commands")
+                : caller.Format.EncodeCommand(new Say("first result"));
+            return AnswerBatch.Of([.. answers.Select(answer => answer with { Answer = Echoed(reply) })]);
+        };
+
+        Assert.Equal(new Say("first result"), await caller.ProposeAsync<Say>(new Say("once"), default));
+
+        CommandEnvelope[] sent = [.. _batches.SelectMany(b => b.Requests).Where(r => CommandEnvelope.IsPresent(r.Data.Span))
+            .Select(r => CommandEnvelope.Read(r.Data))];
+        Assert.NotNull(Assert.Single(sent.Select(envelope => (envelope.Key, envelope.Time)).Distinct()).Time);
     }
 
     [Fact]

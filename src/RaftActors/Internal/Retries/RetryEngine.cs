@@ -173,8 +173,9 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
 
     private static TimeSpan Min(TimeSpan a, TimeSpan b) => a < b ? a : b;
 
-    // The stream may have no room for another key, or the entry none for its bytes.
-    private static bool MayConcernKey(object? answer) => answer is Overloaded or ProposalRefused { Code: RefusalCode.EntryTooLarge };
+    // The stream may have no room for another key, the entry none for its bytes, or the leader may not promise to keep it.
+    private static bool MayConcernKey(object? answer) =>
+        answer is Overloaded or ProposalRefused { Code: RefusalCode.EntryTooLarge or RefusalCode.Invalid };
 
     private void Begin(Call call, TimeSpan now)
     {
@@ -270,7 +271,8 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
 
     private void OnRefused(Call call, ProposalRefused refused)
     {
-        bool hasExpired = refused.Code == RefusalCode.SessionExpired && call.Kind == CallKind.Command && !policy.HasExplicitSession;
+        bool hasExpired = refused.Code == RefusalCode.SessionExpired && call is { Kind: CallKind.Command, UsesKey: false }
+            && !policy.HasExplicitSession;
         if (hasExpired)
         {
             _commands.Retire(call.Serial.Session);

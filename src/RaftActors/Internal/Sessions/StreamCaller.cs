@@ -45,8 +45,8 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
     /// <summary>The error if the stream is known to be gone for good, and otherwise null.</summary>
     public Func<Exception?>? WhyGone { get; init; }
 
-    /// <summary>All members are known to have idempotency keys, and to keep them far longer than a call is tried.</summary>
-    public bool MayUseKeys { get; init; }
+    /// <summary>Whether any leader can be expected to take a <see cref="CommandEnvelope.Dated"/> command. Null for never.</summary>
+    public Func<bool>? MayUseKeys { get; init; }
 
     /// <summary>Starts the actor of a caller that is used directly. While the actor system terminates, all calls are refused.</summary>
     public void Start()
@@ -134,7 +134,7 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
         }
 
         call.NeedsLocal = call.Data.Length > _maxRemoteBytes;
-        call.MayUseKey = MayUseKeys && call.Kind == CallKind.Command && call.Data.Length + KeyBytes <= _maxRemoteBytes;
+        call.MayUseKey = call.Kind == CallKind.Command && call.Data.Length + KeyBytes <= _maxRemoteBytes && MayUseKeys?.Invoke() == true;
         Engine.Submit(call, now);
     }
 
@@ -167,7 +167,7 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
             Format.Learn(grant, Now);
         }
 
-        base.OnAnswer(attempt, attempt.Call.UsesKey ? OverloadIn(answer) ?? answer : answer);
+        base.OnAnswer(attempt, attempt.Call.UsesKey ? RefusalIn(answer, attempt.Call) ?? answer : answer);
     }
 
     protected override void OnOutcome(Call call, object answer)
@@ -192,13 +192,8 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
     private static Address[] Resolve(IEnumerable<string> members, ExtendedActorSystem system) =>
         [.. members.Select(member => PeerAddress.Resolve(member, system.Provider.DefaultAddress))];
 
-    // A key of the application serves as well.
-    private static byte[] WithKey(ReadOnlyMemory<byte> command) => CommandEnvelope.IsPresent(command.Span)
-        ? command.ToArray()
-        : CommandEnvelope.Wrap(EnvelopeKind.Idempotent, 0, $"raft-actors/{Guid.NewGuid():N}", command.Span);
-
-    // That there is no room for a key is decided when its entry is applied, and comes as the result.
-    private static ProposalAnswer? OverloadIn(object? answer)
+    // What becomes of a key is decided when its entry is applied, and comes as the result.
+    private static ProposalAnswer? RefusalIn(object? answer, Call call)
     {
         try
         {
@@ -207,9 +202,23 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
         }
         catch (RaftActorsException e)
         {
-            return (e as ProposalFailedException)?.Answer as Overloaded;
+            return (e as ProposalFailedException)?.Answer switch
+            {
+                Overloaded full => full,
+
+                // Only an earlier attempt can have used a generated key, although this leader's build does not recognize it.
+                ProposalRefused inUse when !CommandEnvelope.IsPresent(call.Data.Span) => new OutcomeUnknown(inUse.Reason),
+                _ => null,
+            };
         }
     }
+
+    // A key of the application serves as well.
+    private byte[] WithKey(ReadOnlyMemory<byte> command) => CommandEnvelope.Dated(
+        CommandEnvelope.IsPresent(command.Span)
+            ? command.Span
+            : CommandEnvelope.Wrap(EnvelopeKind.Idempotent, 0, $"raft-actors/{Guid.NewGuid():N}", command.Span),
+        codec.System.Scheduler.Now);
 
     private void Close(SessionGrant session, TimeSpan now) =>
         SelectionOf(Engine.Member(now)!).Tell(new CloseSession(session.SessionId), ActorRefs.NoSender);
@@ -236,7 +245,9 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
         _links.Add(new RemoteAttempt(this, attempt, new BatchedRequest(kind, options.Stream, timeout, data)
         {
             Forward = attempt.Forward,
-            Consistency = call.Consistency,
+
+            // As a local member reads it. An undefined value would have the whole batch refused, with the calls of others.
+            Consistency = Enum.IsDefined(call.Consistency) ? call.Consistency : ReadConsistency.Linearizable,
             Session = call.Serial,
             Span = call.Span,
         }));
