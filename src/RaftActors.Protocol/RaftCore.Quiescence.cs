@@ -43,7 +43,8 @@ public sealed partial class RaftCore
             return;
         }
 
-        if (_state.Leadership?.Find(alive.Peer) is { IsAnotherIncarnation: false } follower)
+        if (_state.Leadership?.Find(alive.Peer) is { IsAnotherIncarnation: false } follower
+            && !NodeHeartbeats.IsCutOff(_state.Options, follower))
         {
             follower.HeardByNode(at);
         }

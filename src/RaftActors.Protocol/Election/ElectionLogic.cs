@@ -21,6 +21,7 @@ internal sealed class ElectionLogic
     private int _silentRounds;
     private bool _hasGivenWay;
     private TimeSpan _startedAt;
+    private TimeSpan _stoodAt;
     private NodeId _opener;
     private bool _hasLed;
 
@@ -301,6 +302,7 @@ internal sealed class ElectionLogic
     private void BecomeCandidate(string reason, bool isTransfer = false)
     {
         _roles.BecomeCandidate(reason, isTransfer);
+        _stoodAt = _state.Now;
         ImmutableArray<NodeId> others = OtherVoters();
         _state.Clock.StartVoteTimer(_silentRounds);
         if (!others.IsEmpty)
@@ -322,7 +324,7 @@ internal sealed class ElectionLogic
 
             case QuorumOutcome.Won:
                 _hasLed = true;
-                _replication.BeginToLead();
+                _replication.BeginToLead(_state.Now - _stoodAt);
                 break;
 
             case QuorumOutcome.Lost:

@@ -17,6 +17,7 @@ internal sealed class HeartbeatPolicy(RaftState state, AppendSender sender)
             if (!leadership.ReliesOnNodeHeartbeats || IsNeeded(leadership, peer))
             {
                 sender.SendHeartbeat(leadership, peer);
+                peer.Unanswered++;
             }
         }
 

@@ -39,7 +39,8 @@ internal sealed class LeaderReplication
     /// The candidate has won: a no-op of the new term goes out at once, so that what earlier terms left gets committed
     /// (Raft paper sections 5.4.2 and 8). It serves as the first heartbeat too.
     /// </summary>
-    public void BeginToLead()
+    /// <param name="voteTime">How long the votes took.</param>
+    public void BeginToLead(TimeSpan voteTime)
     {
         _roles.BecomeLeader();
         LogIndex noOp = _state.Log.Last.Index.Next;
@@ -62,7 +63,9 @@ internal sealed class LeaderReplication
         _state.Timers.Start(RaftTimer.Heartbeat, _state.Options.HeartbeatInterval);
         if (_state.Options.CheckQuorum)
         {
-            _state.Timers.Start(RaftTimer.StepDown, _state.Options.ElectionTimeoutMin);
+            // The first answers take as long as the votes did. Under overload, a leader that gave up before would only add an election.
+            (TimeSpan least, TimeSpan most) = (_state.Options.ElectionTimeoutMin, _state.Options.ElectionTimeoutMax * 4);
+            _state.Timers.Start(RaftTimer.StepDown, TimeSpan.FromTicks(Math.Clamp(voteTime.Ticks * 2, least.Ticks, most.Ticks)));
         }
     }
 

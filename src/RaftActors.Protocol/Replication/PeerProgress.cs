@@ -139,7 +139,7 @@ internal sealed class PeerProgress
     /// <summary>The peer has answered, whatever it said.</summary>
     public void Heard(ulong token, TimeSpan now)
     {
-        LastHeard = now;
+        (LastHeard, Unanswered) = (now, 0);
         AnsweredToken = Math.Max(AnsweredToken, token);
         RoundTrip.Answered(token, now);
     }
@@ -149,6 +149,9 @@ internal sealed class PeerProgress
 
     /// <summary>When a node heartbeat last said that it follows this leader.</summary>
     public TimeSpan AliveAt { get; private set; } = TimeSpan.MinValue;
+
+    /// <summary>How many periodic heartbeats it was sent since its last answer.</summary>
+    public long Unanswered { get; set; }
 
     public void HeardByNode(TimeSpan at) => (AliveAt, LastHeard) = (at > AliveAt ? at : AliveAt, at > LastHeard ? at : LastHeard);
 

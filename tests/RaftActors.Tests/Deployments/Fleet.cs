@@ -48,6 +48,9 @@ internal sealed class Fleet : IDisposable
     /// <summary>This node runs a typed state machine where the others have one of bytes, and the reverse.</summary>
     public uint OtherClassOn { get; init; }
 
+    /// <summary>The settings of the streams that start from now on, for each node.</summary>
+    public Func<uint, string> SettingsOn { get; set; } = _ => string.Empty;
+
     public HashSet<uint> Drained { get; } = [];
 
     public IEnumerable<uint> Running => Local.Running.Select(node => node.Value);
@@ -145,6 +148,7 @@ internal sealed class Fleet : IDisposable
             IsCatalog = stream == Catalog,
             Catalog = stream > Catalog ? CatalogName : null,
             Members = [.. _streams[stream]],
+            Settings = SettingsOn(node) is { Length: > 0 } settings ? ConfigurationFactory.ParseString(settings) : null,
             StateMachine = TypedStreams.StateMachineOf(system, () => (stream >= FirstTyped && stream < Catalog) != (node == OtherClassOn)
                 ? new TypedEcho(version)
                 : new Echo(version, fails)),

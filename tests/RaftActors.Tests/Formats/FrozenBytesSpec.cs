@@ -61,8 +61,8 @@ public sealed class FrozenBytesSpec : Akka.TestKit.Xunit2.TestKit
         ("UserMessage", UserMessageBody.Encode(7, "abc"u8, Stream, From, To)),
         ("Fragment", Fragments.Split(new PeerFrame(new byte[100]), 99, 7, Stream, From, To).First()),
         ("FragmentReceived", Fragments.Acknowledge([7, 0, 0, 0, 0, 0, 0, 0], Stream, From, To)),
-        ("Quiescent", HeartbeatBody.Encode(new(Resting, AreActive: false, CoversActive: false), 1000).Single()),
-        ("Quiescent for active members", HeartbeatBody.Encode(new(Resting, AreActive: true, CoversActive: true), 1000).Single()),
+        ("Quiescent", HeartbeatBody.Encode(new(Resting, AreActive: false, Interval: null), 1000).Single()),
+        ("Quiescent for active members", HeartbeatBody.Encode(new(Resting, true, TimeSpan.FromMilliseconds(1)), 1000).Single()),
         ("Compressed", FrozenFrame("Compressed")),
         ("Bundle", BundleBody.Encode([FrozenFrame("RequestVote"), FrozenFrame("TimeoutNow")])),
         ("UnknownStream", PeerFrameHeader.Seal(new PeerFrameHeader(PeerFrameType.UnknownStream, From, To, Term.Zero, LogIndex.Zero, false, new StreamId(7)).Allocate(0))),
@@ -115,14 +115,15 @@ public sealed class FrozenBytesSpec : Akka.TestKit.Xunit2.TestKit
     [Fact]
     public void Members_that_rest_must_be_read_as_they_were_written_in_as_many_frames_as_it_takes()
     {
-        NodeHeartbeat many = new([.. Enumerable.Repeat(Resting, 50).SelectMany(r => r)], AreActive: false, CoversActive: true);
+        NodeHeartbeat many = new([.. Enumerable.Repeat(Resting, 50).SelectMany(r => r)], AreActive: false, TimeSpan.FromMilliseconds(250));
         PeerFrame[] frames = [.. HeartbeatBody.Encode(many, 1000)];
         Assert.Equal(3, frames.Length);
         Assert.All(frames, f => Assert.True(f.Bytes.Length <= 1000));
         Assert.Equal(many.Members, frames.SelectMany(f => HeartbeatBody.Decode(f)!.Members));
-        Assert.True(HeartbeatBody.Decode(frames[0]) is { AreActive: false, CoversActive: true });
-        Assert.True(HeartbeatBody.Decode(FrozenFrame("Quiescent")) is { AreActive: false, CoversActive: false });
-        Assert.True(HeartbeatBody.Decode(FrozenFrame("Quiescent for active members")) is { AreActive: true, CoversActive: true });
+        Assert.True(HeartbeatBody.Decode(frames[0]) is { AreActive: false, Interval.TotalMilliseconds: 250 });
+        Assert.True(HeartbeatBody.Decode(FrozenFrame("Quiescent")) is { AreActive: false, Interval: null });
+        NodeHeartbeat? active = HeartbeatBody.Decode(FrozenFrame("Quiescent for active members"));
+        Assert.True(active is { AreActive: true, Interval.TotalMilliseconds: 1 });
         Assert.Null(HeartbeatBody.Decode(new PeerFrame(frames[0].Bytes[..^1])));
         Assert.Empty(HeartbeatBody.Encode(many with { Members = [] }, 1000));
     }

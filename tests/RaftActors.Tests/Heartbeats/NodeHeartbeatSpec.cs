@@ -1,5 +1,7 @@
+using Akka.Actor;
 using RaftActors.Internal.Wire;
 using RaftActors.Remoting;
+using RaftActors.TestKit;
 using RaftActors.Tests.Deployments;
 
 namespace RaftActors.Tests.Heartbeats;
@@ -102,6 +104,81 @@ public sealed class NodeHeartbeatSpec : IDisposable
         Assert.True(fault is "crash" or "one stream stops" || _fleet.Status(1, leader).Role != Role.Leader);
     }
 
+    [Theory]
+    [InlineData(5)]
+    [InlineData(0.3)]
+    public void Failover_must_follow_a_tuned_election_timeout(double seconds)
+    {
+        TimeSpan timeout = TimeSpan.FromSeconds(seconds);
+        RaftTuning tuning = new() { ElectionTimeoutMin = timeout, ElectionTimeoutMax = timeout * 1.2 };
+        Array.ForEach([.. _fleet.Running], node => _ = _fleet.Handle(1, node).TuneAsync(tuning));
+        _fleet.Pass(0.1);
+        MoveLeader(1, _fleet.Running.First(node => node != _fleet.Leader(1)));
+        KeepActive(8);
+        uint leader = _fleet.Leader(1);
+        _fleet.Local.Pause(new NodeId(leader));
+
+        _fleet.Pass(seconds * 1.5);
+
+        Assert.Contains(_fleet.Running, node => node != leader && _fleet.Status(1, node).Leader.Value != leader);
+    }
+
+    [Fact]
+    public void Node_with_longer_timeouts_must_keep_its_followers()
+    {
+        const uint Patient = 3;
+        _fleet.SettingsOn = node => node == Patient ? "election-timeout-min = 10s, election-timeout-max = 20s" : string.Empty;
+        _fleet.Deploy(1, Patient);
+        Array.ForEach(Streams, stream => MoveLeader(stream, Patient));
+        Term[] terms = Terms();
+
+        for (int i = 0; i < 5; i++)
+        {
+            KeepActive(1);
+            _fleet.Pass(3);
+        }
+
+        Assert.Equal(terms, Terms());
+    }
+
+    [Theory]
+    [InlineData("is stuck")]
+    [InlineData("gets no answers")]
+    public void Leader_must_not_be_spoken_for_forever(string fault)
+    {
+        uint leader = _fleet.Leader(1);
+        if (fault == "is stuck")
+        {
+            ((IInternalActorRef)_fleet.Handle(1, leader).Link.Gate.Node!).Suspend();
+        }
+        else
+        {
+            _fleet.Local.Network.Rewrite = (_, to, frame) =>
+                to.Value == leader && !HeartbeatBody.IsHeartbeat(frame.Bytes.Span) ? null : frame;
+            _ = _fleet.Handle(1, leader).ProposeAsync(new byte[1]);
+        }
+
+        _fleet.Pass(40);
+
+        Assert.Contains(_fleet.Running, node => node != leader && _fleet.Status(1, node).Role == Role.Leader);
+    }
+
+    [Fact]
+    public void Elections_must_end_when_answers_take_longer_than_an_election_timeout()
+    {
+        TimeSpan delay = TimeSpan.FromSeconds(0.7);
+        uint leader = _fleet.Leader(1);
+        _fleet.Local.SetNetwork(new LocalNetworkOptions { MinDelay = delay, MaxDelay = delay });
+        _fleet.Crash(leader);
+        _fleet.Pass(40);
+        Term[] terms = Terms();
+
+        _fleet.Pass(10);
+
+        Assert.Equal(terms, Terms());
+        Assert.All(_fleet.Statuses(Streams), status => Assert.False(status.Leader.IsNone));
+    }
+
     [Fact]
     public void Lost_commit_notice_must_be_repeated()
     {
@@ -162,6 +239,9 @@ public sealed class NodeHeartbeatSpec : IDisposable
         };
         return sent;
     }
+
+    private void MoveLeader(uint stream, uint to) =>
+        _fleet.Wait(_fleet.Handle(stream, _fleet.Leader(stream)).TransferLeadershipAsync(new NodeId(to)));
 
     private Term[] Terms() => [.. _fleet.Statuses(Streams).Select(status => status.Term)];
 

@@ -22,11 +22,17 @@ internal sealed class HeartbeatActor(NodeEnvironment environment) : UntypedActor
     /// <summary>The part of an election timeout after which two beats are missing.</summary>
     private const double SilentAfter = 2.5 / BeatsPerTimeout;
 
+    /// <summary>An active member whose core has not run for so many of the longest election timeouts is stuck, not busy.</summary>
+    private const int StuckAfter = 15;
+
     private static readonly object Beat = new();
 
     private readonly Dictionary<(StreamId Stream, NodeId Member), Watched> _members = [];
     private readonly Dictionary<string, Neighbour> _neighbours = [];
     private readonly ILoggingAdapter _log = Context.GetLogger();
+
+    // What the members here need, and what is in use: that is shorter if a neighbour needs it.
+    private TimeSpan _ownInterval = TimeSpan.MaxValue;
     private TimeSpan _interval = TimeSpan.MaxValue;
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -92,13 +98,17 @@ internal sealed class HeartbeatActor(NodeEnvironment environment) : UntypedActor
 
         // Active streams that were added before their nodes shared a second one count too.
         bool isNeeded = watch is not null || Array.Exists(peers, peer => peer.Node.IsShared);
-        if (isNeeded && (_interval == TimeSpan.MaxValue || IntervalOf(link) < _interval || peers.Any(peer => peer.Node.Members == 2)))
+        if (isNeeded && (IntervalOf(member) < _ownInterval || peers.Any(peer => peer.Node.Members == 2)))
         {
-            SetInterval(_members.Values.Min(watched => IntervalOf(watched.Member.Link)));
+            _ownInterval = _members.Values.Min(watched => IntervalOf(watched.Member));
+            SetInterval(_ownInterval);
         }
     }
 
-    private static TimeSpan IntervalOf(StreamLink link) => link.Settings.ElectionTimeoutMin / BeatsPerTimeout;
+    /// <summary>Quiesced members keep to the configured timeout, and a tuned one applies only from the next wait on.</summary>
+    private static TimeSpan IntervalOf(WatchMember member) =>
+        TimeSpan.FromTicks(Math.Min(member.Link.Settings.ElectionTimeoutMin.Ticks, member.Options.ElectionTimeoutMin.Ticks))
+        / BeatsPerTimeout;
 
     private void SetInterval(TimeSpan interval)
     {
@@ -141,10 +151,11 @@ internal sealed class HeartbeatActor(NodeEnvironment environment) : UntypedActor
         foreach ((WatchMember member, Peer[] peers, QuiescenceWatch? watch) in _members.Values)
         {
             StreamLink link = member.Link;
+            bool isStuck = now - member.RanAt() > member.Options.ElectionTimeoutMax * StuckAfter;
             foreach (Peer peer in peers)
             {
                 isNeeded |= watch is not null || peer.Node.IsShared;
-                if (watch is not null || (peer.Node.IsShared && peer.Memory.ReadsNodeHeartbeats))
+                if (watch is not null || (peer.Node.IsShared && peer.Memory.ReadsNodeHeartbeats && !isStuck))
                 {
                     (watch is null ? peer.Node.Active : peer.Node.Quiesced)
                         .Add(new AliveMember(link.Id, link.Self, peer.Id, link.Status.Identity.Stream, member.Term));
@@ -152,7 +163,7 @@ internal sealed class HeartbeatActor(NodeEnvironment environment) : UntypedActor
 
                 // Once for each silence. Its core has put its timers off, and has to set them before an election timeout is over.
                 if (watch is null && peer.Memory.Alive is { } alive && alive.Term == member.Term && !ReferenceEquals(alive, peer.Reported)
-                    && now - alive.At >= link.Settings.ElectionTimeoutMin * SilentAfter)
+                    && now - alive.At >= member.Options.ElectionTimeoutMin * SilentAfter)
                 {
                     peer.Reported = alive;
                     member.Node.Tell(new RaftInput.PeerSilent(peer.Id));
@@ -173,7 +184,7 @@ internal sealed class HeartbeatActor(NodeEnvironment environment) : UntypedActor
 
         if (!isNeeded)
         {
-            _interval = TimeSpan.MaxValue;
+            _interval = _ownInterval = TimeSpan.MaxValue;
             environment.Pauses.OnBeat(Now, TimeSpan.Zero);
             Timers.Cancel(Beat);
         }
@@ -183,7 +194,8 @@ internal sealed class HeartbeatActor(NodeEnvironment environment) : UntypedActor
     {
         try
         {
-            foreach (PeerFrame frame in HeartbeatBody.Encode(new(members, areActive, neighbour.IsShared), environment.MaxFrameBytes))
+            NodeHeartbeat heartbeat = new(members, areActive, neighbour.IsShared ? _ownInterval : null);
+            foreach (PeerFrame frame in HeartbeatBody.Encode(heartbeat, environment.MaxFrameBytes))
             {
                 environment.Traffic.Sent(frame.Bytes.Length);
                 neighbour.Connection.Send(frame);
@@ -223,8 +235,11 @@ internal sealed class HeartbeatActor(NodeEnvironment environment) : UntypedActor
             verified = peer.Node;
             peer.Memory.HeardAt = now;
             watched.Member.Link.Status.Touch(date);
-            if (heartbeat.CoversActive && peer.Node.IsShared)
+            if (heartbeat.Interval is { } wanted && peer.Node.IsShared)
             {
+                // The other node may have shorter timeouts. It gets what it needs, but no more than the stream's own heartbeats would give.
+                TimeSpan shortest = watched.Member.Options.HeartbeatInterval;
+                SetInterval(wanted > shortest ? wanted : shortest);
                 peer.Memory.Alive = heard = heard?.Term == alive.Term ? heard : new PeerMemory.Heartbeat(alive.Term, at);
             }
 

@@ -13,7 +13,14 @@ namespace RaftActors.Internal.Heartbeats;
 /// <param name="Quiesced">Null while it is active.</param>
 internal sealed record WatchMember(
     StreamLink Link, IActorRef Node, Term Term, bool Leads, IReadOnlyList<(NodeId Id, string Address)> Peers, Effect.Quiesced? Quiesced)
-    : IDeadLetterSuppression;
+    : IDeadLetterSuppression
+{
+    /// <summary>The core's options, whose election timeouts may have been tuned.</summary>
+    public required RaftOptions Options { get; init; }
+
+    /// <summary>When the core last ran, less the pauses of this process. Thread-safe.</summary>
+    public required Func<TimeSpan> RanAt { get; init; }
+}
 
 /// <summary>From a node: its member knows no leader, or ends.</summary>
 internal sealed record UnwatchMember(StreamLink Link, IActorRef Node) : IDeadLetterSuppression;

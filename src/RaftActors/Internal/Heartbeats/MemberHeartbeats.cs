@@ -14,7 +14,9 @@ internal sealed class MemberHeartbeats(INode node, IActorRef self, MemberChannel
 {
     private (NodeId Id, PeerMemory Memory)[] _peers = [];
     private Effect.Quiesced? _quiesced;
+    private RaftOptions? _options;
     private TimeSpan _readAt;
+    private long _ranAt;
     private bool _isChanged;
 
     /// <summary>The role, the leader or the peers have changed.</summary>
@@ -26,13 +28,13 @@ internal sealed class MemberHeartbeats(INode node, IActorRef self, MemberChannel
     /// <summary>After each message: passes a change on.</summary>
     public void Publish()
     {
-        if (!_isChanged)
+        RaftCore core = node.Core;
+        if (!_isChanged && ReferenceEquals(core.Options, _options))
         {
             return;
         }
 
-        _isChanged = false;
-        RaftCore core = node.Core;
+        (_isChanged, _options) = (false, core.Options);
         bool leads = core.Role == Role.Leader;
         IEnumerable<NodeId> ids = _quiesced?.Watched ?? (leads ? [.. channels.All.Where(c => c.Value.IsMember).Select(c => c.Key)] : [core.Leader]);
         (NodeId Id, string Address)[] peers = [.. from id in ids let at = channels.AddressOf(id) where at is not null select (id, at)];
@@ -43,7 +45,12 @@ internal sealed class MemberHeartbeats(INode node, IActorRef self, MemberChannel
         }
 
         _peers = Array.ConvertAll(peers, peer => (peer.Id, node.Link.Status.Peer(peer.Id)));
-        environment.Heartbeats.Tell(new WatchMember(node.Link, self, core.Term, leads, peers, _quiesced), self);
+        WatchMember member = new(node.Link, self, core.Term, leads, peers, _quiesced)
+        {
+            Options = core.Options,
+            RanAt = () => TimeSpan.FromTicks(Volatile.Read(ref _ranAt)),
+        };
+        environment.Heartbeats.Tell(member, self);
     }
 
     public void Stop()
@@ -64,10 +71,11 @@ internal sealed class MemberHeartbeats(INode node, IActorRef self, MemberChannel
         }
 
         _readAt = now + (node.Link.Settings.HeartbeatInterval / 2);
+        TimeSpan pauses = environment.Pauses.Until(now);
+        Volatile.Write(ref _ranAt, (now - pauses).Ticks);
         foreach ((NodeId id, PeerMemory memory) in _peers)
         {
-            if (memory.Alive is { } alive && alive.At + environment.Pauses.Until(now) is var at
-                && now - at < node.Link.Settings.ElectionTimeoutMax)
+            if (memory.Alive is { } alive && alive.At + pauses is var at && now - at < node.Core.Options.ElectionTimeoutMax)
             {
                 inputs.Enqueue(new RaftInput.PeerAlive(id, alive.Term, at));
             }

@@ -9,13 +9,15 @@ internal readonly record struct AliveMember(StreamId Stream, NodeId From, NodeId
 /// <summary>One frame of a node heartbeat.</summary>
 /// <param name="Members">Those that it speaks for.</param>
 /// <param name="AreActive">They are not quiesced.</param>
-/// <param name="CoversActive">Its sender speaks for active members too. Releases up to 0.3.0 never do.</param>
-internal sealed record NodeHeartbeat(IReadOnlyList<AliveMember> Members, bool AreActive, bool CoversActive);
+/// <param name="Interval">
+/// How often its sender needs one. Null unless it speaks for active members too, which releases up to 0.3.0 never do.
+/// </param>
+internal sealed record NodeHeartbeat(IReadOnlyList<AliveMember> Members, bool AreActive, TimeSpan? Interval);
 
 /// <summary>
 /// The body of a node heartbeat, little-endian: for each stream 4, member 4, its peer 4, identity of the stream 4, term 8. The header names
-/// the first of them. Its field accepted is <see cref="NodeHeartbeat.AreActive"/>, and its index is 1 for
-/// <see cref="NodeHeartbeat.CoversActive"/>; releases up to 0.3.0 ignore both.
+/// the first of them. Its field accepted is <see cref="NodeHeartbeat.AreActive"/>, and its index is
+/// <see cref="NodeHeartbeat.Interval"/> in milliseconds, or 0; releases up to 0.3.0 ignore both.
 /// </summary>
 internal static class HeartbeatBody
 {
@@ -55,14 +57,15 @@ internal static class HeartbeatBody
                 new Term(BinaryPrimitives.ReadInt64LittleEndian(at[16..])));
         }
 
-        return new NodeHeartbeat(read, header.Accepted, header.Index != LogIndex.Zero);
+        TimeSpan? interval = header.Index.Value > 0 ? TimeSpan.FromMilliseconds(Math.Min(header.Index.Value, int.MaxValue)) : null;
+        return new NodeHeartbeat(read, header.Accepted, interval);
     }
 
     private static PeerFrame Encode(NodeHeartbeat heartbeat, int first, int count)
     {
         AliveMember named = heartbeat.Members[first];
-        LogIndex covers = new(heartbeat.CoversActive ? 1 : 0);
-        PeerFrameHeader header = new(PeerFrameType.Quiescent, named.From, named.To, named.Term, covers, heartbeat.AreActive, named.Stream);
+        LogIndex millis = new(heartbeat.Interval is { } interval ? Math.Max(1, (long)interval.TotalMilliseconds) : 0);
+        PeerFrameHeader header = new(PeerFrameType.Quiescent, named.From, named.To, named.Term, millis, heartbeat.AreActive, named.Stream);
         byte[] frame = header.Allocate(count * Size);
         for (int i = 0; i < count; i++)
         {
