@@ -6,7 +6,6 @@ using Akka.Remote;
 using RaftActors.Configuration;
 using RaftActors.Features.Commands;
 using RaftActors.Internal.Codecs;
-using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Sessions;
 using RaftActors.Remoting;
 using RaftActors.Tests.Shared;
@@ -24,7 +23,7 @@ public sealed class ClientLinksSpec : IAsyncLifetime
 
     public ClientLinksSpec()
     {
-        _system = _cluster.StartSystem(_cluster.NewOutsider(), "raft-actors.dispatchers.consensus.max-threads = 1");
+        _system = _cluster.StartSystem(_cluster.NewOutsider());
         _clients = [ClientOf(1), ClientOf(2)];
 
         IActorRef ClientOf(uint stream) => _system.ActorOf(StreamClient.Props<Say>(
@@ -136,15 +135,13 @@ public sealed class ClientLinksSpec : IAsyncLifetime
         });
     }
 
-    /// <summary>Submits the commands while the only thread that could send them is busy.</summary>
+    /// <summary>Submits the commands while the actor that sends them cannot run.</summary>
     private async Task SendTogetherAsync(string[] texts)
     {
-        using ManualResetEventSlim release = new();
-        TaskCompletionSource busy = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        _system.ActorOf(Props.Create(() => new Blocker(busy, release)).WithDispatcher(NodeEnvironment.Consensus));
-        await busy.Task;
+        IInternalActorRef links = (IInternalActorRef)await _system.ActorSelection("/system/raft-client-links").ResolveOne(Poll.Limit);
+        links.Suspend();
         Task<Say>[] calls = [.. texts.Select((text, i) => _clients[i % 2].ProposeAsync(new Say(text)))];
-        release.Set();
+        links.Resume();
         Assert.Equal(texts, (await Task.WhenAll(calls)).Select(said => said.Text));
     }
 
@@ -190,15 +187,4 @@ public sealed class ClientLinksSpec : IAsyncLifetime
     }
 
     public sealed record Say(string Text) : ICommand<Say>;
-
-    private sealed class Blocker(TaskCompletionSource busy, ManualResetEventSlim release) : UntypedActor
-    {
-        protected override void PreStart()
-        {
-            busy.SetResult();
-            release.Wait();
-        }
-
-        protected override void OnReceive(object message) => Unhandled(message);
-    }
 }

@@ -201,10 +201,13 @@ internal sealed class HeartbeatActor(NodeEnvironment environment) : UntypedActor
                 neighbour.Connection.Send(frame);
             }
         }
-        finally
+        catch (Exception e)
         {
-            members.Clear();
+            // A transport that throws for one address must not silence this node towards the others.
+            LogLines.NotHandled(_log, e, typeof(NodeHeartbeat));
         }
+
+        members.Clear();
     }
 
     private void Hear(PeerFrame frame)
