@@ -105,6 +105,8 @@ internal sealed class BackupSource(
 
             async Task WriteBlockAsync(ReadOnlyMemory<byte> block)
             {
+                // The linked token learns of a stop only later, on the thread pool.
+                stream.Link.Gate.Finished.ThrowIfCancellationRequested();
                 await throttle.WaitAsync(environment.Clock, block.Length, cancellation).ConfigureAwait(false);
                 await writer.WriteSnapshotAsync(block).ConfigureAwait(false);
             }
