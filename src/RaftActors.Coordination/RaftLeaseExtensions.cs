@@ -39,7 +39,7 @@ public static class RaftLeaseExtensions
             }
         }
 
-        builder.WithClientRemoting(options.Tls).WithActors((system, _) => RaftLocks.Get(system).CheckVoters());
+        builder.WithRaftRemoting(options.Tls).WithActors((system, _) => RaftLocks.Get(system).CheckVoters());
         return options.Voters.Count == 0 ? builder.WithRaftStream<LockStateMachine>(LockStateMachine.StreamName) : builder;
     }
 
@@ -50,14 +50,7 @@ public static class RaftLeaseExtensions
     public static AkkaConfigurationBuilder WithRaftLease(this AkkaConfigurationBuilder builder, IConfiguration section)
     {
         ArgumentNullException.ThrowIfNull(section);
-
-        // The binder would pass over it, and this node would become a voter.
-        if (section.GetSection(nameof(RaftLeaseOptions.Voters)) is { Value.Length: > 0 } single)
-        {
-            throw new RaftConfigurationException(single.Path, single.Value, "must be a list, not one value");
-        }
-
-        return builder.WithRaftLease(options => NodeConfiguration.Bind(section, options));
+        return builder.WithRaftLease(section.BindRaftOptions);
     }
 
     /// <summary>Lets constructors and endpoints ask for <see cref="RaftLocks"/>.</summary>

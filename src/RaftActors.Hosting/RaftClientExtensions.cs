@@ -28,7 +28,7 @@ public static class RaftClientExtensions
         RaftClientOptions options = new();
         configure?.Invoke(options);
         return builder
-            .WithClientRemoting(options.Tls)
+            .WithRaftRemoting(options.Tls)
             .WithActors((system, registry) => registry.Register<TCommand>(system.ActorOf(
                 StreamClient.Props<TCommand>(system, new StreamClientOptions
                 {
@@ -38,18 +38,5 @@ public static class RaftClientExtensions
                     MaxOpen = options.MaxOpen,
                 }),
                 $"raft-client-{Uri.EscapeDataString(name)}")));
-    }
-
-    /// <summary>What an actor system needs to talk to the members of a stream.</summary>
-    internal static AkkaConfigurationBuilder WithClientRemoting(this AkkaConfigurationBuilder builder, RaftTlsOptions? tls)
-    {
-        builder.AddHocon(RaftTransport.Config, HoconAddMode.Append);
-        if (tls is not null)
-        {
-            // The transport adapter among these settings enforces the options.
-            builder.AddHocon(tls.ToConfig([]).WithFallback(RaftSettings.Serializers()), HoconAddMode.Append);
-        }
-
-        return HostShutdown.AddTo(builder).WithActors((system, _) => RemotingCheck.Check(system.Settings.Config));
     }
 }

@@ -1,0 +1,50 @@
+using System.ComponentModel;
+using Akka.Hosting;
+using Microsoft.Extensions.Configuration;
+using RaftActors.Configuration;
+using RaftActors.Transport;
+
+namespace RaftActors.Hosting;
+
+/// <summary>For libraries that build a plugin on a stream, as RaftActors.Coordination and RaftActors.Persistence do.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class RaftPluginExtensions
+{
+    /// <summary>
+    /// Prepares remoting for a <see cref="StreamClient"/> that the library starts itself, and makes the host stop the actor system last.
+    /// <c>WithRaftClient</c> does the same.
+    /// </summary>
+    /// <param name="builder">The actor system's builder.</param>
+    /// <param name="tls">Mutual TLS for all remoting of this actor system; null to leave it as it is.</param>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static AkkaConfigurationBuilder WithRaftRemoting(this AkkaConfigurationBuilder builder, RaftTlsOptions? tls)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        builder.AddHocon(RaftTransport.Config, HoconAddMode.Append);
+        if (tls is not null)
+        {
+            // The transport adapter among these settings enforces the options.
+            builder.AddHocon(tls.ToConfig([]).WithFallback(RaftSettings.Serializers()), HoconAddMode.Append);
+        }
+
+        return HostShutdown.AddTo(builder).WithActors((system, _) => RemotingCheck.Check(system.Settings.Config));
+    }
+
+    /// <summary>Binds options strictly. It refuses unknown keys, and a single value for <c>Voters</c> or <c>Tls</c>.</summary>
+    /// <param name="section">The configuration.</param>
+    /// <param name="options">The object to fill.</param>
+    /// <exception cref="RaftConfigurationException">A key is unknown, or a value has the wrong form.</exception>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static void BindRaftOptions(this IConfiguration section, object options)
+    {
+        ArgumentNullException.ThrowIfNull(section);
+
+        // This node would become a voter.
+        if (section.GetSection("Voters") is { Value.Length: > 0 } single)
+        {
+            throw new RaftConfigurationException(single.Path, single.Value, "must be a list, not one value");
+        }
+
+        NodeConfiguration.Bind(section, options);
+    }
+}
