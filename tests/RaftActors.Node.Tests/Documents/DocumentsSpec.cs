@@ -136,7 +136,7 @@ public sealed partial class DocumentsSpec
         [
             typeof(RaftStream), typeof(RaftCore), typeof(Dcf.Dcf), typeof(JournalTool), typeof(LocalCluster),
             typeof(Hosting.RaftNodeOptions),
-            typeof(Coordination.RaftLocks), typeof(Sqlite.SqliteStateMachine),
+            typeof(Coordination.RaftLocks), typeof(Sqlite.SqliteStateMachine), typeof(Persistence.RaftPersistence),
         ];
         IEnumerable<Type> types = ours.SelectMany(type => type.Assembly.GetExportedTypes());
         HashSet<string> methods = [.. types.SelectMany(type => type.GetMethods()).Select(method => method.Name)];

@@ -1,0 +1,84 @@
+using System.Text;
+
+namespace RaftActors.Persistence.Format;
+
+/// <summary>
+/// The building blocks of all commands, requests and stored records. A number is a 64-bit varint. Text is UTF-8, and like bytes and lists
+/// it follows its length.
+/// </summary>
+internal static class Binary
+{
+    /// <summary>Throws for an unpaired surrogate, which would otherwise make two persistence IDs equal.</summary>
+    public static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+
+    public static byte[] Encode(Action<BinaryWriter> write)
+    {
+        using MemoryStream bytes = new();
+        using BinaryWriter to = new(bytes, Utf8);
+        write(to);
+        return bytes.ToArray();
+    }
+
+    /// <exception cref="MalformedException">The bytes are not of this format.</exception>
+    public static T Decode<T>(byte[] bytes, Func<BinaryReader, T> read)
+    {
+        using BinaryReader from = new(new MemoryStream(bytes, writable: false), Utf8);
+        try
+        {
+            return read(from);
+        }
+        catch (Exception e) when (e is IOException or FormatException or DecoderFallbackException)
+        {
+            throw new MalformedException($"These bytes were not written by RaftActors.Persistence: {e.Message}", e);
+        }
+    }
+
+    public static void WriteNumbers(this BinaryWriter to, params ReadOnlySpan<long> numbers)
+    {
+        foreach (long number in numbers)
+        {
+            to.Write7BitEncodedInt64(number);
+        }
+    }
+
+    public static long ReadNumber(this BinaryReader from) => from.Read7BitEncodedInt64();
+
+    public static void WriteBytes(this BinaryWriter to, ReadOnlySpan<byte> bytes)
+    {
+        to.WriteNumbers(bytes.Length);
+        to.Write(bytes);
+    }
+
+    public static byte[] ReadBytes(this BinaryReader from) => from.ReadBytes(from.ReadCount());
+
+    public static void WriteList<T>(this BinaryWriter to, IReadOnlyCollection<T> items, Action<T, BinaryWriter> write)
+    {
+        to.WriteNumbers(items.Count);
+        foreach (T item in items)
+        {
+            write(item, to);
+        }
+    }
+
+    public static T[] ReadList<T>(this BinaryReader from, Func<BinaryReader, T> read)
+    {
+        T[] items = from.ReadCount() is > 0 and var count ? new T[count] : [];
+        for (int i = 0; i < items.Length; i++)
+        {
+            items[i] = read(from);
+        }
+
+        return items;
+    }
+
+    public static void WriteTexts(this BinaryWriter to, IReadOnlyCollection<string> texts) =>
+        to.WriteList(texts, static (text, to) => to.Write(text));
+
+    public static string[] ReadTexts(this BinaryReader from) => from.ReadList(static from => from.ReadString());
+
+    /// <summary>A length, which must not make the reader allocate more than the bytes that are left could fill.</summary>
+    public static int ReadCount(this BinaryReader from) =>
+        from.ReadNumber() is >= 0 and var count && count <= from.BaseStream.Length - from.BaseStream.Position
+            ? (int)count
+            : throw new EndOfStreamException();
+}

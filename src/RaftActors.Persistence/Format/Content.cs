@@ -1,0 +1,25 @@
+namespace RaftActors.Persistence.Format;
+
+/// <summary>Bytes that are either here, or in a blob because they would not fit into a frame.</summary>
+/// <param name="Blob">The blob's random ID; 0 if the bytes are inline.</param>
+/// <param name="Length">The number of bytes.</param>
+/// <param name="Inline">Empty for a blob.</param>
+internal readonly record struct Content(long Blob, int Length, byte[] Inline)
+{
+    public bool IsBlob => Blob != 0;
+
+    public int Parts => (Length + Limits.Part - 1) / Limits.Part;
+
+    public static Content Of(byte[] bytes) => new(0, bytes.Length, bytes);
+
+    public static Content Read(BinaryReader from) =>
+        from.ReadNumber() is not 0 and var blob
+            ? new(blob, from.ReadNumber() is > 0 and <= Limits.Snapshot and var length ? (int)length : throw new FormatException(), [])
+            : Of(from.ReadBytes());
+
+    public void Write(BinaryWriter to)
+    {
+        to.WriteNumbers(Blob, Length);
+        to.Write(Inline);
+    }
+}

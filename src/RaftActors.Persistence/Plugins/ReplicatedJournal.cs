@@ -1,0 +1,147 @@
+using System.Collections.Immutable;
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Persistence;
+using Akka.Persistence.Journal;
+using RaftActors.Persistence.Client;
+using RaftActors.Persistence.Format;
+
+namespace RaftActors.Persistence.Plugins;
+
+/// <summary>The plugin <c>akka.persistence.journal.raft</c>.</summary>
+internal sealed class ReplicatedJournal : AsyncWriteJournal
+{
+    private readonly ExtendedActorSystem _system = (ExtendedActorSystem)Context.System;
+    private readonly PayloadSerializer _serializer;
+
+    public ReplicatedJournal(Config config) => _serializer = new PayloadSerializer(_system, config);
+
+    // Not in the constructor: a wrong setting would then stop this actor, and recoveries would wait for an answer that never comes.
+    private JournalClient Client => field ??= RaftPersistence.Get(_system).Client;
+
+    public override Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken)
+    {
+        Refusals.CheckId(persistenceId);
+        return Client.Events.ReadHighestAsync(persistenceId, cancellationToken);
+    }
+
+    public override async Task ReplayMessagesAsync(
+        IActorContext context,
+        string persistenceId,
+        long fromSequenceNr,
+        long toSequenceNr,
+        long max,
+        Action<IPersistentRepresentation> recoveryCallback)
+    {
+        IAsyncEnumerator<Page<StoredEvent>> pages = Client.Pages
+            .EventsOf(persistenceId, fromSequenceNr, toSequenceNr, isLive: false, CancellationToken.None)
+            .GetAsyncEnumerator(CancellationToken.None);
+        await using (pages.ConfigureAwait(false))
+        {
+            Task<bool> next = max > 0 ? pages.MoveNextAsync().AsTask() : Task.FromResult(false);
+            try
+            {
+                for (long? reached = null; max > 0 && await next.ConfigureAwait(false);)
+                {
+                    Page<StoredEvent> page = pages.Current;
+
+                    // The next page is read while this one is deserialized.
+                    next = page.Items.Count < max ? pages.MoveNextAsync().AsTask() : Task.FromResult(false);
+                    reached = page.DeletedTo > reached ? throw DeletedMeanwhile(persistenceId) : page.Position;
+                    for (int i = 0; i < page.Items.Count && max > 0; i++, max--)
+                    {
+                        recoveryCallback(await LoadAsync(persistenceId, page.Items[i]).ConfigureAwait(false));
+                    }
+                }
+            }
+            finally
+            {
+                await ((Task)next).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+    }
+
+    public override async Task<PersistenceHealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken = default) =>
+        await PluginHealth.CheckAsync(Client, await base.CheckHealthAsync(cancellationToken).ConfigureAwait(false), cancellationToken)
+            .ConfigureAwait(false);
+
+    protected override async Task<IImmutableList<Exception>> WriteMessagesAsync(
+        IEnumerable<AtomicWrite> messages, CancellationToken cancellationToken)
+    {
+        // An actor's batch has one persistence ID and one writer, but the protocol does not promise that.
+        List<(string Id, string Writer, List<SerializedWrite> Writes)> runs = [];
+        List<Exception?> rejections = [];
+        long now = _system.Scheduler.Now.UtcTicks;
+        foreach (AtomicWrite write in messages)
+        {
+            IImmutableList<IPersistentRepresentation> events = (IImmutableList<IPersistentRepresentation>)write.Payload;
+            string writer = events[0].WriterGuid;
+            if (runs is not [.., var run] || (run.Id, run.Writer) != (write.PersistenceId, writer))
+            {
+                Refusals.CheckId(write.PersistenceId);
+                runs.Add((write.PersistenceId, writer, []));
+            }
+
+            rejections.Add(TrySerialize(events, now, out (long, EventRecord)[] records));
+            runs[^1].Writes.Add(new SerializedWrite(write.LowestSequenceNr, write.HighestSequenceNr, records));
+        }
+
+        await Task.WhenAll(runs.ConvertAll(run => Client.Events.WriteAsync(run.Id, run.Writer, run.Writes))).ConfigureAwait(false);
+        return (rejections.Exists(static rejection => rejection is not null) ? ImmutableList.CreateRange(rejections) : null)!;
+    }
+
+    protected override Task DeleteMessagesToAsync(string persistenceId, long toSequenceNr, CancellationToken cancellationToken)
+    {
+        Refusals.CheckId(persistenceId);
+        return Client.Events.DeleteAsync(persistenceId, toSequenceNr);
+    }
+
+    private static RaftActorsException DeletedMeanwhile(string id) =>
+        new($"Events of '{id}' were deleted while it recovered, so its state would be incomplete. It has to recover again.");
+
+    private async ValueTask<Persistent> LoadAsync(string id, StoredEvent stored)
+    {
+        EventRecord record = EventRecord.Decode(stored.Record);
+        byte[] bytes = await Client.Blobs.LoadAsync(record.Payload.Content, waitsForever: false, default).ConfigureAwait(false)
+            ?? throw DeletedMeanwhile(id);
+        return new Persistent(
+            _serializer.Deserialize(record.Payload, bytes),
+            stored.SequenceNr,
+            id,
+            record.AdapterManifest,
+            isDeleted: false,
+            ActorRefs.NoSender,
+            record.WriterGuid,
+            record.Timestamp);
+    }
+
+    /// <summary>Returns the reason if the write is rejected. It then has no records.</summary>
+    private Exception? TrySerialize(IImmutableList<IPersistentRepresentation> events, long now, out (long, EventRecord)[] records)
+    {
+        try
+        {
+            Refusals.CheckLimit(events.Count, Limits.EventsInAtomicWrite, "An atomic write", "events");
+            records = new (long, EventRecord)[events.Count];
+            (int count, long bytes) = (0, 0);
+            foreach (IPersistentRepresentation persistent in events)
+            {
+                (object value, string[] tags) = persistent.Payload is Tagged tagged
+                    ? (tagged.Payload, [.. tagged.Tags.Order(StringComparer.Ordinal)])
+                    : (persistent.Payload, Array.Empty<string>());
+                EventRecord record = new(tags, now, persistent.WriterGuid, persistent.Manifest ?? "", _serializer.Serialize(value));
+                int metadata = record.MeasureMetadata();
+                Refusals.CheckLimit(metadata, Limits.Metadata, "An event", "bytes of tags and manifests");
+                Refusals.CheckLimit(bytes += metadata + record.Payload.Content.Length, Limits.AtomicWrite, "An event or an atomic write");
+                records[count++] = (persistent.SequenceNr, record);
+            }
+
+            return null;
+        }
+        catch (Exception e)
+        {
+            // The application's serializers may throw anything.
+            records = [];
+            return e;
+        }
+    }
+}

@@ -1,0 +1,120 @@
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Event;
+using RaftActors.Configuration;
+using RaftActors.Journal;
+using RaftActors.Persistence.Client;
+
+namespace RaftActors.Persistence;
+
+/// <summary>
+/// The replicated journal of an actor system. With Akka.Hosting, call <c>WithRaftPersistence</c>. With HOCON alone, list
+/// <see cref="RaftPersistenceExtension"/> in <c>akka.extensions</c>.
+/// </summary>
+public sealed class RaftPersistence : IExtension
+{
+    /// <summary>The path of the journal, for <c>akka.persistence.journal.plugin</c> or an actor's <c>JournalPluginId</c>.</summary>
+    public const string JournalPluginId = "akka.persistence.journal.raft";
+
+    /// <summary>The path of the snapshot store.</summary>
+    public const string SnapshotStorePluginId = "akka.persistence.snapshot-store.raft";
+
+    internal const string DefaultJournalKey = "akka.persistence.journal.plugin";
+    internal const string DefaultSnapshotStoreKey = "akka.persistence.snapshot-store.plugin";
+
+    private static readonly Config Defaults =
+        ConfigurationFactory.FromResource("RaftActors.Persistence.reference.conf", typeof(RaftPersistence).Assembly);
+
+    internal RaftPersistence(ExtendedActorSystem system)
+    {
+        system.Settings.InjectTopLevelFallback(Defaults);
+        PersistenceSettings settings = PersistenceSettings.Read(system.Settings.Config);
+        IReadOnlyList<string> voters = settings.Voters;
+        bool isVoter = voters.Count == 0;
+        if (system.Provider.DefaultAddress.Port is null || (isVoter && !system.Settings.Config.HasPath("raft-actors.nodes")))
+        {
+            throw NoVoters();
+        }
+
+        if (isVoter)
+        {
+            system.Settings.InjectTopLevelFallback(RaftJournal.DefaultConfig());
+            RaftSettings node = new(system.Settings.Config.WithFallback(RaftSettings.Reference()));
+            RefuseRecursion(system.Settings.Config, "raft-actors.journal.plugin", node.JournalPlugin, DefaultJournalKey);
+            RefuseRecursion(system.Settings.Config, "raft-actors.journal.snapshot-plugin", node.SnapshotPlugin, DefaultSnapshotStoreKey);
+            voters = node.Nodes.Count > 0 ? [.. node.Nodes.Values] : throw NoVoters();
+        }
+
+        try
+        {
+            Client = new JournalClient(system, new() { Stream = settings.StreamId, Members = voters, Timeout = settings.Timeout });
+        }
+        catch (ArgumentException e)
+        {
+            throw new RaftConfigurationException(
+                $"{PersistenceSettings.Path}.voters",
+                string.Join(", ", voters),
+                "each must be host:port or akka.tcp://system@host:port",
+                e);
+        }
+
+        Started = isVoter ? StartMemberAsync(system, RaftStreams.Get(system), settings) : Task.CompletedTask;
+    }
+
+    internal JournalClient Client { get; }
+
+    /// <summary>Completes when this node's member, if it has one, has recovered its log.</summary>
+    internal Task Started { get; }
+
+    /// <summary>The settings with their defaults. The extension and <c>WithRaftPersistence</c> add them already.</summary>
+    public static Config DefaultConfig() => Defaults;
+
+    internal static RaftPersistence Get(ActorSystem system) => system.WithExtension<RaftPersistence, RaftPersistenceExtension>();
+
+    internal static bool IsOwnPlugin(Config config, string? path) =>
+        !string.IsNullOrEmpty(path)
+        && config.GetString($"{path}.class", null)?.StartsWith("RaftActors.Persistence.Plugins.", StringComparison.Ordinal) == true;
+
+    private static RaftConfigurationException NoVoters() => new(
+        $"{PersistenceSettings.Path}.voters",
+        null,
+        "the replicated journal needs remoting, and either the addresses of its voters, or a node that is a voter itself: call WithRaft, "
+        + "or set raft-actors.node-id and raft-actors.nodes");
+
+    private static void RefuseRecursion(Config config, string key, string chosen, string defaultKey)
+    {
+        if (IsOwnPlugin(config, chosen.Length > 0 ? chosen : config.GetString(defaultKey, null)))
+        {
+            string own = defaultKey == DefaultJournalKey ? RaftJournal.JournalPluginId : RaftJournal.SnapshotStorePluginId;
+            throw new RaftConfigurationException(
+                key, chosen, $"the replicated journal cannot store its own log (empty means {defaultKey}). Set it to \"{own}\"");
+        }
+    }
+
+    private static async Task StartMemberAsync(ExtendedActorSystem system, RaftStreams streams, PersistenceSettings settings)
+    {
+        RaftSettings node = streams.Settings;
+        if (node.Streams.Any(configured => configured.Id == settings.StreamId))
+        {
+            return;
+        }
+
+        try
+        {
+            await streams.StartStreamAsync(new StreamDefinition
+            {
+                Id = settings.StreamId,
+                Name = settings.Stream,
+                NodeId = node.NodeId,
+                Members = [.. node.Nodes.Select(static n => new Member(n.Key, MemberKind.Voter, n.Value))],
+                Join = node.Join,
+                StateMachine = TypedStreams.StateMachineOf(system, static () => new JournalStateMachine()),
+            }).ConfigureAwait(false);
+        }
+        catch (RaftActorsException e)
+        {
+            LogLines.StartFailed(Logging.GetLogger(system, typeof(RaftPersistence)), e, settings.Stream);
+            throw;
+        }
+    }
+}

@@ -1,0 +1,40 @@
+using System.Globalization;
+using System.Text.Json;
+using Akka.Configuration;
+using RaftActors.Hosting;
+using RaftActors.Persistence.Client;
+
+namespace RaftActors.Persistence;
+
+/// <summary>The options of <c>WithRaftPersistence</c>.</summary>
+public sealed class RaftPersistenceOptions
+{
+    /// <summary>
+    /// Where the voters listen: <c>akka.tcp://system@host:port</c>, or <c>host:port</c> if their actor system is named like this one.
+    /// Leave it empty on a node of <c>WithRaft</c> to make that node a voter.
+    /// </summary>
+    public IReadOnlyList<string> Voters { get; set; } = [];
+
+    /// <summary>The name of the journal's stream. Applications that share voters need one each. Another name is another journal.</summary>
+    public string Stream { get; set; } = "raft-persistence";
+
+    /// <summary>How long a write or a read is retried, from 1 to 50 seconds; 20 by default. It should outlast several elections.</summary>
+    public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(20);
+
+    /// <summary>
+    /// Whether journal and snapshot store become the defaults; true by default. If false, choose them by
+    /// <see cref="RaftPersistence.JournalPluginId"/>, or by <see cref="RaftJournalOptions"/>.
+    /// </summary>
+    public bool IsDefaultPlugin { get; set; } = true;
+
+    /// <inheritdoc cref="RaftClientOptions.Tls"/>
+    public RaftTlsOptions? Tls { get; set; }
+
+    internal Config ToConfig() => ConfigurationFactory.ParseString(string.Create(CultureInfo.InvariantCulture, $$"""
+        {{PersistenceSettings.Path}} {
+          voters = {{JsonSerializer.Serialize(Voters)}}
+          stream = {{JsonSerializer.Serialize(Stream)}}
+          timeout = {{(long)PersistenceSettings.CheckTimeout(nameof(Timeout), Timeout).TotalMilliseconds}}ms
+        }
+        """));
+}
