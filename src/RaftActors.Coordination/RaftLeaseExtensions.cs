@@ -40,7 +40,9 @@ public static class RaftLeaseExtensions
         }
 
         builder.WithRaftRemoting(options.Tls).WithActors((system, _) => RaftLocks.Get(system).CheckVoters());
-        return options.Voters.Count == 0 ? builder.WithRaftStream<LockStateMachine>(LockStateMachine.StreamName) : builder;
+        return options.Voters.Count == 0
+            ? builder.WithRaftStream<LockStateMachine>(LockStateMachine.StreamName, stream => stream.StopsLast = true)
+            : builder;
     }
 
     /// <summary>The same with options from the application's configuration, such as the section <c>Lease</c> of appsettings.json.</summary>

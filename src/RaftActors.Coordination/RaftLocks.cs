@@ -133,8 +133,8 @@ public sealed class RaftLocks : IExtension
             request => _streamClient.Value.Ask<byte[]>(request, Settings.Timings.AnswerLimit),
             Logging.GetLogger(_system, typeof(RaftLocks)));
 
-        // After singletons and shards have been handed over, and while remoting still works.
-        CoordinatedShutdown.Get(_system).AddTask(CoordinatedShutdown.PhaseBeforeActorSystemTerminate, "raft-locks-close", async () =>
+        // After singletons and shards have been handed over, and before this node's voter stops.
+        CoordinatedShutdown.Get(_system).AddTask(CoordinatedShutdown.PhaseClusterShutdown, "raft-locks-close", async () =>
         {
             await client.CloseAsync(ShutdownLimit).ConfigureAwait(false);
             return Done.Instance;

@@ -25,6 +25,9 @@ public sealed class RaftStreamOptions
     /// <summary>Receives the stream's events on this node; null for none.</summary>
     public IStreamObserver? Observer { get; set; }
 
+    /// <inheritdoc cref="StreamDefinition.StopsLast"/>
+    public bool StopsLast { get; set; }
+
     /// <summary>The default ID of a stream: the FNV-1a hash of its name. It is part of the stored format.</summary>
     /// <param name="name">The stream's name.</param>
     public static StreamId IdOf(string name)
@@ -48,6 +51,7 @@ public sealed class RaftStreamOptions
         Join = Join || node.Join,
         Settings = NodeConfiguration.Parse(Settings, $"{nameof(Settings)} of stream {name}"),
         Observer = Observer,
+        StopsLast = StopsLast,
         StateMachine = stateMachine,
     };
 }

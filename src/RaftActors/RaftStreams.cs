@@ -80,7 +80,9 @@ public sealed partial class RaftStreams : IExtension
             Environment.AskSnapshotStore = Backups.Pins.Guard(Environment.AskSnapshotStore);
             Supervisor = system.ActorOf(RaftSupervisor.Props(this, Environment), "raft");
             _transport.Start(Supervisor);
-            CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, "raft-streams-stop", StopForShutdown);
+            CoordinatedShutdown shutdown = CoordinatedShutdown.Get(system);
+            shutdown.AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, "raft-streams-stop", StopFirstStreams);
+            shutdown.AddTask(CoordinatedShutdown.PhaseBeforeActorSystemTerminate, "raft-streams-stop-last", StopLastStreams);
             StatusWatch.Begin(this, system.WhenTerminated);
             foreach (StreamDefinition definition in configured)
             {
@@ -347,10 +349,23 @@ public sealed partial class RaftStreams : IExtension
         }
     }
 
-    private async Task<Done> StopForShutdown()
+    private Task<Done> StopFirstStreams()
     {
         _isShuttingDown = _stopping = true;
-        await StopAllAsync().ConfigureAwait(false);
+        Task<Done> stopped = StopForShutdown(last: false);
+
+        // A host has done this already. Without one, the streams that stay must move their leaderships while their peers still run.
+        BeginShutdown();
+        return stopped;
+    }
+
+    private Task<Done> StopLastStreams() => StopForShutdown(last: true);
+
+    private async Task<Done> StopForShutdown(bool last)
+    {
+        await Task.WhenAll(_members.Values
+            .Where(member => member.Definition.StopsLast == last)
+            .Select(member => StopIfRunning(member.Id, member.NodeId, CancellationToken.None))).ConfigureAwait(false);
         return Done.Instance;
     }
 

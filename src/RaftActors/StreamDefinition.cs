@@ -47,6 +47,13 @@ public sealed record StreamDefinition
     /// <summary>A display name; null for none.</summary>
     public string? Name { get; init; }
 
+    /// <summary>
+    /// True if actors need the stream while they stop, as sharded entities need their journal. The member then serves until the phase
+    /// <c>before-actor-system-terminate</c> of Akka's coordinated shutdown, instead of stopping in its first phase. It still gives up its
+    /// leadership at once.
+    /// </summary>
+    public bool StopsLast { get; init; }
+
     /// <summary>What messages call the stream.</summary>
     internal string Label => string.IsNullOrEmpty(Name) ? Id.ToString() : Name;
 
