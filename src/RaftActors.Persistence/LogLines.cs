@@ -11,4 +11,9 @@ internal static class LogLines
 
     public static void StartFailed(ILoggingAdapter log, Exception error, string stream) =>
         log.Event(921).Error(error, "This node's member of the journal's stream {Stream} could not be started.", stream);
+
+    public static void ShardingTimeoutTooShort(ILoggingAdapter log, string section) => log.Event(926).Warning(
+        "Sharding remembers entities in the replicated journal, and one election can exceed Akka's default timeouts, which restarts "
+        + "shards. Set waiting-for-state-timeout and updating-state-timeout in {Section} to 10s.",
+        section);
 }

@@ -13,7 +13,8 @@ public static class RaftPersistenceHostingExtensions
 {
     /// <summary>
     /// Stores the events and snapshots of persistent actors in a replicated stream, and enables <see cref="RaftReadJournal"/>. Without
-    /// <see cref="RaftPersistenceOptions.Voters"/>, this node is a voter of that stream, which needs <c>WithRaft</c>.
+    /// <see cref="RaftPersistenceOptions.Voters"/>, this node is a voter of that stream, which needs <c>WithRaft</c>. Sharding's
+    /// <c>waiting-for-state-timeout</c> and <c>updating-state-timeout</c> become 10 s, to outlast an election, unless you set them.
     /// </summary>
     /// <param name="builder">The actor system's builder.</param>
     /// <param name="configure">Changes the options; null for the defaults.</param>
@@ -44,6 +45,8 @@ public static class RaftPersistenceHostingExtensions
         {
             builder.WithSnapshot(new RaftSnapshotOptions(isDefaultPlugin: false), snapshotBuilder);
         }
+
+        ShardingTimeouts.Raise(builder);
 
         // The member starts with the first actors, not after them, because their start may wait for a recovery.
         return builder

@@ -1,0 +1,89 @@
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Configuration.Hocon;
+using Akka.Event;
+using Akka.Hosting;
+
+namespace RaftActors.Persistence;
+
+/// <summary>
+/// How long Akka.Cluster.Sharding waits for its remembered entities. A shard stops with all its entities after
+/// <c>updating-state-timeout</c>, and a coordinator logs an error and asks again after <c>waiting-for-state-timeout</c>.
+/// </summary>
+internal static class ShardingTimeouts
+{
+    private const string Section = "akka.cluster.sharding";
+    private const string Raised = "10s";
+
+    // Akka.Cluster.Hosting mixes Akka's defaults into the application's configuration, where only their spelling tells them apart.
+    private static readonly Setting Waiting = new($"{Section}.waiting-for-state-timeout", AkkaDefault: "2 s");
+    private static readonly Setting Updating = new($"{Section}.updating-state-timeout", AkkaDefault: "5 s");
+
+    /// <summary>Replaces Akka's defaults, but no value that the application adds to the builder, earlier or later.</summary>
+    public static void Raise(AkkaConfigurationBuilder builder)
+    {
+        foreach (Setting setting in (Setting[])[Waiting, Updating])
+        {
+            Config raised = ConfigurationFactory.ParseString($"{setting.Path} = {Raised}");
+            raised.GetValue(setting.Path).NewValue(new LateValue(builder, setting));
+            builder.AddHocon(raised, HoconAddMode.Prepend);
+        }
+    }
+
+    /// <summary>
+    /// Warns once when a shard recovers its entities with Akka's default. Without Akka.Hosting that cannot be replaced, because sharding
+    /// injects its defaults above those of any extension that has started earlier.
+    /// </summary>
+    public static void WarnIfTooShort(ActorSystem system, string persistenceId)
+    {
+        if (persistenceId.StartsWith("/sharding/", StringComparison.Ordinal))
+        {
+            system.WithExtension<Check, Check.Provider>();
+        }
+    }
+
+    private sealed record Setting(string Path, string AkkaDefault);
+
+    /// <summary>Decided when it is read, because the builder has no callback between its last HOCON and the first shard region.</summary>
+    private sealed class LateValue(AkkaConfigurationBuilder builder, Setting setting) : IHoconElement
+    {
+        public bool IsString() => true;
+
+        public string GetString()
+        {
+            for (Config? layer = builder.Configuration.GetOrElse(Config.Empty); layer is not null; layer = layer.Fallback)
+            {
+                if (layer.GetValue(setting.Path) is { } value
+                    && !value.Values.Exists(static element => element is LateValue)
+                    && value.GetString() is { } text
+                    && text != setting.AkkaDefault)
+                {
+                    return text;
+                }
+            }
+
+            return Raised;
+        }
+
+        public bool IsArray() => false;
+
+        public IList<HoconValue> GetArray() => [];
+    }
+
+    /// <summary>An extension, so that it runs once in each actor system.</summary>
+    private sealed class Check : IExtension
+    {
+        public sealed class Provider : ExtensionIdProvider<Check>
+        {
+            public override Check CreateExtension(ExtendedActorSystem system)
+            {
+                if (system.Settings.Config.GetString(Updating.Path, null) == Updating.AkkaDefault)
+                {
+                    LogLines.ShardingTimeoutTooShort(Logging.GetLogger(system, typeof(RaftPersistence)), Section);
+                }
+
+                return new Check();
+            }
+        }
+    }
+}
