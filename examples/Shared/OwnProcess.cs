@@ -32,6 +32,14 @@ internal sealed class OwnProcess : IDisposable
         _process.WaitForExit();
     }
 
+    /// <summary>Closes its standard input, which tells a node to stop, and returns its exit code.</summary>
+    public async Task<int> StopAsync()
+    {
+        _process.StandardInput.Close();
+        await _process.WaitForExitAsync();
+        return _process.ExitCode;
+    }
+
     public void Dispose()
     {
         if (!_process.HasExited)

@@ -1,0 +1,64 @@
+using Akka.Actor;
+using Akka.Cluster.Hosting;
+using Akka.Cluster.Sharding;
+using Akka.Hosting;
+using Akka.Pattern;
+using Akka.Persistence.Hosting;
+using Akka.Remote.Hosting;
+using Bank;
+using Bank.Demo;
+using RaftActors.Coordination;
+using RaftActors.Hosting;
+using RaftActors.Persistence;
+
+if (args is not ["node", .. var settings])
+{
+    return await BankDemo.RunAsync(args);
+}
+
+WebApplicationOptions options = new() { Args = settings, ContentRootPath = AppContext.BaseDirectory };
+WebApplicationBuilder builder = WebApplication.CreateBuilder(options);
+IConfiguration configuration = builder.Configuration;
+builder.Services.AddAkka("bank", akka =>
+{
+    if (configuration.GetSection("Raft").Exists())
+    {
+        akka.WithRaft(configuration.GetSection("Raft"))
+            .WithRaftPersistence(journalBuilder: TagDeposits)
+            .WithRaftLease(configuration.GetSection("Lease"));
+    }
+    else
+    {
+        // The voters run elsewhere, and this node has no data.
+        akka.WithRemoting("127.0.0.1", configuration.GetValue<int>("Port"))
+            .WithRaftPersistence(configuration.GetSection("Persistence"), TagDeposits)
+            .WithRaftLease(configuration.GetSection("Lease"));
+    }
+
+    // From here on it is plain Akka.NET.
+    akka.AddHocon(configuration.GetSection("akka"), HoconAddMode.Prepend)
+        .WithClustering(new ClusterOptions { SeedNodes = configuration.GetSection("Seeds").Get<string[]>() })
+        .WithShardRegion<Account>(
+            "accounts",
+            (_, _, resolver) => name => resolver.Props<Account>(name),
+            HashCodeMessageExtractor.Create(12, message => (message as IAccountCommand)?.Account),
+            new ShardOptions
+            {
+                RememberEntities = true,
+                RememberEntitiesStore = RememberEntitiesStore.Eventsourced,
+                HandOffStopMessage = Account.HandOff,
+            })
+        .WithSingleton<Ledger>("ledger", (_, registry, _) => Restarting(Props.Create<Ledger>(registry.Get<Account>())));
+});
+
+WebApplication app = builder.Build();
+app.MapBank();
+BankDemo.StopWithDemo(app);
+await app.RunAsync();
+return 0;
+
+static void TagDeposits(AkkaPersistenceJournalBuilder journal) => journal.AddWriteEventAdapter<Ledger.Tagger>("tags", [typeof(Deposited)]);
+
+// A persistent actor stops when a write fails. Sharding starts its entities again; a singleton needs this.
+static Props Restarting(Props actor) =>
+    BackoffSupervisor.Props(Backoff.OnStop(actor, "current", TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(5), 0.2, maxNrOfRetries: -1));
