@@ -39,6 +39,10 @@ public sealed class LifeCycleSpec
         + "LoseStores:0 LoseStores:5+Crash LoseStores:10 LoseStores:15+Churn");
 
     [Fact]
+    public Task Persistent_actors_and_their_projection_get_through_restores_and_a_forced_recovery() => RunPlansAsync(
+        "17 3 automatic 25 disk Backup Restart:62+Partition Restore:0 Restore:4 Recover");
+
+    [Fact]
     public Task A_service_keeps_its_promises_through_random_lives() => RunAsync(
         "--seed", Environment.GetEnvironmentVariable("RAFT_SEED") ?? "1",
         "--seeds", Environment.GetEnvironmentVariable("RAFT_SEEDS") ?? "4");

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using RaftActors.Coordination;
 using RaftActors.Hosting;
+using RaftActors.Persistence;
 
 namespace RaftActors.LifeCycle.Tests.Application;
 
@@ -20,29 +21,35 @@ internal static class AppHost
         builder.Configuration.AddJsonFile(appSettings);
         builder.Logging.AddProvider(log);
         builder.Services.AddSingleton<IHostLifetime, NoSignals>().AddSingleton(build).AddSingleton<MemoryFault>().AddSingleton(onLeading);
-        Action<HostApplicationBuilder> add = (build.HasNewTypes, isOnDisk) switch
+        Action<HostApplicationBuilder, bool> add = (build.HasNewTypes, isOnDisk) switch
         {
             (false, false) => Add<First.Ledger, First.ILedgerCommand, First.Client>,
             (false, true) => Add<First.LedgerOnDisk, First.ILedgerCommand, First.Client>,
             (true, false) => Add<Second.Ledger, Second.ILedgerCommand, Second.Client>,
             (true, true) => Add<Second.LedgerOnDisk, Second.ILedgerCommand, Second.Client>,
         };
-        add(builder);
+        add(builder, isOnDisk);
         builder.Services.AddSingleton(send);
         builder.Services.AddRaftLocks().AddRaftLeaderService<Fenced>(IAppClient.Orders).AddRaftLeaderService<Fenced>(IAppClient.Catalog);
         return builder.Build();
     }
 
-    private static void Add<TMachine, TCommand, TClient>(HostApplicationBuilder builder)
+    private static void Add<TMachine, TCommand, TClient>(HostApplicationBuilder builder, bool hasJournal)
         where TMachine : class
         where TCommand : notnull
         where TClient : class, IAppClient
     {
-        builder.Services.AddAkka(SystemName, akka => akka
-            .WithRaft(builder.Configuration.GetSection("Raft"))
-            .WithRaftStream<TMachine>(IAppClient.Orders)
-            .WithRaftLease()
-            .ConfigureLoggers(loggers => loggers.ClearLoggers().AddLoggerFactory()));
+        builder.Services.AddAkka(SystemName, akka =>
+        {
+            akka.WithRaft(builder.Configuration.GetSection("Raft"))
+                .WithRaftStream<TMachine>(IAppClient.Orders)
+                .WithRaftLease()
+                .ConfigureLoggers(loggers => loggers.ClearLoggers().AddLoggerFactory());
+            if (hasJournal)
+            {
+                akka.WithRaftPersistence().AddHocon(SteppedJournal.Hocon, HoconAddMode.Append);
+            }
+        });
         builder.Services.AddRaftStream<TCommand>(IAppClient.Orders).AddRaftCatalog<TMachine, TCommand>(IAppClient.Catalog);
         builder.Services.AddSingleton<IAppClient, TClient>();
         builder.Services.AddRaftReader<Publisher<TCommand>>(IAppClient.Orders, "events");

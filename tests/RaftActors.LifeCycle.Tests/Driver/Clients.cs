@@ -10,6 +10,7 @@ internal sealed class Clients(Cluster cluster)
     private static readonly CommandKind[] Kinds =
         [CommandKind.Plain, CommandKind.Plain, CommandKind.Plain, CommandKind.Remind, CommandKind.NewType, CommandKind.NewProperty];
 
+    private readonly PersistentActors _actors = new(cluster);
     private Task _running = Task.CompletedTask;
     private bool _isPaused = true;
 
@@ -23,7 +24,7 @@ internal sealed class Clients(Cluster cluster)
         if (_isPaused)
         {
             _isPaused = false;
-            _running = Task.WhenAll(Enumerable.Range(0, 3).Select(_ => RunAsync()));
+            _running = Task.WhenAll(Enumerable.Range(0, 3).Select(_ => RunAsync()).Append(PersistAsync()));
         }
     }
 
@@ -47,6 +48,33 @@ internal sealed class Clients(Cluster cluster)
             model.Begin(number, setsTimer: false);
             model.Acknowledge(number, await node.CallAsync(_ => stream.ProposeAsync(kind, number, $"key {number}", inSession: false)));
         });
+    }
+
+    /// <summary>Lives with a state on disk also have persistent actors.</summary>
+    public async Task CheckPersistentActorsAsync()
+    {
+        if (cluster.Plan.IsOnDisk)
+        {
+            await PauseAsync();
+            await _actors.CheckAsync(() => ++Last);
+        }
+    }
+
+    private async Task PersistAsync()
+    {
+        while (!_isPaused && cluster.Plan.IsOnDisk)
+        {
+            try
+            {
+                await _actors.WriteAsync(++Last);
+            }
+            catch (Exception e) when (Cluster.IsOrdinary(e))
+            {
+                cluster.Trace.Note($"    an event is not acknowledged: {e.Message}");
+            }
+
+            await EventLoop.DelayAsync(0.05 + (cluster.Random.NextDouble() * 0.5));
+        }
     }
 
     private async Task RunAsync()

@@ -16,6 +16,9 @@ internal sealed class ServiceModel
 
     public StreamModel Orders => _streams[OrdersId];
 
+    /// <summary>The events of the persistent actor.</summary>
+    public StreamModel Account { get; private init; } = new("account");
+
     public IEnumerable<StreamModel> Tenants => _existing.Order().Select(id => _streams[id]);
 
     public IEnumerable<StreamModel> Streams => Tenants.Prepend(Orders);
@@ -32,7 +35,7 @@ internal sealed class ServiceModel
 
     public ServiceModel Copy()
     {
-        ServiceModel copy = new() { _existing = [.. _existing], _optional = [.. _optional] };
+        ServiceModel copy = new() { _existing = [.. _existing], _optional = [.. _optional], Account = Account.Copy() };
         _streams.ToList().ForEach(s => copy._streams[s.Key] = s.Value.Copy());
         return copy;
     }
@@ -40,7 +43,7 @@ internal sealed class ServiceModel
     /// <summary>A history that has all of this one, and any part of what <paramref name="later"/> has added to it.</summary>
     public ServiceModel Permitting(ServiceModel later)
     {
-        ServiceModel model = new() { _existing = [.. _existing.Intersect(later._existing)] };
+        ServiceModel model = new() { _existing = [.. _existing.Intersect(later._existing)], Account = Account.Permitting(later.Account) };
         model._optional = [.. _existing.Union(later._streams.Keys.Except(_streams.Keys)).Except(model._existing)];
         foreach ((StreamId id, StreamModel stream) in later._streams.Where(s => s.Key == OrdersId || model.MayExist(s.Key)))
         {

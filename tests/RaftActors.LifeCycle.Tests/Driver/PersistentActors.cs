@@ -1,0 +1,119 @@
+using System.Collections.Immutable;
+using Akka.Actor;
+using Akka.Persistence.Query;
+using Akka.Streams;
+using Akka.Streams.Dsl;
+using RaftActors.LifeCycle.Tests.Application;
+using RaftActors.LifeCycle.Tests.Model;
+using RaftActors.Persistence;
+using static RaftActors.LifeCycle.Tests.Model.ViolationException;
+
+namespace RaftActors.LifeCycle.Tests.Driver;
+
+/// <summary>
+/// Akka.Persistence on the service's own journal: incarnations of one actor that compete as in a split brain, and a projection by tag that
+/// keeps its offset outside the service.
+/// </summary>
+internal sealed class PersistentActors(Cluster cluster)
+{
+    private readonly Incarnation?[] _writers = new Incarnation?[2];
+    private List<long> _projected = [];
+    private long _offset;
+    private long _highestOffset;
+    private int _history;
+
+    /// <summary>Through one of two incarnations, which may be on different nodes. The one that fails is replaced.</summary>
+    public async Task WriteAsync(long number)
+    {
+        int which = cluster.Random.Next(8) == 0 ? 1 : 0;
+        StreamModel model = cluster.Model.Account;
+        Incarnation writer = _writers[which] is { IsAlive: true } alive ? alive : _writers[which] = new Incarnation(cluster.AnyNode());
+        model.Begin(number, setsTimer: false);
+        try
+        {
+            model.Acknowledge(number, await writer.AskAsync<int>(new Account.Deposit(number)));
+        }
+        catch (RaftActorsException e) when (e.Message.Contains("was refused", StringComparison.Ordinal))
+        {
+            model.Refuse(number);
+            throw;
+        }
+    }
+
+    /// <summary>While nobody else writes: recovers the actor, lets the projection catch up, and deletes most of what that has read.</summary>
+    public Task CheckAsync(Func<long> nextNumber) => Cluster.RetryAsync("persistent actors do not recover", async () =>
+    {
+        await WriteAsync(nextNumber());
+        StreamModel model = cluster.Model.Account;
+        Incarnation fresh = new(cluster.AnyNode());
+        int least = model.MinCount;
+        model.Verify(await fresh.AskAsync<long[]>(new Entries()), least);
+        await ProjectAsync(model.Verified);
+        await fresh.AskAsync<long>(new Account.Trim(Math.Max(0, model.Verified.Length - 3)));
+        fresh.Stop();
+    });
+
+    private async Task ProjectAsync(long[] expected)
+    {
+        bool isNewHistory = _history != cluster.History;
+        try
+        {
+            await ReadAsync(expected, isRebuild: false);
+        }
+        catch (RaftActorsException e) when (e.Message.Contains("Rebuild", StringComparison.Ordinal))
+        {
+            ThrowUnless(isNewHistory, "offset is not readable", () => e.Message);
+            cluster.Trace.Note($"  the projection is rebuilt: {e.Message}");
+            _offset = 0;
+            await ReadAsync(expected, isRebuild: true);
+        }
+
+        ThrowUnless(_projected.SequenceEqual(expected), "projection differs", () => $"{_projected.Count} of {expected.Length} events");
+        ThrowUnless(_offset > _highestOffset, "offset repeats", () => $"{_offset} after {_highestOffset}");
+        (_highestOffset, _history) = (_offset, cluster.History);
+    }
+
+    private async Task ReadAsync(long[] expected, bool isRebuild)
+    {
+        ActorSystem system = cluster.AnyNode().Get<ActorSystem>();
+
+        // Starting a stream blocks until its supervisor has run, which needs this thread.
+        Task<IImmutableList<EventEnvelope>> reading = Task.Run(() => system
+            .ReadJournalFor<RaftReadJournal>(RaftReadJournal.Identifier)
+            .EventsByTag(Account.Tag, Offset.Sequence(_offset))
+            .TakeWhile(envelope => envelope.SequenceNr < expected.Length, inclusive: true)
+            .RunWith(Sink.Seq<EventEnvelope>(), system.Materializer()));
+        await Cluster.InTimeAsync(reading, "the projection");
+        IImmutableList<EventEnvelope> events = await reading;
+
+        // The deleted events come from the actor's state.
+        _projected = isRebuild ? [.. expected.Take((int)events[0].SequenceNr - 1)] : _projected;
+        _projected.AddRange(events.Select(envelope => ((Account.Deposit)envelope.Event).Number));
+        _offset = ((Sequence)events[^1].Offset).Value;
+    }
+
+    private sealed class Incarnation
+    {
+        private readonly ServiceNode _node;
+        private readonly Virtual.Machine _machine;
+        private readonly IActorRef _actor;
+        private readonly Task _stopped;
+
+        public Incarnation(ServiceNode node)
+        {
+            (_node, _machine, _actor) = (node, node.Machine!, node.Get<ActorSystem>().ActorOf(Props.Create<Account>()));
+            _stopped = _actor.WatchAsync();
+        }
+
+        public bool IsAlive => !_stopped.IsCompleted && _node.IsRunning && _node.Machine == _machine;
+
+        public void Stop() => _actor.Tell(PoisonPill.Instance);
+
+        public Task<T> AskAsync<T>(object message) => _node.CallAsync(async _ =>
+        {
+            Task<T> answer = _actor.Ask<T>(message);
+            await Task.WhenAny(answer, _stopped);
+            return answer.IsCompleted ? await answer : throw new RaftActorsException("The persistent actor has stopped.");
+        });
+    }
+}
