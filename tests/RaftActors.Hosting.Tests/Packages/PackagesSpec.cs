@@ -20,6 +20,7 @@ public sealed class PackagesSpec(PackagesFixture made, ITestOutputHelper log) : 
         string[] files = Directory.GetFiles(PackagesFixture.Packages, $"*.{made.Version}.nupkg");
         Assert.Contains(files, f => Path.GetFileName(f).StartsWith("RaftActors.TestKit.", StringComparison.Ordinal));
         Assert.Contains(files, f => Path.GetFileName(f).StartsWith("RaftActors.Coordination.", StringComparison.Ordinal));
+        Assert.Contains(files, f => Path.GetFileName(f).StartsWith("RaftActors.Persistence.", StringComparison.Ordinal));
         Assert.Contains(files, f => Path.GetFileName(f).StartsWith("RaftActors.Sqlite.", StringComparison.Ordinal));
         foreach (string file in files)
         {

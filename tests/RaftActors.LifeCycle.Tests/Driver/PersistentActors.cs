@@ -40,7 +40,7 @@ internal sealed class PersistentActors(Cluster cluster)
         }
     }
 
-    /// <summary>While nobody else writes: recovers the actor, lets the projection catch up, and deletes most of what that has read.</summary>
+    /// <summary>While nobody else writes: recovers the actor, lets the projection catch up, and deletes most events.</summary>
     public Task CheckAsync(Func<long> nextNumber) => Cluster.RetryAsync("persistent actors do not recover", async () =>
     {
         await WriteAsync(nextNumber());
