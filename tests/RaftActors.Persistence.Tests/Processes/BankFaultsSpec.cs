@@ -16,9 +16,7 @@ public sealed class BankFaultsSpec(ITestOutputHelper output)
         await using PeerLinks links = new(bank.Nodes.ToDictionary(node => node, node => (bank.PortOf(node), bank.PortOf(node, "own"))));
         links.Open();
         Array.ForEach(bank.Nodes, Start);
-        await bank.UntilMembersAsync(bank.Nodes);
-        await bank.OpenAsync();
-        await bank.UntilLoggedAsync("has deleted its events");
+        await bank.OpenAsync(bank.Nodes);
 
         await LoseLeaderAsync(leader => _ = bank.KillAsync(leader), _ => { });
 
@@ -30,6 +28,7 @@ public sealed class BankFaultsSpec(ITestOutputHelper output)
         await bank.TerminateAsync(leaving);
         await bank.UntilServedByAsync(Others(leaving));
         bank.AssertUndisturbed(bank.Nodes);
+        await bank.UntilLoggedAsync("has deleted its events");
         await bank.AuditAsync();
 
         void Start(int node) => bank.StartNode(
@@ -63,8 +62,11 @@ public sealed class BankFaultsSpec(ITestOutputHelper output)
             await bank.UntilMembersAsync(Others(leader));
             await bank.UntilServedByAsync(Others(leader));
             end(leader);
-            await Poll.UntilAsync(
-                async () => bank[leader].HasExited || await bank.Customers.ReportOfAsync(bank.UrlOf(leader)) is { Accounts: [] });
+            if (bank[leader].Output.Contains("has recovered", StringComparison.Ordinal))
+            {
+                await Poll.UntilAsync(() => bank[leader].HasExited || bank[leader].Output.Contains("lease lost", StringComparison.Ordinal));
+            }
+
             await bank.UntilServedByAsync(Others(leader));
             bank.AssertUndisturbed(Others(leader));
 

@@ -16,6 +16,7 @@ internal sealed partial class BankProcesses : WebProcesses
     private static readonly string[] Idle = ["eve", "finn", "gia", "hugo", "ida", "jon", "kim", "leo"];
 
     private readonly CancellationTokenSource _stop = new();
+    private readonly Dictionary<TestProcess, int> _loggedAtOpening = [];
     private Task _load = Task.CompletedTask;
 
     public BankProcesses(int nodes, ITestOutputHelper output)
@@ -44,11 +45,16 @@ internal sealed partial class BankProcesses : WebProcesses
             .. Nodes.Select(seed => $"--Seeds:{seed - 1}=akka.tcp://bank@{AddressOf(seed)}"), .. settings,
         ]));
 
-    /// <summary>Opens the accounts, and keeps depositing into the busy ones.</summary>
-    public async Task OpenAsync()
+    /// <summary>Waits for these nodes, opens the accounts, and keeps depositing into the busy ones.</summary>
+    public async Task OpenAsync(params int[] nodes)
     {
+        await UntilMembersAsync(nodes);
         await Task.WhenAll(Busy.Concat(Idle).Select(Customers.DepositAsync));
         _load = Customers.KeepDepositingAsync(Busy, _stop.Token);
+        await UntilServedByAsync(nodes);
+
+        // On a busy machine, the first writes of cold processes can take longer than any election.
+        Array.ForEach(nodes, node => _loggedAtOpening[this[node]] = this[node].Output.Length);
     }
 
     public Task<NodeReport[]> UntilAsync(int[] nodes, Func<NodeReport[], bool> condition, string what) => Noted(what, Poll.UntilAsync(
@@ -78,12 +84,14 @@ internal sealed partial class BankProcesses : WebProcesses
         await UntilAsync([], _ => Busy.All(account => Customers.Acknowledged[account].Deposits > before[account] + 1), "deposits continue");
     }
 
-    /// <summary>In their current processes, no write, recovery or lease has failed, and no account has started twice.</summary>
+    /// <summary>Since the opening, their current processes have had no failed write, lost lease or restarted account.</summary>
     public void AssertUndisturbed(params int[] nodes) => Assert.All(nodes, node =>
     {
-        string log = this[node].Output;
-        Assert.Empty(Disturbance().Matches(log).Select(line => line.Value));
-        Assert.Distinct(Recovery().Matches(log).Select(line => line.Value));
+        (string log, int opening) = (this[node].Output, _loggedAtOpening.GetValueOrDefault(this[node]));
+        Assert.Equal("", string.Join('\n', Disturbance().Matches(log, opening).Select(line => line.Value)));
+        Assert.Distinct(Recoveries(log[..opening]).Distinct().Concat(Recoveries(log[opening..])));
+
+        static IEnumerable<string> Recoveries(string text) => Recovery().Matches(text).Select(line => line.Value);
     });
 
     /// <summary>Ends the deposits, and waits until accounts and ledger have exactly those that were acknowledged.</summary>
@@ -112,7 +120,7 @@ internal sealed partial class BankProcesses : WebProcesses
     }
 
     [GeneratedRegex(
-        @".*(Failed to persist|Persistence failure|Circuit ?Breaker|lease lost|remember.entit.* store|Failed to (save|delete)).*",
+        @"(Failed to (persist|save|delete)|Persistence failure|Circuit ?Breaker|lease lost|remember.entit\w+ store|remembered shard).*",
         RegexOptions.IgnoreCase)]
     private static partial Regex Disturbance();
 

@@ -20,8 +20,7 @@ public sealed class BankStopSpec(ITestOutputHelper output)
             "--akka:coordinated-shutdown:phases:cluster-exiting:timeout=1h",
         ];
         bank.StartNode(1, settings);
-        await bank.OpenAsync();
-        await bank.UntilServedByAsync(1);
+        await bank.OpenAsync(1);
         await bank.TerminateAsync(1);
         bank.AssertUndisturbed(1);
 

@@ -18,8 +18,7 @@ public sealed class SeparateVotersSpec(ITestOutputHelper output) : IDisposable
     {
         Array.ForEach(Voters, StartVoter);
         Array.ForEach([1, 2], StartNode);
-        await _bank.UntilMembersAsync(1, 2);
-        await _bank.OpenAsync();
+        await _bank.OpenAsync(1, 2);
 
         // A new account has to be remembered by its shard, during the election.
         int killed = await LeaderAmongAsync(Voters);
