@@ -2,7 +2,6 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
 using RaftActors.Configuration;
-using RaftActors.Journal;
 using RaftActors.Persistence.Client;
 
 namespace RaftActors.Persistence;
@@ -29,22 +28,7 @@ public sealed class RaftPersistence : IExtension
     {
         system.Settings.InjectTopLevelFallback(Defaults);
         PersistenceSettings settings = PersistenceSettings.Read(system.Settings.Config);
-        IReadOnlyList<string> voters = settings.Voters;
-        bool isVoter = voters.Count == 0;
-        if (system.Provider.DefaultAddress.Port is null || (isVoter && !system.Settings.Config.HasPath("raft-actors.nodes")))
-        {
-            throw NoVoters();
-        }
-
-        if (isVoter)
-        {
-            system.Settings.InjectTopLevelFallback(RaftJournal.DefaultConfig());
-            RaftSettings node = new(system.Settings.Config.WithFallback(RaftSettings.Reference()));
-            RefuseRecursion(system.Settings.Config, "raft-actors.journal.plugin", node.JournalPlugin, DefaultJournalKey);
-            RefuseRecursion(system.Settings.Config, "raft-actors.journal.snapshot-plugin", node.SnapshotPlugin, DefaultSnapshotStoreKey);
-            voters = node.Nodes.Count > 0 ? [.. node.Nodes.Values] : throw NoVoters();
-        }
-
+        (bool isVoter, IReadOnlyList<string> voters) = VoterRole.Of(system, settings);
         try
         {
             Client = new JournalClient(system, new() { Stream = settings.StreamId, Members = voters, Timeout = settings.Timeout });
@@ -59,12 +43,16 @@ public sealed class RaftPersistence : IExtension
         }
 
         Started = isVoter ? StartMemberAsync(system, RaftStreams.Get(system), settings) : Task.CompletedTask;
+        OnlyVoterStarted = voters.Count == 1 ? Started : Task.CompletedTask;
     }
 
     internal JournalClient Client { get; }
 
     /// <summary>Completes when this node's member, if it has one, has recovered its log.</summary>
     internal Task Started { get; }
+
+    /// <summary>Recoveries fail with this: if the only voter cannot start, waiting for another would hide the reason.</summary>
+    internal Task OnlyVoterStarted { get; }
 
     /// <summary>The settings with their defaults. The extension and <c>WithRaftPersistence</c> add them already.</summary>
     public static Config DefaultConfig() => Defaults;
@@ -74,22 +62,6 @@ public sealed class RaftPersistence : IExtension
     internal static bool IsOwnPlugin(Config config, string? path) =>
         !string.IsNullOrEmpty(path)
         && config.GetString($"{path}.class", null)?.StartsWith("RaftActors.Persistence.Plugins.", StringComparison.Ordinal) == true;
-
-    private static RaftConfigurationException NoVoters() => new(
-        $"{PersistenceSettings.Path}.voters",
-        null,
-        "the replicated journal needs remoting, and either the addresses of its voters, or a node that is a voter itself: call WithRaft, "
-        + "or set raft-actors.node-id and raft-actors.nodes");
-
-    private static void RefuseRecursion(Config config, string key, string chosen, string defaultKey)
-    {
-        if (IsOwnPlugin(config, chosen.Length > 0 ? chosen : config.GetString(defaultKey, null)))
-        {
-            string own = defaultKey == DefaultJournalKey ? RaftJournal.JournalPluginId : RaftJournal.SnapshotStorePluginId;
-            throw new RaftConfigurationException(
-                key, chosen, $"the replicated journal cannot store its own log (empty means {defaultKey}). Set it to \"{own}\"");
-        }
-    }
 
     private static async Task StartMemberAsync(ExtendedActorSystem system, RaftStreams streams, PersistenceSettings settings)
     {

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Akka;
 using Akka.Configuration;
 using Akka.Persistence.Query;
@@ -83,21 +82,14 @@ public sealed class RaftReadJournal :
 
     private Source<EventEnvelope, NotUsed> EventsInOrder(string? tag, Offset? offset, bool isLive) =>
         offset is null or NoOffset or Sequence or FromEnd
-            ? SourceOf(token => _envelopes.ReadAsync(PagesInOrderAsync(tag, offset, isLive, token), id: null, isLive, token))
+            ? SourceOf(token => _envelopes.ReadAsync(PagesInOrder(tag, offset, isLive, token), id: null, isLive, token))
             : throw new ArgumentException(
                 $"{offset.GetType().Name} is not supported. Use NoOffset, FromEnd, or the Sequence of an envelope.", nameof(offset));
 
-    private async IAsyncEnumerable<Page<StoredEvent>> PagesInOrderAsync(
-        string? tag, Offset? offset, bool isLive, [EnumeratorCancellation] CancellationToken token)
-    {
-        long after = offset is FromEnd last
-            ? await _pages.OffsetBeforeLastAsync(tag, last.Count, isLive, token).ConfigureAwait(false)
-            : Math.Max(0, (offset as Sequence)?.Value ?? 0);
-        await foreach (Page<StoredEvent> page in _pages.EventsInOrder(tag, after, isLive, token).ConfigureAwait(false))
-        {
-            yield return page;
-        }
-    }
+    private IAsyncEnumerable<Page<StoredEvent>> PagesInOrder(string? tag, Offset? offset, bool isLive, CancellationToken token) =>
+        offset is FromEnd last
+            ? _pages.LastEvents(tag, last.Count, isLive, token)
+            : _pages.EventsInOrder(tag, Math.Max(0, (offset as Sequence)?.Value ?? 0), isLive, token);
 
     private Source<string, NotUsed> Ids(bool isLive) =>
         SourceOf(token => _pages.Ids(isLive, token).Select(static page => page.Items.Select(static stored => stored.Id)));

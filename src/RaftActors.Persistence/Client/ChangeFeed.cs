@@ -18,6 +18,10 @@ internal sealed class ChangeFeed(Connection connection)
     private readonly Dictionary<string, Topic> _topics = new(StringComparer.Ordinal);
     private bool _isRunning;
     private long _offset = -1;
+    private long _rounds;
+
+    /// <summary>How often the shared wait has ended.</summary>
+    public long Rounds => Volatile.Read(ref _rounds);
 
     public static string TopicOfId(string id) => $"id {id}";
 
@@ -89,6 +93,7 @@ internal sealed class ChangeFeed(Connection connection)
     private void Wake(Changes changes)
     {
         _offset = changes.Head;
+        Interlocked.Increment(ref _rounds);
         lock (_gate)
         {
             string[] names = changes.IsComplete

@@ -13,6 +13,21 @@ internal sealed class PayloadSerializer(ExtendedActorSystem system, Config? plug
 {
     private readonly string? _default = plugin?.GetString("serializer", null) is { Length: > 0 } name ? name : null;
 
+    /// <summary>Akka would silently use its default in place of a serializer that it does not know.</summary>
+    /// <param name="path">The plugin's path.</param>
+    /// <exception cref="RaftConfigurationException">The plugin names such a serializer.</exception>
+    public void CheckDefault(string path)
+    {
+        const string Section = "akka.actor.serializers";
+        if (_default is not null
+            && !system.Settings.Config.HasPath($"{Section}.\"{_default}\"")
+            && !(system.Settings.Setup.Get<SerializationSetup>() is { HasValue: true } setup
+                && setup.Value.CreateSerializers(system).Any(details => details.Alias == _default)))
+        {
+            throw new RaftConfigurationException($"{path}.serializer", _default, $"must be empty, or one of the names in {Section}");
+        }
+    }
+
     // Without the transport, actor references would lose their addresses.
     public Payload Serialize(object value) => AkkaSerialization.WithTransport(system, (this, value), static state =>
     {

@@ -15,6 +15,14 @@ internal sealed class ReadJournalProvider(ExtendedActorSystem system, Config con
         string journal = config.GetString("write-plugin", null) is { Length: > 0 } chosen ? chosen
             : all.GetString(RaftPersistence.DefaultJournalKey, null) is { } id && RaftPersistence.IsOwnPlugin(all, id) ? id
             : RaftPersistence.JournalPluginId;
+        if (!RaftPersistence.IsOwnPlugin(all, journal))
+        {
+            throw new RaftConfigurationException(
+                $"{RaftReadJournal.Identifier}.write-plugin",
+                journal,
+                $"must be empty, or the path of a replicated journal, such as {RaftPersistence.JournalPluginId}");
+        }
+
         return new RaftReadJournal(client.Pages, new EnvelopeReader(
             client.Blobs,
             new PayloadSerializer(system, all.GetConfig(journal)),

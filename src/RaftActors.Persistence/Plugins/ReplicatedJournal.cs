@@ -9,20 +9,19 @@ using RaftActors.Persistence.Format;
 namespace RaftActors.Persistence.Plugins;
 
 /// <summary>The plugin <c>akka.persistence.journal.raft</c>.</summary>
-internal sealed class ReplicatedJournal : AsyncWriteJournal
+internal sealed class ReplicatedJournal(Config config) : AsyncWriteJournal
 {
-    private readonly ExtendedActorSystem _system = (ExtendedActorSystem)Context.System;
-    private readonly PayloadSerializer _serializer;
+    private readonly PluginClient _plugin = new(Context, config);
+    private readonly IScheduler _scheduler = Context.System.Scheduler;
 
-    public ReplicatedJournal(Config config) => _serializer = new PayloadSerializer(_system, config);
+    private JournalClient Client => _plugin.Journal;
 
-    // Not in the constructor: a wrong setting would then stop this actor, and recoveries would wait for an answer that never comes.
-    private JournalClient Client => field ??= RaftPersistence.Get(_system).Client;
-
-    public override Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken)
+    public override async Task<long> ReadHighestSequenceNrAsync(
+        string persistenceId, long fromSequenceNr, CancellationToken cancellationToken)
     {
         Refusals.CheckId(persistenceId);
-        return Client.Events.ReadHighestAsync(persistenceId, cancellationToken);
+        await _plugin.OnlyVoterStarted.WaitAsync(cancellationToken).ConfigureAwait(false);
+        return await Client.Events.ReadHighestAsync(persistenceId, cancellationToken).ConfigureAwait(false);
     }
 
     public override async Task ReplayMessagesAsync(
@@ -71,7 +70,7 @@ internal sealed class ReplicatedJournal : AsyncWriteJournal
         // An actor's batch has one persistence ID and one writer, but the protocol does not promise that.
         List<(string Id, string Writer, List<SerializedWrite> Writes)> runs = [];
         List<Exception?> rejections = [];
-        long now = _system.Scheduler.Now.UtcTicks;
+        long now = _scheduler.Now.UtcTicks;
         foreach (AtomicWrite write in messages)
         {
             IImmutableList<IPersistentRepresentation> events = (IImmutableList<IPersistentRepresentation>)write.Payload;
@@ -105,7 +104,7 @@ internal sealed class ReplicatedJournal : AsyncWriteJournal
         byte[] bytes = await Client.Blobs.LoadAsync(record.Payload.Content, waitsForever: false, default).ConfigureAwait(false)
             ?? throw DeletedMeanwhile(id);
         return new Persistent(
-            _serializer.Deserialize(record.Payload, bytes),
+            _plugin.Serializer.Deserialize(record.Payload, bytes),
             stored.SequenceNr,
             id,
             record.AdapterManifest,
@@ -128,7 +127,9 @@ internal sealed class ReplicatedJournal : AsyncWriteJournal
                 (object value, string[] tags) = persistent.Payload is Tagged tagged
                     ? (tagged.Payload, [.. tagged.Tags.Order(StringComparer.Ordinal)])
                     : (persistent.Payload, Array.Empty<string>());
-                EventRecord record = new(tags, now, persistent.WriterGuid, persistent.Manifest ?? "", _serializer.Serialize(value));
+                Array.ForEach(tags, Refusals.CheckTag);
+                Payload payload = _plugin.Serializer.Serialize(value);
+                EventRecord record = new(tags, now, persistent.WriterGuid, persistent.Manifest ?? "", payload);
                 int metadata = record.MeasureMetadata();
                 Refusals.CheckLimit(metadata, Limits.Metadata, "An event", "bytes of tags and manifests");
                 Refusals.CheckLimit(bytes += metadata + record.Payload.Content.Length, Limits.AtomicWrite, "An event or an atomic write");

@@ -1,4 +1,4 @@
-using Akka.Actor;
+using System.Runtime.CompilerServices;
 using Akka.Configuration;
 using Akka.Persistence;
 using Akka.Persistence.Snapshot;
@@ -8,15 +8,12 @@ using RaftActors.Persistence.Format;
 namespace RaftActors.Persistence.Plugins;
 
 /// <summary>The plugin <c>akka.persistence.snapshot-store.raft</c>.</summary>
-internal sealed class ReplicatedSnapshotStore : SnapshotStore
+internal sealed class ReplicatedSnapshotStore(Config config) : SnapshotStore
 {
-    private readonly ExtendedActorSystem _system = (ExtendedActorSystem)Context.System;
-    private readonly PayloadSerializer _serializer;
+    private readonly PluginClient _plugin = new(Context, config);
+    private readonly ConditionalWeakTable<SnapshotMetadata, object?> _failedSaves = [];
 
-    public ReplicatedSnapshotStore(Config config) => _serializer = new PayloadSerializer(_system, config);
-
-    // Not in the constructor: a wrong setting would then stop this actor, and recoveries would wait for an answer that never comes.
-    private JournalClient Client => field ??= RaftPersistence.Get(_system).Client;
+    private JournalClient Client => _plugin.Journal;
 
     public override async Task<PersistenceHealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken = default) =>
         await PluginHealth.CheckAsync(Client, await base.CheckHealthAsync(cancellationToken).ConfigureAwait(false), cancellationToken)
@@ -25,6 +22,7 @@ internal sealed class ReplicatedSnapshotStore : SnapshotStore
     protected override async Task<SelectedSnapshot> LoadAsync(
         string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken)
     {
+        await _plugin.OnlyVoterStarted.WaitAsync(cancellationToken).ConfigureAwait(false);
         if (await Client.Snapshots.LoadAsync(RangeOf(persistenceId, criteria), cancellationToken).ConfigureAwait(false)
             is not var (record, bytes))
         {
@@ -32,24 +30,42 @@ internal sealed class ReplicatedSnapshotStore : SnapshotStore
         }
 
         SnapshotMetadata metadata = new(persistenceId, record.SequenceNr, new DateTime(record.Timestamp, DateTimeKind.Utc));
-        return new SelectedSnapshot(metadata, _serializer.Deserialize(record.Payload, bytes));
+        return new SelectedSnapshot(metadata, _plugin.Serializer.Deserialize(record.Payload, bytes));
     }
 
     protected override async Task SaveAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellationToken)
     {
         Refusals.CheckId(metadata.PersistenceId);
-        Payload payload = _serializer.Serialize(snapshot);
+        ArgumentNullException.ThrowIfNull(snapshot);
+        Payload payload = _plugin.Serializer.Serialize(snapshot);
         Refusals.CheckLimit(Binary.Utf8.GetByteCount(payload.Manifest), Limits.Metadata, "The manifest of a snapshot");
         Refusals.CheckLimit(payload.Content.Length, Limits.Snapshot, "A snapshot");
         await Client.Snapshots.SaveAsync(new SnapshotRecord(metadata.PersistenceId, metadata.SequenceNr, metadata.Timestamp.Ticks, payload))
             .ConfigureAwait(false);
     }
 
-    protected override Task DeleteAsync(SnapshotMetadata metadata, CancellationToken cancellationToken) => DeleteAsync(
-        metadata.PersistenceId,
-        new SnapshotSelectionCriteria(
-            metadata.SequenceNr, metadata.Timestamp == DateTime.MinValue ? DateTime.MaxValue : metadata.Timestamp, metadata.SequenceNr),
-        cancellationToken);
+    protected override bool ReceivePluginInternal(object message)
+    {
+        if (message is SaveSnapshotFailure failure)
+        {
+            _failedSaves.AddOrUpdate(failure.Metadata, null);
+        }
+
+        return false;
+    }
+
+    protected override Task DeleteAsync(SnapshotMetadata metadata, CancellationToken cancellationToken)
+    {
+        // Akka deletes the snapshot after a failed save. A save is atomic here, so it leaves nothing to clean up, and the deletion would
+        // take an acknowledged snapshot with the same number, whose events may be gone.
+        if (_failedSaves.Remove(metadata))
+        {
+            return Task.CompletedTask;
+        }
+
+        DateTime latest = metadata.Timestamp == DateTime.MinValue ? DateTime.MaxValue : metadata.Timestamp;
+        return DeleteAsync(metadata.PersistenceId, new(metadata.SequenceNr, latest, metadata.SequenceNr), cancellationToken);
+    }
 
     protected override async Task DeleteAsync(
         string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>

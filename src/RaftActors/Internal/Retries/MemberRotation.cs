@@ -66,6 +66,8 @@ internal sealed class MemberRotation
     /// <summary>The members have changed. Returns the addresses that no longer take turns.</summary>
     public Address[] Replace(IReadOnlyList<Address> members)
     {
+        // In an actor system without remoting, host:port can only mean its own member.
+        members = _self.HasGlobalScope ? members : [.. members.Select(m => new Address(m.Protocol, m.System).Equals(_self) ? _self : m)];
         Address[] gone = [.. _members.Except(members)];
         _hasEverAnswered.Clear();
         _lastAnswered = null;
