@@ -36,6 +36,7 @@ internal static class Program
             SnapshotCommand.Create(),
             BackupCommand.Create(),
             RestoreCommand.Create(),
+            PersistenceCommand.Create(),
         };
         ParseResult parsed = root.Parse(args);
         if (parsed.Errors.Count > 0)

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using Akka.Actor;
 using Akka.Configuration;
 using RaftActors.Node.Watching;
 
@@ -17,10 +18,11 @@ internal sealed class AskedNodesOptions
     private readonly Option<string?> _config = new("--config") { Description = "Take nodes and TLS from this HOCON or JSON file." };
 
     private readonly Option<string> _system = OptionRules.SystemName();
-    private readonly Option<double> _timeout = OptionRules.Timeout("Seconds to wait for each node.", 3);
+    private readonly Option<double> _timeout;
 
-    public AskedNodesOptions(Command command)
+    public AskedNodesOptions(Command command, Option<double>? timeout = null)
     {
+        _timeout = timeout ?? OptionRules.Timeout("Seconds to wait for each node.", 3);
         OptionRules.MustBeAddresses(_nodes);
         command.Add(_nodes);
         command.Add(_config);
@@ -29,7 +31,11 @@ internal sealed class AskedNodesOptions
     }
 
     /// <summary>Finds the nodes and lets the command ask them. Gives its exit code, or that of what is wrong with the nodes.</summary>
-    public async Task<int> AskAsync(ParseResult parsed, Func<AskedNodes, Task<int>> ask, CancellationToken cancellationToken)
+    public Task<int> AskAsync(ParseResult parsed, Func<AskedNodes, Task<int>> ask, CancellationToken cancellationToken) =>
+        AskAsync(parsed, (nodes, _) => ask(nodes), cancellationToken);
+
+    /// <summary>The same for a command that needs the actor system too.</summary>
+    public async Task<int> AskAsync(ParseResult parsed, Func<AskedNodes, ActorSystem, Task<int>> ask, CancellationToken cancellationToken)
     {
         string[] nodes = parsed.GetValue(_nodes) ?? [];
         if (await AskingSystem.LoadAsync(parsed.GetValue(_config), cancellationToken).ConfigureAwait(false) is not { } config)
@@ -62,7 +68,7 @@ internal sealed class AskedNodesOptions
         TimeSpan timeout = TimeSpan.FromSeconds(parsed.GetValue(_timeout));
         return await AskingSystem.AskAsync(
             config,
-            admin => ask(new AskedNodes(admin, addresses, system, timeout)),
+            (admin, own) => ask(new AskedNodes(admin, addresses, system, timeout), own),
             cancellationToken).ConfigureAwait(false);
     }
 

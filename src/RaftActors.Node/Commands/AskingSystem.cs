@@ -30,7 +30,11 @@ internal static class AskingSystem
     }
 
     /// <summary>Asks, and gives the exit code: that of the question, or 7 when a node did not answer.</summary>
-    public static async Task<int> AskAsync(Config file, Func<RaftAdmin, Task<int>> ask, CancellationToken cancellationToken)
+    public static Task<int> AskAsync(Config file, Func<RaftAdmin, Task<int>> ask, CancellationToken cancellationToken) =>
+        AskAsync(file, (admin, _) => ask(admin), cancellationToken);
+
+    /// <summary>The same for a command that needs the actor system too.</summary>
+    public static async Task<int> AskAsync(Config file, Func<RaftAdmin, ActorSystem, Task<int>> ask, CancellationToken cancellationToken)
     {
         ActorSystem created;
         try
@@ -54,7 +58,7 @@ internal static class AskingSystem
         int code;
         try
         {
-            code = await ask(new RaftAdmin(system)).ConfigureAwait(false);
+            code = await ask(new RaftAdmin(system), system).ConfigureAwait(false);
         }
         catch (NodeUnreachableException e)
         {

@@ -29,4 +29,21 @@ internal sealed class JournalClient
 
     public async Task<JournalStatus> ReadStatusAsync(CancellationToken cancellation) => Binary.Decode(
         await Connection.ReadAsync(new Request.Status(), waitsForever: false, cancellation).ConfigureAwait(false), JournalStatus.Read);
+
+    /// <summary>The snapshots of all persistence IDs, in pages: those after this one, or all.</summary>
+    public async IAsyncEnumerable<SnapshotRecord[]> ReadSnapshotsAsync(SnapshotRecord? after)
+    {
+        while (true)
+        {
+            Request.NextSnapshots request = new(after?.Id ?? "", after?.SequenceNr ?? long.MinValue, Connection.MessageBytes);
+            byte[] answer = await Connection.ReadAsync(request, waitsForever: false, CancellationToken.None).ConfigureAwait(false);
+            if (Binary.Decode(answer, static from => from.ReadList(SnapshotRecord.Read)) is not [.., var last] page)
+            {
+                yield break;
+            }
+
+            yield return page;
+            after = last;
+        }
+    }
 }

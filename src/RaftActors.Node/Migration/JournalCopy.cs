@@ -1,0 +1,227 @@
+using System.Text.Json.Nodes;
+using RaftActors.Persistence.Format;
+
+namespace RaftActors.Node.Migration;
+
+/// <summary>
+/// Makes one journal equal to another. Its only state is the destination, which is marked from before the first write until it is verified.
+/// Every step adds what is missing there, so one procedure begins a copy, resumes it, and catches up with a source that has changed.
+/// </summary>
+internal sealed class JournalCopy(IJournalSide source, IJournalSide destination, MigrationProgress progress)
+{
+    // The SQL plugin gives up a write after 10 s. Its queries wait as long for a missing offset.
+    private static readonly TimeSpan LateCommitsWithin = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan IdleFor = TimeSpan.FromSeconds(1);
+
+    private long _copied;
+
+    /// <summary>Copies the rest from a source that is no longer in use, verifies all, and removes the mark.</summary>
+    public async Task<JsonObject> FinishAsync()
+    {
+        long head = await source.ReadHeadAsync().ConfigureAwait(false);
+        long last = await source.ReadLastOffsetAsync().ConfigureAwait(false);
+        if (!await BeginAsync().ConfigureAwait(false))
+        {
+            return await ConfirmAsync().ConfigureAwait(false);
+        }
+
+        // Events are only appended, so one that is passed before its commit would be missing for good.
+        if (source.CommitsOutOfOrder)
+        {
+            await Task.Delay(IdleFor).ConfigureAwait(false);
+            await RequireUnchangedAsync(head).ConfigureAwait(false);
+        }
+
+        await CopyEventsAsync(last).ConfigureAwait(false);
+        await CopyDeletionsAsync().ConfigureAwait(false);
+        await CopySnapshotsAsync().ConfigureAwait(false);
+        Verification verification = new(source, destination, progress);
+        string? difference = await verification.RunAsync().ConfigureAwait(false);
+        await RequireUnchangedAsync(head).ConfigureAwait(false);
+        if (difference is not null)
+        {
+            throw new MigrationException(
+                $"The verification failed: {difference}. The copy stays unfinished. If either side was in use, stop that and run the "
+                + "command again. If the difference remains, start over with an empty destination.");
+        }
+
+        await destination.FinishAsync(head).ConfigureAwait(false);
+        return ResultOf(verification);
+    }
+
+    /// <summary>Copies what a source that is in use has so far, and leaves the mark.</summary>
+    public async Task<JsonObject> CatchUpAsync()
+    {
+        long last = await source.ReadLastOffsetAsync().ConfigureAwait(false);
+        if (!await BeginAsync().ConfigureAwait(false))
+        {
+            return await ConfirmAsync().ConfigureAwait(false);
+        }
+
+        Task committed = Task.Delay(source.CommitsOutOfOrder ? LateCommitsWithin : TimeSpan.Zero);
+        await CopySnapshotsAsync().ConfigureAwait(false);
+        progress.Begin("waiting for the writes that were in progress at the start");
+        await committed.ConfigureAwait(false);
+        await CopyEventsAsync(last).ConfigureAwait(false);
+        return new JsonObject { ["outcome"] = "unfinished", ["copied_events"] = _copied, ["offset"] = last };
+    }
+
+    /// <summary>Changes nothing.</summary>
+    public async Task<JsonObject> VerifyAsync()
+    {
+        Verification verification = new(source, destination, progress);
+        if (await verification.RunAsync().ConfigureAwait(false) is { } difference)
+        {
+            throw new MigrationException($"The journals differ: {difference}.");
+        }
+
+        await RequireFinishedAsync(source).ConfigureAwait(false);
+        await RequireFinishedAsync(destination).ConfigureAwait(false);
+        return ResultOf(verification);
+    }
+
+    private static async Task RequireFinishedAsync(IJournalSide side)
+    {
+        if (await side.ReadMarkAsync().ConfigureAwait(false) is { Length: > 0 } mark)
+        {
+            throw new MigrationException($"The copy from {mark} into {side.Name} is unfinished. Run its command again first.");
+        }
+    }
+
+    private static async Task<bool> IsEmptyAsync(IJournalSide side) =>
+        await side.ReadLastOffsetAsync().ConfigureAwait(false) == 0
+        && !await side.ReadIdsAsync().AnyAsync(static page => page.Count > 0).ConfigureAwait(false)
+        && !await side.ReadSnapshotsAsync().AnyAsync(static page => page.Count > 0).ConfigureAwait(false);
+
+    /// <summary>False if the destination has data and no mark, so that it must not be changed.</summary>
+    private async Task<bool> BeginAsync()
+    {
+        await RequireFinishedAsync(source).ConfigureAwait(false);
+        if (await destination.ReadMarkAsync().ConfigureAwait(false) is { Length: > 0 } mark)
+        {
+            return mark == source.Name
+                ? true
+                : throw new MigrationException(
+                    $"The destination holds an unfinished copy from {mark}, and this source is {source.Name}. Nothing was changed.");
+        }
+
+        if (!await IsEmptyAsync(destination).ConfigureAwait(false))
+        {
+            return false;
+        }
+
+        // An actor may have written just before the mark.
+        await destination.BeginAsync(source.Name).ConfigureAwait(false);
+        if (await IsEmptyAsync(destination).ConfigureAwait(false))
+        {
+            return true;
+        }
+
+        await destination.FinishAsync(0).ConfigureAwait(false);
+        return false;
+    }
+
+    /// <summary>The data are either those of an earlier run that succeeded, or somebody else's.</summary>
+    private async Task<JsonObject> ConfirmAsync()
+    {
+        Verification verification = new(source, destination, progress);
+        return await verification.RunAsync().ConfigureAwait(false) is { } difference
+            ? throw new MigrationException(
+                $"The destination is not empty, and differs from the source: {difference}. Nothing was changed. A copy needs an empty "
+                + "destination, and cannot be continued once it has finished.")
+            : ResultOf(verification);
+    }
+
+    private async Task RequireUnchangedAsync(long head)
+    {
+        if (await source.ReadHeadAsync().ConfigureAwait(false) is var now && now != head)
+        {
+            throw new MigrationException(
+                $"The source is still in use: its highest offset went from {head} to {now}. The copy stays unfinished. Stop the "
+                + "application and run the command again, or add --live to copy what there is so far.");
+        }
+    }
+
+    private async Task CopyEventsAsync(long last)
+    {
+        progress.Begin("copying events", last);
+        long after = await destination.ReadLastOffsetAsync().ConfigureAwait(false);
+        await foreach (IReadOnlyList<CopiedEvent> page in source.ReadEventsAsync(after).ReadAheadAsync().ConfigureAwait(false))
+        {
+            CopiedEvent[] events = [.. page.TakeWhile(e => e.Offset <= last)];
+            if (events.Length > 0)
+            {
+                await destination.AppendAsync(events).ConfigureAwait(false);
+                _copied += events.Length;
+                progress.Advance(events.Length, events[^1].Offset);
+            }
+
+            if (events.Length < page.Count)
+            {
+                return;
+            }
+        }
+    }
+
+    private async Task CopyDeletionsAsync()
+    {
+        progress.Begin("copying deletions");
+        await foreach (IReadOnlyList<StoredId> page in source.ReadIdsAsync().ReadAheadAsync().ConfigureAwait(false))
+        {
+            if (page.Where(static id => id.DeletedTo > 0).ToList() is [_, ..] deleted)
+            {
+                await destination.DeleteEventsAsync(deleted).ConfigureAwait(false);
+            }
+
+            progress.Advance(page.Count);
+        }
+    }
+
+    private async Task CopySnapshotsAsync()
+    {
+        Func<SnapshotRecord, bool> isOutdated = static _ => true;
+        if (await destination.ReadSnapshotsAsync().AnyAsync(static page => page.Count > 0).ConfigureAwait(false))
+        {
+            progress.Begin("comparing snapshots");
+            SetDifference difference =
+                await SetDifference.OfAsync(EntriesOf(source), EntriesOf(destination), progress).ConfigureAwait(false);
+            if (difference.FirstBucket < 0)
+            {
+                return;
+            }
+
+            progress.Begin("removing outdated snapshots");
+            isOutdated = snapshot => difference.MayDiffer(snapshot.Id, snapshot.SequenceNr);
+
+            // Not ahead: a side does one thing at a time.
+            await ForOutdatedAsync(destination.ReadSnapshotsAsync(), destination.DeleteSnapshotsAsync).ConfigureAwait(false);
+        }
+
+        progress.Begin("copying snapshots");
+        await ForOutdatedAsync(source.ReadSnapshotsAsync().ReadAheadAsync(), destination.AddSnapshotsAsync).ConfigureAwait(false);
+
+        async Task ForOutdatedAsync(IAsyncEnumerable<IReadOnlyList<SnapshotRecord>> pages, Func<IReadOnlyList<SnapshotRecord>, Task> change)
+        {
+            await foreach (IReadOnlyList<SnapshotRecord> page in pages.ConfigureAwait(false))
+            {
+                if (page.Where(isOutdated).ToList() is [_, ..] outdated)
+                {
+                    await change(outdated).ConfigureAwait(false);
+                    progress.Advance(outdated.Count);
+                }
+            }
+        }
+
+        static IAsyncEnumerable<SetDifference.Entry> EntriesOf(IJournalSide side) =>
+            side.ReadSnapshotsAsync().ItemsAsync().Select(SetDifference.EntryOf);
+    }
+
+    private JsonObject ResultOf(Verification verification) => new()
+    {
+        ["outcome"] = "done",
+        ["copied_events"] = _copied,
+        ["events"] = verification.Events,
+        ["persistence_ids"] = verification.Ids,
+        ["snapshots"] = verification.Snapshots,
+    };
+}
