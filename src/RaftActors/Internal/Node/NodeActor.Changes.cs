@@ -79,6 +79,7 @@ internal sealed partial class NodeActor
             _health.OnNewLeader();
             Publish(new StreamLeaderChanged(_link.Id, Me, change.Leader, change.Term));
             _forwarded.OnNewLeader(change.Leader);
+            _pages.OnNewLeader(change.Leader);
             SweepForwarded();
             _operators.OnNewLeader(change.Leader, change.Term);
         }

@@ -70,6 +70,15 @@ internal sealed class CommandPages(
         }
     }
 
+    /// <summary>A member that has lost its leader may be cut off, so its clients ask again, and are then sent to another.</summary>
+    public void OnNewLeader(NodeId leader)
+    {
+        if (leader.IsNone)
+        {
+            _waiting.FindAll(static request => request.IsOfClient).ForEach(static r => r.Answer(new PendingCommandPage.NotReached()));
+        }
+    }
+
     /// <summary>Sends the waiting subscriptions back to their gate, which says whether there is more to wait for.</summary>
     public void EndWaits() => TimeOut(_waiting);
 
@@ -101,6 +110,7 @@ internal sealed class CommandPages(
         CancellationTokenSource expiry = new(PageQuery.Wait, clock.Timers);
         PendingCommandPage request = new(query.After, waits: true, query.Content)
         {
+            IsOfClient = true,
             OnAnswer = outcome =>
             {
                 expiry.Dispose();

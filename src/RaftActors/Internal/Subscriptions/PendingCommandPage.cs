@@ -14,6 +14,9 @@ internal sealed class PendingCommandPage(LogIndex after, bool waits, PageContent
 
     public PageContent Content => content;
 
+    /// <summary>It comes from a client, which can turn to another member.</summary>
+    public bool IsOfClient { get; init; }
+
     /// <summary>The state machine's actor, if the page has to pass it to get its events.</summary>
     public IActorRef? EventSource { get; set; }
 
