@@ -80,6 +80,7 @@ public sealed class RaftPersistence : IExtension
                 NodeId = node.NodeId,
                 Members = [.. node.Nodes.Select(static n => new Member(n.Key, MemberKind.Voter, n.Value))],
                 Join = node.Join,
+                StopsLast = true,
                 StateMachine = TypedStreams.StateMachineOf(system, static () => new JournalStateMachine()),
             }).ConfigureAwait(false);
         }

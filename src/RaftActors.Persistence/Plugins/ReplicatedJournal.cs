@@ -12,7 +12,7 @@ namespace RaftActors.Persistence.Plugins;
 internal sealed class ReplicatedJournal(Config config) : AsyncWriteJournal
 {
     private readonly PluginClient _plugin = new(Context, config);
-    private readonly IScheduler _scheduler = Context.System.Scheduler;
+    private readonly ActorSystem _system = Context.System;
 
     private JournalClient Client => _plugin.Journal;
 
@@ -20,6 +20,7 @@ internal sealed class ReplicatedJournal(Config config) : AsyncWriteJournal
         string persistenceId, long fromSequenceNr, CancellationToken cancellationToken)
     {
         Refusals.CheckId(persistenceId);
+        ShardingTimeouts.WarnIfTooShort(_system, persistenceId);
         await _plugin.OnlyVoterStarted.WaitAsync(cancellationToken).ConfigureAwait(false);
         return await Client.Events.ReadHighestAsync(persistenceId, cancellationToken).ConfigureAwait(false);
     }
@@ -70,7 +71,7 @@ internal sealed class ReplicatedJournal(Config config) : AsyncWriteJournal
         // An actor's batch has one persistence ID and one writer, but the protocol does not promise that.
         List<(string Id, string Writer, List<SerializedWrite> Writes)> runs = [];
         List<Exception?> rejections = [];
-        long now = _scheduler.Now.UtcTicks;
+        long now = _system.Scheduler.Now.UtcTicks;
         foreach (AtomicWrite write in messages)
         {
             IImmutableList<IPersistentRepresentation> events = (IImmutableList<IPersistentRepresentation>)write.Payload;

@@ -33,7 +33,8 @@ internal sealed class Incarnation(ActorSystem system, string? id = null, string 
             throw failed.Cause;
         }
 
-        Dictionary<long, Exception> rejected = replies.OfType<WriteMessageRejected>().ToDictionary(r => r.Persistent.SequenceNr, r => r.Cause);
+        Dictionary<long, Exception> rejected =
+            replies.OfType<WriteMessageRejected>().ToDictionary(r => r.Persistent.SequenceNr, r => r.Cause);
         return [.. writes.Select(write => rejected.GetValueOrDefault(write.LowestSequenceNr))];
     }
 
@@ -53,7 +54,8 @@ internal sealed class Incarnation(ActorSystem system, string? id = null, string 
         (await AskStoreAsync<SaveSnapshotSuccess>(new SaveSnapshot(new(Id, number, time ?? DateTime.UtcNow), snapshot))).Metadata;
 
     public async Task<SelectedSnapshot?> LoadAsync(SnapshotSelectionCriteria? criteria = null) =>
-        (await AskStoreAsync<LoadSnapshotResult>(new LoadSnapshot(Id, criteria ?? SnapshotSelectionCriteria.Latest, long.MaxValue))).Snapshot;
+        (await AskStoreAsync<LoadSnapshotResult>(new LoadSnapshot(Id, criteria ?? SnapshotSelectionCriteria.Latest, long.MaxValue)))
+        .Snapshot;
 
     public async Task<T> AskStoreAsync<T>(object request) => await Plugins.SnapshotStoreFor(snapshotStore).Ask(request, Poll.Limit) switch
     {

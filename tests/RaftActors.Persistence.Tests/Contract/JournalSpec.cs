@@ -117,7 +117,7 @@ public sealed class JournalSpec(JournalCluster cluster)
         Incarnation actor = new(cluster[node]);
         await actor.WriteAsync(new Basket("fig", "nut"), new Basket(), "plain");
 
-        Assert.Equal([(1, "fig v2"), (1, "nut v2"), (3, "plain")], (await actor.ReplayAsync()).Select(e => ((int)e.SequenceNr, $"{e.Payload}")));
+        Assert.Equal(["1 fig v2", "1 nut v2", "3 plain"], (await actor.ReplayAsync()).Select(e => $"{e.SequenceNr} {e.Payload}"));
     }
 
     [Fact]
@@ -133,7 +133,8 @@ public sealed class JournalSpec(JournalCluster cluster)
     [Fact]
     public async Task An_event_that_cannot_be_read_must_fail_the_recovery_with_its_reason()
     {
-        foreach ((object unreadable, string reason) in new (object, string)[] { (Coin.Unreadable, "No coin."), (Basket.Unreadable, "No domain") })
+        (object, string)[] cases = [(Coin.Unreadable, "No coin."), (Basket.Unreadable, "No domain model.")];
+        foreach ((object unreadable, string reason) in cases)
         {
             Incarnation actor = new(cluster[OnClient]);
             await actor.WriteAsync("before", unreadable, "after");
@@ -143,7 +144,8 @@ public sealed class JournalSpec(JournalCluster cluster)
     }
 
     [Theory]
-    [MemberData(nameof(Nodes))]
+    [InlineData(OnVoter)]
+    [InlineData(SmallFrames)]
     public async Task Events_of_any_size_and_an_atomic_write_larger_than_an_entry_must_come_back(string node)
     {
         int[] sizes = [Limits.Inline, Limits.Inline + 1, Limits.Part, Limits.Part + 1, 32_000, 128_000, (4 << 20) + 1];

@@ -56,10 +56,10 @@ public sealed class LimitsSpec(JournalCluster cluster)
     public async Task A_snapshot_beyond_a_limit_must_fail()
     {
         Incarnation actor = new(cluster[OnClient]);
+        byte[] untouched = GC.AllocateUninitializedArray<byte>(Limits.Snapshot + 1);
 
         ExpectLimit(Limits.Metadata, await Record.ExceptionAsync(() => actor.SaveAsync(1, new Coin(new string('m', Limits.Metadata + 1)))));
-        ExpectLimit(
-            Limits.Snapshot, await Record.ExceptionAsync(() => actor.SaveAsync(1, GC.AllocateUninitializedArray<byte>(Limits.Snapshot + 1))));
+        ExpectLimit(Limits.Snapshot, await Record.ExceptionAsync(() => actor.SaveAsync(1, untouched)));
     }
 
     [Fact]

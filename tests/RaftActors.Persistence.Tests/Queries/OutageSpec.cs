@@ -17,7 +17,8 @@ public sealed class OutageSpec
     {
         await using InProcessCluster cluster = new(1);
         Incarnation actor = new(cluster.StartSystem(1, HoconSpec.VoterOf(cluster, 1)));
-        ActorSystem client = cluster.StartSystem(2, ((Config)"akka.persistence.raft.timeout = 1s").WithFallback(HoconSpec.ClientOf(cluster)));
+        Config shortTimeout = "akka.persistence.raft.timeout = 1s";
+        ActorSystem client = cluster.StartSystem(2, shortTimeout.WithFallback(HoconSpec.ClientOf(cluster)));
         using Readers readers = new(client);
         Reader<EventEnvelope> live = readers.Start(readers.Journal.AllEvents());
         await actor.WriteAsync("before");

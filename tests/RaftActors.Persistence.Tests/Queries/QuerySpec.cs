@@ -28,7 +28,9 @@ public sealed class QuerySpec(JournalCluster cluster)
 
         EventEnvelope[] all = await readers.AllAsync(journal.CurrentAllEvents(start));
 
-        Assert.Equal([(a.Id, 1, "a1"), (a.Id, 2, "a2"), (b.Id, 1, "b1"), (a.Id, 3, "a3")], all.Select(e => (e.PersistenceId, (int)e.SequenceNr, $"{e.Event}")));
+        Assert.Equal(
+            [(a.Id, 1, "a1"), (a.Id, 2, "a2"), (b.Id, 1, "b1"), (a.Id, 3, "a3")],
+            all.Select(e => (e.PersistenceId, (int)e.SequenceNr, $"{e.Event}")));
         Assert.Equal(["other", _tag], all[0].Tags);
         Assert.Equal((await a.ReplayAsync())[0].Timestamp, all[0].Timestamp);
         await ExpectAsync(journal.CurrentAllEvents(all[1].Offset), 2, 3);

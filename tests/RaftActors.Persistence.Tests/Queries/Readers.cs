@@ -25,7 +25,7 @@ internal sealed class Readers(ActorSystem system) : IDisposable
     public async Task<T[]> AllAsync<T>(Source<T, NotUsed> query) =>
         [.. await query.RunWith(Sink.Seq<T>(), _materializer).WaitAsync(Poll.Limit)];
 
-    public async Task<object[]> EventsAsync(Source<EventEnvelope, NotUsed> query) => await AllAsync(query.Select(envelope => envelope.Event));
+    public Task<object[]> EventsAsync(Source<EventEnvelope, NotUsed> query) => AllAsync(query.Select(envelope => envelope.Event));
 
     /// <summary>The offset after which only later events follow.</summary>
     public async Task<Offset> EndAsync() =>

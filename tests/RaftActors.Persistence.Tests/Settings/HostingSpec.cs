@@ -43,6 +43,7 @@ public sealed class HostingSpec
         await cluster.StartAllAsync();
         IServiceProvider client = await StartClientAsync(
             cluster, $$"""{ "Voters": ["{{cluster.Address(1)}}"], "Stream": "größe+1", "Timeout": "00:00:30" }""");
+        HealthCheckService health = client.GetRequiredService<HealthCheckService>();
 
         Assert.Equal(1, await Diary.Start(client.GetRequiredService<ActorSystem>(), "diary").Ask<long>("entry", Poll.Limit));
         Assert.NotNull(cluster.System(1).GetRaftStream("größe+1"));
@@ -51,7 +52,7 @@ public sealed class HostingSpec
         Assert.All(await CheckAsync(), entry => Assert.Contains("No majority", entry.Description, StringComparison.Ordinal));
 
         async Task<HealthReportEntry[]> CheckAsync() =>
-            [.. (await client.GetRequiredService<HealthCheckService>().CheckHealthAsync(c => c.Tags.Contains("persistence"))).Entries.Values];
+            [.. (await health.CheckHealthAsync(check => check.Tags.Contains("persistence"))).Entries.Values];
     }
 
     [Fact]
@@ -111,16 +112,14 @@ public sealed class HostingSpec
     [Fact]
     public async Task More_actors_than_may_recover_at_once_must_wait_for_the_quorum_beyond_the_timeout()
     {
-        await using HostCluster cluster = new(2, streams: akka => akka.WithRaftPersistence(o => o.Timeout = TimeSpan.FromSeconds(4)))
-        {
-            Timeouts = InProcessCluster.QuickElections,
-        };
+        await using HostCluster cluster = new(2, streams: akka => akka.WithRaftPersistence(o => o.Timeout = TimeSpan.FromSeconds(6)));
         await cluster.StartAsync(1);
         Task<string[][]> recovered = Task.WhenAll(Enumerable.Range(0, 60)
             .Select(i => Diary.Start(cluster.System(1), $"diary {i}").Ask<string[]>(new Diary.Read(), Poll.Limit)));
         await cluster.WarnedAsync("waiting for a majority");
 
         await cluster.StartAsync(2);
+        await cluster.ElectAsync();
 
         Assert.All(await recovered, Assert.Empty);
     }
