@@ -57,8 +57,14 @@ internal sealed class ChangeFeed(Connection connection)
         {
             try
             {
+                TimeSpan earliest = connection.Now + MinInterval;
                 Wake(await NextAsync().ConfigureAwait(false));
-                await connection.DelayAsync(MinInterval, CancellationToken.None).ConfigureAwait(false);
+
+                // The scheduler rounds a pause up to its tick, which the events of a quiet stream should not wait for.
+                if (earliest - connection.Now is { Ticks: > 0 } rest)
+                {
+                    await connection.DelayAsync(rest, CancellationToken.None).ConfigureAwait(false);
+                }
             }
             catch (Exception)
             {
