@@ -10,6 +10,7 @@ internal sealed class OpenDatabase
 {
     private readonly Database _db;
     private readonly CancellationTokenSource _closing;
+    private readonly Vacuum _vacuum;
     private readonly nint _begin;
     private readonly nint _commit;
     private readonly nint _dataVersion;
@@ -23,6 +24,7 @@ internal sealed class OpenDatabase
         {
             (_begin, _commit, _dataVersion) = (_db.Keep("BEGIN IMMEDIATE"), _db.Keep("COMMIT"), _db.Keep("PRAGMA data_version"));
             _knownDataVersion = DataVersion();
+            _vacuum = new Vacuum(_db);
             Digest = new ContentDigest(_db);
             Session = new Session(_db, gate, Digest, failure);
             Records = new RecordTable(_db);
@@ -61,8 +63,9 @@ internal sealed class OpenDatabase
     {
         Session.CloseReaders();
         Digest.Store();
+        int releasedPages = _vacuum.Step();
         _db.Step(_commit);
-        Checkpointer.OnCommitted();
+        Checkpointer.OnCommitted(releasedPages);
         Scrubber.StartIfDue();
     }
 
@@ -96,11 +99,5 @@ internal sealed class OpenDatabase
 
     private long Bytes() => _db.Number("PRAGMA page_count") * _db.Number("PRAGMA page_size");
 
-    private long DataVersion()
-    {
-        _db.Step(_dataVersion);
-        long version = Sqlite3.sqlite3_value_int64(Sqlite3.sqlite3_column_value(_dataVersion, 0));
-        _ = Sqlite3.sqlite3_reset(_dataVersion);
-        return version;
-    }
+    private long DataVersion() => _db.Number(_dataVersion);
 }

@@ -31,6 +31,7 @@ internal sealed class Checkpointer : IDisposable
     private volatile int _copied;
     private volatile bool _isClosing;
     private int _framesBefore;
+    private int _releasedPages;
     private int _threshold;
     private int _startAt;
     private int _waitAt;
@@ -62,7 +63,8 @@ internal sealed class Checkpointer : IDisposable
     public bool MayCheckpointOnClose => _failure.First is null && _frames - _copied <= _threshold + _options.FramesDuringCheckpoint;
 
     /// <summary>Called by the writer after each batch.</summary>
-    public void OnCommitted()
+    /// <param name="releasedPages">By how many pages the batch has made the database smaller.</param>
+    public void OnCommitted(int releasedPages)
     {
         int frames = _frames;
         if (frames < _framesBefore)
@@ -70,6 +72,12 @@ internal sealed class Checkpointer : IDisposable
             // The WAL has restarted.
             AdaptToSize();
             (_copied, _waitAt) = (0, _threshold + _options.FramesDuringCheckpoint);
+        }
+
+        // Only a checkpoint truncates the file, and releasing pages may write few frames.
+        if ((_releasedPages += releasedPages) >= _options.CheckpointFrames)
+        {
+            (_startAt, _releasedPages) = (0, 0);
         }
 
         _framesBefore = frames;

@@ -18,15 +18,27 @@ internal static class DatabaseFile
     // The page that holds the lock bytes is in neither file. SQLite allows the same slack when it makes this check in a checkpoint.
     private const int UnwrittenBytes = 65536;
 
+    private const int SavepointMemoryOption = 26;
+
+    // A savepoint copies each page before it is changed. By default, a command that changes 16 pages creates a temporary file for them.
+    private static readonly Lazy<int> SavepointsInMemory = new(static () => Sqlite3.ConfigureLibrary(SavepointMemoryOption, 1 << 20));
+
     /// <exception cref="InvalidDataException">The file is damaged.</exception>
     /// <exception cref="NotSupportedException">A later release has written it.</exception>
     public static Database Open(string file, StoreOptions options)
     {
+        _ = SavepointsInMemory.Value;
         Database db = new(file, Database.ReadWrite | Database.Create, ClockVfs.Over(options.Vfs));
         try
         {
             Check(db);
             db.Execute("PRAGMA checkpoint_fullfsync = ON");
+            if (db.Number("PRAGMA page_count") == 0)
+            {
+                // Only an empty file can be given the page map that lets it shrink.
+                db.Execute("PRAGMA auto_vacuum = INCREMENTAL");
+            }
+
             if (db.Query("PRAGMA journal_mode = WAL")[0][0] is not "wal")
             {
                 throw new IOException($"the file system of {file} does not support SQLite's write-ahead log");

@@ -172,6 +172,15 @@ internal sealed unsafe class Database : IDisposable
 
     public long Number(string sql) => (long)Query(sql)[0][0];
 
+    /// <summary>Runs a kept statement that returns a number.</summary>
+    public long Number(nint statement)
+    {
+        Step(statement);
+        long number = sqlite3_value_int64(sqlite3_column_value(statement, 0));
+        _ = sqlite3_reset(statement);
+        return number;
+    }
+
     public void Bind(nint statement, int index, ReadOnlySpan<byte> bytes, bool isText = false)
     {
         // A null pointer would bind NULL.
