@@ -58,13 +58,22 @@ public static class StreamClient
     /// </exception>
     /// <exception cref="ArgumentException">It is not a command of the client's stream.</exception>
     public static Task<TResult> ProposeAsync<TResult>(
-        this IActorRef client, ICommand<TResult> command, CancellationToken cancellationToken = default)
+        this IActorRef client, ICommand<TResult> command, CancellationToken cancellationToken = default) =>
+        client.ProposeAsync<ICommand<TResult>, TResult>(command, cancellationToken);
+
+    /// <summary>The same for an <see cref="IStateMachine{TCommand, TResult}"/>, whose commands do not declare their results.</summary>
+    /// <typeparam name="TCommand">The base type of all commands.</typeparam>
+    /// <typeparam name="TResult">The type of all results.</typeparam>
+    /// <inheritdoc cref="ProposeAsync{TResult}"/>
+    public static Task<TResult> ProposeAsync<TCommand, TResult>(
+        this IActorRef client, TCommand command, CancellationToken cancellationToken = default)
+        where TCommand : notnull
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentNullException.ThrowIfNull(command);
         return SentCommands.Note(StreamClientActor.CallerOf(client) is { } caller
             ? caller.ProposeAsync<TResult>(command, cancellationToken)
-            : ProposeFirstAsync(client, command, cancellationToken));
+            : ProposeFirstAsync<TResult>(client, command, cancellationToken));
     }
 
     /// <inheritdoc cref="RaftStream{TCommand, TResult}.WaitForAsync"/>
@@ -116,7 +125,7 @@ public static class StreamClient
     }
 
     // Without the token at first: a cancellation has to say that the command was not sent.
-    private static async Task<TResult> ProposeFirstAsync<TResult>(IActorRef client, ICommand<TResult> command, CancellationToken token)
+    private static async Task<TResult> ProposeFirstAsync<TResult>(IActorRef client, object command, CancellationToken token)
     {
         KnownClient known = await KnownClient.OfAsync(client, CancellationToken.None).ConfigureAwait(false);
         return await known.Caller.ProposeAsync<TResult>(command, token).ConfigureAwait(false);
