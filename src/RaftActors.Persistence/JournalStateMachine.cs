@@ -57,7 +57,7 @@ internal sealed class JournalStateMachine : SqliteStateMachine, ITimedStateMachi
     private byte[] Apply(Operation[] operations, IApplyContext context)
     {
         JournalStatus status = _offsets.ReadStatus();
-        Step step = new(context.Now, status.Head);
+        Step step = new(context.Now, status.Head, new PendingRows(_sql));
         bool isImporting = status.Importing.Length > 0;
         if (!isImporting && Array.Exists(operations, static operation => operation is Operation.Write))
         {
@@ -65,6 +65,7 @@ internal sealed class JournalStateMachine : SqliteStateMachine, ITimedStateMachi
         }
 
         Outcome[] outcomes = Array.ConvertAll(operations, operation => Apply(step, operation, isImporting));
+        step.Rows.Write();
         if (step.NeedsSweep)
         {
             Sweep(step, context);
@@ -89,11 +90,11 @@ internal sealed class JournalStateMachine : SqliteStateMachine, ITimedStateMachi
                 return _snapshots.Delete(step, delete.Range);
             case Operation.PutPart part:
                 return _blobs.Put(step, part);
-            case Operation.ImportEvent import when isImporting:
+            case Operation.ImportEvent { Event.Offset: <= Limits.Offset } import when isImporting:
                 return _events.Import(step, import.Event);
             case Operation.ImportDeletion import when isImporting:
                 return _events.Delete(step, import.Id, import.To, mayRaiseHighest: true);
-            case Operation.MarkImport mark:
+            case Operation.MarkImport { Head: <= Limits.Offset } mark:
                 _offsets.MarkImport(step, mark);
                 return default;
             case Operation.Sweep:

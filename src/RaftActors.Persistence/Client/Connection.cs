@@ -48,8 +48,13 @@ internal sealed class Connection
 
     /// <summary>Applies encoded operations exactly once, in one command.</summary>
     /// <exception cref="ProposalFailedException">There was no result in time.</exception>
-    public async Task<Outcome[]> ProposeAsync(IReadOnlyCollection<byte[]> operations) =>
-        Outcome.Decode(await AskAsync(Operation.Command(operations), Terminated).ConfigureAwait(false));
+    public async Task<Outcome[]> ProposeAsync(IReadOnlyCollection<byte[]> operations)
+    {
+        byte[] result = await _client.ProposeAsync<byte[], byte[]>(Operation.Command(operations), CancellationToken.None)
+            .ConfigureAwait(false);
+        _hasAnswered = true;
+        return Outcome.Decode(result);
+    }
 
     /// <summary>A linearizable read.</summary>
     /// <param name="request">The request.</param>

@@ -18,6 +18,9 @@ internal static class Limits
     public const int EventsInAtomicWrite = 100_000;
     public const int Snapshot = 1 << 30;
 
+    /// <summary>The highest offset that an import may bring, so that the counter cannot overflow.</summary>
+    public const long Offset = 1L << 62;
+
     /// <summary>What a frame needs besides a command or a page: actor paths, the session, and the fields of the operation.</summary>
     public const int FrameReserve = 3000;
 

@@ -6,26 +6,24 @@ namespace RaftActors.Persistence.Store;
 /// <summary>Answers the requests for events and persistence IDs. Writes wait meanwhile, so each reads a bounded number of rows.</summary>
 internal sealed class EventReader(Sql sql, OffsetTable offsets)
 {
+    public const string RecordsOfRun = "SELECT record FROM events WHERE ordering BETWEEN ? AND ? ORDER BY ordering";
+
     private const int MaxRows = 2000;
 
     private const string EventColumns = "ordering, id, sequence_nr, record, sequence_nr <= deleted_to";
     private const string AllEvents = "events CROSS JOIN entities USING (entity)";
     private const string TaggedEvents = "tags CROSS JOIN events USING (ordering) CROSS JOIN entities USING (entity)";
 
+    public static InvalidDataException Missing(Run run) =>
+        new($"The journal lacks events between the offsets {run.Offset} and {run.LastOffset}. Another program has changed its file.");
+
     public Page<StoredEvent> Read(Request.EventsOfId request)
     {
         PageBounds bounds = request.Bounds;
         long head = offsets.HeadFor(bounds.Seen);
         Entity entity = Entity.Find(sql, request.Id);
-        using DbDataReader rows = sql.Read(
-            """
-            SELECT ordering, '', sequence_nr, record, 0 FROM events
-            WHERE entity = ? AND sequence_nr > ? AND sequence_nr <= ? ORDER BY sequence_nr
-            """,
-            entity.Key,
-            Math.Max(bounds.After, entity.DeletedTo),
-            bounds.UpTo);
-        return Fill(rows, 2, bounds, head, entity.Highest, EventOf) with { DeletedTo = entity.DeletedTo };
+        IEnumerable<Row<StoredEvent>> rows = EventsOf(entity, Math.Max(bounds.After, entity.DeletedTo), bounds.UpTo);
+        return Fill(rows, bounds, head, entity.Highest) with { DeletedTo = entity.DeletedTo };
     }
 
     public Page<StoredEvent> Read(Request.EventsInOrder request)
@@ -36,7 +34,7 @@ internal sealed class EventReader(Sql sql, OffsetTable offsets)
         using DbDataReader rows = request.Tag is { } tag
             ? sql.Read($"SELECT {EventColumns} FROM {TaggedEvents} WHERE tag = ?3 AND {Range}", bounds.After, bounds.UpTo, tag)
             : sql.Read($"SELECT {EventColumns} FROM {AllEvents} WHERE {Range}", bounds.After, bounds.UpTo);
-        return Fill(rows, 0, bounds, head, head, EventOf);
+        return Fill(Each(rows, EventOf), bounds, head, head);
     }
 
     public Page<StoredId> Read(Request.Ids request)
@@ -45,12 +43,10 @@ internal sealed class EventReader(Sql sql, OffsetTable offsets)
         long head = offsets.HeadFor(bounds.Seen);
         long last = sql.Number("SELECT max(entity) FROM entities") ?? 0;
         using DbDataReader rows = sql.Read(
-            $"SELECT {Entity.Columns}, id FROM entities WHERE entity > ? AND entity <= ? ORDER BY entity", bounds.After, bounds.UpTo);
-        return Fill<StoredId>(rows, 0, bounds, head, last, static row =>
-        {
-            StoredId id = new(row.GetString(5), row.GetInt64(1), row.GetInt64(2));
-            return (id, id.Size);
-        });
+            "SELECT entity, id, highest, deleted_to FROM entities WHERE entity > ? AND entity <= ? ORDER BY entity",
+            bounds.After,
+            bounds.UpTo);
+        return Fill(Each(rows, IdOf), bounds, head, last);
     }
 
     public (long Offset, long Left) Read(Request.CountBack request)
@@ -96,28 +92,40 @@ internal sealed class EventReader(Sql sql, OffsetTable offsets)
         void Add(HashSet<string> names, string name) => room -= names.Add(name) ? Binary.Utf8.GetByteCount(name) + 2 : 0;
     }
 
-    private static (StoredEvent? Item, int Size) EventOf(DbDataReader row)
+    private static Row<StoredEvent> EventOf(DbDataReader row)
     {
         StoredEvent stored = new(row.GetInt64(0), row.GetString(1), row.GetInt64(2), (byte[])row[3]);
-        return (row.GetInt64(4) == 0 ? stored : null, stored.Size);
+        return new(stored.Offset, row.GetInt64(4) == 0 ? stored : null, stored.Size);
     }
 
-    private static Page<T> Fill<T>(
-        DbDataReader rows, int positionColumn, PageBounds bounds, long head, long last, Func<DbDataReader, (T? Item, int Size)> read)
+    private static Row<StoredId> IdOf(DbDataReader row)
+    {
+        StoredId id = new(row.GetString(1), row.GetInt64(2), row.GetInt64(3));
+        return new(row.GetInt64(0), id, id.Size);
+    }
+
+    private static IEnumerable<T> Each<T>(DbDataReader rows, Func<DbDataReader, T> read)
+    {
+        while (rows.Read())
+        {
+            yield return read(rows);
+        }
+    }
+
+    private static Page<T> Fill<T>(IEnumerable<Row<T>> rows, PageBounds bounds, long head, long last)
         where T : struct
     {
         List<T> items = [];
         (long end, long position, long room) = (Math.Min(last, bounds.UpTo), bounds.After, bounds.MaxBytes);
-        for (int count = 0; rows.Read(); count++)
+        foreach (Row<T> row in rows)
         {
-            (T? item, int size) = read(rows);
-            if ((room -= size) < 0 && count > 0)
+            if (row.Size > room && position != bounds.After)
             {
                 return new Page<T>(head, end, position, 0, items);
             }
 
-            position = rows.GetInt64(positionColumn);
-            if (item is { } present)
+            (position, room) = (row.Position, room - row.Size);
+            if (row.Item is { } present)
             {
                 items.Add(present);
             }
@@ -125,4 +133,28 @@ internal sealed class EventReader(Sql sql, OffsetTable offsets)
 
         return new Page<T>(head, end, Math.Max(end, position), 0, items);
     }
+
+    private IEnumerable<Row<StoredEvent>> EventsOf(Entity entity, long after, long upTo)
+    {
+        using DbDataReader lists = sql.Read("SELECT list FROM runs WHERE entity = ? AND up_to > ? ORDER BY up_to", entity.Key, after);
+        IEnumerable<Run> runs = Each(lists, static row => Run.Decode((byte[])row[0])).SelectMany(static list => list).Concat(entity.Recent);
+        foreach (Run whole in runs.TakeWhile(run => run.First <= upTo))
+        {
+            if (whole.Within(after, upTo) is not { } run)
+            {
+                continue;
+            }
+
+            using DbDataReader rows = sql.Read(RecordsOfRun, run.Offset, run.LastOffset);
+            for (long i = 0; i < run.Count; i++)
+            {
+                StoredEvent stored = new(run.Offset + i, "", run.First + i, rows.Read() ? (byte[])rows[0] : throw Missing(run));
+                yield return new(stored.SequenceNr, stored, stored.Size);
+            }
+        }
+    }
+
+    /// <summary>The item is null if it is deleted.</summary>
+    private readonly record struct Row<T>(long Position, T? Item, int Size)
+        where T : struct;
 }

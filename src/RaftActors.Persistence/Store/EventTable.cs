@@ -10,7 +10,7 @@ internal sealed class EventTable(Sql sql, OffsetTable offsets, BlobTable blobs, 
 
     public Outcome Write(Step step, Operation.Write write)
     {
-        Entity entity = Entity.Find(sql, write.Id);
+        Entity entity = step.Rows.Find(write.Id);
         if (write.First <= entity.Highest || entity.HasSuperseded(write.Writer))
         {
             return new(OutcomeKind.StaleWriter, entity.Highest);
@@ -40,15 +40,12 @@ internal sealed class EventTable(Sql sql, OffsetTable offsets, BlobTable blobs, 
             return new(OutcomeKind.BlobMissing);
         }
 
-        bool endsRejected = events is not [.., var last] || last.SequenceNr < write.Last;
-        long key = Save(write.Id, entity, entity with
-        {
-            Writers = entity.WritersAfter(write.Writer),
-            Spent = endsRejected ? write.Last : entity.Spent,
-        });
+        step.Rows.Change(entity);
+        entity.NoteWriter(write.Writer);
+        entity.Spent = events is [.., var last] && last.SequenceNr == write.Last ? entity.Spent : write.Last;
         for (int i = 0; i < events.Length; i++)
         {
-            Insert(++step.Head, key, events[i], records[i]);
+            Append(step, entity, step.Head + 1, events[i], records[i]);
         }
 
         blobs.Release(step, write.Events.Blob);
@@ -57,7 +54,7 @@ internal sealed class EventTable(Sql sql, OffsetTable offsets, BlobTable blobs, 
 
     public Outcome Import(Step step, StoredEvent imported)
     {
-        Entity entity = Entity.Find(sql, imported.Id);
+        Entity entity = step.Rows.Find(imported.Id);
         EventRecord record = EventRecord.Decode(imported.Record);
         if (imported.Offset <= step.Head || imported.SequenceNr <= entity.Highest)
         {
@@ -69,18 +66,21 @@ internal sealed class EventTable(Sql sql, OffsetTable offsets, BlobTable blobs, 
             return new(OutcomeKind.BlobMissing);
         }
 
-        Insert(step.Head = imported.Offset, Save(imported.Id, entity, entity), new(imported.SequenceNr, imported.Record), record);
+        step.Rows.Change(entity);
+        Append(step, entity, imported.Offset, new(imported.SequenceNr, imported.Record), record);
         return default;
     }
 
     /// <summary>The events are gone at once for every reader. <see cref="Sweep"/> frees their space.</summary>
     public Outcome Delete(Step step, string id, long to, bool mayRaiseHighest)
     {
-        Entity entity = Entity.Find(sql, id);
+        Entity entity = step.Rows.Find(id);
         to = mayRaiseHighest ? to : Math.Min(to, entity.Highest);
         if (to > entity.DeletedTo)
         {
-            sql.Execute("INSERT OR IGNORE INTO deleting VALUES (?)", Save(id, entity, entity with { DeletedTo = to }));
+            step.Rows.Change(entity);
+            (entity.DeletedTo, entity.Highest) = (to, Math.Max(to, entity.Highest));
+            sql.Execute("INSERT OR IGNORE INTO deleting VALUES (?)", entity.Key);
             offsets.RaiseFloor(step, step.Head);
             step.NeedsSweep = true;
         }
@@ -88,25 +88,30 @@ internal sealed class EventTable(Sql sql, OffsetTable offsets, BlobTable blobs, 
         return default;
     }
 
+    /// <summary>After the step's rows are written.</summary>
     public void Sweep(Step step)
     {
         while (step.MayDelete && sql.Number("SELECT min(entity) FROM deleting") is { } entity)
         {
-            foreach ((long ordering, EventRecord record) in TakeDeleted(step, entity))
+            (long deletedTo, long? upTo, List<Run> runs) = OldestRunsOf(entity);
+            while (step.MayDelete && runs is [var oldest, ..] && oldest.Within(0, deletedTo) is { } deleted)
             {
-                foreach (string tag in record.Tags)
+                runs.RemoveAt(0);
+                if (oldest.Within(Remove(step, deleted), long.MaxValue) is { } rest)
                 {
-                    sql.Execute("DELETE FROM tags WHERE tag = ? AND ordering = ?", tag, ordering);
+                    runs.Insert(0, rest);
                 }
-
-                sql.Execute("DELETE FROM events WHERE ordering = ?", ordering);
-                blobs.Release(step, record.Payload.Content.Blob);
             }
 
-            if (step.MayDelete)
+            _ = upTo is null ? sql.Execute("UPDATE entities SET recent = ? WHERE entity = ?", Run.Encode(runs), entity)
+                : runs.Count > 0 ? sql.Execute("REPLACE INTO runs VALUES (?, ?, ?)", entity, upTo, Run.Encode(runs))
+                : sql.Execute("DELETE FROM runs WHERE entity = ? AND up_to = ?", entity, upTo);
+            if (runs is [var next, ..] ? next.First > deletedTo : upTo is null)
             {
-                step.CountDeletion(sql.Execute("DELETE FROM deleting WHERE entity = ?", entity), 0);
+                sql.Execute("DELETE FROM deleting WHERE entity = ?", entity);
             }
+
+            step.CountDeletion(2, 0);
         }
     }
 
@@ -126,55 +131,45 @@ internal sealed class EventTable(Sql sql, OffsetTable offsets, BlobTable blobs, 
         return previous <= write.Last;
     }
 
-    private List<(long Ordering, EventRecord Record)> TakeDeleted(Step step, long entity)
+    private void Append(Step step, Entity entity, long offset, NumberedEvent numbered, EventRecord record)
     {
-        List<(long, EventRecord)> deleted = [];
-        using DbDataReader rows = sql.Read(
+        step.Rows.Append(entity, step.Head = offset, numbered, record.Tags);
+        blobs.Claim(record.Payload.Content);
+    }
+
+    /// <summary>The first row of the entity in <c>runs</c>, or else its recent runs.</summary>
+    private (long DeletedTo, long? UpTo, List<Run> Runs) OldestRunsOf(long entity)
+    {
+        using DbDataReader row = sql.Read(
             """
-            SELECT ordering, record FROM events
-            WHERE entity = ?1 AND sequence_nr <= (SELECT deleted_to FROM entities WHERE entity = ?1) ORDER BY sequence_nr
+            SELECT deleted_to, up_to, ifnull(list, recent) FROM entities
+            LEFT JOIN runs ON runs.entity = ?1 AND up_to = (SELECT min(up_to) FROM runs WHERE entity = ?1) WHERE entities.entity = ?1
             """,
             entity);
-        while (step.MayDelete && rows.Read())
-        {
-            EventRecord record = EventRecord.Decode((byte[])rows[1]);
-            deleted.Add((rows.GetInt64(0), record));
-            step.CountDeletion(1 + record.Tags.Length, record.Payload.Content.Inline.Length);
-        }
-
-        return deleted;
+        row.Read();
+        return ((long)row[0], row[1] as long?, Run.Decode((byte[])row[2]));
     }
 
-    /// <summary>Returns the entity's key.</summary>
-    private long Save(string id, Entity before, Entity after)
+    /// <summary>Removes as many events as the step allows, at least one. Returns the number of the last.</summary>
+    private long Remove(Step step, Run run)
     {
-        if (before.Key == 0)
+        long count = 0;
+        using (DbDataReader rows = sql.Read(EventReader.RecordsOfRun, run.Offset, run.LastOffset))
         {
-            return sql.Number(
-                "INSERT INTO entities VALUES (NULL, ?, ?, ?, ?) RETURNING entity", id, after.DeletedTo, after.Spent, after.Writers)!.Value;
+            for (; step.MayDelete && rows.Read(); count++)
+            {
+                EventRecord record = EventRecord.Decode((byte[])rows[0]);
+                foreach (string tag in record.Tags)
+                {
+                    sql.Execute("DELETE FROM tags WHERE tag = ? AND ordering = ?", tag, run.Offset + count);
+                }
+
+                blobs.Release(step, record.Payload.Content.Blob);
+                step.CountDeletion(1 + record.Tags.Length, record.Payload.Content.Inline.Length);
+            }
         }
 
-        if (after != before)
-        {
-            sql.Execute(
-                "UPDATE entities SET deleted_to = ?, spent = ?, writers = ? WHERE entity = ?",
-                after.DeletedTo,
-                after.Spent,
-                after.Writers,
-                before.Key);
-        }
-
-        return before.Key;
-    }
-
-    private void Insert(long ordering, long entity, NumberedEvent numbered, EventRecord record)
-    {
-        sql.Execute("INSERT INTO events VALUES (?, ?, ?, ?)", ordering, entity, numbered.SequenceNr, numbered.Record);
-        foreach (string tag in record.Tags)
-        {
-            sql.Execute("INSERT OR IGNORE INTO tags VALUES (?, ?)", tag, ordering);
-        }
-
-        blobs.Claim(record.Payload.Content);
+        sql.Execute("DELETE FROM events WHERE ordering >= ? AND ordering < ?", run.Offset, run.Offset + count);
+        return count > 0 ? run.First + (count - 1) : throw EventReader.Missing(run);
     }
 }

@@ -13,10 +13,13 @@ internal static class Schema
 
         -- Spent is the last number of a write that ended with rejected events. Writers has 8 bytes for each of the latest.
         CREATE TABLE entities (
-            entity INTEGER PRIMARY KEY, id TEXT NOT NULL UNIQUE,
-            deleted_to INTEGER NOT NULL, spent INTEGER NOT NULL, writers BLOB NOT NULL);
+            entity INTEGER PRIMARY KEY, id TEXT NOT NULL UNIQUE, highest INTEGER NOT NULL, deleted_to INTEGER NOT NULL,
+            spent INTEGER NOT NULL, writers BLOB NOT NULL, recent BLOB NOT NULL);
         CREATE TABLE events (ordering INTEGER PRIMARY KEY, entity INTEGER NOT NULL, sequence_nr INTEGER NOT NULL, record BLOB NOT NULL);
-        CREATE UNIQUE INDEX events_of_entity ON events (entity, sequence_nr);
+
+        -- Where an entity's events are, up to a number. The latest list is in entities.recent, where many entities share a page. With
+        -- an index of the events, each entity would change a page of its own in every transaction.
+        CREATE TABLE runs (entity INTEGER, up_to INTEGER, list BLOB NOT NULL, PRIMARY KEY (entity, up_to)) WITHOUT ROWID;
         CREATE TABLE tags (tag TEXT, ordering INTEGER, PRIMARY KEY (tag, ordering)) WITHOUT ROWID;
 
         -- The entities that still have rows of deleted events.

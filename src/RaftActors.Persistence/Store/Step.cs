@@ -3,7 +3,8 @@ namespace RaftActors.Persistence.Store;
 /// <summary>What the operations of one command share.</summary>
 /// <param name="now">The replicated time.</param>
 /// <param name="head">The highest offset before the command.</param>
-internal sealed class Step(DateTimeOffset now, long head)
+/// <param name="rows">Empty.</param>
+internal sealed class Step(DateTimeOffset now, long head, PendingRows rows)
 {
     // About the rows, or pages of large rows, that one command deletes. Changing it needs a new version of the state machine.
     private int _budget = 1000;
@@ -11,6 +12,8 @@ internal sealed class Step(DateTimeOffset now, long head)
     public long Now { get; } = now.UtcTicks;
 
     public long Head { get; set; } = head;
+
+    public PendingRows Rows => rows;
 
     /// <summary>There may be more to sweep than before, or less.</summary>
     public bool NeedsSweep { get; set; }

@@ -1,0 +1,91 @@
+using Microsoft.Data.Sqlite;
+using RaftActors.Persistence.Format;
+using RaftActors.TestKit;
+
+namespace RaftActors.Persistence.Tests.Store;
+
+/// <summary>The journal's state machine on three members in virtual time.</summary>
+internal sealed class LocalJournal : IDisposable
+{
+    private long _lastBlob;
+
+    public LocalCluster Cluster { get; } = new(3, static () => new JournalStateMachine());
+
+    public NodeId Leader => Cluster.WaitForLeader();
+
+    public static byte[] Record(Content content, params string[] tags) => new EventRecord(tags, 1, "", "", new(1, "", content)).Encode();
+
+    public static Operation.Write Write(string id, long first, IEnumerable<byte[]> records, long writer = 1)
+    {
+        NumberedEvent[] events = [.. records.Select((record, i) => new NumberedEvent(first + i, record))];
+        return new(id, writer, first, first + events.Length - 1, Content.Of(NumberedEvent.Encode(events)));
+    }
+
+    public static byte[] Command(params IEnumerable<Operation> operations) => Operation.Command([.. operations.Select(o => o.Encode())]);
+
+    public OutcomeKind[] Apply(params IEnumerable<Operation> operations) =>
+        [.. Outcome.Decode(Cluster.Propose<byte[]>(Leader, Command(operations))).Select(outcome => outcome.Kind)];
+
+    public void Do(params IEnumerable<Operation> operations) => Assert.All(Apply(operations), kind => Assert.Equal(OutcomeKind.Done, kind));
+
+    public Content Upload(int parts)
+    {
+        long blob = ++_lastBlob;
+        foreach (int[] numbers in Enumerable.Range(0, parts).Chunk(50))
+        {
+            Do(numbers.Select(number => new Operation.PutPart(blob, number, new byte[Limits.Part])));
+        }
+
+        return new Content(blob, parts * Limits.Part, []);
+    }
+
+    public byte[] Ask(Request request) => Cluster.Query<byte[]>(Leader, request.Encode());
+
+    public long HighestOf(string id) => Binary.Decode(Ask(new Request.Highest(id)), Binary.ReadNumber);
+
+    public List<StoredEvent> ReadAll(Func<PageBounds, Request> request, long after = 0, long upTo = long.MaxValue, int pageBytes = 100_000)
+    {
+        List<StoredEvent> events = [];
+        Page<StoredEvent> page;
+        do
+        {
+            page = Page<StoredEvent>.Decode(Ask(request(new PageBounds(after, upTo, Seen: 0, pageBytes))), StoredEvent.Read);
+            events.AddRange(page.Items);
+            after = page.Position;
+        }
+        while (after < page.End);
+        return events;
+    }
+
+    /// <summary>Counts rows in a member's file, where deleted events are visible too.</summary>
+    public long Count(NodeId member, string table)
+    {
+        using SqliteConnection file = new($"Data Source={FileOf(member)};Mode=ReadOnly;Pooling=false");
+        file.Open();
+        using SqliteCommand count = file.CreateCommand();
+#pragma warning disable CA2100 // The names are constants of the tests.
+        count.CommandText = $"SELECT count(*) FROM {table}";
+#pragma warning restore CA2100
+        return (long)count.ExecuteScalar()!;
+    }
+
+    public string FileOf(NodeId member) =>
+        Directory.GetFiles(Cluster.StateDirectoryOf(member), "state.db", SearchOption.AllDirectories).Single();
+
+    /// <summary>Crashes the leader, and starts it again when another member leads.</summary>
+    public void ReplaceLeader()
+    {
+        NodeId leader = Leader;
+        Cluster.Crash(leader);
+        Cluster.WaitForLeader();
+        Cluster.Restart(leader);
+    }
+
+    public void RestartAll()
+    {
+        Cluster.Members.ToList().ForEach(member => Cluster.Crash(member));
+        Cluster.Members.ToList().ForEach(Cluster.Restart);
+    }
+
+    public void Dispose() => Cluster.Dispose();
+}
