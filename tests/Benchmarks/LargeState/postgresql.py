@@ -78,6 +78,10 @@ class PostgreSql:
         say(f"  PostgreSQL, {kind}: {result['per_s']:,.0f} a second, slowest {duration(result['max_ms'])}")
         return result
 
+    def analyze(self):
+        """Autovacuum would take a minute to notice that new tables have grown."""
+        self._sql("VACUUM ANALYZE")
+
     def _start_all(self):
         say(f"starting PostgreSQL with {self.records:,} rows")
         self._run("initdb", "--pgdata=primary", "--username=postgres", "--auth=trust", "--encoding=UTF8", "--no-sync")

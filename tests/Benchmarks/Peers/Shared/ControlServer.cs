@@ -70,7 +70,7 @@ internal sealed class ControlServer(IMeasuredNode node, Func<string>? counters =
                 return "error: rate WRITES-A-SECOND SECONDS BYTES";
             case ["counters"] when counters is not null:
                 return counters();
-            case [var command] when node.AnswerAsync(command) is { } answer:
+            case [_, ..] when node.AnswerAsync(string.Join(' ', words)) is { } answer:
                 return await answer;
             default:
                 return "error: unknown command";

@@ -1,0 +1,65 @@
+// One process of an application with persistent actors. AccountsHost has the commands of its control port.
+//
+//   AccountsNode --id I --data DIR --ports P0,P1,P2                                  a voter of RaftActors.Persistence
+//   AccountsNode --id I --data DIR --ports P0,P1 --postgresql CONNECTION [--hocon H]  on Akka.Persistence.Sql
+//
+// With --serializer own, events are written by DepositSerializer instead of Akka's default.
+using System.Text.Json;
+using Accounts;
+using Akka.Actor;
+using Akka.Hosting;
+using Akka.Persistence.Query;
+using Akka.Persistence.Sql.Query;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Peers;
+using RaftActors.Hosting;
+using RaftActors.Persistence;
+
+NodeArguments arguments = new(args);
+Directory.SetCurrentDirectory(arguments.Data);
+string? postgreSql = arguments.Value("--postgresql");
+HostApplicationBuilder builder = Host.CreateApplicationBuilder(
+[
+    "--Logging:LogLevel:Default=Warning",
+    $"--Raft:NodeId={arguments.Id + 1}",
+    .. arguments.Ports.Select((port, i) => $"--Raft:Nodes:{i + 1}=127.0.0.1:{port}"),
+]);
+builder.Services.AddAkka("accounts", akka =>
+{
+    if (arguments.Choice("--serializer", "default", "own") == "own")
+    {
+        akka.WithCustomSerializer("deposits", [typeof(Deposited)], system => new DepositSerializer(system));
+    }
+
+    if (postgreSql is null)
+    {
+        akka.WithRaft(builder.Configuration.GetSection("Raft")).WithRaftPersistence();
+        return;
+    }
+
+    // It has its fastest way to insert tagged events, and polls ten times as often as by default.
+    string connection = $"connection-string = {JsonSerializer.Serialize(postgreSql)}, provider-name = PostgreSQL.15";
+    akka.AddHocon(
+            $$"""
+            akka.persistence {
+              journal.plugin = akka.persistence.journal.sql
+              journal.sql { {{connection}}, tagtable-asqueryable-insert-mode = inline }
+              snapshot-store.plugin = akka.persistence.snapshot-store.sql
+              snapshot-store.sql { {{connection}} }
+              query.journal.sql { {{connection}}, refresh-interval = 100ms, journal-sequence-retrieval.query-delay = 100ms }
+            }
+            {{arguments.Value("--hocon")}}
+            """,
+            HoconAddMode.Prepend)
+        .AddHocon(Akka.Persistence.Sql.SqlPersistence.DefaultConfiguration, HoconAddMode.Append);
+});
+
+using IHost host = builder.Build();
+await host.StartAsync();
+ActorSystem system = host.Services.GetRequiredService<ActorSystem>();
+AccountsHost node = postgreSql is null
+    ? new(system, system.ReadJournalFor<RaftReadJournal>(RaftReadJournal.Identifier), system.GetRaftStream("raft-persistence"))
+    : new(system, system.ReadJournalFor<SqlReadJournal>(SqlReadJournal.Identifier), member: null);
+await new ControlServer(node).ServeAsync(arguments.Port, host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping);
+await host.StopAsync();

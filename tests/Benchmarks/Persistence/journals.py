@@ -1,0 +1,232 @@
+#!/usr/bin/env python3
+"""RaftActors.Persistence beside Akka.Persistence.Sql on PostgreSQL, with the same actors. Prints Markdown tables. Linux only.
+
+compare  Each system keeps three copies, and answers when two have synced the write. Ours is three processes of AccountsNode. The other
+         is two of them, a primary and two standbys. Both run all the time, and take turns for each measurement. A row shows the
+         medians of its rounds, and the median of the ratios within each round.
+large    Fills our journal, 100 events for each entity, and measures it at each size.
+
+Progress goes to stderr. The exit code is 1 if a measurement fails; a missed goal is only reported.
+"""
+import argparse, collections, contextlib, os, random, statistics, sys, tempfile, time
+from typing import Callable, Iterator
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.dont_write_bytecode = True
+sys.path += [os.path.join(HERE, "..", "Peers"), os.path.join(HERE, "..", "LargeState")]
+from cluster import PLACE, Cluster, Failure, Run, proc_number, wait_until
+from postgresql import PORT, PostgreSql, find_programs
+from rows import build
+from service import duration, run_main, say, size, table
+from web import usage
+
+PROGRAM = "tests/Benchmarks/Persistence/AccountsNode/AccountsNode"
+EVENTS_OF_ENTITY = 100
+
+
+def options() -> argparse.Namespace:
+    a = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    a.add_argument("mode", choices=["compare", "large"])
+    a.add_argument("--rounds", type=int, default=3)
+    a.add_argument("--seconds", type=float, default=3, help="for each load")
+    a.add_argument("--warm-up", type=float, default=30, help="seconds for each system")
+    a.add_argument("--rows", nargs="+", choices=["writes", "recovery", "queries"], default=["writes", "recovery", "queries"])
+    a.add_argument("--recover", type=int, default=100_000, metavar="EVENTS")
+    a.add_argument("--sizes", type=int, nargs="+", default=[100_000, 1_000_000, 10_000_000], metavar="EVENTS", help="for large")
+    a.add_argument("--serializer", choices=["default", "own"], default="default", help="Akka's, or one with System.Text.Json")
+    a.add_argument("--hocon", default="", help="further settings for Akka.Persistence.Sql")
+    a.add_argument("--postgresql", metavar="FOLDER", help="the folder of initdb and postgres, if it is not found")
+    a.add_argument("--port", type=int, default=21100, help="the first of five ports; those 1,000 above them are used too")
+    a.add_argument("--data", help="a folder on the disk to measure; the default is the temporary folder")
+    a.add_argument("--no-build", action="store_true")
+    return a.parse_args()
+
+
+class Journal:
+    """An application on one of the plugins. With Akka.Persistence.Sql its first process counts as the leader."""
+
+    def __init__(self, cluster: Cluster, database: PostgreSql | None = None) -> None:
+        self.cluster, self.database, self.queries = cluster, database, 0
+        self.servers = [server.pid for server in database.servers] if database else []
+        for node in cluster.nodes:
+            cluster.wait_for(node)
+
+    def leader(self) -> int:
+        return 0 if self.servers else self.cluster.leader()
+
+    def follower(self, number: int = 1) -> int:
+        return (self.leader() + number) % len(self.cluster.nodes)
+
+    def call(self, node: int, line: str) -> Run:
+        """Processor time is that of all processes, the database's too."""
+        before = usage(self.servers)[0]
+        run = self.cluster.run(line, 120, [node])
+        if run["errors"]:
+            raise Failure(f"{run['errors']} operations of '{line}' have failed on {self.cluster.name}")
+        run["cpu_us"] += (usage(self.servers)[0] - before) * 1e6 / run["ops"]
+        return run
+
+    def write(self, node: int, actors: int, seconds: float, tag: str = "region") -> Run:
+        return self.call(node, f"write node{node} {actors} {seconds} {tag}")
+
+    def recover(self, node: int, name: str, events: int, numbers: list[int]) -> Run:
+        return self.call(node, f"recover {name} {events} {' '.join(map(str, numbers))}")
+
+    def follow(self, rate: int | None, seconds: float) -> Run:
+        """From a follower to a live query on another process, which for us is the other follower. Without a rate, at full speed."""
+        self.queries += 1
+        writer, reader, tag = self.follower(), self.follower(2), f"query{self.queries}"
+        self.cluster.ask(reader, f"follow {tag}", 30)
+        time.sleep(0.3)
+        wrote = self.call(writer, f"pace node{writer} {rate} {seconds} {tag}") if rate else self.write(writer, 200, seconds, tag)
+        run = self.call(reader, f"followed {wrote.get('followed', wrote['ops'])}")
+        if run["missed"] and not self.database:
+            raise Failure(f"the live query has missed {run['missed']} of {run['ops']} events")
+        return {**run, "per_s": wrote["per_s"]}
+
+
+def program(o: argparse.Namespace) -> list[str]:
+    return ["dotnet", build(PROGRAM, o.no_build), *PLACE, "--serializer", o.serializer]
+
+
+@contextlib.contextmanager
+def replicated(o: argparse.Namespace, data: str) -> Iterator[Journal]:
+    with Cluster("RaftActors", program(o), data, o.port) as cluster:
+        yield Journal(cluster)
+
+
+@contextlib.contextmanager
+def on_postgresql(o: argparse.Namespace, data: str) -> Iterator[Journal]:
+    with PostgreSql(find_programs(o.postgresql), 0, o.data) as database:
+        say(f"PostgreSQL {database.version}")
+        connection = f"Host={database.data};Port={PORT};Username=postgres;Max Auto Prepare=50;No Reset On Close=true"
+        hocon = o.hocon.replace("{", "{{").replace("}", "}}")
+        command = [*program(o), "--postgresql", connection, "--hocon", hocon]
+        with Cluster("PostgreSQL", command, data, o.port + 3, size=2) as cluster:
+            yield Journal(cluster, database)
+
+
+def warm_up(o: argparse.Namespace, journal: Journal) -> None:
+    say(f"warming up {journal.cluster.name}")
+    for node in (journal.leader(), journal.follower()):
+        journal.write(node, 200, o.warm_up * 0.3)
+        journal.write(node, 1, o.warm_up * 0.1)
+    if "recovery" in o.rows:
+        journal.call(journal.leader(), f"fill long 0 1 {o.recover}")
+    if journal.database:
+        journal.database.analyze()
+    for _ in range(2 * ("recovery" in o.rows)):
+        journal.recover(journal.follower(), "long", o.recover, [0])
+    if "queries" in o.rows:
+        journal.follow(2000, o.warm_up * 0.2)
+
+
+def compare(o: argparse.Namespace, data: str) -> None:
+    def writes(actors: int, place: Callable[[Journal], int]) -> Callable[[Journal], Run]:
+        return lambda journal: journal.write(place(journal), actors, o.seconds)
+
+    def recovery(journal: Journal) -> Run:
+        run = journal.recover(journal.follower(), "long", o.recover, [0])
+        return {**run, "per_s": o.recover / run["secs"], "cpu_us": run["cpu_us"] / o.recover}
+
+    rates = {
+        f"{actors} actor{'s' * (actors > 1)}, on {name}": (writes(actors, place), goal)
+        for actors, goal in ((1, 2), (200, 4)) for name, place in (("the leader", Journal.leader), ("a follower", Journal.follower))
+        if "writes" in o.rows}
+    if "recovery" in o.rows:
+        rates[f"recovery of {o.recover:,} events, on a follower"] = (recovery, 2)
+    queries = {
+        f"{rate:,} events a second" if rate else "200 actors at full speed, a tenth with the tag":
+            lambda journal, rate=rate: journal.follow(rate, o.seconds) for rate in (100, 2000, None)
+        if "queries" in o.rows}
+
+    ours: dict[str, list[Run]] = collections.defaultdict(list)
+    theirs: dict[str, list[Run]] = collections.defaultdict(list)
+    with replicated(o, data) as raft, on_postgresql(o, data) as sql:
+        warm_up(o, sql)
+        warm_up(o, raft)
+        for number in range(o.rounds):
+            for name, measure in {**{name: row[0] for name, row in rates.items()}, **queries}.items():
+                for journal, runs in [(raft, ours), (sql, theirs)][::1 if number % 2 else -1]:
+                    runs[name].append(run := measure(journal))
+                    say(f"{name}, {journal.cluster.name}: {run['per_s']:,.0f} a second, p99 {run['p99_ms']:.1f} ms")
+
+    def both(name: str, key: str, unit: str = "", digits: int = 0) -> list[str]:
+        return [f"{statistics.median(run[key] for run in runs[name]):,.{digits}f}{unit}" for runs in (ours, theirs)]
+
+    def ratio(name: str, goal: int) -> list[str]:
+        ratios = [a["per_s"] / b["per_s"] for a, b in zip(ours[name], theirs[name])]
+        middle = statistics.median(ratios)
+        return [f"**{middle:.1f}** ({min(ratios):.1f} to {max(ratios):.1f})", f"{goal}: {'met' if middle >= goal else 'MISSED'}"]
+
+    def verdict(name: str) -> str:
+        return f"50 ms: {'met' if statistics.median(run['p99_ms'] for run in ours[name]) < 50 else 'MISSED'}"
+
+    table(
+        ["Events a second", "RaftActors", "PostgreSQL", "Ratio", "Goal", "Processor time for each: RaftActors", "PostgreSQL"],
+        [[name, *both(name, "per_s"), *ratio(name, goal), *both(name, "cpu_us", " µs")] for name, (_, goal) in rates.items()])
+    table(
+        ["From Persist to a live tag query", "p50: RaftActors", "PostgreSQL", "p99: RaftActors", "PostgreSQL", "Goal",
+         "Events a second: RaftActors", "PostgreSQL", "Still missing on PostgreSQL 5 s after the load"],
+        [[name, *both(name, "p50_ms", " ms", 1), *both(name, "p99_ms", " ms", 1), verdict(name), *both(name, "per_s"),
+          f"{sum(run['missed'] for run in theirs[name])}"] for name in queries])
+
+
+def measure_large(o: argparse.Namespace, journal: Journal, entities: int) -> list[str]:
+    cluster = journal.cluster
+    memory = max(proc_number(f"/proc/{process.pid}/status", "RssAnon") for process in cluster.nodes.values()) * 1024
+    node = journal.leader()
+    files = [os.path.join(folder, name) for folder, _, names in os.walk(cluster.folder(node)) for name in names]
+    disk = state = 0
+    for path in files:
+        with contextlib.suppress(OSError):  # Compaction may just have deleted it.
+            disk += os.path.getsize(path)
+            state += os.path.getsize(path) * path.endswith("state.db")
+    recovery = journal.recover(node, "filled", EVENTS_OF_ENTITY, random.choices(range(entities), k=300))
+    writes = journal.write(node, 200, o.seconds)
+
+    # The leader stays, because its code is warm.
+    node = journal.follower()
+    cluster.kill(node)
+    began = time.monotonic()
+    cluster.start(node)
+    wait_until(lambda: cluster.check() or cluster.ask(node, "state", 30), "the restarted node")
+    journal.recover(node, "filled", EVENTS_OF_ENTITY, [entities - 1])
+    start = time.monotonic() - began
+    started = proc_number(f"/proc/{cluster.nodes[node].pid}/status", "RssAnon") * 1024
+    return [
+        size(memory), duration(start * 1000), size(started), f"{recovery['p50_ms']:.1f} ms", f"{writes['per_s']:,.0f}",
+        size(state), size(disk)]
+
+
+def large(o: argparse.Namespace, data: str) -> None:
+    rows, entities = [], 0
+    try:
+        with replicated(o, data) as journal:
+            for events in o.sizes:
+                while (count := min(events // EVENTS_OF_ENTITY - entities, 5000)) > 0:
+                    run = journal.call(journal.leader(), f"fill filled {entities} {count} {EVENTS_OF_ENTITY}")
+                    entities += count
+                    say(f"{entities * EVENTS_OF_ENTITY:,} events, {run['per_s'] * EVENTS_OF_ENTITY:,.0f} a second")
+                if not rows:
+                    journal.write(journal.leader(), 200, o.warm_up / 3)
+                rows.append([f"{events:,}", *measure_large(o, journal, entities)])
+                say(" | ".join(rows[-1]))
+    finally:
+        table(
+            ["Events", "Private memory, largest node", "From a start after kill -9 to a recovered entity", "Memory then",
+             f"Recovery of {EVENTS_OF_ENTITY} events, p50", "Events a second, 200 actors", "state.db", "Disk of a node"], rows)
+
+
+def main() -> int:
+    o = options()
+    with tempfile.TemporaryDirectory(prefix="raftactors-journals-", dir=o.data) as data:
+        try:
+            (compare if o.mode == "compare" else large)(o, data)
+        except Failure as failure:
+            sys.exit("\n".join([str(failure), *getattr(failure, "__notes__", [])]))
+    return 0
+
+
+if __name__ == "__main__":
+    run_main(main)
