@@ -18,6 +18,10 @@ internal sealed class ChangeFeed(Connection connection)
     private readonly Dictionary<string, Topic> _topics = new(StringComparer.Ordinal);
     private bool _isRunning;
     private long _offset = -1;
+    private long _rounds;
+
+    /// <summary>How often the shared wait has ended.</summary>
+    public long Rounds => Volatile.Read(ref _rounds);
 
     public static string TopicOfId(string id) => $"id {id}";
 
@@ -53,8 +57,14 @@ internal sealed class ChangeFeed(Connection connection)
         {
             try
             {
+                TimeSpan earliest = connection.Now + MinInterval;
                 Wake(await NextAsync().ConfigureAwait(false));
-                await connection.DelayAsync(MinInterval, CancellationToken.None).ConfigureAwait(false);
+
+                // The scheduler rounds a pause up to its tick, which the events of a quiet stream should not wait for.
+                if (earliest - connection.Now is { Ticks: > 0 } rest)
+                {
+                    await connection.DelayAsync(rest, CancellationToken.None).ConfigureAwait(false);
+                }
             }
             catch (Exception)
             {
@@ -89,6 +99,7 @@ internal sealed class ChangeFeed(Connection connection)
     private void Wake(Changes changes)
     {
         _offset = changes.Head;
+        Interlocked.Increment(ref _rounds);
         lock (_gate)
         {
             string[] names = changes.IsComplete
