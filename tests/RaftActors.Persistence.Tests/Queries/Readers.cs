@@ -10,7 +10,7 @@ namespace RaftActors.Persistence.Tests.Queries;
 /// <summary>The queries of one test on one node. They end with it.</summary>
 internal sealed class Readers(ActorSystem system) : IDisposable
 {
-    private readonly ActorMaterializer _materializer = ActorMaterializer.Create(system);
+    private readonly SharedKillSwitch _end = KillSwitches.Shared("end of test");
 
     public RaftReadJournal Journal { get; } = system.ReadJournalFor<RaftReadJournal>(RaftReadJournal.Identifier);
 
@@ -18,12 +18,13 @@ internal sealed class Readers(ActorSystem system) : IDisposable
     public long Requests => RaftPersistence.Get(system).Client.Pages.Requests;
 
     public Reader<T> Start<T>(Source<T, NotUsed> query) => query
+        .Via(_end.Flow<T>())
         .WatchTermination(Keep.Right)
         .ToMaterialized(Sink.Queue<T>().WithAttributes(Attributes.CreateInputBuffer(1, 1)), (ended, queue) => new Reader<T>(queue, ended))
-        .Run(_materializer);
+        .Run(system);
 
     public async Task<T[]> AllAsync<T>(Source<T, NotUsed> query) =>
-        [.. await query.RunWith(Sink.Seq<T>(), _materializer).WaitAsync(Poll.Limit)];
+        [.. await query.Via(_end.Flow<T>()).RunWith(Sink.Seq<T>(), system).WaitAsync(Poll.Limit)];
 
     public Task<object[]> EventsAsync(Source<EventEnvelope, NotUsed> query) => AllAsync(query.Select(envelope => envelope.Event));
 
@@ -31,5 +32,5 @@ internal sealed class Readers(ActorSystem system) : IDisposable
     public async Task<Offset> EndAsync() =>
         Offset.Sequence((await RaftPersistence.Get(system).Client.ReadStatusAsync(CancellationToken.None)).Head);
 
-    public void Dispose() => _materializer.Dispose();
+    public void Dispose() => _end.Shutdown();
 }
