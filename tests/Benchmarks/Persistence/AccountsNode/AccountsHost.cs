@@ -113,13 +113,13 @@ internal sealed class AccountsHost(ActorSystem system, IEventsByTagQuery queries
     private async Task<string> FillAsync(string name, int first, int accounts, int events)
     {
         LoadRecord record = new();
-        await Parallel.ForAsync(first, first + accounts, new ParallelOptions { MaxDegreeOfParallelism = Fillers }, async (number, _) =>
+        await Parallel.ForAsync(first, first + accounts, new ParallelOptions { MaxDegreeOfParallelism = Fillers }, async (number, stop) =>
         {
             TimeSpan begin = record.Elapsed;
             IActorRef account = Start($"{name}-{number}");
             for (int left = events; left > 0; left -= 1000)
             {
-                await account.Ask<long>(new Deposit($"{name}-{number % Tags}", Math.Min(left, 1000)), Timeout);
+                await account.Ask<long>(new Deposit($"{name}-{number % Tags}", Math.Min(left, 1000)), Timeout, stop);
             }
 
             system.Stop(account);
