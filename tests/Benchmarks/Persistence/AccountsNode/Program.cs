@@ -58,6 +58,12 @@ builder.Services.AddAkka("accounts", akka =>
 using IHost host = builder.Build();
 await host.StartAsync();
 ActorSystem system = host.Services.GetRequiredService<ActorSystem>();
+if (postgreSql is not null)
+{
+    // Its read journal waits only five seconds for the tables.
+    await system.ActorOf(Props.Create<Account>("first")).Ask<long>(new GetBalance(), TimeSpan.FromMinutes(1));
+}
+
 AccountsHost node = postgreSql is null
     ? new(system, system.ReadJournalFor<RaftReadJournal>(RaftReadJournal.Identifier), system.GetRaftStream("raft-persistence"))
     : new(system, system.ReadJournalFor<SqlReadJournal>(SqlReadJournal.Identifier), member: null);
