@@ -44,7 +44,14 @@ internal sealed class RaftSide(JournalClient journal, string stream) : IJournalS
             throw new NodeUnreachableException(
                 $"Stream {name} did not answer within {nodes.Timeout.TotalSeconds:0.#} s. Check that it has a leader.", e);
         }
-        catch (Exception e) when (e is CommandRejectedException or FormatException or InvalidCastException)
+        catch (QueryFailedException e)
+        {
+            throw new MigrationException(
+                $"Stream {name} cannot be read: {e.Answer.Reason.TrimEnd('.')}. If the nodes have TLS roles, the tool's certificate must "
+                + "be among both their Operators and their Clients.",
+                inner: e);
+        }
+        catch (Exception e) when (e is RaftActorsException or FormatException or InvalidCastException)
         {
             throw new MigrationException($"Stream {name} is not a journal of RaftActors.Persistence: {e.Message}", inner: e);
         }

@@ -1,5 +1,9 @@
+using System.Text.Json;
+using Microsoft.Extensions.Configuration;
+using RaftActors.Hosting;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Processes;
+using RaftActors.Transport.Tests.Support;
 
 namespace RaftActors.Persistence.Tests.Migration;
 
@@ -31,6 +35,37 @@ public sealed class MoveRefusalsSpec
             .MustBe(1, "not empty, and differs from the source: event 2 of 'a' at offset 2 differs in its payload. Nothing was changed.");
 
         Task ChangeAsync(string text) => SqliteMoveSpec.ExecuteAsync(database, text);
+    }
+
+    [Fact]
+    public async Task With_TLS_roles_the_tool_must_work_as_an_operator_and_client_and_otherwise_say_so()
+    {
+        await using MovingCluster cluster = new(1);
+        using TestAuthority authority = new("journal");
+        await File.WriteAllTextAsync(cluster.Folder.File("authority.pem"), authority.Pem);
+        await cluster.StartHostAsync(1, host => host.Configuration.AddJsonFile(SettingsOf("node1")), (akka, configuration) =>
+            akka.WithRaft(configuration.GetSection("Raft")).WithRaftPersistence());
+        await cluster.ElectAsync();
+        await Service.OnRaft(cluster.System(1)).WriteAsync("a", "one");
+        string[] export = ["persistence", "export", "--provider", "SQLite.MS", "--connection", $"Data Source={cluster.Folder.File("db")}"];
+
+        (await Tool.RunAsync([.. export, "--config", SettingsOf("ops")])).MustBe(1, "both their Operators and their Clients");
+        (await Tool.RunAsync([.. export, "--config", SettingsOf("mover")])).MustBe(0, "\"copied_events\":1");
+
+        string SettingsOf(string name)
+        {
+            authority.IssueTo(cluster.Folder.File($"{name}.pfx"), name);
+            File.WriteAllText(cluster.Folder.File($"{name}.json"), $$"""
+                { "Raft": {
+                  "NodeId": 1, "Nodes": { "1": "{{cluster.Address(1)}}" }, "DataPath": {{JsonSerializer.Serialize(cluster.DataOf(1))}},
+                  "Tls": {
+                    "Certificate": {{JsonSerializer.Serialize(cluster.Folder.File($"{name}.pfx"))}},
+                    "Password": "{{TestAuthority.Password}}",
+                    "Authority": {{JsonSerializer.Serialize(cluster.Folder.File("authority.pem"))}},
+                    "Members": { "1": "node1" }, "Operators": [ "ops", "mover" ], "Clients": [ "mover" ] } } }
+                """);
+            return cluster.Folder.File($"{name}.json");
+        }
     }
 
     [Fact]

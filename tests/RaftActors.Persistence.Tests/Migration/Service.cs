@@ -28,8 +28,11 @@ internal sealed class Service(ActorSystem system, IReadJournal queries)
     public Task<string[]> RecoverAsync(string id) => AskAsync<string[]>(id, new Diary.Read());
 
     /// <summary>With their offsets, numbers, timestamps and tags.</summary>
-    public async Task<string[]> AllEventsAsync() => [.. (await RunAsync(((ICurrentAllEventsQuery)queries).CurrentAllEvents(Offset.NoOffset())))
-        .Select(e => $"{OffsetOf(e)} {e.PersistenceId} {e.SequenceNr} {e.Timestamp} [{string.Join(' ', e.Tags.Order())}] {HashOf(e.Event)}")];
+    public async Task<string[]> AllEventsAsync() =>
+    [
+        .. from e in await RunAsync(((ICurrentAllEventsQuery)queries).CurrentAllEvents(Offset.NoOffset()))
+           select $"{OffsetOf(e)} {e.PersistenceId} {e.SequenceNr} {e.Timestamp} [{string.Join(' ', e.Tags.Order())}] {HashOf(e.Event)}",
+    ];
 
     public async Task<bool> HasEventsAsync() =>
         await RunAsync(((ICurrentAllEventsQuery)queries).CurrentAllEvents(Offset.NoOffset()).Take(1)) is [_];
@@ -54,11 +57,13 @@ internal sealed class Service(ActorSystem system, IReadJournal queries)
     public async Task<string> RecoveryFailureAsync(string id)
     {
         using Inbox inbox = Inbox.Create(system);
-        Akka.Persistence.Persistence.Instance.Apply(system).JournalFor("").Tell(new ReplayMessages(1, long.MaxValue, 1, id, inbox.Receiver));
+        Plugins.JournalFor("").Tell(new ReplayMessages(1, long.MaxValue, 1, id, inbox.Receiver));
         return Assert.IsType<ReplayMessagesFailure>(await inbox.ReceiveAsync(Poll.Limit)).Cause.ToString();
     }
 
-    private IActorRef SnapshotStore => Akka.Persistence.Persistence.Instance.Apply(system).SnapshotStoreFor("");
+    private PersistenceExtension Plugins => Akka.Persistence.Persistence.Instance.Apply(system);
+
+    private IActorRef SnapshotStore => Plugins.SnapshotStoreFor("");
 
     private static long OffsetOf(EventEnvelope envelope) => ((Sequence)envelope.Offset).Value;
 

@@ -5,7 +5,8 @@ namespace RaftActors.Persistence.Tests.Migration;
 [Trait("Tier", "Full")]
 public sealed class SqliteMoveSpec
 {
-    private const string OlderTables = "table-mapping = sqlite, delete-compatibility-mode = true, tag-write-mode = Csv, tag-read-mode = Csv";
+    private const string OlderTables =
+        "table-mapping = sqlite, delete-compatibility-mode = true, tag-write-mode = Csv, tag-read-mode = Csv";
 
     [Fact]
     public async Task The_tables_of_the_older_plugin_must_be_copied_while_in_use_and_caught_up_in_both_directions()
