@@ -9,20 +9,20 @@ using RaftActors.Persistence.Format;
 namespace RaftActors.Persistence.Plugins;
 
 /// <summary>The plugin <c>akka.persistence.journal.raft</c>.</summary>
-internal sealed class ReplicatedJournal : AsyncWriteJournal
+internal sealed class ReplicatedJournal(Config config) : AsyncWriteJournal
 {
-    private readonly ExtendedActorSystem _system = (ExtendedActorSystem)Context.System;
-    private readonly PayloadSerializer _serializer;
+    private readonly PluginClient _plugin = new(Context, config);
+    private readonly ActorSystem _system = Context.System;
 
-    public ReplicatedJournal(Config config) => _serializer = new PayloadSerializer(_system, config);
+    private JournalClient Client => _plugin.Journal;
 
-    // Not in the constructor: a wrong setting would then stop this actor, and recoveries would wait for an answer that never comes.
-    private JournalClient Client => field ??= RaftPersistence.Get(_system).Client;
-
-    public override Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken)
+    public override async Task<long> ReadHighestSequenceNrAsync(
+        string persistenceId, long fromSequenceNr, CancellationToken cancellationToken)
     {
         Refusals.CheckId(persistenceId);
-        return Client.Events.ReadHighestAsync(persistenceId, cancellationToken);
+        ShardingTimeouts.WarnIfTooShort(_system, persistenceId);
+        await _plugin.OnlyVoterStarted.WaitAsync(cancellationToken).ConfigureAwait(false);
+        return await Client.Events.ReadHighestAsync(persistenceId, cancellationToken).ConfigureAwait(false);
     }
 
     public override async Task ReplayMessagesAsync(
@@ -105,7 +105,7 @@ internal sealed class ReplicatedJournal : AsyncWriteJournal
         byte[] bytes = await Client.Blobs.LoadAsync(record.Payload.Content, waitsForever: false, default).ConfigureAwait(false)
             ?? throw DeletedMeanwhile(id);
         return new Persistent(
-            _serializer.Deserialize(record.Payload, bytes),
+            _plugin.Serializer.Deserialize(record.Payload, bytes),
             stored.SequenceNr,
             id,
             record.AdapterManifest,
@@ -128,7 +128,9 @@ internal sealed class ReplicatedJournal : AsyncWriteJournal
                 (object value, string[] tags) = persistent.Payload is Tagged tagged
                     ? (tagged.Payload, [.. tagged.Tags.Order(StringComparer.Ordinal)])
                     : (persistent.Payload, Array.Empty<string>());
-                EventRecord record = new(tags, now, persistent.WriterGuid, persistent.Manifest ?? "", _serializer.Serialize(value));
+                Array.ForEach(tags, Refusals.CheckTag);
+                Payload payload = _plugin.Serializer.Serialize(value);
+                EventRecord record = new(tags, now, persistent.WriterGuid, persistent.Manifest ?? "", payload);
                 int metadata = record.MeasureMetadata();
                 Refusals.CheckLimit(metadata, Limits.Metadata, "An event", "bytes of tags and manifests");
                 Refusals.CheckLimit(bytes += metadata + record.Payload.Content.Length, Limits.AtomicWrite, "An event or an atomic write");
