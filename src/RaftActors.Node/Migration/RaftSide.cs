@@ -237,7 +237,7 @@ internal sealed class RaftSide(JournalClient journal, string stream) : IJournalS
         }
 
         if (!await journal.Pages.EventsOf(refused.Id, refused.SequenceNr, refused.SequenceNr, isLive: false, default)
-            .AnyAsync(page => page.Items.Any(stored => stored.Offset == refused.Offset)).ConfigureAwait(false))
+            .AnyAsync(page => page.Items.Any(stored => stored.Offset == refused.Offset), default).ConfigureAwait(false))
         {
             throw new MigrationException(
                 $"Cannot import event {refused.SequenceNr} of '{refused.Id}' at offset {refused.Offset}: its event {outcome.Highest} has a "

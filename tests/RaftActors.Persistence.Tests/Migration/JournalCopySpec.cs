@@ -1,14 +1,15 @@
 extern alias Node;
 
-using System.Diagnostics.CodeAnalysis;
-using System.Reflection;
+using System.Runtime.CompilerServices;
 using Akka.Configuration;
 using Node::RaftActors.Node.Migration;
+using RaftActors.Persistence.Format;
 
 namespace RaftActors.Persistence.Tests.Migration;
 
 /// <summary>The tool's copy in this process, where a test chooses what happens between two of its writes.</summary>
-public sealed class InterruptedCopySpec : IAsyncLifetime, IDisposable
+[Trait("Tier", "Full")]
+public sealed class JournalCopySpec : IAsyncLifetime, IDisposable
 {
     private readonly MigrationProgress _progress = new();
     private MovingCluster _cluster = null!;
@@ -40,7 +41,7 @@ public sealed class InterruptedCopySpec : IAsyncLifetime, IDisposable
     public async Task A_copy_that_ends_after_any_of_its_writes_must_be_resumed_in_both_directions()
     {
         // More than a page of events and of IDs, in an order of their own.
-        await SqliteMoveSpec.ExecuteAsync(Database("old"), """
+        await ChangeAsync("""
             WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 4200)
             INSERT INTO journal (created, deleted, persistence_id, sequence_number, message, manifest, identifier)
             SELECT i, i % 2, 'id-' || i, 7, randomblob(10), '', 1 FROM n;
@@ -80,7 +81,7 @@ public sealed class InterruptedCopySpec : IAsyncLifetime, IDisposable
             "of 'a' at offset 1 is only in stream",
             Copy(_sql, _raft, After(nameof(IJournalSide.DeleteEventsAsync), () => _old.CompactAsync("a"))));
 
-        await new JournalCopy(_sql, _raft, _progress).FinishAsync();
+        await Import().FinishAsync();
         Assert.Equal(["green one", "two"], await Service.OnRaft(_cluster.System(1)).RecoverAsync("a"));
 
         static Func<string, Task> After(string name, Func<Task> change) => write => write == name ? change() : Task.CompletedTask;
@@ -89,12 +90,12 @@ public sealed class InterruptedCopySpec : IAsyncLifetime, IDisposable
     [Fact]
     public async Task An_event_that_appears_below_the_copied_offset_must_be_named()
     {
-        await SqliteMoveSpec.ExecuteAsync(Database("old"), "CREATE TABLE late AS SELECT * FROM journal WHERE ordering = 1");
-        await SqliteMoveSpec.ExecuteAsync(Database("old"), "DELETE FROM journal WHERE ordering = 1");
-        await new JournalCopy(_sql, _raft, _progress).CatchUpAsync();
-        await SqliteMoveSpec.ExecuteAsync(Database("old"), "INSERT INTO journal SELECT * FROM late");
+        await ChangeAsync("CREATE TABLE late AS SELECT * FROM journal WHERE ordering = 1");
+        await ChangeAsync("DELETE FROM journal WHERE ordering = 1");
+        await Import().CatchUpAsync();
+        await ChangeAsync("INSERT INTO journal SELECT * FROM late");
 
-        await FailsAsync("event 1 of 'a' at offset 1 is only in table journal of old.db", new JournalCopy(_sql, _raft, _progress));
+        await FailsAsync("event 1 of 'a' at offset 1 is only in table journal of old.db", Import());
         await using SqlSide other = await OpenAsync("other");
         await FailsAsync("unfinished copy from table journal of old.db", new JournalCopy(other, _raft, _progress));
     }
@@ -108,20 +109,51 @@ public sealed class InterruptedCopySpec : IAsyncLifetime, IDisposable
         await _raft.AppendAsync([events[0]]);
         await _raft.AppendAsync(events);
 
-        await new JournalCopy(_sql, _raft, _progress).FinishAsync();
+        await Import().FinishAsync();
     }
+
+    [Fact]
+    public async Task Limits_changed_rows_and_other_data_must_be_named_and_a_second_run_be_harmless()
+    {
+        await ChangeAsync("INSERT INTO tags (ordering_id, tag, persistence_id, sequence_nr) VALUES (2, hex(zeroblob(5000)), 'b', 1)");
+        await FailsAsync("Cannot import event 1 of 'b' at offset 2. Its tags and manifests may have", Import());
+        await ChangeAsync("DELETE FROM tags WHERE ordering_id = 2");
+        Assert.Equal(2, (long)(await Import().FinishAsync())["copied_events"]!);
+        Assert.Equal(0, (long)(await Import().FinishAsync())["copied_events"]!);
+
+        // Each is found before those above it.
+        await DiffersAsync("UPDATE snapshot SET created = created + 1", "snapshot 1 of 'c' differs");
+        await DiffersAsync("UPDATE journal SET sequence_number = 2 WHERE deleted", "'c' differs in its highest sequence number");
+        await DiffersAsync("UPDATE journal SET writer_uuid = 'x' WHERE ordering = 1", "differs in its writer");
+        await DiffersAsync("UPDATE journal SET created = 1 WHERE ordering = 1", "differs in its timestamp");
+        await DiffersAsync("DELETE FROM tags WHERE tag = 'green'", "differs in its tags");
+        await DiffersAsync("UPDATE journal SET identifier = NULL WHERE ordering = 1", "differs in its serializer");
+        await ChangeAsync("UPDATE journal SET message = zeroblob(length(message)) WHERE ordering = 1");
+        (await _cluster.RunAsync("verify", "--provider", "SQLite.MS", "--connection", Database("old")))
+            .MustBe(1, "event 1 of 'a' at offset 1 differs in its payload");
+
+        async Task DiffersAsync(string change, string text)
+        {
+            await ChangeAsync(change);
+            foreach (JournalCopy copy in (JournalCopy[])[Import(), new(_raft, _sql, _progress)])
+            {
+                string refusal = (await Assert.ThrowsAsync<MigrationException>(copy.FinishAsync)).Message;
+                Assert.Matches($"^The destination is not empty.*{text}.*Nothing was changed", refusal);
+            }
+        }
+    }
+
+    private Task ChangeAsync(string text) => SqliteMoveSpec.ExecuteAsync(Database("old"), text);
+
+    private JournalCopy Import() => new(_sql, _raft, _progress);
 
     private string Database(string name) => $"Data Source={_cluster.Folder.File(name + ".db")};Pooling=false";
 
     private Task<SqlSide> OpenAsync(string name) =>
         SqlSide.OpenAsync(SqlSettings.Read(Config.Empty, "SQLite.MS", Database(name)), _cluster.System(1), isDestination: true);
 
-    private JournalCopy Copy(IJournalSide source, IJournalSide destination, Func<string, Task> afterWrite)
-    {
-        IJournalSide watched = DispatchProxy.Create<IJournalSide, WatchedSide>();
-        ((WatchedSide)watched).Watch(destination, afterWrite);
-        return new JournalCopy(source, watched, _progress);
-    }
+    private JournalCopy Copy(IJournalSide source, IJournalSide destination, Func<string, Task> afterWrite) =>
+        new(source, new WatchedSide(destination, afterWrite), _progress);
 
     private async Task FailsAsync(string text, JournalCopy copy)
     {
@@ -129,24 +161,42 @@ public sealed class InterruptedCopySpec : IAsyncLifetime, IDisposable
         Assert.NotEmpty(await _raft.ReadMarkAsync());
     }
 
-    [SuppressMessage("Performance", "CA1852", Justification = "DispatchProxy derives from it.")]
-    internal class WatchedSide : DispatchProxy
+    private sealed class WatchedSide(IJournalSide side, Func<string, Task> afterWrite) : IJournalSide
     {
-        private IJournalSide _side = null!;
-        private Func<string, Task> _afterWrite = null!;
+        public string Name => side.Name;
 
-        public void Watch(IJournalSide side, Func<string, Task> afterWrite) => (_side, _afterWrite) = (side, afterWrite);
+        public bool CommitsOutOfOrder => side.CommitsOutOfOrder;
 
-        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args)
+        public bool KeepsWriters => side.KeepsWriters;
+
+        public Task<string> ReadMarkAsync() => side.ReadMarkAsync();
+
+        public Task<long> ReadLastOffsetAsync() => side.ReadLastOffsetAsync();
+
+        public Task<long> ReadHeadAsync() => side.ReadHeadAsync();
+
+        public IAsyncEnumerable<IReadOnlyList<CopiedEvent>> ReadEventsAsync(long after) => side.ReadEventsAsync(after);
+
+        public IAsyncEnumerable<IReadOnlyList<StoredId>> ReadIdsAsync() => side.ReadIdsAsync();
+
+        public IAsyncEnumerable<IReadOnlyList<SnapshotRecord>> ReadSnapshotsAsync() => side.ReadSnapshotsAsync();
+
+        public Task BeginAsync(string source) => WatchAsync(side.BeginAsync(source));
+
+        public Task AppendAsync(IReadOnlyList<CopiedEvent> events) => WatchAsync(side.AppendAsync(events));
+
+        public Task DeleteEventsAsync(IReadOnlyList<StoredId> ids) => WatchAsync(side.DeleteEventsAsync(ids));
+
+        public Task AddSnapshotsAsync(IReadOnlyList<SnapshotRecord> snapshots) => WatchAsync(side.AddSnapshotsAsync(snapshots));
+
+        public Task DeleteSnapshotsAsync(IReadOnlyList<SnapshotRecord> snapshots) => side.DeleteSnapshotsAsync(snapshots);
+
+        public Task FinishAsync(long head) => WatchAsync(side.FinishAsync(head));
+
+        private async Task WatchAsync(Task write, [CallerMemberName] string name = "")
         {
-            object? result = targetMethod!.Invoke(_side, args);
-            return targetMethod.ReturnType == typeof(Task) ? WriteAsync() : result;
-
-            async Task WriteAsync()
-            {
-                await (Task)result!;
-                await _afterWrite(targetMethod.Name);
-            }
+            await write;
+            await afterWrite(name);
         }
     }
 }
