@@ -158,24 +158,14 @@ internal sealed class SqlSide(JournalConfig config, SqlDatabase journal, SqlData
         }
     }
 
-    public Task DeleteEventsAsync(IReadOnlyList<StoredId> ids) => journal.InTransactionAsync(async () =>
+    public async Task DeleteEventsAsync(IReadOnlyList<StoredId> ids)
     {
-        string[] names = [.. ids.Select(static id => id.Id)];
-        Dictionary<string, long> stored = (await IdsOfAsync(Rows.Where(r => names.Contains(r.PersistenceId))).ConfigureAwait(false))
-            .ToDictionary(static id => id.Id, static id => id.DeletedTo, StringComparer.Ordinal);
-        long offset = Math.Min(MarkOffset, await Rows.MinAsync(static r => (long?)r.Ordering).ConfigureAwait(false) ?? 0);
-        List<JournalRow> highest = [];
-        foreach (StoredId id in ids.Where(id => stored.GetValueOrDefault(id.Id) < id.DeletedTo))
+        // What is stored of them must fit into one page.
+        foreach (StoredId[] page in ids.Chunk(Pages.MaxItems))
         {
-            await (stored.ContainsKey(id.Id) ? DeleteRowsAsync(id.Id, id.DeletedTo) : Task.CompletedTask).ConfigureAwait(false);
-            if (id.DeletedTo == id.Highest)
-            {
-                highest.Add(DeletedRow(--offset, id.Id, id.Highest));
-            }
+            await DeletePageAsync(page).ConfigureAwait(false);
         }
-
-        await journal.InsertAsync(highest).ConfigureAwait(false);
-    });
+    }
 
     public Task AddSnapshotsAsync(IReadOnlyList<SnapshotRecord> added) =>
         (snapshots ?? throw new MigrationException(
@@ -271,6 +261,25 @@ internal sealed class SqlSide(JournalConfig config, SqlDatabase journal, SqlData
             return new StoredId(id.Key, highest, id.First - 1 ?? highest);
         });
     }
+
+    private Task DeletePageAsync(StoredId[] ids) => journal.InTransactionAsync(async () =>
+    {
+        string[] names = [.. ids.Select(static id => id.Id)];
+        Dictionary<string, long> stored = (await IdsOfAsync(Rows.Where(r => names.Contains(r.PersistenceId))).ConfigureAwait(false))
+            .ToDictionary(static id => id.Id, static id => id.DeletedTo, StringComparer.Ordinal);
+        long offset = Math.Min(MarkOffset, await Rows.MinAsync(static r => (long?)r.Ordering).ConfigureAwait(false) ?? 0);
+        List<JournalRow> highest = [];
+        foreach (StoredId id in ids.Where(id => stored.GetValueOrDefault(id.Id) < id.DeletedTo))
+        {
+            await (stored.ContainsKey(id.Id) ? DeleteRowsAsync(id.Id, id.DeletedTo) : Task.CompletedTask).ConfigureAwait(false);
+            if (id.DeletedTo == id.Highest)
+            {
+                highest.Add(DeletedRow(--offset, id.Id, id.Highest));
+            }
+        }
+
+        await journal.InsertAsync(highest).ConfigureAwait(false);
+    });
 
     private async Task DeleteRowsAsync(string id, long to)
     {

@@ -52,7 +52,7 @@ public sealed class JournalCopySpec : IAsyncLifetime, IDisposable
 
         foreach ((IJournalSide source, IJournalSide destination) in new (IJournalSide, IJournalSide)[] { (_sql, _raft), (_raft, back) })
         {
-            // The deletions are repeated by every run, so they end only the first that reaches them.
+            // Every run repeats the deletions, and maybe a few snapshots, so each of these ends only one run.
             HashSet<string> seen = [];
             int runs = 1;
             for (; await Record.ExceptionAsync(Copy(source, destination, Interrupt).FinishAsync) is { } failure; runs++)
@@ -60,9 +60,9 @@ public sealed class JournalCopySpec : IAsyncLifetime, IDisposable
                 Assert.True(failure is OperationCanceledException && runs < 30, $"Run {runs}: {failure}");
             }
 
-            Assert.True(runs >= 8, $"Only {runs} runs");
+            Assert.True(runs >= 7, $"Only {runs} runs");
 
-            Task Interrupt(string write) => write != nameof(IJournalSide.DeleteEventsAsync) || seen.Add(write)
+            Task Interrupt(string write) => write == nameof(IJournalSide.AppendAsync) || seen.Add(write)
                 ? throw new OperationCanceledException()
                 : Task.CompletedTask;
         }
