@@ -44,7 +44,14 @@ internal sealed class RaftSide(JournalClient journal, string stream) : IJournalS
             throw new NodeUnreachableException(
                 $"Stream {name} did not answer within {nodes.Timeout.TotalSeconds:0.#} s. Check that it has a leader.", e);
         }
-        catch (Exception e) when (e is CommandRejectedException or FormatException or InvalidCastException)
+        catch (QueryFailedException e)
+        {
+            throw new MigrationException(
+                $"Stream {name} cannot be read: {e.Answer.Reason.TrimEnd('.')}. If the nodes have TLS roles, the tool's certificate must "
+                + "be among both their Operators and their Clients.",
+                inner: e);
+        }
+        catch (Exception e) when (e is RaftActorsException or FormatException or InvalidCastException)
         {
             throw new MigrationException($"Stream {name} is not a journal of RaftActors.Persistence: {e.Message}", inner: e);
         }
@@ -230,7 +237,7 @@ internal sealed class RaftSide(JournalClient journal, string stream) : IJournalS
         }
 
         if (!await journal.Pages.EventsOf(refused.Id, refused.SequenceNr, refused.SequenceNr, isLive: false, default)
-            .AnyAsync(page => page.Items.Any(stored => stored.Offset == refused.Offset)).ConfigureAwait(false))
+            .AnyAsync(page => page.Items.Any(stored => stored.Offset == refused.Offset), default).ConfigureAwait(false))
         {
             throw new MigrationException(
                 $"Cannot import event {refused.SequenceNr} of '{refused.Id}' at offset {refused.Offset}: its event {outcome.Highest} has a "
