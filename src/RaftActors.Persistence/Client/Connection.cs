@@ -26,7 +26,9 @@ internal sealed class Connection
 
         // Among the system's actors it outlives the application's, which may persist until they stop.
         _client = system.SystemActorOf(StreamClient.Props<byte[]>(system, options), "raft-persistence");
-        long frame = system.Settings.Config.GetByteSize("akka.remote.dot-netty.tcp.maximum-frame-size", null) ?? int.MaxValue;
+        string? transport = system.Settings.Config.GetStringList("akka.remote.enabled-transports", []).FirstOrDefault();
+        long frame = system.Settings.Config.GetByteSize($"{transport ?? "akka.remote.dot-netty.tcp"}.maximum-frame-size", null)
+            ?? int.MaxValue;
         MessageBytes = (int)Math.Min(frame - Limits.FrameReserve, Limits.Message);
 
         // Never disposed: it has no timer, and waiters hold its token.

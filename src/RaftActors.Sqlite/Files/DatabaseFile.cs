@@ -21,7 +21,8 @@ internal static class DatabaseFile
     private const int SavepointMemoryOption = 26;
 
     // A savepoint copies each page before it is changed. By default, a command that changes 16 pages creates a temporary file for them.
-    private static readonly Lazy<int> SavepointsInMemory = new(static () => Sqlite3.ConfigureLibrary(SavepointMemoryOption, 1 << 20));
+    // SQLite spills this buffer in one write, and on Unix reports a full disk for a write of 128 KiB or more.
+    private static readonly Lazy<int> SavepointsInMemory = new(static () => Sqlite3.ConfigureLibrary(SavepointMemoryOption, 127 << 10));
 
     /// <exception cref="InvalidDataException">The file is damaged.</exception>
     /// <exception cref="NotSupportedException">A later release has written it.</exception>

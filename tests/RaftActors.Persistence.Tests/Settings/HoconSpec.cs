@@ -69,6 +69,22 @@ public sealed class HoconSpec : IAsyncLifetime
         Assert.Equal(1, await Diary.Start(voter, "diary").Ask<long>("entry", Poll.Limit));
     }
 
+    [Fact]
+    public async Task A_client_must_keep_to_the_frame_size_of_the_transport_that_it_uses()
+    {
+        Start("");
+        Config transport = $$"""
+            akka.remote.enabled-transports = ["raft-actors.transport.tcp"]
+            raft-actors.transport.tcp { hostname = "127.0.0.1", port = {{_cluster.Port(2)}}, maximum-frame-size = 32000b }
+            """;
+        Config config = transport.WithFallback(ClientOf(_cluster)).WithFallback(RaftActors.Transport.RaftTransport.DefaultConfig);
+        Incarnation actor = new(_cluster.StartSystem(2, config));
+
+        await actor.WriteAsync(Samples.Bytes(100_000));
+
+        Assert.Single(await actor.RecoverAsync());
+    }
+
     [Theory]
     [InlineData("akka.actor.serialize-messages = on")]
     [InlineData("akka.actor.serialization-settings.allow-unregistered-types = off")]
