@@ -11,6 +11,9 @@ namespace RaftActors.Persistence.Plugins;
 /// <summary>The plugin <c>akka.persistence.journal.raft</c>.</summary>
 internal sealed class ReplicatedJournal(Config config) : AsyncWriteJournal
 {
+    // Deserializing takes most of a recovery, so a second thread takes half of a page with at least this many events.
+    private const int MinEventsToShare = 200;
+
     private readonly PluginClient _plugin = new(Context, config);
     private readonly ActorSystem _system = Context.System;
 
@@ -48,9 +51,15 @@ internal sealed class ReplicatedJournal(Config config) : AsyncWriteJournal
                     // The next page is read while this one is deserialized.
                     next = page.Items.Count < max ? pages.MoveNextAsync().AsTask() : Task.FromResult(false);
                     reached = page.DeletedTo > reached ? throw DeletedMeanwhile(persistenceId) : page.Position;
-                    for (int i = 0; i < page.Items.Count && max > 0; i++, max--)
+                    int count = (int)Math.Min(page.Items.Count, max);
+                    int own = count < MinEventsToShare ? count : count / 2;
+                    Task<Persistent?[]>? rest = own < count
+                        ? Task.Run(() => TryDeserialize(persistenceId, page.Items, own, count), CancellationToken.None)
+                        : null;
+                    for (int i = 0; i < count; i++, max--)
                     {
-                        recoveryCallback(await LoadAsync(persistenceId, page.Items[i]).ConfigureAwait(false));
+                        Persistent? ready = i < own ? null : (await rest!.ConfigureAwait(false))[i - own];
+                        recoveryCallback(ready ?? await LoadAsync(persistenceId, page.Items[i]).ConfigureAwait(false));
                     }
                 }
             }
@@ -104,16 +113,39 @@ internal sealed class ReplicatedJournal(Config config) : AsyncWriteJournal
         EventRecord record = EventRecord.Decode(stored.Record);
         byte[] bytes = await Client.Blobs.LoadAsync(record.Payload.Content, waitsForever: false, default).ConfigureAwait(false)
             ?? throw DeletedMeanwhile(id);
-        return new Persistent(
-            _plugin.Serializer.Deserialize(record.Payload, bytes),
-            stored.SequenceNr,
-            id,
-            record.AdapterManifest,
-            isDeleted: false,
-            ActorRefs.NoSender,
-            record.WriterGuid,
-            record.Timestamp);
+        return Deserialize(id, stored, record, bytes);
     }
+
+    /// <summary>Leaves out large events, and all from the first that fails, so that the replay meets that error in its turn.</summary>
+    private Persistent?[] TryDeserialize(string id, IReadOnlyList<StoredEvent> page, int from, int end)
+    {
+        Persistent?[] events = new Persistent?[end - from];
+        try
+        {
+            for (int i = from; i < end; i++)
+            {
+                EventRecord record = EventRecord.Decode(page[i].Record);
+                Content content = record.Payload.Content;
+                events[i - from] = content.IsBlob ? null : Deserialize(id, page[i], record, content.Inline);
+            }
+        }
+        catch (Exception)
+        {
+            // The application's serializers may throw anything.
+        }
+
+        return events;
+    }
+
+    private Persistent Deserialize(string id, StoredEvent stored, EventRecord record, byte[] bytes) => new(
+        _plugin.Serializer.Deserialize(record.Payload, bytes),
+        stored.SequenceNr,
+        id,
+        record.AdapterManifest,
+        isDeleted: false,
+        ActorRefs.NoSender,
+        record.WriterGuid,
+        record.Timestamp);
 
     /// <summary>Returns the reason if the write is rejected. It then has no records.</summary>
     private Exception? TrySerialize(IImmutableList<IPersistentRepresentation> events, long now, out (long, EventRecord)[] records)
