@@ -111,6 +111,27 @@ public sealed class RetryEngineSpec
         Assert.Equal(B, Next().Member);
     }
 
+    [Fact]
+    public void Local_member_must_be_asked_again_as_soon_as_it_knows_a_new_leader()
+    {
+        _engine = EngineOf(B, A, B, C);
+        Submit(CallKind.Query);
+        Submit(CallKind.Query);
+        (Attempt during, Attempt late) = (Next(), Next());
+        Answer(during, Busy, TimeSpan.FromSeconds(1));
+        Attempt remote = Next();
+        Assert.Equal(A, remote.Member);
+        Answer(remote, Read);
+
+        _engine.OnLocalLeaderChanged(_now);
+        Answer(late, Busy);
+        Attempt again = Next();
+        Assert.Equal(B, again.Member);
+
+        Answer(again, Busy);
+        Assert.NotEqual(B, Next().Member);
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

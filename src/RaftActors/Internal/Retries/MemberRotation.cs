@@ -78,6 +78,9 @@ internal sealed class MemberRotation
         return gone;
     }
 
+    /// <summary>Whatever made the local member fail is over.</summary>
+    public void ReturnToLocal() => _avoidLocalUntil = TimeSpan.Zero;
+
     /// <summary>An attempt has ended, with an answer or without.</summary>
     public void Record(Address member, bool hasAnswered)
     {

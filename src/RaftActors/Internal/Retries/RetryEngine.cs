@@ -29,6 +29,7 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
     private Call? _opening;
     private ProposalAnswer? _whyNoSession;
     private TimeSpan _scanAt = TimeSpan.MaxValue;
+    private TimeSpan _localLeaderSince = TimeSpan.MinValue;
 
     /// <summary>What to send. The end of each must be reported, also when no answer comes.</summary>
     public Queue<Attempt> Attempts { get; } = new();
@@ -121,6 +122,13 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
         {
             OnAnswer(attempt, null, now);
         }
+    }
+
+    /// <summary>The local member has heard from a new leader, so its earlier attempts have failed because of the election.</summary>
+    public void OnLocalLeaderChanged(TimeSpan now)
+    {
+        _localLeaderSince = now;
+        members!.ReturnToLocal();
     }
 
     public void OnMembersChanged(IReadOnlyList<Address> current, TimeSpan now) =>
@@ -347,6 +355,11 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
     private bool MoveOn(MemberRotation rotation, Attempt attempt, object? answer, TimeSpan now)
     {
         bool mayHop = attempt.Call.Hops < MaxHops;
+        if (attempt.Call.SentAt < _localLeaderSince && attempt.Member!.Equals(rotation.Local))
+        {
+            return mayHop;
+        }
+
         if (mayHop && answer is NotLeader { LeaderAddress: { } leader })
         {
             rotation.Follow(leader, attempt.Member!, now);

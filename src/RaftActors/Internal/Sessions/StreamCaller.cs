@@ -6,6 +6,7 @@ using RaftActors.Features.Commands;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.MemberState;
 using RaftActors.Internal.Retries;
 using RaftActors.Remoting;
 
@@ -32,6 +33,7 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
     private readonly CallAnswers _answers = CallAnswers.Of(codec.System);
     private Gathered<RemoteAttempt>? _links;
     private RaftStreams? _streams;
+    private KnownLeader? _localLeader;
 
     // Parsing a path costs more than the rest of a command.
     private volatile Tuple<Address, ActorSelection>? _last;
@@ -133,6 +135,7 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
             Array.ForEach(Engine.RetireSessions(), idle => Close(idle, now));
         }
 
+        NoteLocalLeader(now);
         call.NeedsLocal = call.Data.Length > _maxRemoteBytes;
         call.MayUseKey = call.Kind == CallKind.Command && call.Data.Length + KeyBytes <= _maxRemoteBytes && MayUseKeys?.Invoke() == true;
         Engine.Submit(call, now);
@@ -165,6 +168,11 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
         if (attempt.Call.Request is OpenSession && answer is ProposalCommitted grant && SessionGrant.Of(grant) is not null)
         {
             Format.Learn(grant, Now);
+        }
+
+        if (answer is not (ProposalCommitted or ReadCompleted))
+        {
+            NoteLocalLeader(Now);
         }
 
         base.OnAnswer(attempt, attempt.Call.UsesKey ? RefusalIn(answer, attempt.Call) ?? answer : answer);
@@ -210,6 +218,17 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
                 ProposalRefused inUse when !CommandEnvelope.IsPresent(call.Data.Span) => new OutcomeUnknown(inUse.Reason),
                 _ => null,
             };
+        }
+    }
+
+    // Otherwise reads would cross the network for a while after each election, just when entities move and recover.
+    private void NoteLocalLeader(TimeSpan now)
+    {
+        if (_streams is not null && _streams.TryGetStream(options.Stream, out RaftStream? stream)
+            && stream.Link.Status.Leader is { } leader && !ReferenceEquals(leader, _localLeader))
+        {
+            _localLeader = leader;
+            Engine.OnLocalLeaderChanged(now);
         }
     }
 
