@@ -30,7 +30,7 @@ internal sealed class Diary : ReceivePersistentActor
 
     public override string PersistenceId { get; }
 
-    public static IActorRef Start(ActorSystem system, string id) => system.ActorOf(Props.Create(() => new Diary(id)));
+    public static IActorRef Start(IActorRefFactory parent, string id) => parent.ActorOf(Props.Create(() => new Diary(id)));
 
     protected override void OnPersistFailure(Exception cause, object @event, long sequenceNr) => Sender.Tell(new Status.Failure(cause));
 
