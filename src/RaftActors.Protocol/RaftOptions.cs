@@ -179,7 +179,8 @@ public sealed record RaftOptions
     public int ReservedEntries { get; init; } = DefaultReservedEntries;
 
     /// <summary>
-    /// Bytes of those entries, unless the snapshot itself is larger: a peer gets what is less to send. Batches are not cut, so the oldest one may exceed it.
+    /// Bytes of those entries. A larger snapshot raises it to its own size, up to 64 MiB, so that a peer gets what is less to send. Batches
+    /// are not cut, so the oldest one may exceed it.
     /// </summary>
     public long ReservedBytes { get; init; } = DefaultReservedBytes;
 

@@ -6,6 +6,9 @@ namespace RaftActors.Protocol;
 /// </summary>
 internal sealed class SnapshotTransfer
 {
+    // Every start reads the reserve, so it must not grow with the state for ever. A leader keeps more for a member that needs it.
+    private const long MaxRaisedReserve = 64 << 20;
+
     private readonly RaftState _state;
     private readonly RoleTransitions _roles;
     private readonly LeaderReplication _leader;
@@ -37,7 +40,8 @@ internal sealed class SnapshotTransfer
             snapshot.Last.Index <= LogIndex.Min(_state.AppliedIndex, _state.MayBeSnapshotUpTo) && _state.Log.IdAt(snapshot.Last.Index) == snapshot.Last,
             $"{snapshot} was taken, but this member has applied {_state.AppliedIndex}, and has {_state.Log.DurableIndex} on its disk.");
         LogIndex byCount = _state.Log.Gaps.Back(snapshot.Last.Index, _state.Options.ReservedEntries);
-        LogIndex byBytes = _state.Log.FirstWithin(snapshot.Last.Index, Math.Max(bytes, _state.Options.ReservedBytes));
+        long reserve = Math.Max(Math.Min(bytes, MaxRaisedReserve), _state.Options.ReservedBytes);
+        LogIndex byBytes = _state.Log.FirstWithin(snapshot.Last.Index, reserve);
         LogIndex target = NeededAsFallback(CheaperThanSnapshot(NeededByPeers(LogIndex.Max(byCount, byBytes), bytes), bytes));
         foreach (LogIndex reader in taken.Readers ?? [])
         {

@@ -39,12 +39,22 @@ public sealed class ReserveInBytesSpec
         Assert.InRange(leader.Core.LogBase.Index.Value, 50, 52);
     }
 
-    private static CoreDriver WithHundredEntries(RaftOptions options)
+    [Fact]
+    public void The_reserve_of_a_very_large_state_stays_small_enough_for_a_quick_start()
+    {
+        CoreDriver leader = WithHundredEntries(Options(Voters(1)) with { ReservedBytes = 0 }, valueBytes: 1 << 20);
+
+        Snapshot(leader, 2L << 30);
+
+        Assert.InRange(leader.Core.LogBase.Index.Value, 100 - 66, 100 - 62);
+    }
+
+    private static CoreDriver WithHundredEntries(RaftOptions options, int valueBytes = ValueBytes)
     {
         CoreDriver leader = Leading(options);
         while (leader.Core.LastEntry.Index.Value < 100)
         {
-            leader.ProposeDurably(new string('x', ValueBytes));
+            leader.ProposeDurably(new string('x', valueBytes));
             leader.Step(new RaftInput.Applied(leader.Core.LastEntry.Index));
         }
 
