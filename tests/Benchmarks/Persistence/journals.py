@@ -99,7 +99,8 @@ def replicated(o: argparse.Namespace, data: str) -> Iterator[Journal]:
 def on_postgresql(o: argparse.Namespace, data: str) -> Iterator[Journal]:
     with PostgreSql(find_programs(o.postgresql), 0, o.data) as database:
         say(f"PostgreSQL {database.version}")
-        connection = f"Host={database.data};Port={PORT};Username=postgres;Max Auto Prepare=50;No Reset On Close=true"
+        # The pools of both processes must fit into the server's 100 connections.
+        connection = f"Host={database.data};Port={PORT};Username=postgres;Max Auto Prepare=50;No Reset On Close=true;Maximum Pool Size=45"
         hocon = o.hocon.replace("{", "{{").replace("}", "}}")
         command = [*program(o), "--postgresql", connection, "--hocon", hocon]
         with Cluster("PostgreSQL", command, data, o.port + 3, size=2) as cluster:
