@@ -166,7 +166,8 @@ public sealed class PackagesSpec(PackagesFixture made, ITestOutputHelper log) : 
     private static async Task WriteProgramAsync(string repository, string folder)
     {
         string readme = await File.ReadAllTextAsync(Path.Combine(repository, "README.md"));
-        await File.WriteAllTextAsync(Path.Combine(folder, "Program.cs"), readme.Split("```csharp")[1].Split("```")[0]);
+        string section = readme.Split("## Write a state machine")[1];
+        await File.WriteAllTextAsync(Path.Combine(folder, "Program.cs"), section.Split("```csharp")[1].Split("```")[0]);
     }
 
     // The analyzer arrives, and does not break a build that treats warnings as errors.
