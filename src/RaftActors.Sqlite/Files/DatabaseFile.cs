@@ -34,6 +34,12 @@ internal static class DatabaseFile
         {
             Check(db);
             db.Execute("PRAGMA checkpoint_fullfsync = ON");
+            if (!Vfs.CanCreateTemporaryFile(options.Vfs))
+            {
+                // As in a container with a read-only root. The first large command would stop every member, also after a restart.
+                db.Execute("PRAGMA temp_store = MEMORY");
+            }
+
             if (db.Number("PRAGMA page_count") == 0)
             {
                 // Only an empty file can be given the page map that lets it shrink.

@@ -25,13 +25,34 @@ internal unsafe struct Vfs
     public static Vfs* CopyOf(string? original, string name)
     {
         Vfs* copy = (Vfs*)NativeMemory.Alloc((nuint)sizeof(Vfs));
-        fixed (byte* wanted = original is null ? null : Sqlite3.Utf8(original))
-        {
-            *copy = *Sqlite3.sqlite3_vfs_find(wanted);
-        }
-
+        *copy = *Find(original);
         copy->Name = Marshal.StringToCoTaskMemUTF8(name);
         return copy;
+    }
+
+    /// <summary>Tries it, as SQLite does for a large savepoint.</summary>
+    /// <param name="name">Null for the operating system's.</param>
+    public static bool CanCreateTemporaryFile(string? name)
+    {
+        const int DeleteOnClose = 0x8, Exclusive = 0x10, Subjournal = 0x2000;
+        Vfs* vfs = Find(name);
+        VfsFile* file = (VfsFile*)NativeMemory.AllocZeroed((nuint)vfs->FileBytes);
+        int code = vfs->Open(vfs, null, file, Database.ReadWrite | Database.Create | DeleteOnClose | Exclusive | Subjournal, null);
+        if (file->Methods is not null)
+        {
+            _ = file->Methods->Close(file);
+        }
+
+        NativeMemory.Free(file);
+        return code == ResultCodes.Ok;
+    }
+
+    private static Vfs* Find(string? name)
+    {
+        fixed (byte* wanted = name is null ? null : Sqlite3.Utf8(name))
+        {
+            return Sqlite3.sqlite3_vfs_find(wanted);
+        }
     }
 }
 
