@@ -11,6 +11,10 @@ internal sealed class BlobClient(Connection connection)
 
     // For all uploads together, so that the writes of other actors never wait behind more than these few commands.
     private readonly SemaphoreSlim _uploads = new(Window);
+
+    // A reader stays here for all large events of its page, so the limit on requests for pages does not bound these.
+    private readonly ReadGate _live = new(connection, limit: 16, waitsForever: true);
+    private readonly ReadGate _current = new(connection, limit: 32, waitsForever: false);
     private long _failedAt;
 
     private int PartsInMessage => connection.MessageBytes / (Limits.Part + 32);
@@ -81,7 +85,7 @@ internal sealed class BlobClient(Connection connection)
         async Task<bool> GetAsync(int[] parts)
         {
             Request.Parts request = new(content.Blob, parts[0], parts.Length);
-            byte[] found = await connection.ReadAsync(request, waitsForever, cancellation).ConfigureAwait(false);
+            byte[] found = await (waitsForever ? _live : _current).ReadAsync(request, cancellation).ConfigureAwait(false);
             Memory<byte> place = bytes.AsMemory(RangeOf(parts[0], parts.Length, bytes.Length));
             return found.Length == place.Length && found.AsMemory().TryCopyTo(place);
         }

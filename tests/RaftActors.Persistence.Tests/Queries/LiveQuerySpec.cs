@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Persistence.Journal;
 using Akka.Persistence.Query;
 using Akka.Streams.Dsl;
+using RaftActors.Persistence.Client;
 using RaftActors.Persistence.Tests.Contract;
 using RaftActors.Tests.Shared;
 using static RaftActors.Persistence.Tests.Contract.JournalCluster;
@@ -121,8 +122,10 @@ public sealed class LiveQuerySpec(JournalCluster cluster)
         }
     }
 
-    [Fact]
-    public async Task More_readers_at_once_than_the_client_has_room_for_must_not_fail_a_write()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task More_readers_at_once_than_the_client_has_room_for_must_not_fail_a_write(bool ofLargeEvents)
     {
         ActorSystem system = cluster[OnClient];
         int count = new StreamClientOptions { Stream = default, Members = [] }.MaxOpen + 2000;
@@ -131,7 +134,14 @@ public sealed class LiveQuerySpec(JournalCluster cluster)
 
         Task[] reads = [.. Enumerable.Range(0, count).Select(async i =>
         {
-            await foreach (object _ in RaftPersistence.Get(system).Client.Pages.EventsOf($"idle {i}", 1, 1, i % 2 == 0, over.Token))
+            JournalClient client = RaftPersistence.Get(system).Client;
+            if (ofLargeEvents)
+            {
+                await client.Blobs.LoadAsync(new(Blob: 1, Length: 1, []), i % 2 == 0, over.Token);
+                return;
+            }
+
+            await foreach (object _ in client.Pages.EventsOf($"idle {i}", 1, 1, i % 2 == 0, over.Token))
             {
                 return;
             }
