@@ -11,6 +11,9 @@ namespace RaftActors.Persistence.Plugins;
 /// <summary>The plugin <c>akka.persistence.journal.raft</c>.</summary>
 internal sealed class ReplicatedJournal(Config config) : AsyncWriteJournal
 {
+    /// <summary>Each is a row that the voters insert while all other writes wait. The limit on bytes would allow 16 million.</summary>
+    public const int TagsInAtomicWrite = 500_000;
+
     // Deserializing takes most of a recovery, so a second thread takes half of a page with at least this many events.
     private const int MinEventsToShare = 200;
 
@@ -154,12 +157,13 @@ internal sealed class ReplicatedJournal(Config config) : AsyncWriteJournal
         {
             Refusals.CheckLimit(events.Count, Limits.EventsInAtomicWrite, "An atomic write", "events");
             records = new (long, EventRecord)[events.Count];
-            (int count, long bytes) = (0, 0);
+            (int count, long bytes, long allTags) = (0, 0, 0);
             foreach (IPersistentRepresentation persistent in events)
             {
                 (object value, string[] tags) = persistent.Payload is Tagged tagged
                     ? (tagged.Payload, [.. tagged.Tags.Order(StringComparer.Ordinal)])
                     : (persistent.Payload, Array.Empty<string>());
+                Refusals.CheckLimit(allTags += tags.Length, TagsInAtomicWrite, "An atomic write", "tags on all its events");
                 Array.ForEach(tags, Refusals.CheckTag);
                 Payload payload = _plugin.Serializer.Serialize(value);
                 EventRecord record = new(tags, now, persistent.WriterGuid, persistent.Manifest ?? "", payload);
