@@ -14,12 +14,18 @@ namespace RaftActors.Node.Migration;
 /// <summary>The tables of Akka.Persistence.Sql.</summary>
 /// <remarks>
 /// That plugin remembers the highest number of an ID in a row that is marked as deleted, and never delivers such rows. An export writes
-/// them too: one for each fully deleted ID, its own mark, and one at the highest offset. All but that one have negative offsets.
+/// them too: at negative offsets one for each fully deleted ID and its own mark, one at the highest offset, and some in a restore's gap.
 /// </remarks>
 internal sealed class SqlSide(JournalConfig config, SqlDatabase journal, SqlDatabase? snapshots) : IJournalSide, IAsyncDisposable
 {
     private const string OwnId = "raftactors-export";
     private const long MarkOffset = -1;
+
+    // Only a restore raises offsets so far.
+    private const long RestoredOffsets = 1_000_000_000_000;
+
+    // The plugin's default of journal-sequence-retrieval.batch-size.
+    private const int OffsetsInBatch = 10_000;
 
     public string Name => $"table {(Tables.SchemaName is { Length: > 0 } schema ? schema + "." : "")}{Rows.TableName} of {journal.Name}";
 
@@ -190,6 +196,11 @@ internal sealed class SqlSide(JournalConfig config, SqlDatabase journal, SqlData
             await journal.InsertAsync([DeletedRow(head, OwnId, 1)]).ConfigureAwait(false);
         }
 
+        if (head > RestoredOffsets)
+        {
+            await PadGapAsync().ConfigureAwait(false);
+        }
+
         if (head > 0)
         {
             long last = await ReadHeadAsync().ConfigureAwait(false);
@@ -260,6 +271,21 @@ internal sealed class SqlSide(JournalConfig config, SqlDatabase journal, SqlData
             long highest = Math.Max(id.Highest, noted.GetValueOrDefault(id.Key));
             return new StoredId(id.Key, highest, id.First - 1 ?? highest);
         });
+    }
+
+    /// <summary>
+    /// The plugin's queries wait 10 s for missing offsets, and then count through them, which never ends in the gap of a restore. They skip
+    /// to the highest offset 10 s after they have read that, so each start would be a race. A batch with a small gap delays them first.
+    /// </summary>
+    private async Task PadGapAsync()
+    {
+        long below = await Rows.Where(static r => r.Ordering > 0 && r.Ordering <= RestoredOffsets).MaxAsync(static r => (long?)r.Ordering)
+            .ConfigureAwait(false) ?? 0;
+        if (below + OffsetsInBatch < RestoredOffsets)
+        {
+            await journal.InsertAsync([.. Enumerable.Range(2, OffsetsInBatch).Select(i => DeletedRow(below + i, OwnId, i))])
+                .ConfigureAwait(false);
+        }
     }
 
     private Task DeletePageAsync(StoredId[] ids) => journal.InTransactionAsync(async () =>

@@ -2,6 +2,7 @@ extern alias Node;
 
 using System.Runtime.CompilerServices;
 using Akka.Configuration;
+using Microsoft.Data.Sqlite;
 using Node::RaftActors.Node.Migration;
 using RaftActors.Persistence.Format;
 
@@ -110,6 +111,22 @@ public sealed class JournalCopySpec : IAsyncLifetime, IDisposable
         await _raft.AppendAsync(events);
 
         await Import().FinishAsync();
+    }
+
+    [Fact]
+    public async Task An_export_must_keep_the_gap_of_a_restore_out_of_the_first_batch_of_offsets_that_has_a_gap()
+    {
+        await ChangeAsync("UPDATE journal SET ordering = 67000000000000 WHERE persistence_id = 'b'");
+        await Import().FinishAsync();
+        await using SqlSide back = await OpenAsync("new");
+
+        await new JournalCopy(_raft, back, _progress).FinishAsync();
+
+        await using SqliteConnection file = new(Database("new"));
+        await file.OpenAsync();
+        await using SqliteCommand end = new("SELECT ordering FROM journal WHERE ordering > 1 ORDER BY ordering LIMIT 1 OFFSET 9999", file);
+        Assert.Equal(10_002L, await end.ExecuteScalarAsync());
+        Assert.Equal(3, (long)(await new JournalCopy(_sql, back, _progress).VerifyAsync())["persistence_ids"]!);
     }
 
     [Fact]
