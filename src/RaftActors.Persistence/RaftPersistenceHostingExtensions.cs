@@ -5,6 +5,7 @@ using Akka.Persistence.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Hosting;
 using RaftActors.Hosting;
+using RaftActors.Persistence.Client;
 
 namespace RaftActors.Persistence;
 
@@ -52,6 +53,7 @@ public static class RaftPersistenceHostingExtensions
         return builder
             .AddHocon(options.ToConfig().WithFallback(RaftPersistence.DefaultConfig()), HoconAddMode.Append)
             .WithRaftRemoting(options.Tls)
+            .WithActors((system, _) => options.CheckInForce(PersistenceSettings.Read(system.Settings.Config)))
             .WithActors((system, _) => RaftPersistence.Get(system))
             .AddStartup((system, _) => RaftPersistence.Get(system).Started.WaitAsync(Stopping(system)));
     }

@@ -9,6 +9,8 @@ namespace RaftActors.Persistence;
 /// <summary>The options of <c>WithRaftPersistence</c>.</summary>
 public sealed class RaftPersistenceOptions
 {
+    private const string DefaultStream = "raft-persistence";
+
     /// <summary>
     /// Where the voters listen: <c>akka.tcp://system@host:port</c>, or <c>host:port</c> if their actor system is named like this one.
     /// Leave it empty on a node of <c>WithRaft</c> to make that node a voter.
@@ -16,7 +18,7 @@ public sealed class RaftPersistenceOptions
     public IReadOnlyList<string> Voters { get; set; } = [];
 
     /// <summary>The name of the journal's stream. Applications that share voters need one each. Another name is another journal.</summary>
-    public string Stream { get; set; } = "raft-persistence";
+    public string Stream { get; set; } = DefaultStream;
 
     /// <summary>How long a write or a read is retried, from 1 to 50 seconds; 20 by default. It should outlast several elections.</summary>
     public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(20);
@@ -37,4 +39,24 @@ public sealed class RaftPersistenceOptions
           timeout = {{(long)PersistenceSettings.CheckTimeout(nameof(Timeout), Timeout).TotalMilliseconds}}ms
         }
         """));
+
+    /// <summary>Other HOCON takes precedence, and the application would silently run on another journal than these name.</summary>
+    internal void CheckInForce(PersistenceSettings settings)
+    {
+        if (Stream != DefaultStream && Stream != settings.Stream)
+        {
+            throw Overridden(nameof(Stream), Stream, $"'{settings.Stream}'");
+        }
+
+        if (Voters is { Count: > 0 } && !Voters.ToHashSet(StringComparer.Ordinal).SetEquals(settings.Voters))
+        {
+            throw Overridden(nameof(Voters), string.Join(", ", Voters), $"[{string.Join(", ", settings.Voters)}]");
+        }
+
+        static RaftConfigurationException Overridden(string key, string value, string inForce) => new(
+            key,
+            value,
+            $"{PersistenceSettings.Path} already has {inForce}, from HOCON or another call of WithRaftPersistence. An actor system has "
+            + "one replicated journal, so set this in one place");
+    }
 }

@@ -92,6 +92,21 @@ public sealed class HostingSpec
         Assert.Equal("raft-actors.journal.plugin", (await Assert.ThrowsAsync<RaftConfigurationException>(() => cluster.StartAsync(1))).Key);
     }
 
+    [Fact]
+    public async Task Options_that_earlier_settings_override_must_stop_the_start()
+    {
+        Assert.Equal("Stream", await RefusedKeyAsync(akka => akka
+            .WithRaftPersistence(options => options.Stream = "orders").WithRaftPersistence(options => options.Stream = "stock")));
+        Assert.Equal("Voters", await RefusedKeyAsync(akka => akka
+            .AddHocon(RaftPersistence.DefaultConfig(), HoconAddMode.Append).WithRaftPersistence(o => o.Voters = ["127.0.0.1:1"])));
+
+        static async Task<string> RefusedKeyAsync(Action<AkkaConfigurationBuilder> setup)
+        {
+            await using HostCluster cluster = new(1, streams: setup);
+            return (await Assert.ThrowsAsync<RaftConfigurationException>(() => cluster.StartAsync(1))).Key;
+        }
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
