@@ -42,7 +42,7 @@ public sealed class PostgreSqlMoveSpec(PostgreSqlServer server) : IClassFixture<
             cluster.Command("import", "--sql", source, "--connection", $"{database};Application Name=resumed").Start();
         await resumed.UntilAsync(async () => resumed.HasExited || await IsCopyingAsync(database));
         RaftStream member = RaftStreams.Get(cluster.System(1)).GetStream(RaftStreamOptions.IdOf("raft-persistence"));
-        await cluster.StopAsync((int)(await member.GetStatusAsync()).Leader.Value);
+        await cluster.StopAsync((int)(await Poll.UntilAsync(() => member.GetStatusAsync(), status => !status.Leader.IsNone)).Leader.Value);
         (await resumed.WaitAsync()).MustBe(0, "\"events\":5003,\"persistence_ids\":4,\"snapshots\":1");
 
         moved = Service.OnRaft(cluster.System(cluster.Running.First()));
