@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Text;
 using RaftActors.Configuration;
 
 namespace RaftActors.Hosting;
@@ -33,13 +32,7 @@ public sealed class RaftStreamOptions
     public static StreamId IdOf(string name)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
-        uint hash = 2166136261;
-        foreach (byte b in Encoding.UTF8.GetBytes(name))
-        {
-            hash = (hash ^ b) * 16777619;
-        }
-
-        return new StreamId(hash);
+        return RaftSettings.IdOf(name);
     }
 
     internal StreamDefinition Define(string name, RaftSettings node, Func<IStateMachine> stateMachine) => new()

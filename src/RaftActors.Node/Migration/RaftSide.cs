@@ -140,7 +140,12 @@ internal sealed class RaftSide(JournalClient journal, string stream) : IJournalS
             NodeAnswer answer = await asked.ConfigureAwait(false);
             if (answer.Reports.FirstOrDefault(report => report.StreamId == meant.Value || report.Stream == stream) is { } member)
             {
-                return (answer.Address, new StreamId(member.StreamId), member.Name);
+                return member.StreamId == meant.Value
+                    ? (answer.Address, meant, member.Name)
+                    : throw new MigrationException(
+                        $"Stream {stream} has the ID {member.StreamId}, and applications look for it under {meant.Value}. Remove its id "
+                        + "from raft-actors.streams on the voters.",
+                        ExitCode.Configuration);
             }
 
             others.Add(answer);

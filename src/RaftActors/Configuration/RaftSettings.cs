@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.ComponentModel;
 using System.Globalization;
 using System.Runtime.CompilerServices;
+using System.Text;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using RaftActors.Dispatch;
@@ -168,6 +169,18 @@ public sealed class RaftSettings
         });
     }
 
+    /// <summary>The default ID of a stream: the FNV-1a hash of its name. It is part of the stored format.</summary>
+    internal static StreamId IdOf(string name)
+    {
+        uint hash = 2166136261;
+        foreach (byte b in Encoding.UTF8.GetBytes(name))
+        {
+            hash = (hash ^ b) * 16777619;
+        }
+
+        return new StreamId(hash);
+    }
+
     private static NodeId ParseNodeId(string? text, string key, bool allowNone)
     {
         if (!uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out uint id) || (id == 0 && !allowNone))
@@ -219,7 +232,10 @@ public sealed class RaftSettings
 
             Config stream = elements[i].ToConfig();
             SettingsKeys.CheckStream(stream, _referenceStreamDefaults, path);
-            string? idText = stream.HasPath("id") ? stream.GetString("id") : null;
+            string? name = stream.HasPath("name") ? stream.GetString("name") : null;
+            string? idText = stream.HasPath("id") ? stream.GetString("id")
+                : string.IsNullOrWhiteSpace(name) ? null
+                : IdOf(name).Value.ToString(CultureInfo.InvariantCulture);
             if (!uint.TryParse(idText, NumberStyles.None, CultureInfo.InvariantCulture, out uint id))
             {
                 throw new RaftConfigurationException($"{path}.id", idText, "must be a number from 0 to 4294967295");
@@ -238,7 +254,7 @@ public sealed class RaftSettings
 
             Config? settings = stream.HasPath("settings") ? stream.GetConfig("settings") : null;
             ForStream(settings, $"{path}.settings");
-            streams.Add(new ConfiguredStream(new StreamId(id), stream.HasPath("name") ? stream.GetString("name") : null, machine, settings, stream, path));
+            streams.Add(new ConfiguredStream(new StreamId(id), name, machine, settings, stream, path));
         }
 
         if (streams.Count > 0)

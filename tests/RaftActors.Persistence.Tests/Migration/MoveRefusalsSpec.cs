@@ -46,6 +46,18 @@ public sealed class MoveRefusalsSpec
     }
 
     [Fact]
+    public async Task A_journal_that_no_application_would_find_must_be_refused()
+    {
+        await using HostCluster cluster = new(1, streams: akka =>
+            akka.WithRaftStream<JournalStateMachine>("shop", stream => stream.Id = 2));
+        await cluster.StartAllAsync();
+
+        (await Tool.RunAsync(
+            "persistence", "import", "--nodes", cluster.Address(1), "--stream", "shop", "--provider", "SQLite.MS", "--connection", "none"))
+            .MustBe(3, $"has the ID 2, and applications look for it under {RaftStreamOptions.IdOf("shop").Value}");
+    }
+
+    [Fact]
     public async Task A_wrong_database_must_be_reported_without_its_password_and_leave_the_journal_usable()
     {
         await using MovingCluster cluster = await MovingCluster.StartNewAsync(voters: 1);

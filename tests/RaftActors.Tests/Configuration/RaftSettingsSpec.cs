@@ -33,6 +33,16 @@ public sealed class RaftSettingsSpec
         Assert.Equal(0, settings.Remoting.MaxFrameBytes);
     }
 
+    [Fact]
+    public void A_stream_without_an_ID_must_get_that_of_its_name()
+    {
+        RaftSettings settings = new(ConfigurationFactory.ParseString("""
+            raft-actors { node-id = 1, nodes.1 = "a:1", streams = [ { name = raft-persistence, state-machine = x } ] }
+            """));
+
+        Assert.Equal(718727636u, Assert.Single(settings.Streams).Id.Value);
+    }
+
     [Theory]
     [InlineData("raft-actors.stream-defaults.election-timout-min = 1s", "raft-actors.stream-defaults.election-timout-min", "raft-actors.stream-defaults.election-timeout-min")]
     [InlineData("raft-actors.node-idd = 1", "raft-actors.node-idd", "raft-actors.node-id")]
@@ -64,6 +74,7 @@ public sealed class RaftSettingsSpec
     [InlineData("raft-actors.streams = 1", "raft-actors.streams")]
     [InlineData("raft-actors.streams = [ 1 ]", "raft-actors.streams[0]")]
     [InlineData("raft-actors.streams = [ { id = x, state-machine = y } ]", "raft-actors.streams[0].id")]
+    [InlineData("raft-actors.streams = [ { state-machine = y } ]", "raft-actors.streams[0].id")]
     [InlineData("raft-actors.streams = [ { id = 1 } ]", "raft-actors.streams[0].state-machine")]
     [InlineData("raft-actors.streams = [ { id = 1, state-machine = x }, { id = 1, state-machine = x } ]", "raft-actors.streams[1].id")]
     [InlineData("raft-actors.streams = [ { id = 1, state-machine = x } ]", "raft-actors.node-id")]
