@@ -89,7 +89,8 @@ internal sealed class Connection
     /// <summary>Logs a failure that the caller will retry, and waits for that.</summary>
     public Task PauseAfterAsync(string failure, CancellationToken cancellation)
     {
-        if (_failures.MayWrite(Now, out _))
+        // Live queries outlast their node's voter at every stop.
+        if (CoordinatedShutdown.Get(_system).ShutdownReason is null && _failures.MayWrite(Now, out _))
         {
             LogLines.Waiting(Log, failure);
         }

@@ -25,6 +25,7 @@ public sealed class StopOrderSpec
         CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseClusterExiting, "write", async () =>
         {
             late = (await diary.Ask<long>("last words", Poll.Limit), [.. streams.Streams]);
+            await RaftPersistence.Get(system).Client.Connection.PauseAfterAsync("a normal stop", CancellationToken.None);
             return Done.Instance;
         });
 
@@ -33,6 +34,7 @@ public sealed class StopOrderSpec
         Assert.Equal(1, late.Number);
         Assert.Equal([RaftStreamOptions.IdOf("raft-persistence")], late.Running);
         Assert.Empty(streams.Streams);
+        Assert.DoesNotContain(cluster.Log, line => $"{line.Message}".Contains("a normal stop", StringComparison.Ordinal));
     }
 
     private sealed class Idle : IStateMachine<string, int>
