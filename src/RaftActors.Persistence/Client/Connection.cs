@@ -112,6 +112,9 @@ internal sealed class Connection
 
     private async Task<byte[]> AskAsync(object message, CancellationToken cancellation)
     {
+        // A request stays open when its caller stops waiting, so readers that are cancelled together must not send one each.
+        cancellation.ThrowIfCancellationRequested();
+
         // The client answers within its timeout, unless it has stopped with the actor system. The application's ask-timeout must not apply.
         byte[] answer = await _client.Ask<byte[]>(message, System.Threading.Timeout.InfiniteTimeSpan, Terminated)
             .WaitAsync(cancellation).ConfigureAwait(false);

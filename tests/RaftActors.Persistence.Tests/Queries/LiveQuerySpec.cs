@@ -150,6 +150,6 @@ public sealed class LiveQuerySpec(JournalCluster cluster)
 
         await over.CancelAsync();
         await Task.WhenAll(reads).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        Assert.DoesNotContain(reads, read => read.IsFaulted);
+        Assert.Empty(reads.Select(read => read.Exception?.InnerException?.Message).OfType<string>().Distinct());
     }
 }
