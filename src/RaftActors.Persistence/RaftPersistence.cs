@@ -36,7 +36,7 @@ public sealed class RaftPersistence : IExtension
         catch (ArgumentException e)
         {
             throw new RaftConfigurationException(
-                $"{PersistenceSettings.Path}.voters",
+                PersistenceSettings.VotersKey,
                 string.Join(", ", voters),
                 "each must be host:port or akka.tcp://system@host:port",
                 e);

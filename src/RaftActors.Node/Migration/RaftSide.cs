@@ -11,9 +11,6 @@ namespace RaftActors.Node.Migration;
 /// <summary>The replicated journal, through the client that its plugins use.</summary>
 internal sealed class RaftSide(JournalClient journal, string stream) : IJournalSide
 {
-    // A command must not be retried for longer than its session lasts.
-    private static readonly TimeSpan MaxTimeout = TimeSpan.FromSeconds(50);
-
     public string Name => $"stream {stream}";
 
     public bool CommitsOutOfOrder => false;
@@ -34,7 +31,7 @@ internal sealed class RaftSide(JournalClient journal, string stream) : IJournalS
             {
                 Stream = id,
                 Members = [.. nodes.Addresses.Select(address => FullAddress(address, supervisor.Path.Address.System))],
-                Timeout = nodes.Timeout < MaxTimeout ? nodes.Timeout : MaxTimeout,
+                Timeout = nodes.Timeout < PersistenceSettings.MaxTimeout ? nodes.Timeout : PersistenceSettings.MaxTimeout,
             });
             await client.ReadStatusAsync(limit.Token).ConfigureAwait(false);
             return new RaftSide(client, name);

@@ -44,7 +44,7 @@ internal sealed class BlobClient(Connection connection)
                 // Otherwise the uploads that queue up in an outage would fail one after the other.
                 if (Volatile.Read(ref _failedAt) > since.Ticks && connection.Now - since >= connection.Timeout)
                 {
-                    throw new RaftActorsException($"Not stored: the journal was unavailable for {connection.Timeout.TotalSeconds:0} s.");
+                    throw new RaftActorsException($"Not stored: {connection.Unavailable}.");
                 }
 
                 await connection.ProposeAsync(Array.ConvertAll(parts, Encode)).ConfigureAwait(false);

@@ -69,7 +69,7 @@ internal sealed class ChangeFeed(Connection connection)
             catch (Exception)
             {
                 // The actor system is terminating. The readers learn that from their next read.
-                Wake(new Changes(-1, IsComplete: false, [], []));
+                Wake(Changes.Unlisted(-1));
             }
         }
     }
@@ -84,7 +84,7 @@ internal sealed class ChangeFeed(Connection connection)
         {
             // If the cause lasts, the readers' own queries fail with it.
             await connection.PauseAfterAsync(e.Message, CancellationToken.None).ConfigureAwait(false);
-            return new Changes(-1, IsComplete: false, [], []);
+            return Changes.Unlisted(-1);
         }
     }
 

@@ -48,6 +48,9 @@ internal sealed class Connection
 
     public TimeSpan Now => _system.Scheduler.MonotonicClock;
 
+    /// <summary>Why a request was never sent: its timeout ran out while it waited behind others that failed.</summary>
+    public string Unavailable => $"the journal was unavailable for {Timeout.TotalSeconds:0} s";
+
     /// <summary>Applies encoded operations exactly once, in one command.</summary>
     /// <exception cref="ProposalFailedException">There was no result in time.</exception>
     public async Task<Outcome[]> ProposeAsync(IReadOnlyCollection<byte[]> operations)

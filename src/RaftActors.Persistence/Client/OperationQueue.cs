@@ -49,7 +49,7 @@ internal sealed class OperationQueue(Connection connection)
             {
                 batch.ForEach(waiting => waiting.TrySetException(e));
                 TakeOverdue().ForEach(waiting => waiting.TrySetException(
-                    new RaftActorsException($"Not stored: the journal was unavailable for {connection.Timeout.TotalSeconds:0} s.", e)));
+                    new RaftActorsException($"Not stored: {connection.Unavailable}.", e)));
             }
         }
     }

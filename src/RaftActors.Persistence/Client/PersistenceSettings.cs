@@ -9,6 +9,10 @@ namespace RaftActors.Persistence.Client;
 internal sealed record PersistenceSettings(IReadOnlyList<string> Voters, string Stream, TimeSpan Timeout)
 {
     public const string Path = "akka.persistence.raft";
+    public const string VotersKey = Path + ".voters";
+
+    /// <summary>A command must not be retried for longer than its session lasts, by default a minute.</summary>
+    public static readonly TimeSpan MaxTimeout = TimeSpan.FromSeconds(50);
 
     private static readonly string[] Keys = ["voters", "stream", "timeout"];
     private static readonly string[] Plugins =
@@ -28,8 +32,7 @@ internal sealed record PersistenceSettings(IReadOnlyList<string> Voters, string 
         : throw new RaftConfigurationException(
             key, timeout.ToString("c", CultureInfo.InvariantCulture), "must be between 1 and 50 seconds, such as 00:00:20");
 
-    // A command must not be retried for longer than its session lasts, by default a minute.
-    private static bool IsAllowed(TimeSpan timeout) => timeout >= TimeSpan.FromSeconds(1) && timeout <= TimeSpan.FromSeconds(50);
+    private static bool IsAllowed(TimeSpan timeout) => timeout >= TimeSpan.FromSeconds(1) && timeout <= MaxTimeout;
 
     // A misspelled or misplaced "voters" would make this node a voter.
     private static void CheckKeys(Config config)
@@ -59,10 +62,10 @@ internal sealed record PersistenceSettings(IReadOnlyList<string> Voters, string 
 
     private static string[] ReadVoters(Config config)
     {
-        HoconValue voters = config.GetValue($"{Path}.voters");
+        HoconValue voters = config.GetValue(VotersKey);
         return voters.IsObject() || (voters.IsString() && voters.GetString() is { Length: > 0 })
             || voters.GetArray().Any(static voter => !voter.IsString() || voter.GetString() is null)
-            ? throw new RaftConfigurationException($"{Path}.voters", TextOf(voters), "must be a list, such as [\"host:4001\"]")
+            ? throw new RaftConfigurationException(VotersKey, TextOf(voters), "must be a list, such as [\"host:4001\"]")
             : [.. voters.GetStringList()];
     }
 

@@ -29,7 +29,7 @@ internal sealed class ReadGate(Connection connection, int limit, bool waitsForev
             // Otherwise the requests that queue up in an outage would time out one after the other.
             if (_outage is { } outage && connection.Now - since >= connection.Timeout)
             {
-                throw new RaftActorsException($"Not read: the journal was unavailable for {connection.Timeout.TotalSeconds:0} s.", outage);
+                throw new RaftActorsException($"Not read: {connection.Unavailable}.", outage);
             }
 
             Interlocked.Increment(ref _requests);

@@ -2,14 +2,13 @@ using Akka.Actor;
 using Akka.Configuration;
 using RaftActors.Configuration;
 using RaftActors.Journal;
+using static RaftActors.Persistence.Client.PersistenceSettings;
 
 namespace RaftActors.Persistence.Client;
 
 /// <summary>Whether this node is a voter of the journal, and where its client finds the voters.</summary>
 internal sealed record VoterRole(bool IsVoter, IReadOnlyList<string> Voters)
 {
-    private const string VotersKey = PersistenceSettings.Path + ".voters";
-
     /// <exception cref="RaftConfigurationException">The settings do not lead to any voter, or contradict each other.</exception>
     public static VoterRole Of(ExtendedActorSystem system, PersistenceSettings settings)
     {

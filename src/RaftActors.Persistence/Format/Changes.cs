@@ -7,6 +7,9 @@ namespace RaftActors.Persistence.Format;
 /// <param name="Tags">The tags.</param>
 internal sealed record Changes(long Head, bool IsComplete, IReadOnlyCollection<string> Ids, IReadOnlyCollection<string> Tags)
 {
+    /// <summary>Any persistence ID or tag may have new events.</summary>
+    public static Changes Unlisted(long head) => new(head, IsComplete: false, [], []);
+
     public static Changes Decode(byte[] bytes) =>
         Binary.Decode(bytes, static from => new Changes(from.ReadNumber(), from.ReadBoolean(), from.ReadTexts(), from.ReadTexts()));
 

@@ -18,6 +18,9 @@ internal static class Limits
     public const int EventsInAtomicWrite = 100_000;
     public const int Snapshot = 1 << 30;
 
+    /// <summary>Each is a row that the voters insert while all other writes wait. The limit on bytes would allow 16 million.</summary>
+    public const int TagsInAtomicWrite = 500_000;
+
     /// <summary>The highest offset that an import may bring, so that the counter cannot overflow.</summary>
     public const long Offset = 1L << 62;
 

@@ -11,9 +11,6 @@ namespace RaftActors.Persistence.Plugins;
 /// <summary>The plugin <c>akka.persistence.journal.raft</c>.</summary>
 internal sealed class ReplicatedJournal(Config config) : AsyncWriteJournal
 {
-    /// <summary>Each is a row that the voters insert while all other writes wait. The limit on bytes would allow 16 million.</summary>
-    public const int TagsInAtomicWrite = 500_000;
-
     // Deserializing takes most of a recovery, so a second thread takes half of a page with at least this many events.
     private const int MinEventsToShare = 200;
 
@@ -163,7 +160,7 @@ internal sealed class ReplicatedJournal(Config config) : AsyncWriteJournal
                 (object value, string[] tags) = persistent.Payload is Tagged tagged
                     ? (tagged.Payload, [.. tagged.Tags.Order(StringComparer.Ordinal)])
                     : (persistent.Payload, Array.Empty<string>());
-                Refusals.CheckLimit(allTags += tags.Length, TagsInAtomicWrite, "An atomic write", "tags on all its events");
+                Refusals.CheckLimit(allTags += tags.Length, Limits.TagsInAtomicWrite, "An atomic write", "tags on all its events");
                 Array.ForEach(tags, Refusals.CheckTag);
                 Payload payload = _plugin.Serializer.Serialize(value);
                 EventRecord record = new(tags, now, persistent.WriterGuid, persistent.Manifest ?? "", payload);

@@ -74,7 +74,7 @@ internal sealed class EventReader(Sql sql, OffsetTable offsets)
         long head = offsets.ReadStatus().Head;
         if (request.Offset < 0 || head - request.Offset is < 0 or > MaxRows)
         {
-            return new Changes(head, IsComplete: false, [], []);
+            return Changes.Unlisted(head);
         }
 
         HashSet<string> ids = new(StringComparer.Ordinal);
@@ -87,7 +87,7 @@ internal sealed class EventReader(Sql sql, OffsetTable offsets)
             Array.ForEach(Binary.Decode((byte[])rows[1], static record => record.ReadTexts()), tag => Add(tags, tag));
         }
 
-        return room >= 0 ? new Changes(head, IsComplete: true, ids, tags) : new Changes(head, IsComplete: false, [], []);
+        return room >= 0 ? new Changes(head, IsComplete: true, ids, tags) : Changes.Unlisted(head);
 
         void Add(HashSet<string> names, string name) => room -= names.Add(name) ? Binary.Utf8.GetByteCount(name) + 2 : 0;
     }

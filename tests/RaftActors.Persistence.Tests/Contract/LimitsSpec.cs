@@ -2,7 +2,6 @@ using System.Globalization;
 using Akka.Persistence.Journal;
 using Akka.Persistence.Query;
 using RaftActors.Persistence.Format;
-using RaftActors.Persistence.Plugins;
 using RaftActors.Persistence.Tests.Queries;
 using static RaftActors.Persistence.Tests.Contract.JournalCluster;
 using static RaftActors.Persistence.Tests.Contract.Samples;
@@ -43,7 +42,7 @@ public sealed class LimitsSpec(JournalCluster cluster)
             [half, half, "too much"],
             [.. Enumerable.Repeat("event", Limits.EventsInAtomicWrite + 1)],
             [new Tagged("event", ["half a pair \ud800"])],
-            [.. Enumerable.Repeat(manyTags, (ReplicatedJournal.TagsInAtomicWrite / 1000) + 1)],
+            [.. Enumerable.Repeat(manyTags, (Limits.TagsInAtomicWrite / 1000) + 1)],
             ["stored"],
         ]);
 
@@ -52,7 +51,7 @@ public sealed class LimitsSpec(JournalCluster cluster)
         ExpectLimit(Limits.AtomicWrite, rejections[2]);
         ExpectLimit(Limits.EventsInAtomicWrite, rejections[3]);
         Assert.Contains("A tag must be valid Unicode", rejections[4]?.Message, StringComparison.Ordinal);
-        ExpectLimit(ReplicatedJournal.TagsInAtomicWrite, rejections[5]);
+        ExpectLimit(Limits.TagsInAtomicWrite, rejections[5]);
         Assert.Equal(["stored"], await actor.RecoverAsync());
     }
 
