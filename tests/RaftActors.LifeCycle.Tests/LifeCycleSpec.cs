@@ -40,7 +40,7 @@ public sealed class LifeCycleSpec
 
     [Fact]
     public Task Persistent_actors_and_their_projection_get_through_restores_and_a_forced_recovery() => RunPlansAsync(
-        "17 3 automatic 25 disk Wait Backup Restart:62+Partition Restore:0 Restore:4 Recover");
+        "18 3 automatic 25 disk Backup Restart:62+Partition Restore:0 Restore:4 Recover");
 
     [Fact]
     public Task A_service_keeps_its_promises_through_random_lives() => RunAsync(

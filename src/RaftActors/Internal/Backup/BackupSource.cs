@@ -62,8 +62,10 @@ internal sealed class BackupSource(
     private async Task<StreamBackup> WriteAsync(RaftStream stream, BackupWriter writer, CancellationToken cancellation)
     {
         DateTimeOffset takenAt = environment.Clock.Date;
-        LogIndex needed = await ReadIndexAsync(stream, cancellation).ConfigureAwait(false);
         Lazy<SnapshotStorage> storage = SnapshotStorage.Of(stream.Link, environment, system);
+        using ReaderLease lease = new();
+        HeldLogExport heldLog = new(stream.Link, environment.Clock, storage, cancellation) { Lease = lease };
+        LogIndex needed = await ReadIndexAsync(stream, heldLog, cancellation).ConfigureAwait(false);
         using IDisposable hold = stream.Link.Status.IsOnDisk
             ? await CopyStoreAsync(stream, needed, cancellation).ConfigureAwait(false)
             : pins.Hold(SnapshotStorage.IdOf(PersistenceIds.Of(stream.Id, stream.NodeId)));
@@ -74,8 +76,7 @@ internal sealed class BackupSource(
         (StreamStatus status, StoredSnapshotHeader? snapshot, CommittedLog log) = contents;
         if (snapshot is not null)
         {
-            snapshot = await new HeldLogExport(stream.Link, environment.Clock, storage.Value, cancellation).ExtendAsync(snapshot)
-                .ConfigureAwait(false);
+            snapshot = await heldLog.ExtendAsync(snapshot).ConfigureAwait(false);
         }
 
         StreamBackup backup = new()
@@ -211,11 +212,13 @@ internal sealed class BackupSource(
     }
 
     /// <summary>An index that covers every acknowledged write, confirmed by a quorum. Waits for an election that is under way.</summary>
-    private async Task<LogIndex> ReadIndexAsync(RaftStream stream, CancellationToken cancellation)
+    private async Task<LogIndex> ReadIndexAsync(RaftStream stream, HeldLogExport heldLog, CancellationToken cancellation)
     {
         TimeSpan deadline = Now + (2 * stream.Link.Settings.ClientTimeout);
         while (true)
         {
+            // The lease comes first, so that it sees the readers' positions at every index where the backup may end.
+            bool isLeased = await heldLog.TryLeaseAsync().ConfigureAwait(false);
             ReadAnswer answer = await stream.ReadBarrierAsync(ReadConsistency.Linearizable, cancellation).ConfigureAwait(false);
             StreamStatus status = await stream.ProbeAsync(cancellation).ConfigureAwait(false);
             if (status.Membership.Find(stream.NodeId) is { Kind: MemberKind.LogOnly })
@@ -223,12 +226,12 @@ internal sealed class BackupSource(
                 throw new BackupException("it is a log-only member, which has no state. Ask another node");
             }
 
-            if (answer is ReadCompleted completed)
+            if (answer is ReadCompleted completed && isLeased)
             {
                 return completed.AppliedIndex;
             }
 
-            ReadFailed failed = (ReadFailed)answer;
+            ReadFailed failed = answer as ReadFailed ?? new("it cannot tell which commands its readers hold", NodeId.None, CanRetry: true);
             if (!failed.CanRetry || Now >= deadline)
             {
                 throw new BackupException($"it cannot confirm that it has every acknowledged write ({failed.Reason})");

@@ -74,7 +74,7 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
     {
         if (input is ReaderState readers)
         {
-            machine.Readers = readers;
+            ports.Held.Learn(readers);
         }
 
         Core.Step(Conditions, input);

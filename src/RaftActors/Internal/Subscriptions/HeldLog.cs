@@ -19,18 +19,20 @@ internal sealed class HeldLog(
     INode node, Applying applying, MachineView machine, IActorRef stateMachine, Lazy<SnapshotStorage> storage, RaftClock clock)
     : ILogHolder
 {
+    private readonly HashSet<ReaderLease> _leases = [];
     private Task<HeldCommands?> _received = Task.FromResult<HeldCommands?>(null);
     private LogIndex _receivedAt;
 
     public SnapshotExtension? Extension => machine.Typed is null ? null : new(
-        (header, end) => new HeldLogExport(node.Link, clock, storage.Value, end).ExtendAsync(header),
+        (header, end) => new HeldLogExport(node.Link, clock, storage, end).ExtendAsync(header),
         (log, peer) => ReaderLogLines.SentWithoutHeldLog(log, node.Link.Id, node.Link.Self, peer));
 
     // A member that is being rebuilt may not know the readers.
     public bool NeedsBaseSnapshot => machine.Typed is not null && (applying.HasStopped || Readers.Any(r => r.Position < Base));
 
-    /// <summary>The readers whose commands this member has, or may have, lowest first.</summary>
-    private (string Name, LogIndex Position)[] Readers => [.. All.Where(r => r.Position >= Base || MayHaveReceived(r.Position))];
+    /// <summary>The readers whose commands this member has, or may have, lowest first. A backup adds their earlier positions.</summary>
+    private (string Name, LogIndex Position)[] Readers =>
+        [.. Readable(All.Concat(_leases.Where(lease => !lease.IsOver).SelectMany(lease => lease.Readers)))];
 
     private IEnumerable<(string Name, LogIndex Position)> All =>
         machine.Readers.Positions.OrderBy(r => r.Value).Select(r => (r.Key, new LogIndex(r.Value)));
@@ -57,6 +59,13 @@ internal sealed class HeldLog(
     /// <summary>Starts to find out what <see cref="Readers"/> would otherwise have to assume.</summary>
     public void Prepare() => _ = Readers;
 
+    /// <summary>The state machine's actor has reported a change.</summary>
+    public void Learn(ReaderState readers)
+    {
+        machine.Readers = readers;
+        UpdateLeases();
+    }
+
     public void Compact(RaftInput.SnapshotTaken taken)
     {
         LogIndex before = Base;
@@ -66,7 +75,7 @@ internal sealed class HeldLog(
             Readers = readers.Length == 0 ? null : [.. readers.Select(r => LogIndex.Max(r.Position, before))],
             MaxReaderLag = node.Link.Settings.SnapshotReservedForReaders,
         });
-        foreach ((string name, LogIndex position) in readers.Where(r => LogIndex.Max(r.Position, before) < Base))
+        foreach ((string name, LogIndex position) in readers.Intersect(All).Where(r => LogIndex.Max(r.Position, before) < Base))
         {
             ReaderLogLines.ReaderLeftBehind(node.Log, node.Link.Id, node.Link.Self, name, position.Value);
         }
@@ -94,8 +103,19 @@ internal sealed class HeldLog(
         };
     }
 
-    public void Take(PendingReaders request) =>
-        _ = AnswerAsync(request, node.Core.AppliedIndex < Base ? null : [.. All.Select(r => r.Position)]);
+    public void Take(PendingReaders request)
+    {
+        if (request.Lease is { } lease)
+        {
+            _leases.Add(lease);
+            UpdateLeases();
+        }
+
+        // The events that a leased position needs are in the backup's snapshot, even if this member has dropped them since.
+        (IEnumerable<(string Name, LogIndex Position)> readers, LogIndex events) =
+            request.Lease is null ? (All, EventsAfter) : (Readers, LogIndex.Zero);
+        _ = AnswerAsync(request, node.Core.AppliedIndex < Base ? null : [.. readers.Select(r => r.Position)], events);
+    }
 
     /// <summary>Answers a position whose events are gone.</summary>
     public void Refuse(PendingCommandPage request)
@@ -138,11 +158,11 @@ internal sealed class HeldLog(
         }
     }
 
-    private async Task AnswerAsync(PendingReaders request, LogIndex[]? positions)
+    private async Task AnswerAsync(PendingReaders request, LogIndex[]? positions, LogIndex events)
     {
         try
         {
-            LogIndex earliest = positions is [_, ..] ? await EarliestAsync().ConfigureAwait(false) : default;
+            LogIndex earliest = positions is [_, ..] ? await EarliestAsync(Received, Base, KnownAfter, events).ConfigureAwait(false) : default;
             request.Answer(positions?.Where(p => p >= earliest).ToArray());
         }
         catch (Exception)
@@ -166,6 +186,18 @@ internal sealed class HeldLog(
             return null;
         }
     }
+
+    private void UpdateLeases()
+    {
+        _leases.RemoveWhere(static lease => lease.IsOver);
+        foreach (ReaderLease lease in _leases)
+        {
+            lease.Readers = [.. Readable(All.Concat(lease.Readers)).DistinctBy(r => r.Name)];
+        }
+    }
+
+    private IEnumerable<(string Name, LogIndex Position)> Readable(IEnumerable<(string Name, LogIndex Position)> readers) =>
+        readers.Where(r => r.Position >= Base || MayHaveReceived(r.Position)).OrderBy(r => r.Position);
 
     private bool MayHaveReceived(LogIndex position) =>
         Received is not { IsCompletedSuccessfully: true } known || known.Result?.After <= position;

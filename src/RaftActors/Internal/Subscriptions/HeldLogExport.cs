@@ -10,7 +10,7 @@ namespace RaftActors.Internal.Subscriptions;
 /// Adds the <see cref="HeldCommands"/> to a snapshot that leaves this member. It reads them as a subscription does, and stores nothing:
 /// what does not fit in memory is read again when its block is due.
 /// </summary>
-internal sealed class HeldLogExport(StreamLink link, RaftClock clock, SnapshotStorage storage, CancellationToken cancellation)
+internal sealed class HeldLogExport(StreamLink link, RaftClock clock, Lazy<SnapshotStorage> storage, CancellationToken cancellation)
 {
     private const int ChunkBytes = 256 << 10;
     private const int MaxBytesInMemory = 16 << 20;
@@ -18,6 +18,12 @@ internal sealed class HeldLogExport(StreamLink link, RaftClock clock, SnapshotSt
     private const int MaxFailedPages = 5;
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(20);
+
+    /// <summary>For a backup. A member needs none, because the log after the snapshot tells it how far the readers have come.</summary>
+    public ReaderLease? Lease { get; init; }
+
+    /// <summary>Starts the <see cref="Lease"/>. False if the member cannot do that at the moment.</summary>
+    public async Task<bool> TryLeaseAsync() => await AskForReadersAsync().ConfigureAwait(false) is not null;
 
     /// <summary>A header whose blocks the storage loads like those of any other; the same header if no reader needs more.</summary>
     /// <exception cref="HeldLogException">The commands cannot be read.</exception>
@@ -27,7 +33,7 @@ internal sealed class HeldLogExport(StreamLink link, RaftClock clock, SnapshotSt
         {
             try
             {
-                LogIndex[] readers = await AskAsync<LogIndex[]?>(then => new PendingReaders { OnAnswer = then }).ConfigureAwait(false)
+                LogIndex[] readers = await AskForReadersAsync().ConfigureAwait(false)
                     ?? throw new HeldLogException("the member has not loaded its state");
                 List<Chunk> chunks = await ScanAsync(readers, snapshot.Info.Last.Index).ConfigureAwait(false);
                 return chunks.Count == 0 ? snapshot : await ComposeAsync(snapshot, chunks).ConfigureAwait(false);
@@ -72,7 +78,7 @@ internal sealed class HeldLogExport(StreamLink link, RaftClock clock, SnapshotSt
 
     private async Task<StoredSnapshotHeader> ComposeAsync(StoredSnapshotHeader snapshot, List<Chunk> chunks)
     {
-        (long prefix, long held) = await SnapshotContent.MeasureAsync(PiecedBytes.Of(storage, snapshot)).ConfigureAwait(false);
+        (long prefix, long held) = await SnapshotContent.MeasureAsync(PiecedBytes.Of(storage.Value, snapshot)).ConfigureAwait(false);
         byte[] table = HeldCommands.EncodeTable([.. chunks.Select(c => (c.After, c.Last, c.Size))]);
         byte[] head = [.. SnapshotContent.HeadWithExtension(prefix - held, table.Length + chunks.Sum(c => (long)c.Size)), .. table];
         PiecedBytes content = new();
@@ -84,8 +90,8 @@ internal sealed class HeldLogExport(StreamLink link, RaftClock clock, SnapshotSt
         }
 
         // Without the commands that this snapshot had when it came here.
-        content.Add(storage, snapshot, SnapshotContent.HeadSize + held);
-        return await storage.ComposeAsync(snapshot.Info, content, link.Settings.SnapshotBlockBytes, cancellation).ConfigureAwait(false);
+        content.Add(storage.Value, snapshot, SnapshotContent.HeadSize + held);
+        return await storage.Value.ComposeAsync(snapshot.Info, content, link.Settings.SnapshotBlockBytes, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Encodes commands up to an index, or until there are enough. The same range always gives the same bytes.</summary>
@@ -136,6 +142,8 @@ internal sealed class HeldLogExport(StreamLink link, RaftClock clock, SnapshotSt
             await Task.Delay(RetryAfter, clock.Timers, cancellation).ConfigureAwait(false);
         }
     }
+
+    private Task<LogIndex[]?> AskForReadersAsync() => AskAsync<LogIndex[]?>(then => new PendingReaders { Lease = Lease, OnAnswer = then });
 
     // Not through the request's own task, which always continues on the thread pool, even in virtual time.
     private async Task<T> AskAsync<T>(Func<Action<T>, PendingRequest<T>> create)
