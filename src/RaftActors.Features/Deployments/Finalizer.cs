@@ -10,7 +10,7 @@ namespace RaftActors.Features.Deployments;
 /// </summary>
 /// <remarks>
 /// It keeps no decision. One that no stream commits at once is forgotten, so it cannot take effect in the middle of a later rollback.
-/// No node knows all others, so its poll spreads from node to node, unlike a <see cref="MemberPoll{TReport}"/>.
+/// No node knows all others, so its question spreads from node to node.
 /// </remarks>
 internal sealed class Finalizer : EffectQueue
 {
@@ -21,12 +21,11 @@ internal sealed class Finalizer : EffectQueue
 
     private readonly INodeSurvey _survey;
     private readonly long _id;
-    private readonly Dictionary<long, NodeReport> _reports = [];
+    private readonly Poll<long, NodeReport> _poll;
     private readonly Dictionary<long, (long Round, NodeMember Via, NodeId From)> _routes = [];
     private readonly List<OpenRequest> _requests = [];
     private readonly FeatureTimer _soon;
     private readonly FeatureTimer _again;
-    private readonly FeatureTimer _roundEnd;
     private FeatureOptions _options;
     private long _round;
     private TimeSpan _now;
@@ -42,7 +41,7 @@ internal sealed class Finalizer : EffectQueue
     {
         (_survey, _options, _id) = (survey, defaults, id);
         (_soon, _again) = (new FeatureTimer(this, Poll), new FeatureTimer(this, Poll));
-        _roundEnd = new FeatureTimer(this, () => Conclude(new DeploymentVerdict(_reports.Values)));
+        _poll = new Poll<long, NodeReport>(this, reporter => reporter != id);
     }
 
     public void Step(TimeSpan now, IFeatureInput input)
@@ -90,7 +89,7 @@ internal sealed class Finalizer : EffectQueue
     {
         _soon.Cancel();
         _again.Cancel();
-        _roundEnd.Cancel();
+        _poll.End();
         NodeMember[] members = [.. _survey.Members];
         NodeMember? waiting = members.FirstOrDefault(member => member.AwaitsDecision);
         if (waiting is null && _requests.Count == 0)
@@ -100,10 +99,16 @@ internal sealed class Finalizer : EffectQueue
 
         _options = (waiting ?? members.FirstOrDefault())?.Options ?? _options;
         _startedAt = _now;
-        _reports.Clear();
-        _roundEnd.Start(_options.ElectionTimeoutMin);
-        Spread(new DeploymentPoll(_id, ++_round, _requests.Exists(request => request.HasReleased), _waitsFor, []));
-        ConcludeIfComplete();
+        _poll.Begin(++_round);
+        DeploymentPoll question = new(_id, _round, _requests.Exists(request => request.HasReleased), _waitsFor, []);
+
+        // This node's own report is taken with each of the others, so that it is as fresh as the last of them.
+        DeploymentVerdict? verdict = null;
+        _poll.AskOnce(
+            () => Spread(question),
+            _options.ElectionTimeoutMin,
+            () => (verdict = new DeploymentVerdict([_survey.Take(), .. _poll.Reports.Values])).IsComplete,
+            () => Conclude(verdict!));
     }
 
     /// <summary>Sends the poll to each node that shares a stream with this one and has not been asked.</summary>
@@ -151,7 +156,7 @@ internal sealed class Finalizer : EffectQueue
         {
             // The leaders here need a decision of this node, from answers that are as fresh as without a hold.
             _releasedUntil = _now + via.Options.ElectionTimeoutMax;
-            if (!_roundEnd.IsRunning)
+            if (!_poll.IsWaiting)
             {
                 PollSoon();
             }
@@ -168,25 +173,14 @@ internal sealed class Finalizer : EffectQueue
                 Emit(new SendVia(route.Via, route.From, report));
             }
         }
-        else if (report.Round == _round && _roundEnd.IsRunning)
+        else
         {
-            _reports[report.Reporter] = report.Node;
-            ConcludeIfComplete();
-        }
-    }
-
-    private void ConcludeIfComplete()
-    {
-        _reports[_id] = _survey.Take();
-        if (new DeploymentVerdict(_reports.Values) is { IsComplete: true } verdict)
-        {
-            Conclude(verdict);
+            _poll.Take(report.Reporter, report.Round, report.Node);
         }
     }
 
     private void Conclude(DeploymentVerdict verdict)
     {
-        _roundEnd.Cancel();
         bool isReleased = _requests.Count > 0 || _now < _releasedUntil;
         bool isHeld = verdict.IsHeld && !isReleased;
         bool decides = verdict.Gap != BuildGap.None && !verdict.IsBlocked && !isHeld;

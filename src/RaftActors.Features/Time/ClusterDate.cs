@@ -42,7 +42,7 @@ internal sealed class ClusterDate(FeatureContext member)
     /// <summary>True if the date is recent enough for the log. Polls the voters when it is not, or soon will not be.</summary>
     public bool Confirm()
     {
-        if (!_offsets.IsRepeating && (!IsKnown || member.Now - _agreedAt >= RefreshAfter))
+        if (!_offsets.IsWaiting && (!IsKnown || member.Now - _agreedAt >= RefreshAfter))
         {
             _offsets.Begin(++_round, new DatePoll(_round));
             _offsets.Take(member.Self, _round, _ownAtPoll = OwnOffset);
@@ -55,7 +55,7 @@ internal sealed class ClusterDate(FeatureContext member)
     // The time in transit makes a report look earlier, never later. A repetition would look earlier still.
     public void OnReport(NodeId from, DateReport report)
     {
-        bool isLate = !_offsets.IsRepeating;
+        bool isLate = !_offsets.IsWaiting;
         if (!_offsets.Reports.ContainsKey(from) && _offsets.Take(from, report.Poll, report.Ticks - member.Now.Ticks) && isLate
             && IsSettled())
         {
@@ -67,7 +67,7 @@ internal sealed class ClusterDate(FeatureContext member)
     {
         // Clocks that disagree wait for the others to settle it, but not for long. A stream that commits with a minority must continue.
         StreamMembership membership = member.Raft.Membership;
-        bool hasWaited = !_offsets.IsRepeating || _offsets.Age >= member.Options.ElectionTimeoutMin / 2;
+        bool hasWaited = !_offsets.IsWaiting || _offsets.Age >= member.Options.ElectionTimeoutMin / 2;
         return _offsets.IsComplete
             || (Reached(out long latest) is ({ } date, true) && latest - date <= Tolerance.Ticks)
             || (hasWaited && membership.Voters.Count(_offsets.Reports.ContainsKey) >= membership.Quorum.ReadSize(membership.Voters.Length));

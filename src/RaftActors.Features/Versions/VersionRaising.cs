@@ -128,7 +128,7 @@ internal sealed class VersionRaising : Feature
         if (IsFounding)
         {
             _founders.AskAll();
-            if (!_founders.IsRepeating)
+            if (!_founders.IsWaiting)
             {
                 _founders.RepeatUntil(HaveFoundersReported, Found);
             }
