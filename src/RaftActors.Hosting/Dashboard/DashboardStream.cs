@@ -42,7 +42,7 @@ internal sealed class DashboardStream
     /// <summary>0 if none is known.</summary>
     public uint Leader { get; }
 
-    /// <summary>That of the member that is furthest behind.</summary>
+    /// <summary>That of the member that lags the most.</summary>
     public long? Lag => Members.Max(m => m.Lag);
 
     /// <summary>One of the whole stream comes first.</summary>

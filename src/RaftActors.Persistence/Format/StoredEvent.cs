@@ -1,6 +1,6 @@
 namespace RaftActors.Persistence.Format;
 
-/// <summary>An event with its place in the journal.</summary>
+/// <summary>An event with its position in the journal.</summary>
 /// <param name="Offset">Its position in the total order.</param>
 /// <param name="Id">Its persistence ID; empty in the pages of one ID.</param>
 /// <param name="SequenceNr">Its number.</param>

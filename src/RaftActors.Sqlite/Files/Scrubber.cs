@@ -53,7 +53,7 @@ internal sealed class Scrubber(string file, StoreOptions options, FailureLatch f
         }
     }
 
-    /// <summary>A version raise may have computed sums anew, which then include the drift.</summary>
+    /// <summary>A version raise may have recomputed sums, which then include the drift.</summary>
     public void OnVersionRaised()
     {
         lock (_gate)

@@ -221,7 +221,7 @@ internal sealed class GraphCapture
         }
     }
 
-    // Memory and ArraySegment are boxed anew each time, and are equal if they show the same part of the same array.
+    // Memory and ArraySegment are boxed again each time, and are equal if they show the same part of the same array.
     private void Save(object value, object copy, CapturedInstances instances)
     {
         if (value is ValueType)
