@@ -134,6 +134,7 @@ public sealed partial class RaftStreams : IExtension
             throw new StreamStartException(definition.Id, "the node is shutting down");
         }
 
+        Environment.Catalogs.CheckRange(definition.Id, definition.Label, definition.Catalog);
         StreamSettings settings = Check(definition);
         if (!_isFilterChecked)
         {
@@ -279,7 +280,6 @@ public sealed partial class RaftStreams : IExtension
     private StreamSettings Check(StreamDefinition definition)
     {
         string path = $"stream {definition.Id}";
-        CheckRange(definition.Id, definition.Label, definition.Catalog);
         if (definition.StateMachine is null)
         {
             throw new RaftConfigurationException($"{path}.state-machine", null, "must be given");

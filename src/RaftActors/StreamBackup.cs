@@ -1,4 +1,4 @@
-using RaftActors.Internal.Backup;
+using RaftActors.Internal.NodeServices;
 
 namespace RaftActors;
 

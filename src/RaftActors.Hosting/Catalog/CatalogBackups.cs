@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using RaftActors.Internal.Backup;
+using RaftActors.Internal.NodeServices;
 
 namespace RaftActors.Hosting.Catalog;
 

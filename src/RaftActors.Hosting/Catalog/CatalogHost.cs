@@ -56,9 +56,7 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
     {
         // A mistake should stop the deployment, not the first tenant.
         Link.Streams.Settings.ForStream(_settings, $"catalog {Link.Name}.settings");
-        TenantBuild.Register(Link, _stateMachine(), () => WhyNotReady);
-        Link.ReserveIds();
-        CatalogRequests.Register(this);
+        Link.Register(_stateMachine(), () => WhyNotReady, words => CatalogRequests.TryRunAsync(this, words));
         return Task.CompletedTask;
     }
 

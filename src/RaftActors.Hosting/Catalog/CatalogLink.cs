@@ -2,13 +2,17 @@ using System.Collections.Concurrent;
 using System.Text;
 using Akka.Actor;
 using Akka.Event;
+using RaftActors.Administration;
 using RaftActors.Configuration;
+using RaftActors.Features.Versions;
 using RaftActors.Hosting.Leaders;
 using RaftActors.Hosting.Problems;
 using RaftActors.Internal.Clients;
+using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Retries;
 using RaftActors.Internal.Sessions;
 using RaftActors.Internal.Timing;
+using RaftActors.Internal.TypedMachines;
 
 namespace RaftActors.Hosting.Catalog;
 
@@ -47,8 +51,31 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
 
     public static TimeSpan ElectionTimeoutOf(RaftStream stream) => stream.Link.Settings.ElectionTimeoutMax;
 
+    /// <summary>Makes the catalog known to the runtime, before its stream starts.</summary>
+    /// <param name="sample">A state machine of its streams, to learn the build from. It is shut down.</param>
+    /// <param name="whyNotReady">Null once this node has started its replicas.</param>
+    /// <param name="answerOperator">See <see cref="CatalogRequests"/>.</param>
     /// <exception cref="RaftConfigurationException">A stream or another catalog has one of this catalog's ids.</exception>
-    public void ReserveIds() => Streams.Reserve(CatalogBackups.KeyOf(name, FirstId));
+    public void Register(IStateMachine sample, Func<string?> whyNotReady, Func<string[], Task<AdminReply?>> answerOperator)
+    {
+        Build build = sample is ITypedMachine typed
+            ? new Build(sample.StateMachineVersion, LogRules.CurrentFormat, typed.Schema)
+            : new Build(sample.StateMachineVersion, 0, []);
+        sample.OnShutdown();
+        CatalogKey key = CatalogBackups.KeyOf(name, FirstId);
+        LocalCatalogs catalogs = Streams.Environment.Catalogs;
+        catalogs.Add(new LocalCatalog(key, build, whyNotReady, IsDrained, answerOperator));
+
+        // Streams of the HOCON configuration may still be starting.
+        foreach (StreamId id in Streams.Settings.Streams.Select(s => s.Id).Union(Streams.Streams).Where(key.Contains))
+        {
+            catalogs.CheckRange(id, Streams.TryGetStream(id, out RaftStream? running) ? running.Definition.Label : id.ToString(), null);
+        }
+
+        bool IsDrained(NodeId node) =>
+            View.State is var state && state.Nodes.GetValueOrDefault(node.Value) is { IsDraining: true }
+            && state.RemainingOn(node.Value) == 0;
+    }
 
     /// <summary>Its commands delete and move streams, so remote clients must not send any.</summary>
     public StreamDefinition DefineOwnStream(RaftSettings settings) =>

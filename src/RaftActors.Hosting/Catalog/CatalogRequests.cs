@@ -1,5 +1,6 @@
 using System.Globalization;
 using RaftActors.Administration;
+using RaftActors.Internal.NodeServices;
 
 namespace RaftActors.Hosting.Catalog;
 
@@ -12,16 +13,16 @@ internal static class CatalogRequests
     public const string List = "catalogs";
     public const string Drain = "drain";
 
-    /// <summary>Adds them to the requests that the catalog's node answers.</summary>
-    public static void Register(CatalogHost catalog) => catalog.Link.Streams.AddOperatorRequests(words => TryRunAsync(catalog, words));
-
-    private static async Task<AdminReply?> TryRunAsync(CatalogHost catalog, string[] words) => words switch
+    /// <summary>Null for any other request.</summary>
+    public static async Task<AdminReply?> TryRunAsync(CatalogHost catalog, string[] words) => words switch
     {
-        [List] => new AdminReply(true, [.. catalog.Link.Streams.Catalogs.Select(c => $"{Text(c.First)} {Text(c.Last)} {c.Name}")]),
+        [List] => new AdminReply(true, [.. catalog.Link.Streams.Environment.Catalogs.Keys.Select(LineOf)]),
         [Drain, var first, var id] when first == Text(catalog.Link.FirstId) && MembershipWords.TryNode(id, out NodeId node) =>
             new AdminReply(true, [Text(await catalog.BeginDrainAsync(node, CancellationToken.None).ConfigureAwait(false))]),
         _ => null,
     };
+
+    private static string LineOf(CatalogKey key) => $"{Text(key.First)} {Text(key.Last)} {key.Name}";
 
     private static string Text(long number) => number.ToString(CultureInfo.InvariantCulture);
 }

@@ -33,14 +33,14 @@ internal static class RaftHealth
 
         // Streams of a catalog come and go, and other nodes route around a replica that cannot serve. They can only degrade a node,
         // unless its build is too old for them: that concerns all of them, and has to stop a rollback that comes too late.
-        bool IsPlaced(StreamStatus status) => streams.Catalogs.Any(catalog => catalog.Contains(status.Stream));
+        bool IsPlaced(StreamStatus status) => streams.Environment.Catalogs.OwnerOf(status.Stream) is not null;
         StreamStatus[] troubled = [.. all.Where(s => (!s.IsReady || s.Health != StreamHealth.Healthy) && !(IsPlaced(s) && IsInTransit(s)))];
 
         // Even an expired certificate only degrades: open connections go on serving, and all nodes' certificates may expire together.
         string[] reasons = [.. troubled.Select(Describe), .. RaftTransport.GetCertificateWarnings(system)];
 
         // A stream whose actor has crashed has no status any more.
-        string[] faults = [.. streams.Liveness.Faults, .. OutdatedCatalogs(streams.Environment.Builds)];
+        string[] faults = [.. streams.Liveness.Faults, .. OutdatedCatalogs(streams.Environment)];
         bool cannotServe = troubled.Any(s => !s.IsReady && (!IsPlaced(s) || s.Health == StreamHealth.NeedsUpgrade));
         HealthStatus status = faults.Length > 0 || cannotServe ? HealthStatus.Unhealthy
             : reasons.Length > 0 ? HealthStatus.Degraded
@@ -51,11 +51,11 @@ internal static class RaftHealth
         return new HealthCheckResult(status, description, data: DataOf(all));
     }
 
-    private static IEnumerable<string> OutdatedCatalogs(LocalBuilds builds) =>
-        from catalog in builds.Catalogs
-        let finalized = builds.OfTenants(catalog.Key)?.Build.Version
-        where finalized > catalog.Value.Build.Version
-        select $"catalog {catalog.Key} has finalized state machine version {finalized}; this node has {catalog.Value.Build.Version}";
+    private static IEnumerable<string> OutdatedCatalogs(NodeEnvironment node) =>
+        from catalog in node.Catalogs.All
+        let finalized = node.Builds.OfTenants(catalog.Key.Name)?.Build.Version
+        where finalized > catalog.Build.Version
+        select $"catalog {catalog.Key.Name} has finalized state machine version {finalized}; this node has {catalog.Build.Version}";
 
     private static bool IsInTransit(StreamStatus status) =>
         status.Health is StreamHealth.Starting or StreamHealth.CatchingUp or StreamHealth.Removed or StreamHealth.Stopped

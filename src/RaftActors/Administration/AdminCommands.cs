@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text.Json;
+using RaftActors.Internal.NodeServices;
 
 namespace RaftActors.Administration;
 
@@ -52,9 +53,9 @@ internal static class AdminCommands
             return await streams.Backups.RunAsync(words).ConfigureAwait(false);
         }
 
-        foreach (Func<string[], Task<AdminReply?>> added in streams.AddedRequests)
+        foreach (LocalCatalog catalog in streams.Environment.Catalogs.All)
         {
-            if (await added(words).ConfigureAwait(false) is { } reply)
+            if (await catalog.AnswerOperator(words).ConfigureAwait(false) is { } reply)
             {
                 return reply;
             }

@@ -53,7 +53,7 @@ internal sealed class BackupRequests(ActorSystem system, RaftStreams streams)
             ? stream
             : throw new BackupException($"Stream {id} does not run on this node."))];
         return found.Length > 0
-            ? new BackupSource(system, streams.Environment, Pins, found, streams.Catalogs) { OnCopying = onCopying }
+            ? new BackupSource(system, streams.Environment, Pins, found) { OnCopying = onCopying }
             : throw new BackupException("There is no stream to back up.");
     }
 

@@ -5,6 +5,7 @@ using Akka.Configuration;
 using RaftActors.Administration;
 using RaftActors.Configuration;
 using RaftActors.Internal.Backup;
+using RaftActors.Internal.NodeServices;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Support;
 using static RaftActors.Tests.Backup.BackupSite;

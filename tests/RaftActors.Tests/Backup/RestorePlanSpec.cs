@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using RaftActors.Internal.Backup;
+using RaftActors.Internal.NodeServices;
 
 namespace RaftActors.Tests.Backup;
 

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Configuration;
+using RaftActors.Administration;
 using RaftActors.Features.Versions;
 using RaftActors.Internal.NodeServices;
 using RaftActors.TestKit;
@@ -137,7 +138,9 @@ internal sealed class Fleet : IDisposable
         if (stream == Catalog)
         {
             Build build = new(_versions.GetValueOrDefault(node, 1), 0, [.. TenantSchema]);
-            this[node].Environment.Builds.AddCatalog(CatalogName, new CatalogBuild(build, () => null, id => Drained.Contains(id.Value)));
+            CatalogKey key = new(CatalogName, Catalog + 1, uint.MaxValue);
+            this[node].Environment.Catalogs.Add(
+                new LocalCatalog(key, build, () => null, id => Drained.Contains(id.Value), _ => Task.FromResult<AdminReply?>(null)));
         }
 
         _ = this[node].StartStreamAsync(new StreamDefinition

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
+using RaftActors.Internal.NodeServices;
 
 namespace RaftActors.Internal.Backup;
 

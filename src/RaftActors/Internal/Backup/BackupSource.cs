@@ -16,8 +16,7 @@ namespace RaftActors.Internal.Backup;
 /// Produces the backup of streams that run on this node, one after the other. Each is a snapshot if the state machine gives one, and
 /// the committed entries that the snapshot does not cover: none, some or the whole log. A state on disk is always a copy.
 /// </summary>
-internal sealed class BackupSource(
-    ActorSystem system, NodeEnvironment environment, SnapshotPins pins, RaftStream[] streams, IReadOnlyList<CatalogKey> catalogs)
+internal sealed class BackupSource(ActorSystem system, NodeEnvironment environment, SnapshotPins pins, RaftStream[] streams)
 {
     /// <summary>Each lasts <c>snapshot-timeout</c>, which a large state may need several times.</summary>
     private const int MaxSnapshotWaits = 60;
@@ -84,7 +83,7 @@ internal sealed class BackupSource(
             BackupId = _id,
             Id = stream.Id,
             Name = stream.Definition.Name,
-            Catalog = catalogs.FirstOrDefault(c => c.Name == stream.Definition.Catalog),
+            Catalog = environment.Catalogs.Named(stream.Definition.Catalog)?.Key,
             Identity = status.Identity,
             TakenAt = takenAt,
             Term = status.Term,

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using RaftActors.Internal.NodeServices;
 
 namespace RaftActors.Internal.Backup;
 

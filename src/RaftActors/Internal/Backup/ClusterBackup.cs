@@ -1,6 +1,7 @@
 using System.IO.Pipelines;
 using Akka.Actor;
 using RaftActors.Configuration;
+using RaftActors.Internal.NodeServices;
 
 namespace RaftActors.Internal.Backup;
 
@@ -34,7 +35,7 @@ internal sealed class ClusterBackup
         _survey = new(system, streams, ((ExtendedActorSystem)system).Provider.DefaultAddress, NodeTimeout);
         _clock = streams.Environment.Clock;
         _retryTimeout = 2 * streams.Settings.StreamDefaults.ClientTimeout;
-        _localCatalogs = streams.Catalogs;
+        _localCatalogs = streams.Environment.Catalogs.Keys;
     }
 
     /// <summary>In a tool, in place of a node of release 0.3.0.</summary>

@@ -61,7 +61,7 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
     {
         StreamDefinition stream = node.Link.Definition;
         string? catalog = stream.IsCatalog ? stream.Name : stream.Catalog;
-        Build? tenants = stream.IsCatalog && catalog is not null ? environment.Builds.Catalogs.GetValueOrDefault(catalog)?.Build : null;
+        Build? tenants = stream.IsCatalog ? environment.Catalogs.Named(catalog)?.Build : null;
         OwnBuild build = new(machine.Traits, environment.Builds, catalog, isTenant: stream.Catalog is not null, tenants);
         FeatureContext member = new(node.Core, node.Link.Settings.ToFeatureOptions(), machine.Traits, build, _rules, Conditions);
         _core = new FeatureCore(member);

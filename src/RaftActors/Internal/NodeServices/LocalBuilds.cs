@@ -10,7 +10,6 @@ namespace RaftActors.Internal.NodeServices;
 internal sealed class LocalBuilds : IKnownBuilds
 {
     private readonly ConcurrentDictionary<StreamContext, MemberBuild> _members = new();
-    private readonly ConcurrentDictionary<string, CatalogBuild> _catalogs = new();
     private readonly ConcurrentDictionary<string, FinalizedBuild> _tenants = new();
     private readonly ConcurrentDictionary<long, FinalizedBuild> _siblings = new();
     private readonly Lock _lock = new();
@@ -28,11 +27,6 @@ internal sealed class LocalBuilds : IKnownBuilds
         get => _waitsFor;
         set => _waitsFor = value;
     }
-
-    public IReadOnlyDictionary<string, CatalogBuild> Catalogs => _catalogs;
-
-    /// <summary>Has to be called before the catalog's stream starts.</summary>
-    public void AddCatalog(string name, CatalogBuild catalog) => _catalogs[name] = catalog;
 
     public FinalizedBuild? OfTenants(string? catalog) => catalog is null ? null : _tenants.GetValueOrDefault(catalog);
 

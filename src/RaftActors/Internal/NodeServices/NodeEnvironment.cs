@@ -35,6 +35,8 @@ internal sealed record NodeEnvironment(
     /// <summary>What the members run, and what is finalized.</summary>
     public LocalBuilds Builds { get; } = new();
 
+    public LocalCatalogs Catalogs { get; } = new();
+
     /// <summary>Sends and receives the node heartbeats.</summary>
     public IActorRef Heartbeats { get; set; } = ActorRefs.Nobody;
 

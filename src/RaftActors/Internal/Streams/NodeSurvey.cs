@@ -32,7 +32,8 @@ internal sealed class NodeSurvey(RaftStreams streams, NodeEnvironment environmen
     public NodeReport Take()
     {
         StreamLink[] declared = [.. Declared];
-        string? absent = environment.Builds.Catalogs.Keys.Except(declared.Select(link => link.Definition.Name)).Min(StringComparer.Ordinal);
+        string? absent = environment.Catalogs.Keys.Select(catalog => catalog.Name).Except(declared.Select(link => link.Definition.Name))
+            .Min(StringComparer.Ordinal);
         string trouble = streams.IsShuttingDown ? "is shutting down" : absent is null ? "" : $"has not started catalog {absent}";
         return new NodeReport(
             streams.NodeId,
@@ -81,7 +82,7 @@ internal sealed class NodeSurvey(RaftStreams streams, NodeEnvironment environmen
             return survey with { Trouble = "", HasStopped = false };
         }
 
-        CatalogBuild? catalog = link.Definition.IsCatalog ? environment.Builds.Catalogs.GetValueOrDefault(link.Definition.Label) : null;
+        LocalCatalog? catalog = link.Definition.IsCatalog ? environment.Catalogs.Named(link.Definition.Label) : null;
         ILookup<bool, NodeId> isOptional = build.Membership.Members.Concat(build.Membership.Outgoing).DistinctBy(m => m.Id)
             .ToLookup(m => m.Kind == MemberKind.LogOnly || catalog?.IsDrained(m.Id) == true, m => m.Id);
         survey = survey with
@@ -99,7 +100,7 @@ internal sealed class NodeSurvey(RaftStreams streams, NodeEnvironment environmen
         return catalog is null ? survey : WithTenants(survey, catalog);
     }
 
-    private MemberSurvey WithTenants(MemberSurvey survey, CatalogBuild catalog)
+    private MemberSurvey WithTenants(MemberSurvey survey, LocalCatalog catalog)
     {
         if (survey.Trouble.Length == 0 && catalog.WhyNotReady() is { } why)
         {

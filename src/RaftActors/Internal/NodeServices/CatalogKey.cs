@@ -1,4 +1,4 @@
-namespace RaftActors.Internal.Backup;
+namespace RaftActors.Internal.NodeServices;
 
 /// <summary>A catalog, with the range of ids that it assigns.</summary>
 internal sealed record CatalogKey(string Name, uint First, uint Last)

@@ -1,0 +1,16 @@
+using RaftActors.Administration;
+using RaftActors.Features.Versions;
+
+namespace RaftActors.Internal.NodeServices;
+
+/// <summary>
+/// All that a running node knows about a catalog, even if it holds none of its replicas. RaftActors.Hosting registers it before the
+/// catalog's stream starts. The functions are thread-safe.
+/// </summary>
+/// <param name="Key">Its name and range of ids.</param>
+/// <param name="Build">This node's build of the tenants' state machine.</param>
+/// <param name="WhyNotReady">Null once this node has started its replicas.</param>
+/// <param name="IsDrained">True for a node that holds no replica and will get none.</param>
+/// <param name="AnswerOperator">Gets the words of an operator's request, and returns null if it does not know it.</param>
+internal sealed record LocalCatalog(
+    CatalogKey Key, Build Build, Func<string?> WhyNotReady, Func<NodeId, bool> IsDrained, Func<string[], Task<AdminReply?>> AnswerOperator);
