@@ -16,6 +16,20 @@ public sealed class FolderOrderSpec
         Assert.Equal(Directory.GetDirectories(Internal).Select(Path.GetFileName).Order(), _order.Order());
 
     [Fact]
+    public void The_page_must_name_every_folder_of_every_project()
+    {
+        string source = Path.Combine(Repository.Root, "src");
+        string[] lines = File.ReadAllLines(Path.Combine(Repository.Root, "docs", "ARCHITECTURE.md"));
+
+        Assert.Empty(
+            from folder in Directory.GetFiles(source, "*.cs", SearchOption.AllDirectories).Select(Path.GetDirectoryName).Distinct()
+            let path = Path.GetRelativePath(source, folder).Split(Path.DirectorySeparatorChar)
+            where path is [not "RaftActors.Templates", not ("bin" or "obj"), ..]
+                && !lines.Any(line => Regex.IsMatch(line, $@"^\|.*[`\[]{path[^1]}[`\]]"))
+            select string.Join('/', path));
+    }
+
+    [Fact]
     public void A_folder_must_use_only_the_folders_before_it()
     {
         // A sibling namespace can be named without a using directive, as in "Typed.ObjectCodec".
