@@ -8,23 +8,25 @@ using Xunit;
 namespace RaftActors.Dcf.Tests;
 
 /// <summary>Callbacks that are not about entries, and what a node tells about others.</summary>
-public sealed class DcfCallbacksSpec : IDisposable
+public sealed class DcfCallbacksSpec : IAsyncLifetime
 {
     private static readonly StreamId One = new(1);
     private static readonly StreamId Two = new(2);
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly DcfCluster _cluster = new();
 
-    public void Dispose() => _folder.Dispose();
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
     [Fact]
     public async Task Log_lines_reach_the_application_and_say_that_a_log_in_memory_does_not_survive()
     {
         ConcurrentQueue<(LogLevel Level, string Message)> lines = new();
         Config inMemory = ConfigurationFactory.ParseString("akka.persistence.journal.plugin = akka.persistence.journal.inmem");
-        await using Dcf node = new(new DcfOptions { DataPath = _folder.Path, Config = inMemory });
+        await using Dcf node = new(new DcfOptions { DataPath = _cluster.Folder.Path, Config = inMemory });
         node.RegisterLogOutput((level, _, message, _) => lines.Enqueue((level, message)));
-        await node.StartAsync(1, $"1$1$127.0.0.1${FreePort.Next()}$LEADER");
+        await node.StartAsync(1, _cluster.OneNode);
         await Poll.UntilAsync(
             () => lines.Any(l => l.Level == LogLevel.WarningLevel && l.Message.Contains("in memory", StringComparison.Ordinal)),
             what: "the warning has come");
@@ -37,12 +39,12 @@ public sealed class DcfCallbacksSpec : IDisposable
     {
         ConcurrentQueue<int> prepared = new();
         ConcurrentQueue<int> unprepared = new();
-        await using Dcf node = new(new DcfOptions { DataPath = _folder.Path });
+        await using Dcf node = new(new DcfOptions { DataPath = _cluster.Folder.Path });
         node.RegisterThreadMemctxInit(() => prepared.Enqueue(Environment.CurrentManagedThreadId));
         node.RegisterAfterWriter((_, _, _, _, _) => Check());
         node.RegisterStatusNotify((_, _) => Check());
         node.RegisterElectionNotify((_, _) => Check());
-        await node.StartAsync(1, $"1$1$127.0.0.1${FreePort.Next()}$LEADER");
+        await node.StartAsync(1, _cluster.OneNode);
         for (int i = 0; i < 50; i++)
         {
             Assert.True((await node.UniversalWriteAsync(One, "x"u8.ToArray())).IsCommitted);
@@ -64,10 +66,9 @@ public sealed class DcfCallbacksSpec : IDisposable
     [Fact]
     public async Task The_node_named_LEADER_leads_and_roles_are_promotions_and_demotions()
     {
-        int[] ports = [FreePort.Next(), FreePort.Next(), FreePort.Next()];
-        string cluster = string.Join(",", ports.Select((port, i) => $"1${i + 1}$127.0.0.1${port}${(i == 2 ? "LEADER" : "FOLLOWER")}"));
-        TestNode[] nodes = [.. Enumerable.Range(1, 3).Select(id => new TestNode(_folder.Path, (uint)id, alone: false, inFiles: true))];
-        await Task.WhenAll(nodes.Select(n => n.Dcf.StartAsync(n.Id, cluster)));
+        string cluster = _cluster.Describe("FOLLOWER FOLLOWER LEADER");
+        TestNode[] nodes = _cluster.CreateAll();
+        await DcfCluster.StartAsync(nodes, cluster);
         await Poll.UntilAsync(() => nodes.All(n => n.Leaders.Any(l => !l.Leader.IsNone)), what: "everybody knows a leader");
         Assert.All(nodes, n => Assert.Equal((One, new NodeId(3)), n.Leaders.First(l => !l.Leader.IsNone)));
         DcfWriteResult written = await nodes[0].Dcf.UniversalWriteAsync(One, "x"u8.ToArray());
@@ -82,22 +83,19 @@ public sealed class DcfCallbacksSpec : IDisposable
         Assert.Equal([(One, Role.Leader)], nodes[0].Roles);
         Assert.Empty(nodes[1].Roles);
         Assert.Equal([(One, Role.Leader), (One, Role.Follower)], nodes[2].Roles);
-        await Task.WhenAll(nodes.Select(n => n.DisposeAsync().AsTask()));
     }
 
     [Fact]
     public async Task Passive_nodes_wait_while_the_leader_is_busy()
     {
-        string cluster = TestNode.ThreeNodes();
-        cluster = cluster[..cluster.LastIndexOf('$')] + "$PASSIVE";
-        const string Talkative = "akka.loglevel = INFO";
-        TestNode[] nodes = [.. Enumerable.Range(1, 3).Select(id => new TestNode(_folder.Path, (uint)id, alone: false, inFiles: true, more: Talkative))];
+        string cluster = _cluster.Describe("LEADER FOLLOWER PASSIVE");
+        TestNode[] nodes = _cluster.CreateAll(more: "akka.loglevel = INFO");
         ConcurrentQueue<string> lines = new();
         nodes[0].Dcf.RegisterLogOutput((_, _, message, _) => lines.Enqueue(message));
 
         // No disk writes within a microsecond, so the leader is busy for as long as somebody writes.
         await nodes[0].Dcf.SetParamAsync("FLOW_CONTROL_DISK_RAWAIT_THRESHOLD", "1");
-        await Task.WhenAll(nodes.Select(n => n.Dcf.StartAsync(n.Id, cluster)));
+        await DcfCluster.StartAsync(nodes, cluster);
         await Poll.UntilAsync(
             async () => (await nodes[0].Dcf.UniversalWriteAsync(One, "x"u8.ToArray())).IsCommitted
                 && lines.Any(l => l.Contains("passive node 3 is paused", StringComparison.Ordinal)),
@@ -108,19 +106,18 @@ public sealed class DcfCallbacksSpec : IDisposable
 
         await nodes[0].Dcf.SetParamAsync("FLOW_CONTROL_DISK_RAWAIT_THRESHOLD", "0");
         await Poll.UntilAsync(() => nodes[2].Committed.Any(c => c.Index == held.Index), what: "the passive node has it too");
-        await Task.WhenAll(nodes.Select(n => n.DisposeAsync().AsTask()));
     }
 
     [Fact]
     public async Task Passive_nodes_wait_while_many_writes_are_under_way()
     {
-        string cluster = $"1$1$127.0.0.1${FreePort.Next()}$LEADER,1$2$127.0.0.1${FreePort.Next()}$PASSIVE";
-        await using TestNode leader = new(_folder.Path, 1, alone: false, inFiles: true, more: "akka.loglevel = INFO");
-        await using TestNode passive = new(_folder.Path, 2, alone: false, inFiles: true);
+        string cluster = _cluster.Describe("LEADER PASSIVE");
+        TestNode leader = _cluster.Create(1, more: "akka.loglevel = INFO");
+        TestNode passive = _cluster.Create(2);
         ConcurrentQueue<string> lines = new();
         leader.Dcf.RegisterLogOutput((_, _, message, _) => lines.Enqueue(message));
         await leader.Dcf.SetParamAsync("FLOW_CONTROL_NET_QUEUE_MESSAGE_NUM_THRESHOLD", "1");
-        await Task.WhenAll(leader.Dcf.StartAsync(1, cluster), passive.Dcf.StartAsync(2, cluster));
+        await DcfCluster.StartAsync([leader, passive], cluster);
 
         Task held = Poll.UntilAsync(
             () => lines.Any(l => l.Contains("passive node 2 is paused", StringComparison.Ordinal)),
@@ -146,12 +143,12 @@ public sealed class DcfCallbacksSpec : IDisposable
     [Fact]
     public async Task With_manual_elections_the_node_named_LEADER_begins_and_later_who_led_last()
     {
-        string cluster = $"1$1$127.0.0.1${FreePort.Next()}$LEADER,1$2$127.0.0.1${FreePort.Next()}$FOLLOWER";
+        string cluster = _cluster.Describe("LEADER FOLLOWER");
         for (int start = 0; start < 2; start++)
         {
-            TestNode[] nodes = [.. Enumerable.Range(1, 2).Select(id => new TestNode(_folder.Path, (uint)id, alone: false, inFiles: true))];
+            TestNode[] nodes = _cluster.CreateAll(2);
             await Task.WhenAll(nodes.Select(n => n.Dcf.SetParamAsync("RUN_MODE", "1")));
-            await Task.WhenAll(nodes.Select(n => n.Dcf.StartAsync(n.Id, cluster)));
+            await DcfCluster.StartAsync(nodes, cluster);
             await Poll.UntilAsync(() => nodes[start].Roles.Contains((One, Role.Leader)), what: $"node {start + 1} leads");
             if (start == 0)
             {
@@ -160,21 +157,18 @@ public sealed class DcfCallbacksSpec : IDisposable
             }
 
             // The leader last: it hands over to whom it can.
-            await nodes[0].DisposeAsync();
-            await nodes[1].DisposeAsync();
+            await _cluster.StopAsync(1);
+            await _cluster.StopAsync(2);
         }
     }
 
     [Fact]
     public async Task The_data_of_a_stream_is_deleted_once_this_node_was_removed_from_it()
     {
-        int[] ports = [FreePort.Next(), FreePort.Next()];
-        string cluster = string.Join(
-            ",",
-            new[] { 1, 2 }.SelectMany(s => ports.Select((port, i) => $"{s}${i + 1}$127.0.0.1${port}${(i == 0 ? "LEADER" : "FOLLOWER")}")));
-        await using TestNode first = new(_folder.Path, 1, alone: false, inFiles: true);
-        TestNode second = new(_folder.Path, 2, alone: false, inFiles: true);
-        await Task.WhenAll(first.Dcf.StartAsync(1, cluster), second.Dcf.StartAsync(2, cluster));
+        string cluster = _cluster.Describe("LEADER FOLLOWER", streams: 2);
+        TestNode first = _cluster.Create(1);
+        TestNode second = _cluster.Create(2);
+        await DcfCluster.StartAsync([first, second], cluster);
         Assert.True((await first.Dcf.UniversalWriteAsync(One, "x"u8.ToArray())).IsCommitted);
         Assert.True((await first.Dcf.UniversalWriteAsync(Two, "y"u8.ToArray())).IsCommitted);
         InvalidOperationException kept = await Assert.ThrowsAsync<InvalidOperationException>(() => second.Dcf.DeleteStreamDataAsync(One));
@@ -185,9 +179,9 @@ public sealed class DcfCallbacksSpec : IDisposable
         await second.Dcf.DeleteStreamDataAsync(One);
         Assert.Equal([Two], second.Dcf.Streams);
         Assert.True((await second.Dcf.UniversalWriteAsync(Two, "z"u8.ToArray())).IsCommitted);
-        await second.DisposeAsync();
+        await _cluster.StopAsync(2);
 
-        await using TestNode again = new(_folder.Path, 2, alone: false, inFiles: true);
+        TestNode again = _cluster.Create(2);
         await again.Dcf.StartAsync(2, cluster);
         Assert.Equal([Two], again.Dcf.Streams);
     }

@@ -5,22 +5,23 @@ using Xunit;
 namespace RaftActors.Dcf.Tests;
 
 /// <summary>What is stored and sent is compressed in DCF's two ways.</summary>
-public sealed class DcfCompressionSpec : IDisposable
+public sealed class DcfCompressionSpec : IAsyncLifetime
 {
     private static readonly StreamId One = new(1);
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly DcfCluster _cluster = new();
 
-    public void Dispose() => _folder.Dispose();
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
     [Fact]
     public async Task Nodes_that_compress_differently_understand_each_other()
     {
-        string cluster = TestNode.ThreeNodes();
-        TestNode[] nodes = [.. Enumerable.Range(1, 3).Select(id => new TestNode(_folder.Path, (uint)id, alone: false, inFiles: true))];
+        TestNode[] nodes = _cluster.CreateAll();
         await nodes[0].Dcf.SetParamAsync("COMPRESS_ALGORITHM", "1");
         await nodes[1].Dcf.SetParamAsync("COMPRESS_ALGORITHM", "2");
-        await Task.WhenAll(nodes.Select(n => n.Dcf.StartAsync(n.Id, cluster)));
+        await DcfCluster.StartAsync(nodes, _cluster.ThreeNodes);
 
         string text = string.Concat(Enumerable.Repeat("a page of a database, mostly empty. ", 10_000));
         foreach (TestNode node in nodes)
@@ -36,7 +37,5 @@ public sealed class DcfCompressionSpec : IDisposable
             IEnumerable<string> given = node.Committed.Select(c => c.Text).Concat(node.Written.Select(w => w.Text));
             Assert.Equal([$"1: {text}", $"2: {text}", $"3: {text}"], given.Order(StringComparer.Ordinal));
         }
-
-        await Task.WhenAll(nodes.Select(n => n.DisposeAsync().AsTask()));
     }
 }

@@ -14,18 +14,16 @@ public sealed class DcfFoundingSpec
     [Fact]
     public async Task Longer_list_must_be_reported_and_its_new_node_must_wait_to_be_added()
     {
-        using TemporaryFolder folder = new();
-        string alone = $"1$1$127.0.0.1${FreePort.Next()}$LEADER";
-        string both = $"{alone},1$2$127.0.0.1${FreePort.Next()}$FOLLOWER";
-        await using (TestNode founder = new(folder.Path, 1, alone: false, inFiles: true))
-        {
-            await founder.Dcf.StartAsync(1, alone);
-            await WriteAsync(founder);
-        }
+        await using DcfCluster cluster = new();
+        TestNode founder = cluster.Create(1);
+        await founder.Dcf.StartAsync(1, cluster.OneNode);
+        await WriteAsync(founder);
+        await cluster.StopAsync(1);
 
+        string both = cluster.Describe("LEADER FOLLOWER");
         ConcurrentQueue<string> lines = new();
-        await using TestNode first = new(folder.Path, 1, alone: false, inFiles: true);
-        await using TestNode second = new(folder.Path, 2, alone: false, inFiles: true);
+        TestNode first = cluster.Create(1);
+        TestNode second = cluster.Create(2);
         first.Dcf.RegisterLogOutput((_, _, message, _) => lines.Enqueue(message));
         second.Dcf.RegisterLogOutput((_, _, message, _) => lines.Enqueue(message));
         await first.Dcf.StartAsync(1, both);

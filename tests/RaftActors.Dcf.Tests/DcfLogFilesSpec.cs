@@ -6,24 +6,26 @@ using Xunit;
 namespace RaftActors.Dcf.Tests;
 
 /// <summary>Log lines in files, by DCF's parameters.</summary>
-public sealed class DcfLogFilesSpec : IDisposable
+public sealed class DcfLogFilesSpec : IAsyncLifetime
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly DcfCluster _cluster = new();
 
-    public void Dispose() => _folder.Dispose();
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
     [Fact]
     public async Task Lines_go_to_files_below_LOG_PATH_that_do_not_grow_without_end()
     {
-        string logs = _folder.File("logs");
+        string logs = _cluster.Folder.File("logs");
         Config quiet = ConfigurationFactory.ParseString("akka.loggers = [\"Akka.Event.TraceLogger, Akka\"]");
-        await using Dcf node = new(new DcfOptions { DataPath = _folder.Path, Config = quiet });
+        await using Dcf node = new(new DcfOptions { DataPath = _cluster.Folder.Path, Config = quiet });
         await node.SetParamAsync("LOG_PATH", logs);
         await node.SetParamAsync("LOG_PATH_PERMISSION", "750");
         await node.SetParamAsync("LOG_FILE_PERMISSION", "640");
         await node.SetParamAsync("LOG_FILENAME_FORMAT", "1");
         await node.SetParamAsync("INSTANCE_NAME", "alpha");
-        await node.StartAsync(1, $"1$1$127.0.0.1${FreePort.Next()}$LEADER");
+        await node.StartAsync(1, _cluster.OneNode);
         string file = Path.Combine(logs, "run", "dcf.rlog");
         await UntilItHasAsync(file, "first start");
         Assert.Matches(@"^UTC\+0 \d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{3}\|alpha\|\d+\|INFO>", Read(file));
@@ -66,14 +68,14 @@ public sealed class DcfLogFilesSpec : IDisposable
     public async Task A_folder_that_cannot_be_written_is_named()
     {
         // A file where the folder should be stops everybody, the administrator too.
-        string taken = _folder.File("taken");
+        string taken = _cluster.Folder.File("taken");
         await File.WriteAllTextAsync(taken, "");
-        await using Dcf node = new(new DcfOptions { DataPath = _folder.File("data") });
+        await using Dcf node = new(new DcfOptions { DataPath = _cluster.Folder.File("data") });
         await node.SetParamAsync("LOG_PATH", taken);
         DcfConfigurationException refused = await Assert.ThrowsAsync<DcfConfigurationException>(
-            () => node.StartAsync(1, $"1$1$127.0.0.1${FreePort.Next()}$LEADER"));
+            () => node.StartAsync(1, _cluster.OneNode));
         Assert.Contains($"LOG_PATH is \"{taken}\"", refused.Message, StringComparison.Ordinal);
-        Assert.False(Directory.Exists(_folder.File("data")));
+        Assert.False(Directory.Exists(_cluster.Folder.File("data")));
     }
 
     private static Task UntilItHasAsync(string file, string line) =>

@@ -6,20 +6,22 @@ using Xunit;
 namespace RaftActors.Dcf.Tests;
 
 /// <summary>Groups, queries and the minority work mode, on real nodes.</summary>
-public sealed class DcfMinoritySpec : IDisposable
+public sealed class DcfMinoritySpec : IAsyncLifetime
 {
     private static readonly StreamId One = new(1);
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly DcfCluster _cluster = new(inFiles: false);
 
-    public void Dispose() => _folder.Dispose();
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
     [Fact]
     public async Task A_node_that_is_left_goes_on_and_those_that_were_away_are_refused()
     {
         (TestNode[] nodes, string json) = await StartAsync();
         TestNode survivor = nodes[0];
-        TestNode leader = await TestNode.LeaderAsync(nodes, One);
+        TestNode leader = await DcfCluster.LeaderAsync(nodes, One);
         Assert.True((await leader.Dcf.WriteAsync(One, "kept"u8.ToArray())).IsCommitted);
         await Poll.UntilAsync(() => survivor.Committed.Count + survivor.Written.Count == 1);
         await Poll.UntilAsync(() => survivor.Dcf.CheckIfAllLogsAppliedAsync(One), what: "all have applied");
@@ -27,8 +29,8 @@ public sealed class DcfMinoritySpec : IDisposable
         Assert.False(early.Success);
         Assert.Contains("nothing has to be forced", early.Reason, StringComparison.Ordinal);
 
-        await nodes[1].DisposeAsync();
-        await nodes[2].DisposeAsync();
+        await _cluster.StopAsync(2);
+        await _cluster.StopAsync(3);
         await Poll.UntilAsync(
             async () =>
             {
@@ -47,20 +49,19 @@ public sealed class DcfMinoritySpec : IDisposable
             what: "the survivor leads");
         Assert.True((await survivor.Dcf.WriteAsync(One, "alone"u8.ToArray())).IsCommitted);
 
-        await using TestNode back = new(_folder.Path, 2, alone: false);
+        TestNode back = _cluster.Create(2);
         await back.Dcf.StartAsync(2, json);
         await Poll.UntilAsync(
             async () => (await back.Dcf.GetStream(One).GetStatusAsync()) is { Health: StreamHealth.Failed, FailureReason: { } why }
                 && why.Contains("fenced", StringComparison.Ordinal),
             what: "node 2 is fenced");
-        await survivor.DisposeAsync();
     }
 
     [Fact]
     public async Task Groups_and_priorities_come_from_the_JSON_and_are_changed_by_JSON()
     {
         (TestNode[] nodes, _) = await StartAsync();
-        TestNode leader = await TestNode.LeaderAsync(nodes, One);
+        TestNode leader = await DcfCluster.LeaderAsync(nodes, One);
         TestNode follower = nodes.First(n => n != leader);
         await Poll.UntilAsync(() => follower.Dcf.NodeIsHealthyAsync(One), what: "the follower is healthy");
         StreamMembership membership = (await follower.Dcf.GetStream(One).GetStatusAsync()).Membership;
@@ -91,16 +92,15 @@ public sealed class DcfMinoritySpec : IDisposable
         Assert.StartsWith("[{\"stream_id\":1", await follower.Dcf.QueryClusterInfoAsync(), StringComparison.Ordinal);
         Assert.Equal(Role.Follower, (await follower.Dcf.GetCurrentTermAndRoleAsync(One)).Role);
         Assert.Equal("x", Encoding.UTF8.GetString(Assert.IsType<CommittedEntryFound>(await follower.Dcf.ReadAsync(One, committed)).Data.Span));
-        await Task.WhenAll(nodes.Select(n => n.DisposeAsync().AsTask()));
     }
 
     private async Task<(TestNode[] Nodes, string Json)> StartAsync()
     {
         string json = "[" + string.Join(",", Enumerable.Range(1, 3).Select(i =>
-            $$"""{"stream_id":1,"node_id":{{i}},"ip":"127.0.0.1","port":{{FreePort.Next()}},"role":"FOLLOWER","group":{{(i == 1 ? 1 : 2)}},"priority":0}""")) + "]";
+            $$"""{"stream_id":1,"node_id":{{i}},"ip":"127.0.0.1","port":{{_cluster.Port(i)}},"role":"FOLLOWER","group":{{(i == 1 ? 1 : 2)}},"priority":0}""")) + "]";
         Assert.Equal([1, 2, 2], DcfClusterConfig.Parse(DcfClusterConfig.Parse(json).ToJson()).Nodes.Select(n => n.Group));
-        TestNode[] nodes = [.. Enumerable.Range(1, 3).Select(i => new TestNode(_folder.Path, (uint)i, alone: false))];
-        await Task.WhenAll(nodes.Select(n => n.Dcf.StartAsync(n.Id, json)));
+        TestNode[] nodes = _cluster.CreateAll();
+        await DcfCluster.StartAsync(nodes, json);
         await nodes[1].ElectAsync(One);
         return (nodes, json);
     }

@@ -12,40 +12,31 @@ public sealed class DcfMissingLogSpec : IAsyncLifetime
 
     private static readonly StreamId One = new(1);
 
-    private readonly TemporaryFolder _folder = new();
-    private readonly string _cluster = TestNode.ThreeNodes();
-    private readonly List<TestNode> _nodes = [];
+    private readonly DcfCluster _cluster = new() { Settings = OftenSnapshots };
+    private TestNode[] _nodes = [];
 
     public async Task InitializeAsync()
     {
-        for (uint id = 1; id <= 3; id++)
-        {
-            _nodes.Add(NewNode(id));
-            _nodes[^1].Dcf.RegisterStateSource(WriteStateOf(_nodes[^1]));
-        }
-
-        await Task.WhenAll(_nodes.Select(n => n.Dcf.StartAsync(n.Id, _cluster)));
+        _nodes = _cluster.CreateAll();
+        Array.ForEach(_nodes, node => node.Dcf.RegisterStateSource(WriteStateOf(node)));
+        await DcfCluster.StartAsync(_nodes, _cluster.ThreeNodes);
         await Poll.UntilAsync(
             async () => (await _nodes[0].Dcf.GetStream(One).GetStatusAsync()) is { Role: Role.Leader, IsReady: true },
             what: "node 1 leads");
     }
 
-    public async Task DisposeAsync()
-    {
-        await Task.WhenAll(_nodes.Select(n => n.DisposeAsync().AsTask()));
-        _folder.Dispose();
-    }
+    public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
     [Fact]
     public async Task A_node_that_was_away_gets_every_entry_that_no_application_has_released()
     {
         await WriteAsync("before", 3);
         await GivenAsync(_nodes[2], 3);
-        await _nodes[2].DisposeAsync();
+        await _cluster.StopAsync(3);
         await WriteAsync("meanwhile", 30);
 
-        _nodes[2] = NewNode(3);
-        await _nodes[2].Dcf.StartAsync(3, _cluster);
+        _nodes[2] = _cluster.Create(3);
+        await _nodes[2].Dcf.StartAsync(3, _cluster.ThreeNodes);
         await GivenAsync(_nodes[2], 33);
         Assert.Equal(_nodes[0].Written.Select(w => (w.Index, w.Text)), _nodes[2].Committed.Select(c => (c.Index, c.Text)));
         Assert.Empty(_nodes[2].Exceptions);
@@ -56,7 +47,7 @@ public sealed class DcfMissingLogSpec : IAsyncLifetime
     {
         LogIndex had = await WriteAsync("before", 3);
         await GivenAsync(_nodes[2], 3);
-        await _nodes[2].DisposeAsync();
+        await _cluster.StopAsync(3);
         LogIndex last = await WriteAsync("meanwhile", 10);
         await GivenAsync(_nodes[1], 13);
         foreach (TestNode node in _nodes.Take(2))
@@ -67,9 +58,9 @@ public sealed class DcfMissingLogSpec : IAsyncLifetime
             Assert.IsType<CommittedEntryFound>(await node.Dcf.ReadAsync(One, last));
         }
 
-        _nodes[2] = NewNode(3);
+        _nodes[2] = _cluster.Create(3);
         _nodes[2].Dcf.SetAppliedIndex(One, had);
-        await _nodes[2].Dcf.StartAsync(3, _cluster);
+        await _nodes[2].Dcf.StartAsync(3, _cluster.ThreeNodes);
         await Poll.UntilAsync(() => !_nodes[2].Exceptions.IsEmpty, what: "node 3 is told that entries are missing");
         DcfMissingLogException missing = Assert.IsType<DcfMissingLogException>(_nodes[2].Exceptions.First());
         Assert.Equal((One, had.Next, last.Previous), (missing.Stream, missing.First, missing.Last));
@@ -82,9 +73,9 @@ public sealed class DcfMissingLogSpec : IAsyncLifetime
         Assert.Empty(_nodes[2].Committed);
 
         // Anyone who restarts it without the state is told again.
-        await _nodes[2].DisposeAsync();
-        _nodes[2] = NewNode(3);
-        await _nodes[2].Dcf.StartAsync(3, _cluster);
+        await _cluster.StopAsync(3);
+        _nodes[2] = _cluster.Create(3);
+        await _nodes[2].Dcf.StartAsync(3, _cluster.ThreeNodes);
         await Poll.UntilAsync(() => !_nodes[2].Exceptions.IsEmpty, what: "node 3 is told again");
         Assert.Equal(last.Previous, Assert.IsType<DcfMissingLogException>(_nodes[2].Exceptions.First()).Last);
 
@@ -116,9 +107,9 @@ public sealed class DcfMissingLogSpec : IAsyncLifetime
             what: "a snapshot stands for what is applied");
         Assert.IsType<CommittedEntryFound>(await _nodes[0].Dcf.ReadAsync(One, applied.Next));
 
-        await _nodes[0].DisposeAsync();
-        _nodes[0] = NewNode(1);
-        await _nodes[0].Dcf.StartAsync(1, _cluster);
+        await _cluster.StopAsync(1);
+        _nodes[0] = _cluster.Create(1);
+        await _nodes[0].Dcf.StartAsync(1, _cluster.ThreeNodes);
         await Poll.UntilAsync(() => _nodes[0].Committed.Count >= 5, what: "node 1 gives the rest again");
         Assert.Equal(applied.Next, _nodes[0].Committed.First().Index);
         Assert.Empty(_nodes[0].Exceptions);
@@ -137,8 +128,6 @@ public sealed class DcfMissingLogSpec : IAsyncLifetime
     private static Task GivenAsync(TestNode node, int entries) =>
         Poll.UntilAsync(
             () => node.Committed.Count + node.Written.Count >= entries, what: $"node {node.Id} was given {entries} entries");
-
-    private TestNode NewNode(uint id) => new(_folder.Path, id, alone: false, inFiles: true, more: OftenSnapshots);
 
     private async Task<LogIndex> WriteAsync(string text, int count)
     {

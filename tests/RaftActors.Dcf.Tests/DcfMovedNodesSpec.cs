@@ -12,12 +12,8 @@ public sealed class DcfMovedNodesSpec : IAsyncLifetime
 {
     private static readonly StreamId One = new(1);
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly DcfCluster _cluster = new();
     private readonly Dictionary<uint, TestNode> _nodes = [];
-    private readonly int[] _ports = [FreePort.Next(), FreePort.Next(), FreePort.Next()];
-
-    // With the ports of now.
-    private string Cluster => string.Join(",", _ports.Select((port, i) => $"1${i + 1}$127.0.0.1${port}${(i == 0 ? "LEADER" : "FOLLOWER")}"));
 
     public async Task InitializeAsync()
     {
@@ -28,11 +24,7 @@ public sealed class DcfMovedNodesSpec : IAsyncLifetime
         Assert.IsType<MembershipCommitted>(await stream.ChangeQuorumAsync(QuorumRule.Majority));
     }
 
-    public async Task DisposeAsync()
-    {
-        await Task.WhenAll(_nodes.Values.Select(n => n.DisposeAsync().AsTask()));
-        _folder.Dispose();
-    }
+    public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
     [Theory]
     [InlineData(3u)]
@@ -40,14 +32,12 @@ public sealed class DcfMovedNodesSpec : IAsyncLifetime
     [InlineData(1u, 2u, 3u)]
     public async Task Nodes_that_come_back_elsewhere_must_serve_with_the_others(params uint[] moved)
     {
-        await Task.WhenAll(moved.Select(id => _nodes[id].DisposeAsync().AsTask()));
-        foreach (uint id in moved)
-        {
-            _ports[id - 1] = FreePort.Next();
-        }
+        int[] numbers = [.. moved.Select(id => (int)id)];
+        await _cluster.StopAsync(numbers);
+        Array.ForEach(numbers, _cluster.Move);
 
         await StartAsync(moved);
-        Assert.All(moved, id => Assert.Equal(_ports, _nodes[id].Dcf.Cluster!.Nodes.Select(n => n.Port)));
+        Assert.All(moved, id => Assert.Equal(_cluster.Founders.Select(_cluster.Port), _nodes[id].Dcf.Cluster!.Nodes.Select(n => n.Port)));
         if (moved.Contains(1u))
         {
             // The leader was among them.
@@ -66,13 +56,6 @@ public sealed class DcfMovedNodesSpec : IAsyncLifetime
     private Task<DcfWriteResult> WriteAsync(uint through, string text) =>
         _nodes[through].Dcf.UniversalWriteAsync(One, System.Text.Encoding.UTF8.GetBytes(text));
 
-    private Task StartAsync(params uint[] nodes)
-    {
-        foreach (uint id in nodes)
-        {
-            _nodes[id] = new TestNode(_folder.Path, id, alone: false, inFiles: true);
-        }
-
-        return Task.WhenAll(nodes.Select(id => _nodes[id].Dcf.StartAsync(id, Cluster)));
-    }
+    private Task StartAsync(params uint[] nodes) =>
+        DcfCluster.StartAsync([.. nodes.Select(id => _nodes[id] = _cluster.Create(id))], _cluster.ThreeNodes);
 }

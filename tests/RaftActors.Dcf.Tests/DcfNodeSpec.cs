@@ -9,20 +9,22 @@ using Xunit;
 namespace RaftActors.Dcf.Tests;
 
 /// <summary>Nodes as an application uses them: real ActorSystems, remoting on loopback, SQLite journals.</summary>
-public sealed class DcfNodeSpec : IDisposable
+public sealed class DcfNodeSpec : IAsyncLifetime
 {
     private static readonly StreamId One = new(1);
     private static readonly StreamId Two = new(2);
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly DcfCluster _cluster = new(inFiles: false);
 
-    public void Dispose() => _folder.Dispose();
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
     [Fact]
     public async Task Three_nodes_replicate_what_the_leader_writes_and_call_back_on_every_node()
     {
-        await using Cluster cluster = await Cluster.StartAsync(_folder.Path, One);
-        TestNode leader = await cluster.LeaderAsync(One);
+        TestNode[] nodes = await StartAsync(One);
+        TestNode leader = await DcfCluster.LeaderAsync(nodes, One);
 
         List<LogIndex> indexes = [];
         for (ulong i = 1; i <= 10; i++)
@@ -37,7 +39,7 @@ public sealed class DcfNodeSpec : IDisposable
         Assert.Equal(expected, leader.Written.Select(w => (w.Stream, w.Index, w.Text, w.Key)));
         Assert.All(leader.Written, w => Assert.Equal(0, w.Error));
         Assert.Empty(leader.Committed);
-        foreach (TestNode follower in cluster.Nodes.Where(n => n != leader))
+        foreach (TestNode follower in nodes.Where(n => n != leader))
         {
             await Poll.UntilAsync(() => follower.Committed.Count >= 10, what: $"node {follower.Id} has called back");
             Assert.Equal(expected, follower.Committed);
@@ -45,15 +47,15 @@ public sealed class DcfNodeSpec : IDisposable
         }
 
         Assert.Contains((One, Role.Leader), leader.Roles);
-        Assert.All(cluster.Nodes, n => Assert.Contains((One, new NodeId(leader.Id)), n.Leaders));
+        Assert.All(nodes, n => Assert.Contains((One, new NodeId(leader.Id)), n.Leaders));
     }
 
     [Fact]
     public async Task A_paused_node_gets_nothing_until_it_is_resumed_whichever_node_is_asked()
     {
-        await using Cluster cluster = await Cluster.StartAsync(_folder.Path, One);
-        TestNode leader = await cluster.LeaderAsync(One);
-        TestNode[] others = [.. cluster.Nodes.Where(n => n != leader)];
+        TestNode[] nodes = await StartAsync(One);
+        TestNode leader = await DcfCluster.LeaderAsync(nodes, One);
+        TestNode[] others = [.. nodes.Where(n => n != leader)];
         DcfAdminResult paused = await others[0].Dcf.PauseRepAsync(One, others[1].Id, TimeSpan.FromMinutes(1));
         Assert.True(paused.Success, paused.Reason);
         Assert.True((await leader.Dcf.WriteAsync(One, "while paused"u8.ToArray())).IsCommitted);
@@ -69,9 +71,9 @@ public sealed class DcfNodeSpec : IDisposable
     [Fact]
     public async Task Messages_go_to_one_node_and_to_all()
     {
-        await using Cluster cluster = await Cluster.StartAsync(_folder.Path, One);
-        TestNode leader = await cluster.LeaderAsync(One);
-        TestNode[] others = [.. cluster.Nodes.Where(n => n != leader)];
+        TestNode[] nodes = await StartAsync(One);
+        TestNode leader = await DcfCluster.LeaderAsync(nodes, One);
+        TestNode[] others = [.. nodes.Where(n => n != leader)];
         Assert.Equal(MessageResult.Queued, leader.Dcf.SendMsg(One, new NodeId(others[0].Id), "to one"u8.ToArray()));
         Assert.Equal([MessageResult.Queued, MessageResult.Queued], leader.Dcf.BroadcastMsg(One, "to all"u8.ToArray()).Values);
         NodeId source = new(leader.Id);
@@ -84,11 +86,11 @@ public sealed class DcfNodeSpec : IDisposable
     [Fact]
     public async Task A_node_is_added_promoted_demoted_and_removed_through_any_node()
     {
-        await using Cluster cluster = await Cluster.StartAsync(_folder.Path, One);
-        TestNode leader = await cluster.LeaderAsync(One);
-        TestNode follower = cluster.Nodes.First(n => n != leader);
-        int port = FreePort.Next();
-        await using TestNode fourth = new(_folder.Path, 4, join: true, alone: false);
+        TestNode[] nodes = await StartAsync(One);
+        TestNode leader = await DcfCluster.LeaderAsync(nodes, One);
+        TestNode follower = nodes.First(n => n != leader);
+        int port = _cluster.Port(4);
+        TestNode fourth = _cluster.Create(4, join: true);
         await fourth.Dcf.StartAsync(4, $"{One}$4$127.0.0.1${port}$FOLLOWER");
 
         DcfAdminResult added = await follower.Dcf.AddMemberAsync(One, 4, "127.0.0.1", port, DcfRole.Follower, TimeSpan.FromSeconds(60));
@@ -103,7 +105,7 @@ public sealed class DcfNodeSpec : IDisposable
         await fourth.Dcf.DemoteFollowerAsync(One);
 
         // One of the first three leads again. The follower alone may still name the leader from before node 4.
-        await cluster.LeaderAsync(One);
+        await DcfCluster.LeaderAsync(nodes, One);
         DcfAdminResult passive = await follower.Dcf.ChangeMemberRoleAsync(One, 4, DcfRole.Passive, waitTimeout: TimeSpan.FromSeconds(60));
         Assert.True(passive.Success, passive.Reason);
         DcfAdminResult removed = await follower.Dcf.RemoveMemberAsync(One, 4, TimeSpan.FromSeconds(60));
@@ -114,9 +116,9 @@ public sealed class DcfNodeSpec : IDisposable
     [Fact]
     public async Task A_follower_refuses_a_write_and_says_who_leads_but_forwards_a_universal_write()
     {
-        await using Cluster cluster = await Cluster.StartAsync(_folder.Path, One);
-        TestNode leader = await cluster.LeaderAsync(One);
-        TestNode follower = cluster.Nodes.First(n => n != leader);
+        TestNode[] nodes = await StartAsync(One);
+        TestNode leader = await DcfCluster.LeaderAsync(nodes, One);
+        TestNode follower = nodes.First(n => n != leader);
 
         DcfWriteResult refused = await follower.Dcf.WriteAsync(One, "x"u8.ToArray());
         DcfWriteResult forwarded = await follower.Dcf.UniversalWriteAsync(One, "y"u8.ToArray(), key: 5);
@@ -132,10 +134,10 @@ public sealed class DcfNodeSpec : IDisposable
     [Fact]
     public async Task Every_stream_of_the_JSON_runs_over_the_nodes_one_port()
     {
-        await using Cluster cluster = await Cluster.StartAsync(_folder.Path, One, Two);
-        TestNode node = cluster.Nodes[0];
-        await cluster.LeaderAsync(One);
-        await cluster.LeaderAsync(Two);
+        TestNode[] nodes = await StartAsync(One, Two);
+        TestNode node = nodes[0];
+        await DcfCluster.LeaderAsync(nodes, One);
+        await DcfCluster.LeaderAsync(nodes, Two);
 
         DcfWriteResult one = await node.Dcf.UniversalWriteAsync(One, "to one"u8.ToArray());
         DcfWriteResult two = await node.Dcf.UniversalWriteAsync(Two, "to two"u8.ToArray());
@@ -148,18 +150,16 @@ public sealed class DcfNodeSpec : IDisposable
     [Fact]
     public async Task The_first_start_writes_the_metadata_and_later_starts_ignore_the_JSON_they_are_given()
     {
-        int port = FreePort.Next();
+        int port = _cluster.Port(1);
         string json = $$"""[{"stream_id":1,"node_id":1,"ip":"127.0.0.1","port":{{port}},"role":"LEADER"}]""";
-        DcfWriteResult first;
-        await using (TestNode node = new(_folder.Path, 1))
-        {
-            await node.Dcf.StartAsync(1, json);
-            first = await node.Dcf.UniversalWriteAsync(One, "kept"u8.ToArray());
-            Assert.True(first.IsCommitted, first.Reason);
-        }
+        TestNode node = _cluster.CreateOnlyVoter();
+        await node.Dcf.StartAsync(1, json);
+        DcfWriteResult first = await node.Dcf.UniversalWriteAsync(One, "kept"u8.ToArray());
+        Assert.True(first.IsCommitted, first.Reason);
+        await _cluster.StopAsync(1);
 
-        Assert.True(File.Exists(Path.Combine(_folder.Path, "1", "metadata", "cluster.json")));
-        await using TestNode again = new(_folder.Path, 1);
+        Assert.True(File.Exists(Path.Combine(_cluster.Folder.Path, "1", "metadata", "cluster.json")));
+        TestNode again = _cluster.CreateOnlyVoter();
         await again.Dcf.StartAsync(1, "not even JSON");
 
         Assert.Equal(port, again.Dcf.Cluster!.Nodes.Single().Port);
@@ -173,11 +173,11 @@ public sealed class DcfNodeSpec : IDisposable
     [InlineData(0u, """[{"stream_id":1,"node_id":1,"ip":"127.0.0.1","port":1,"role":"LEADER"}]""")]
     public async Task A_start_that_cannot_work_writes_nothing(uint nodeId, string json)
     {
-        await using TestNode node = new(_folder.Path, nodeId);
+        TestNode node = _cluster.CreateOnlyVoter(nodeId);
 
         await Assert.ThrowsAsync<DcfConfigurationException>(() => node.Dcf.StartAsync(nodeId, json));
 
-        Assert.Empty(Directory.GetFileSystemEntries(_folder.Path));
+        Assert.Empty(Directory.GetFileSystemEntries(_cluster.Folder.Path));
     }
 
     [Fact]
@@ -186,21 +186,21 @@ public sealed class DcfNodeSpec : IDisposable
         using TcpListener other = new(IPAddress.Loopback, 0);
         other.Start();
         int port = ((IPEndPoint)other.LocalEndpoint).Port;
-        await using TestNode node = new(_folder.Path, 1);
+        TestNode node = _cluster.CreateOnlyVoter();
 
         DcfConfigurationException e = await Assert.ThrowsAsync<DcfConfigurationException>(
             () => node.Dcf.StartAsync(1, $"1$1$127.0.0.1${port}$LEADER"));
 
         Assert.Contains($"127.0.0.1:{port}", e.Message, StringComparison.Ordinal);
-        Assert.False(Directory.Exists(Path.Combine(_folder.Path, "1")));
+        Assert.False(Directory.Exists(Path.Combine(_cluster.Folder.Path, "1")));
     }
 
     [Fact]
     public async Task A_data_folder_of_another_node_is_refused()
     {
-        DcfMetadata.Create(_folder.Path, new NodeId(2), DcfClusterConfig.Parse("1$2$127.0.0.1$1$LEADER"));
-        Directory.Move(Path.Combine(_folder.Path, "2"), Path.Combine(_folder.Path, "1"));
-        await using TestNode node = new(_folder.Path, 1);
+        DcfMetadata.Create(_cluster.Folder.Path, new NodeId(2), DcfClusterConfig.Parse("1$2$127.0.0.1$1$LEADER"));
+        Directory.Move(Path.Combine(_cluster.Folder.Path, "2"), Path.Combine(_cluster.Folder.Path, "1"));
+        TestNode node = _cluster.CreateOnlyVoter();
 
         DcfConfigurationException e = await Assert.ThrowsAsync<DcfConfigurationException>(() => node.Dcf.StartAsync(1, "1$1$127.0.0.1$1$LEADER"));
 
@@ -210,18 +210,19 @@ public sealed class DcfNodeSpec : IDisposable
     [Fact]
     public async Task Damaged_metadata_is_refused_whatever_byte_is_wrong()
     {
-        DcfMetadata.Create(_folder.Path, new NodeId(1), DcfClusterConfig.Parse("1$1$127.0.0.1$1711$LEADER"));
-        string file = DcfMetadata.FileOf(_folder.Path, new NodeId(1));
+        DcfMetadata.Create(_cluster.Folder.Path, new NodeId(1), DcfClusterConfig.Parse("1$1$127.0.0.1$1711$LEADER"));
+        string file = DcfMetadata.FileOf(_cluster.Folder.Path, new NodeId(1));
         byte[] good = await File.ReadAllBytesAsync(file);
         int checksum = Encoding.UTF8.GetString(good).IndexOf("\"port\": 1711", StringComparison.Ordinal) + 9;
         byte[] bad = [.. good];
         bad[checksum] = (byte)'9';
         await File.WriteAllBytesAsync(file, bad);
-        await using TestNode node = new(_folder.Path, 1);
+        TestNode node = _cluster.CreateOnlyVoter();
 
         DcfConfigurationException e = await Assert.ThrowsAsync<DcfConfigurationException>(() => node.Dcf.StartAsync(1, "1$1$127.0.0.1$1$LEADER"));
         await File.WriteAllBytesAsync(file, good.AsMemory(0, good.Length / 2));
-        DcfConfigurationException torn = Assert.Throws<DcfConfigurationException>(() => DcfMetadata.Load(_folder.Path, new NodeId(1)));
+        DcfConfigurationException torn =
+            Assert.Throws<DcfConfigurationException>(() => DcfMetadata.Load(_cluster.Folder.Path, new NodeId(1)));
 
         Assert.Contains("damaged", e.Message, StringComparison.Ordinal);
         Assert.Contains("damaged", torn.Message, StringComparison.Ordinal);
@@ -231,11 +232,11 @@ public sealed class DcfNodeSpec : IDisposable
     public async Task A_data_path_that_cannot_be_written_is_named()
     {
         // A file where the folder should be stops everybody, the administrator too.
-        string path = Path.Combine(_folder.Path, "taken");
+        string path = Path.Combine(_cluster.Folder.Path, "taken");
         await File.WriteAllTextAsync(path, "");
         await using Dcf dcf = new(new DcfOptions { DataPath = path });
 
-        DcfConfigurationException e = await Assert.ThrowsAsync<DcfConfigurationException>(() => dcf.StartAsync(1, $"1$1$127.0.0.1${FreePort.Next()}$LEADER"));
+        DcfConfigurationException e = await Assert.ThrowsAsync<DcfConfigurationException>(() => dcf.StartAsync(1, _cluster.OneNode));
 
         Assert.Contains(path, e.Message, StringComparison.Ordinal);
     }
@@ -243,8 +244,8 @@ public sealed class DcfNodeSpec : IDisposable
     [Fact]
     public async Task Callbacks_are_registered_before_the_start()
     {
-        await using TestNode node = new(_folder.Path, 1);
-        await node.Dcf.StartAsync(1, $"1$1$127.0.0.1${FreePort.Next()}$LEADER");
+        TestNode node = _cluster.CreateOnlyVoter();
+        await node.Dcf.StartAsync(1, _cluster.OneNode);
 
         Assert.Throws<InvalidOperationException>(() => node.Dcf.RegisterStatusNotify((_, _) => { }));
         await Assert.ThrowsAsync<InvalidOperationException>(() => node.Dcf.StartAsync(1, ""));
@@ -266,24 +267,11 @@ public sealed class DcfNodeSpec : IDisposable
         return names;
     }
 
-    private sealed class Cluster : IAsyncDisposable
+    private async Task<TestNode[]> StartAsync(params StreamId[] streams)
     {
-        private Cluster(IReadOnlyList<TestNode> nodes) => Nodes = nodes;
-
-        public IReadOnlyList<TestNode> Nodes { get; }
-
-        public static async Task<Cluster> StartAsync(string folder, params StreamId[] streams)
-        {
-            int[] ports = [FreePort.Next(), FreePort.Next(), FreePort.Next()];
-            string text = string.Join(",", streams.SelectMany(s => ports.Select((port, i) => $"{s}${i + 1}$127.0.0.1${port}${(i == 0 ? "LEADER" : "FOLLOWER")}")));
-            Cluster cluster = new([.. Enumerable.Range(1, 3).Select(id => new TestNode(folder, (uint)id, alone: false))]);
-            await Task.WhenAll(cluster.Nodes.Select(n => n.Dcf.StartAsync(n.Id, text)));
-            await Task.WhenAll(streams.Select(cluster.Nodes[0].ElectAsync));
-            return cluster;
-        }
-
-        public Task<TestNode> LeaderAsync(StreamId stream) => TestNode.LeaderAsync(Nodes, stream);
-
-        public async ValueTask DisposeAsync() => await Task.WhenAll(Nodes.Select(n => n.DisposeAsync().AsTask()));
+        TestNode[] nodes = _cluster.CreateAll();
+        await DcfCluster.StartAsync(nodes, _cluster.Describe("LEADER FOLLOWER FOLLOWER", streams.Length));
+        await Task.WhenAll(streams.Select(nodes[0].ElectAsync));
+        return nodes;
     }
 }

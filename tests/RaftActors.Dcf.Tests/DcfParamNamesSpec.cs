@@ -6,12 +6,12 @@ using Xunit;
 namespace RaftActors.Dcf.Tests;
 
 /// <summary>Every name that <c>dcf_set_param</c> knows: it works, or says why it has no meaning here.</summary>
-public sealed class DcfParamNamesSpec : IDisposable
+public sealed class DcfParamNamesSpec : IAsyncLifetime
 {
     private const string Stream = "raft-actors.stream-defaults.";
     private const string Tcp = "akka.remote.dot-netty.tcp.";
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly DcfCluster _cluster = new();
 
     /// <summary>Name, a value that DCF's users give it, and what is read then.</summary>
     public static TheoryData<string, string, string> Working => new()
@@ -69,7 +69,9 @@ public sealed class DcfParamNamesSpec : IDisposable
         { "SSL_CIPHER", "openssl.cnf" },
     };
 
-    public void Dispose() => _folder.Dispose();
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
     [Theory]
     [MemberData(nameof(Working))]
@@ -122,13 +124,13 @@ public sealed class DcfParamNamesSpec : IDisposable
             ["DN_FLOW_CONTROL_RTO"] = (Stream + "pace-apply-time", "12s"),
             ["DN_FLOW_CONTROL_RPO"] = (Stream + "pace-lag-time", "5s"),
         };
-        await using Dcf node = new(new DcfOptions { DataPath = _folder.Path });
+        await using Dcf node = new(new DcfOptions { DataPath = _cluster.Folder.Path });
         foreach (object[] row in Working.Where(row => settings.ContainsKey((string)row[0])))
         {
             await node.SetParamAsync((string)row[0], (string)row[1]);
         }
 
-        await node.StartAsync(1, $"1$1$127.0.0.1${FreePort.Next()}$LEADER");
+        await node.StartAsync(1, _cluster.OneNode);
         Config inForce = node.System.Settings.Config;
         Assert.All(settings.Values, s => Assert.Equal(s.Value, inForce.GetString(s.Setting)));
         Assert.True((await node.UniversalWriteAsync(new StreamId(1), "x"u8.ToArray())).IsCommitted);

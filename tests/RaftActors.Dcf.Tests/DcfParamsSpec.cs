@@ -7,16 +7,18 @@ using Xunit;
 namespace RaftActors.Dcf.Tests;
 
 /// <summary>DCF's parameters by name, shortening the log, and an application that keeps its applied index.</summary>
-public sealed class DcfParamsSpec : IDisposable
+public sealed class DcfParamsSpec : IAsyncLifetime
 {
     private static readonly StreamId One = new(1);
 
-    private readonly TemporaryFolder _root = new();
+    private readonly DcfCluster _cluster = new(inFiles: false);
     private readonly string _folder;
 
-    public DcfParamsSpec() => _folder = Directory.CreateDirectory(_root.File("data")).FullName;
+    public DcfParamsSpec() => _folder = Directory.CreateDirectory(_cluster.Folder.File("data")).FullName;
 
-    public void Dispose() => _root.Dispose();
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
     [Theory]
     [InlineData("ELECTION_TIMEOUT", "999")]
@@ -50,7 +52,7 @@ public sealed class DcfParamsSpec : IDisposable
         await node.SetParamAsync("DATA_PATH", _folder);
         await node.SetParamAsync("ELECTION_TIMEOUT", "1500");
         await node.SetParamAsync("DN_FLOW_CONTROL_RTO", "9");
-        await node.StartAsync(1, $"1$1$127.0.0.1${FreePort.Next()}$LEADER");
+        await node.StartAsync(1, _cluster.OneNode);
 
         // Only a leader judges what the members are to be, and from here on it would not be elected by itself.
         await UntilLeaderAsync(node);
@@ -87,7 +89,7 @@ public sealed class DcfParamsSpec : IDisposable
     {
         await using Dcf node = new(new DcfOptions { DataPath = _folder, Config = Settings("journal.db") });
         await node.SetParamAsync("DATA_FILE_SIZE", "64");
-        DcfConfigurationException refused = await Assert.ThrowsAsync<DcfConfigurationException>(() => node.StartAsync(1, $"1$1$127.0.0.1${FreePort.Next()}$LEADER"));
+        DcfConfigurationException refused = await Assert.ThrowsAsync<DcfConfigurationException>(() => node.StartAsync(1, _cluster.OneNode));
         Assert.Contains("raft-actors.journal.wal", refused.Message, StringComparison.Ordinal);
         Assert.Empty(Directory.GetFileSystemEntries(_folder));
     }
@@ -96,7 +98,7 @@ public sealed class DcfParamsSpec : IDisposable
     public async Task The_log_is_shortened_as_far_as_a_snapshot_covers_it()
     {
         await using Dcf node = new(new DcfOptions { DataPath = _folder, Config = Settings("journal.db", snapshots: true), StateMachine = _ => new ChainedHashStateMachine() });
-        await node.StartAsync(1, $"1$1$127.0.0.1${FreePort.Next()}$LEADER");
+        await node.StartAsync(1, _cluster.OneNode);
         await UntilLeaderAsync(node);
         LogIndex last = await WriteAsync(node, 10);
 
@@ -117,16 +119,14 @@ public sealed class DcfParamsSpec : IDisposable
     [Fact]
     public async Task Callbacks_begin_behind_what_the_application_has_applied()
     {
-        string json = $"1$1$127.0.0.1${FreePort.Next()}$LEADER";
-        LogIndex last;
-        await using (TestNode first = new(_folder, 1))
-        {
-            await first.Dcf.StartAsync(1, json);
-            await UntilLeaderAsync(first.Dcf);
-            last = await WriteAsync(first.Dcf, 10);
-        }
+        string json = _cluster.OneNode;
+        TestNode first = _cluster.CreateOnlyVoter();
+        await first.Dcf.StartAsync(1, json);
+        await UntilLeaderAsync(first.Dcf);
+        LogIndex last = await WriteAsync(first.Dcf, 10);
+        await _cluster.StopAsync(1);
 
-        await using TestNode second = new(_folder, 1);
+        TestNode second = _cluster.CreateOnlyVoter();
         second.Dcf.SetAppliedIndex(One, new LogIndex(last.Value - 3));
         await second.Dcf.StartAsync(1, json);
         await UntilLeaderAsync(second.Dcf);
@@ -144,9 +144,9 @@ public sealed class DcfParamsSpec : IDisposable
     [Fact]
     public async Task An_applied_index_behind_the_end_of_the_log_is_refused()
     {
-        await using TestNode node = new(_folder, 1);
+        TestNode node = _cluster.CreateOnlyVoter();
         node.Dcf.SetAppliedIndex(One, new LogIndex(5));
-        DcfConfigurationException refused = await Assert.ThrowsAsync<DcfConfigurationException>(() => node.Dcf.StartAsync(1, $"1$1$127.0.0.1${FreePort.Next()}$LEADER"));
+        DcfConfigurationException refused = await Assert.ThrowsAsync<DcfConfigurationException>(() => node.Dcf.StartAsync(1, _cluster.OneNode));
         Assert.Contains("ends at", refused.Message, StringComparison.Ordinal);
         Assert.Empty(node.Written);
     }
@@ -157,14 +157,14 @@ public sealed class DcfParamsSpec : IDisposable
         Config ahead = ConfigurationFactory.ParseString("raft-actors.stream-defaults.apply-before-own-disk = on");
         await using Dcf node = new(new DcfOptions { DataPath = _folder, Config = ahead.WithFallback(Settings("journal.db", snapshots: false)) });
         node.SetAppliedIndex(One, new LogIndex(1));
-        DcfConfigurationException refused = await Assert.ThrowsAsync<DcfConfigurationException>(() => node.StartAsync(1, $"1$1$127.0.0.1${FreePort.Next()}$LEADER"));
+        DcfConfigurationException refused = await Assert.ThrowsAsync<DcfConfigurationException>(() => node.StartAsync(1, _cluster.OneNode));
         Assert.Contains("apply-before-own-disk", refused.Message, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task An_applied_index_in_front_of_the_snapshot_is_refused()
     {
-        string json = $"1$1$127.0.0.1${FreePort.Next()}$LEADER";
+        string json = _cluster.OneNode;
         await using (Dcf first = new(new DcfOptions { DataPath = _folder, Config = Settings("journal.db", snapshots: true), StateMachine = _ => new ChainedHashStateMachine() }))
         {
             await first.StartAsync(1, json);
@@ -207,7 +207,7 @@ public sealed class DcfParamsSpec : IDisposable
         akka.persistence.journal.sql {
           class = "Akka.Persistence.Sql.Journal.SqlWriteJournal, Akka.Persistence.Sql"
           provider-name = "SQLite.MS"
-          connection-string = "Data Source={{_root.File(journal)}}"
+          connection-string = "Data Source={{_cluster.Folder.File(journal)}}"
           auto-initialize = true
           replay-filter.mode = fail
         }

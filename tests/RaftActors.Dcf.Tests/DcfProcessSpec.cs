@@ -13,7 +13,6 @@ public sealed class DcfProcessSpec : IAsyncLifetime
 {
     private readonly ProcessGroup _nodes;
     private readonly TestCertificates _certificates;
-    private readonly string _cluster = TestNode.ThreeNodes();
 
     public DcfProcessSpec(ITestOutputHelper output)
     {
@@ -59,7 +58,8 @@ public sealed class DcfProcessSpec : IAsyncLifetime
 
     private async Task StartAsync(int node)
     {
-        TestProgram program = TestProgram.Dotnet(typeof(ProcessNode).Assembly.Location, _nodes.Folder.Path, $"{node}", _cluster);
+        string cluster = DcfCluster.Describe(id => _nodes.PortOf(id), "LEADER FOLLOWER FOLLOWER");
+        TestProgram program = TestProgram.Dotnet(typeof(ProcessNode).Assembly.Location, _nodes.Folder.Path, $"{node}", cluster);
         Assert.Equal("started", await _nodes.Start(node, program).ReadLineAsync());
     }
 

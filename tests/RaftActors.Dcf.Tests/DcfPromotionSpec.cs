@@ -6,26 +6,27 @@ using Xunit;
 namespace RaftActors.Dcf.Tests;
 
 /// <summary>What a database asks while a standby becomes the primary, and who is wanted as primary.</summary>
-public sealed class DcfPromotionSpec : IDisposable
+public sealed class DcfPromotionSpec : IAsyncLifetime
 {
     private static readonly StreamId One = new(1);
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly DcfCluster _cluster = new();
 
-    public void Dispose() => _folder.Dispose();
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
     [Fact]
     public async Task A_promoted_node_has_applied_everything_although_the_primary_is_dead()
     {
-        string cluster = TestNode.ThreeNodes();
-        TestNode[] nodes = [.. Enumerable.Range(1, 3).Select(id => new TestNode(_folder.Path, (uint)id, alone: false, inFiles: true))];
-        await Task.WhenAll(nodes.Select(n => n.Dcf.StartAsync(n.Id, cluster)));
+        TestNode[] nodes = _cluster.CreateAll();
+        await DcfCluster.StartAsync(nodes, _cluster.ThreeNodes);
         DcfWriteResult written = await nodes[1].Dcf.UniversalWriteAsync(One, "kept"u8.ToArray());
         Assert.True(written.IsCommitted, written.Reason);
         Assert.True(await nodes[2].Dcf.GetConsensusCommitIndexAsync(One) >= written.Index);
         Assert.Contains(nodes[2].Committed, c => c.Text == "kept");
 
-        await nodes[0].DisposeAsync();
+        await _cluster.StopAsync(1);
         TestNode? primary = null;
         await Poll.UntilAsync(
             () => (primary = nodes[1..].FirstOrDefault(n => n.Roles.Contains((One, Role.Leader)))) is not null,
@@ -40,18 +41,16 @@ public sealed class DcfPromotionSpec : IDisposable
         JsonElement leader = all.Single(n => n.GetProperty("role").GetString() == "LEADER");
         Assert.Equal(leader.GetProperty("port").GetInt32(), info.RootElement.GetProperty("leader_port").GetInt32());
         Assert.Equal([1u, 2u, 3u], all.Select(n => n.GetProperty("node_id").GetUInt32()));
-        await Task.WhenAll(nodes[1..].Select(n => n.DisposeAsync().AsTask()));
     }
 
     [Fact]
     public async Task A_node_that_says_it_is_wanted_more_takes_over()
     {
-        int[] ports = [FreePort.Next(), FreePort.Next()];
-        string cluster = $"1$1$127.0.0.1${ports[0]}$LEADER,1$2$127.0.0.1${ports[1]}$FOLLOWER";
-        await using TestNode first = new(_folder.Path, 1, alone: false, inFiles: true);
-        await using TestNode second = new(_folder.Path, 2, alone: false, inFiles: true);
+        string cluster = _cluster.Describe("LEADER FOLLOWER");
+        TestNode first = _cluster.Create(1);
+        TestNode second = _cluster.Create(2);
         await first.Dcf.SetParamAsync("ELECTION_SWITCH_THRESHOLD", "1");
-        await Task.WhenAll(first.Dcf.StartAsync(1, cluster), second.Dcf.StartAsync(2, cluster));
+        await DcfCluster.StartAsync([first, second], cluster);
         Assert.True((await second.Dcf.UniversalWriteAsync(One, "x"u8.ToArray())).IsCommitted);
         await Poll.UntilAsync(() => first.Roles.Contains((One, Role.Leader)));
 
@@ -69,9 +68,9 @@ public sealed class DcfPromotionSpec : IDisposable
     [Fact]
     public async Task Nobody_leads_by_itself_where_every_leader_has_to_be_named()
     {
-        await using TestNode node = new(_folder.Path, 1, inFiles: true);
+        TestNode node = _cluster.CreateOnlyVoter();
         await node.Dcf.SetParamAsync("RUN_MODE", "2");
-        await node.Dcf.StartAsync(1, $"1$1$127.0.0.1${FreePort.Next()}$LEADER");
+        await node.Dcf.StartAsync(1, _cluster.OneNode);
         Assert.Equal("2", await node.Dcf.GetParamAsync("RUN_MODE"));
         Assert.Equal(NodeId.None, node.Dcf.GetStream(One).Definition.FirstLeader);
         Assert.True(node.Dcf.System.Settings.Config.GetBoolean("raft-actors.stream-defaults.manual-election"));

@@ -7,20 +7,22 @@ using Xunit;
 namespace RaftActors.Dcf.Tests;
 
 /// <summary>What a node keeps when nobody says anything about journals.</summary>
-public sealed class DcfStorageSpec : IDisposable
+public sealed class DcfStorageSpec : IAsyncLifetime
 {
     private static readonly StreamId One = new(1);
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly DcfCluster _cluster = new();
 
-    public void Dispose() => _folder.Dispose();
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
     [Fact]
     public async Task A_data_path_is_all_that_is_needed_to_keep_what_was_acknowledged()
     {
-        string cluster = $"1$1$127.0.0.1${FreePort.Next()}$LEADER";
+        string cluster = _cluster.OneNode;
         LogIndex written;
-        await using (Dcf first = new(new DcfOptions { DataPath = _folder.Path }))
+        await using (Dcf first = new(new DcfOptions { DataPath = _cluster.Folder.Path }))
         {
             await first.StartAsync(1, cluster);
             DcfWriteResult result = await first.UniversalWriteAsync(One, "kept"u8.ToArray());
@@ -28,8 +30,8 @@ public sealed class DcfStorageSpec : IDisposable
             written = result.Index;
         }
 
-        Assert.NotEmpty(Directory.GetFiles(Path.Combine(_folder.Path, "1", "wal"), "*", SearchOption.AllDirectories));
-        await using Dcf again = new(new DcfOptions { DataPath = _folder.Path });
+        Assert.NotEmpty(Directory.GetFiles(Path.Combine(_cluster.Folder.Path, "1", "wal"), "*", SearchOption.AllDirectories));
+        await using Dcf again = new(new DcfOptions { DataPath = _cluster.Folder.Path });
         await again.StartAsync(1, cluster);
         Assert.True((await again.UniversalWriteAsync(One, "more"u8.ToArray())).IsCommitted);
         CommittedEntryFound found = Assert.IsType<CommittedEntryFound>(await again.ReadAsync(One, written));
@@ -40,20 +42,20 @@ public sealed class DcfStorageSpec : IDisposable
     public async Task The_parameter_DATA_PATH_counts_as_a_data_path()
     {
         await using Dcf node = new();
-        await node.SetParamAsync("DATA_PATH", _folder.Path);
-        await node.StartAsync(1, $"1$1$127.0.0.1${FreePort.Next()}$LEADER");
+        await node.SetParamAsync("DATA_PATH", _cluster.Folder.Path);
+        await node.StartAsync(1, _cluster.OneNode);
         Assert.True((await node.UniversalWriteAsync(One, "kept"u8.ToArray())).IsCommitted);
-        Assert.NotEmpty(Directory.GetFiles(Path.Combine(_folder.Path, "1", "wal"), "*", SearchOption.AllDirectories));
+        Assert.NotEmpty(Directory.GetFiles(Path.Combine(_cluster.Folder.Path, "1", "wal"), "*", SearchOption.AllDirectories));
     }
 
     [Fact]
     public async Task A_journal_of_ones_own_stays_in_force()
     {
         Config own = ConfigurationFactory.ParseString("akka.persistence.journal.plugin = \"akka.persistence.journal.inmem\"");
-        await using Dcf node = new(new DcfOptions { DataPath = _folder.Path, Config = own });
-        await node.StartAsync(1, $"1$1$127.0.0.1${FreePort.Next()}$LEADER");
+        await using Dcf node = new(new DcfOptions { DataPath = _cluster.Folder.Path, Config = own });
+        await node.StartAsync(1, _cluster.OneNode);
         Assert.True((await node.UniversalWriteAsync(One, "in memory"u8.ToArray())).IsCommitted);
-        Assert.False(Directory.Exists(Path.Combine(_folder.Path, "1", "wal")));
+        Assert.False(Directory.Exists(Path.Combine(_cluster.Folder.Path, "1", "wal")));
     }
 
     [Fact]
@@ -70,12 +72,12 @@ public sealed class DcfStorageSpec : IDisposable
             }
 
             """;
-        string file = DcfMetadata.FileOf(_folder.Path, new NodeId(1));
+        string file = DcfMetadata.FileOf(_cluster.Folder.Path, new NodeId(1));
         Directory.CreateDirectory(Path.GetDirectoryName(file)!);
         await File.WriteAllTextAsync(file, Released);
-        DcfMetadata opened = DcfMetadata.Load(_folder.Path, new NodeId(1))!;
+        DcfMetadata opened = DcfMetadata.Load(_cluster.Folder.Path, new NodeId(1))!;
         Assert.Equal(1711, opened.Cluster.Nodes.Single().Port);
-        Assert.Equal(opened.Folder, DcfMetadata.Load(_folder.Path, new NodeId(1))!.Folder);
+        Assert.Equal(opened.Folder, DcfMetadata.Load(_cluster.Folder.Path, new NodeId(1))!.Folder);
 
         using System.Text.Json.JsonDocument now = System.Text.Json.JsonDocument.Parse(await File.ReadAllBytesAsync(file));
         Assert.Equal(1, now.RootElement.GetProperty("format").GetInt32());
@@ -99,7 +101,7 @@ public sealed class DcfStorageSpec : IDisposable
                     warnings.Enqueue(message);
                 }
             });
-            await node.StartAsync(id, $"1${id}$127.0.0.1${FreePort.Next()}$LEADER");
+            await node.StartAsync(id, $"1${id}$127.0.0.1${_cluster.Port(1)}$LEADER");
             LogIndex last = LogIndex.Zero;
             for (int i = 0; i < 5; i++)
             {

@@ -10,20 +10,18 @@ public sealed class DcfTlsSpec : IAsyncLifetime
 {
     private static readonly StreamId One = new(1);
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly DcfCluster _cluster = new();
     private readonly TestCertificates _certificates;
-    private readonly string _cluster = TestNode.ThreeNodes();
-    private readonly List<TestNode> _nodes = [];
+    private readonly TestNode[] _nodes = new TestNode[3];
 
-    public DcfTlsSpec() => _certificates = new TestCertificates(_folder);
+    public DcfTlsSpec() => _certificates = new TestCertificates(_cluster.Folder);
 
     public Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync()
     {
-        await Task.WhenAll(_nodes.Select(n => n.DisposeAsync().AsTask()));
+        await _cluster.DisposeAsync();
         _certificates.Dispose();
-        _folder.Dispose();
     }
 
     [Fact]
@@ -49,10 +47,10 @@ public sealed class DcfTlsSpec : IAsyncLifetime
 
         // With a certificate of another authority it is refused as well, and with a good one it belongs to the cluster.
         (await _certificates.WriteAsync(3, stranger)).Dispose();
-        await StartAgainAsync(3);
+        await RestartAsync(3);
         Assert.False(await _nodes[0].Dcf.GetConnStatusAsync(One, 3));
         (await _certificates.WriteAsync(3)).Dispose();
-        await StartAgainAsync(3);
+        await RestartAsync(3);
         await Poll.UntilAsync(() => _nodes[2].Committed.Any(c => c.Text == "secret"), what: "node 3 has the write");
     }
 
@@ -74,29 +72,28 @@ public sealed class DcfTlsSpec : IAsyncLifetime
 
     private async Task RefusedAsync(string says, params (string Name, string Value)[] values)
     {
-        await using Dcf node = new(new DcfOptions { DataPath = _folder.Path });
-        await node.SetParamAsync("SSL_KEY", _folder.File("1.key"));
+        await using Dcf node = new(new DcfOptions { DataPath = _cluster.Folder.Path });
+        await node.SetParamAsync("SSL_KEY", _cluster.Folder.File("1.key"));
         foreach ((string name, string value) in values)
         {
-            await node.SetParamAsync(name, name.StartsWith("SSL_PWD", StringComparison.Ordinal) ? value : _folder.File(value));
+            await node.SetParamAsync(name, name.StartsWith("SSL_PWD", StringComparison.Ordinal) ? value : _cluster.Folder.File(value));
         }
 
-        DcfConfigurationException refused = await Assert.ThrowsAsync<DcfConfigurationException>(() => node.StartAsync(1, _cluster));
+        DcfConfigurationException refused =
+            await Assert.ThrowsAsync<DcfConfigurationException>(() => node.StartAsync(1, _cluster.ThreeNodes));
         Assert.Contains(says, refused.Message, StringComparison.Ordinal);
     }
 
-    private async Task StartAgainAsync(uint id)
+    private async Task RestartAsync(uint id)
     {
-        await _nodes[(int)id - 1].DisposeAsync();
-        _nodes.RemoveAt((int)id - 1);
+        await _cluster.StopAsync((int)id);
         await StartAsync(id);
     }
 
     private async Task StartAsync(uint id)
     {
-        TestNode node = new(_folder.Path, id, alone: false, inFiles: true);
-        _nodes.Insert((int)id - 1, node);
-        await TestCertificates.SetAsync(node.Dcf, _folder.Path, id);
-        await node.Dcf.StartAsync(id, _cluster);
+        TestNode node = _nodes[id - 1] = _cluster.Create(id);
+        await TestCertificates.SetAsync(node.Dcf, _cluster.Folder.Path, id);
+        await node.Dcf.StartAsync(id, _cluster.ThreeNodes);
     }
 }

@@ -13,9 +13,10 @@ internal static class ProcessNode
     {
         (string folder, uint id, string cluster) = (args[0], uint.Parse(args[1], CultureInfo.InvariantCulture), args[2]);
         StreamId stream = new(1);
-        await using TestNode node = new(folder, id, alone: false, inFiles: true, more: "akka.stdout-loglevel = OFF, akka.loglevel = OFF");
-        await TestCertificates.SetAsync(node.Dcf, folder, id);
-        await node.Dcf.StartAsync(id, cluster);
+        TestNode node = new(folder, id, join: false, inFiles: true, more: "akka.stdout-loglevel = OFF, akka.loglevel = OFF");
+        await using Dcf dcf = node.Dcf;
+        await TestCertificates.SetAsync(dcf, folder, id);
+        await dcf.StartAsync(id, cluster);
         await Console.Out.WriteLineAsync("started");
         while (await Console.In.ReadLineAsync() is { } line)
         {
@@ -28,7 +29,7 @@ internal static class ProcessNode
                 continue;
             }
 
-            DcfWriteResult written = await node.Dcf.UniversalWriteAsync(
+            DcfWriteResult written = await dcf.UniversalWriteAsync(
                 stream, System.Text.Encoding.UTF8.GetBytes(line["write ".Length..]));
             await Console.Out.WriteLineAsync(written.IsCommitted ? "committed" : $"{written.Status}: {written.Reason}");
         }

@@ -1,21 +1,17 @@
 using RaftActors.Protocol;
-using RaftActors.Tests.Shared;
 using Xunit;
 
 namespace RaftActors.Dcf.Tests;
 
 /// <summary>The program of src/RaftActors.Dcf/README.md, as it is printed there.</summary>
-public sealed class ReadmeSpec : IDisposable
+public sealed class ReadmeSpec
 {
-    private readonly TemporaryFolder _folder = new();
-
-    public void Dispose() => _folder.Dispose();
-
     [Fact]
     public async Task Program_must_write()
     {
-        string data = _folder.Path;
-        string cluster = $$"""[{"stream_id":1,"node_id":1,"ip":"127.0.0.1","port":{{FreePort.Next()}},"role":"LEADER"}]""";
+        await using DcfCluster site = new();
+        string data = site.Folder.Path;
+        string cluster = $$"""[{"stream_id":1,"node_id":1,"ip":"127.0.0.1","port":{{site.Port(1)}},"role":"LEADER"}]""";
 
         await using Dcf dcf = new(new DcfOptions { DataPath = data });
         dcf.RegisterAfterWriter((stream, index, buffer, key, error) => { /* committed on the leader */ });

@@ -7,17 +7,10 @@ using Xunit;
 namespace RaftActors.Dcf.Tests;
 
 /// <summary>A node with everything its callbacks reported.</summary>
-internal sealed class TestNode : IAsyncDisposable
+internal sealed class TestNode
 {
-    private const string Alone = "raft-actors.stream-defaults { election-timeout-min = 10 s, election-timeout-max = 20 s }";
-
-    /// <param name="folder">Where its data is.</param>
-    /// <param name="id">Its id.</param>
-    /// <param name="join">It waits until it is added.</param>
-    /// <param name="alone">It leads at once, so its timeouts can outlast any pause of a busy disk.</param>
-    /// <param name="inFiles">Its log is where a data path puts it, and not in SQLite.</param>
-    /// <param name="more">Settings that stand in front.</param>
-    public TestNode(string folder, uint id, bool join = false, bool alone = true, bool inFiles = false, string more = "")
+    /// <inheritdoc cref="DcfCluster.Create"/>
+    public TestNode(string folder, uint id, bool join, bool inFiles, string more)
     {
         Id = id;
         Dcf = new Dcf(new DcfOptions
@@ -31,7 +24,6 @@ internal sealed class TestNode : IAsyncDisposable
                 # The first segment is filled with zeroes and synced, which holds up the disk for all other nodes.
                 raft-actors.journal.wal.segment-size = 1m
                 raft-actors.stream-defaults.heartbeat-interval = 50 ms
-                {{(alone ? Alone : "")}}
                 """)).WithFallback(InProcessCluster.Steady).WithFallback(inFiles ? Config.Empty : ConfigurationFactory.ParseString($$"""
                 akka.persistence.journal.plugin = "akka.persistence.journal.sql"
                 akka.persistence.journal.sql {
@@ -72,19 +64,6 @@ internal sealed class TestNode : IAsyncDisposable
 
     /// <summary>Makes it the leader of a stream that has none, as soon as it may stand for election.</summary>
     public Task ElectAsync(StreamId stream) => Dcf.GetStream(stream).CampaignAsync();
-
-    /// <summary>Waits until one of the nodes leads and all are ready.</summary>
-    public static async Task<TestNode> LeaderAsync(IReadOnlyList<TestNode> nodes, StreamId stream)
-    {
-        RaftStream[] members = [.. nodes.Select(node => node.Dcf.GetStream(stream))];
-        return nodes[Array.IndexOf(members, await Elections.ElectAsync(members))];
-    }
-
-    /// <summary>A stream of three nodes on free ports; node 1 is to lead.</summary>
-    public static string ThreeNodes() =>
-        string.Join(",", Enumerable.Range(1, 3).Select(i => $"1${i}$127.0.0.1${FreePort.Next()}${(i == 1 ? "LEADER" : "FOLLOWER")}"));
-
-    public ValueTask DisposeAsync() => Dcf.DisposeAsync();
 
     private static string Text(ReadOnlyMemory<byte> bytes) => System.Text.Encoding.UTF8.GetString(bytes.Span);
 }

@@ -171,7 +171,8 @@ public sealed class ConnectionSpec
     public async Task A_host_that_does_not_listen_must_be_named()
     {
         await using LoneTransport client = await LoneTransport.StartAsync();
-        Address nobody = new("tcp", "test", "127.0.0.1", FreePort.Next());
+        await using InProcessCluster stopped = new(1);
+        Address nobody = new("tcp", "test", "127.0.0.1", stopped.Port(1));
 
         InvalidAssociationException failure = await Assert.ThrowsAsync<InvalidAssociationException>(() => client.ConnectAsync(nobody));
 

@@ -15,7 +15,8 @@ public sealed class ListenSpec
     [Fact]
     public async Task A_port_in_use_must_be_refused_with_its_name_and_be_free_right_after_the_end()
     {
-        int port = FreePort.Next();
+        await using InProcessCluster site = new(1);
+        int port = site.Port(1);
         await using (LoneTransport first = await LoneTransport.StartAsync($"port = {port}"))
         {
             RemoteTransportException refused =
@@ -42,7 +43,7 @@ public sealed class ListenSpec
     {
         await using TestNode first = TestNode.Start();
 
-        Exception refused = Assert.ThrowsAny<Exception>(() => TestNode.Start(port: first.Address.Port!.Value));
+        Exception refused = Assert.ThrowsAny<Exception>(() => TestNode.Start(at: first));
 
         Assert.Contains($"Cannot listen on 127.0.0.1:{first.Address.Port}", refused.ToString(), StringComparison.Ordinal);
     }

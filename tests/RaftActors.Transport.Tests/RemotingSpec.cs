@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Remote;
-using RaftActors.Tests.Shared;
 using RaftActors.Transport.Tests.Support;
 
 namespace RaftActors.Transport.Tests;
@@ -94,8 +93,7 @@ public sealed class RemotingSpec
     public async Task A_quarantined_node_must_learn_of_it_and_be_welcome_after_a_restart(bool dotNetty)
     {
         await using TestNode node = TestNode.Start(dotNetty: dotNetty);
-        int port = FreePort.Next();
-        TestNode other = TestNode.Start(port: port, dotNetty: dotNetty);
+        TestNode other = TestNode.Start(dotNetty: dotNetty);
         await node.AskAsync(other, "hello");
         AssociatedEvent associated = await node.SeenAsync<AssociatedEvent>();
         Assert.Equal(other.Address, associated.RemoteAddress);
@@ -107,7 +105,7 @@ public sealed class RemotingSpec
         await other.SeenAsync<ThisActorSystemQuarantinedEvent>();
 
         await other.DisposeAsync();
-        await using TestNode restarted = TestNode.Start(port: port, dotNetty: dotNetty);
+        await using TestNode restarted = TestNode.Start(at: other, dotNetty: dotNetty);
         Assert.Equal("again", await node.AskAsync(restarted, "again"));
     }
 

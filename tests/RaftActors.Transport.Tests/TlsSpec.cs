@@ -3,8 +3,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
-using Akka.Actor.Setup;
-using Akka.Configuration;
+using Akka.Remote.Transport.DotNetty;
 using RaftActors.Tests.Shared;
 using RaftActors.Transport.Tests.Support;
 
@@ -147,19 +146,14 @@ public sealed class TlsSpec : IDisposable
     public async Task A_certificate_given_by_the_program_must_do()
     {
         using X509Certificate2 certificate = _ours.Issue("localhost");
-        Config config = RaftTransport.Config.WithFallback("""
-            akka { loggers = [], stdout-loglevel = OFF, actor.provider = remote }
-            akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0, enable-ssl = on }
-            """);
-        ActorSystemSetup setup = BootstrapSetup.Create().WithConfig(config)
-            .And(new Akka.Remote.Transport.DotNetty.DotNettySslSetup(certificate, suppressValidation: true));
-        using ActorSystem system = ActorSystem.Create("setup", setup);
+        DotNettySslSetup ssl = new(certificate, suppressValidation: true);
+        await using TestNode caller = TestNode.Start(
+            "akka.remote.dot-netty.tcp.enable-ssl = on", setup: config => BootstrapSetup.Create().WithConfig(config).And(ssl));
         await using TestNode node = Start("node.pfx");
 
-        IActorRef echo = await system.ActorSelection(new RootActorPath(node.Address) / "user" / "echo").ResolveOne(TestNode.Long);
+        IActorRef echo = await caller.EchoOf(node).ResolveOne(TestNode.Long);
 
         Assert.Equal("hello", await echo.Ask<string>("hello", TestNode.Long));
-        await system.Terminate().WaitAsync(TestNode.Long);
     }
 
     [Theory]

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Configuration;
 using RaftActors.Tests.Shared;
@@ -32,8 +33,8 @@ public sealed class ForcedRecoverySpec
         }
 
         await survivor.Until(s => s.Leader.IsNone);
-        using ActorSystem outside = ActorSystem.Create($"admin-{cluster.Stream}", TestConfig.Remoting(0));
-        RaftAdmin admin = new(outside);
+        await using InProcessCluster outside = new(1) { Name = "admin" };
+        RaftAdmin admin = new(outside.StartSystem(1));
         Dictionary<NodeId, string> survivors = new() { [id] = cluster.Members.Single(m => m.Id == id).Address };
         RecoveryPlan plan = await admin.PlanRecoveryAsync(survivors, survivor.System.Name, cluster.Stream, Patience);
         Assert.Equal(id, plan.Furthest);
@@ -70,18 +71,19 @@ public sealed class ForcedRecoverySpec
             settings: ConfigurationFactory.ParseString("stop-timeout = 200ms"));
         await (await cluster.Leader()).Write("acknowledged");
         await cluster.Converged();
-        Member before = cluster.Members[0];
+        ImmutableArray<Member> before = cluster.Members;
+        NodeId id = before[0].Id;
         foreach (Member member in cluster.Members)
         {
             await cluster.Stop(member.Id);
         }
 
-        int port = FreePort.Next();
-        string now = $"127.0.0.1:{port}";
-        await using TestNode moved = await TestNode.StartAsync(cluster.Stream, before.Id, cluster.Members, TestConfig.Remoting(port));
-        using ActorSystem outside = ActorSystem.Create($"admin-{cluster.Stream}", TestConfig.Remoting(0));
-        Dictionary<NodeId, string> survivors = new() { [before.Id] = now };
-        await new RaftAdmin(outside).RecoverAsync(survivors, moved.System.Name, cluster.Stream, Patience);
+        cluster.Move(id);
+        string now = cluster.Members[0].Address;
+        TestNode moved = await TestNode.StartAsync(cluster.StartSystem(id), cluster.Stream, id, before);
+        await using InProcessCluster outside = new(1) { Name = "admin" };
+        Dictionary<NodeId, string> survivors = new() { [id] = now };
+        await new RaftAdmin(outside.StartSystem(1)).RecoverAsync(survivors, moved.System.Name, cluster.Stream, Patience);
 
         StreamStatus status = await moved.Until(s => s is { Role: Role.Leader, IsReady: true });
         Assert.Equal(now, Assert.Single(status.Membership.Members).Address);

@@ -14,19 +14,15 @@ public sealed class OlderNodeSpec : IAsyncLifetime
 {
     private const string Refusal = "stream 'x' is not known or not complete";
 
-    private readonly int _port = FreePort.Next();
     private readonly TaskCompletionSource<string> _request = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly ActorSystem _node;
-    private readonly ActorSystem _operator = ActorSystem.Create("tool", TestConfig.Remoting(0));
+    private readonly InProcessCluster _node = new(1) { Name = "tests" };
+    private readonly InProcessCluster _tool = new(1) { Name = "tool" };
 
-    public OlderNodeSpec() =>
-        _node = ActorSystem.Create("tests", TestConfig.Remoting(_port).WithFallback(RaftSettings.Serializers()));
-
-    private string Address => $"127.0.0.1:{_port}";
+    private string Address => _node.Address(1);
 
     public Task InitializeAsync() => Task.CompletedTask;
 
-    public Task DisposeAsync() => Task.WhenAll(_operator.Terminate(), _node.Terminate());
+    public Task DisposeAsync() => Task.WhenAll(_tool.DisposeAsync().AsTask(), _node.DisposeAsync().AsTask());
 
     [Theory]
     [InlineData("state_machine_version", "has no backups")]
@@ -34,10 +30,9 @@ public sealed class OlderNodeSpec : IAsyncLifetime
     public async Task Refused_backup_must_blame_the_release_only_if_it_has_no_backups(string missingKey, string expected)
     {
         StartStandIn(missingKey);
-        using TemporaryFolder folder = new();
 
         NodeUnreachableException e = await Assert.ThrowsAsync<NodeUnreachableException>(
-            () => new RaftAdmin(_operator).BackupAsync(Address, "tests", folder.File("backup")));
+            () => StartAdmin().BackupAsync(Address, "tests", _tool.Folder.File("backup")));
 
         Assert.Contains(expected, e.Message, StringComparison.Ordinal);
     }
@@ -51,7 +46,7 @@ public sealed class OlderNodeSpec : IAsyncLifetime
         Dictionary<NodeId, string> survivors = new() { [new NodeId(1)] = Address };
 
         await Assert.ThrowsAsync<NodeUnreachableException>(
-            () => new RaftAdmin(_operator).RecoverAsync(survivors, "tests", LocalCluster.Stream, TimeSpan.FromSeconds(30)));
+            () => StartAdmin().RecoverAsync(survivors, "tests", LocalCluster.Stream, TimeSpan.FromSeconds(30)));
 
         Assert.Equal(hasAddresses, (await _request.Task).Contains(Address, StringComparison.Ordinal));
     }
@@ -65,7 +60,7 @@ public sealed class OlderNodeSpec : IAsyncLifetime
         Dictionary<NodeId, string> survivors = new() { [new NodeId(1)] = Address };
 
         RecoveryPlan plan =
-            await new RaftAdmin(_operator).PlanRecoveryAsync(survivors, "tests", LocalCluster.Stream, TimeSpan.FromSeconds(30));
+            await StartAdmin().PlanRecoveryAsync(survivors, "tests", LocalCluster.Stream, TimeSpan.FromSeconds(30));
 
         Assert.Equal(isOlder, Assert.Single(plan.Reports).IsOlderRelease);
     }
@@ -78,10 +73,12 @@ public sealed class OlderNodeSpec : IAsyncLifetime
         return status.ToJsonString();
     }
 
+    private RaftAdmin StartAdmin() => new(_tool.StartSystem(1));
+
     private void StartStandIn(string missingKey)
     {
         AdminReply status = new(true, [StatusWithout(missingKey)]);
-        _node.ActorOf(
+        _node.StartSystem(1, RaftSettings.Serializers()).ActorOf(
             raft => raft.Receive<AdminRequest>((request, context) =>
             {
                 bool isStatus = request.Verb == AdminRequest.Status;

@@ -1,7 +1,6 @@
 using Akka.Actor;
 using RaftActors.Administration;
 using RaftActors.Tests.Shared;
-using RaftActors.Tests.Support;
 
 namespace RaftActors.Tests.Clusters;
 
@@ -22,8 +21,8 @@ public sealed class RecoveryPlanSpec
     [InlineData(StreamHealth.Starting, false, 1)]
     public async Task Log_of_a_survivor_must_count_while_it_takes_part(StreamHealth health, bool isReported, uint furthest)
     {
-        int port = FreePort.Next();
-        string address = $"127.0.0.1:{port}";
+        await using InProcessCluster cluster = new(1);
+        string address = cluster.Address(1);
         StreamMembership membership = new([new(Shorter, MemberKind.Voter, "a:1"), new(Longer, MemberKind.Voter, "b:1")]);
         string Status(NodeId node, StreamHealth health, long last) => StreamStatusJson.Write(new StreamStatus
         {
@@ -34,7 +33,7 @@ public sealed class RecoveryPlanSpec
             LastEntry = new EntryId(new Term(1), new LogIndex(last)),
         });
         AdminReply reply = new(true, [Status(Shorter, StreamHealth.NoLeader, 5), Status(Longer, health, 9)]);
-        using ActorSystem system = ActorSystem.Create("survivors", TestConfig.Remoting(port).WithFallback("akka.loglevel = OFF"));
+        ActorSystem system = cluster.StartSystem(1);
         system.ActorOf(Props.Create(() => new Answering(reply)), "raft");
 
         RecoveryPlan plan = await new RaftAdmin(system).PlanRecoveryAsync(
@@ -43,7 +42,6 @@ public sealed class RecoveryPlanSpec
         Assert.Equal(isReported ? [Shorter, Longer] : [Shorter], plan.Reports.Select(report => report.Id));
         Assert.Equal(isReported ? [] : [Longer], plan.Silent.ToArray());
         Assert.Equal(new NodeId(furthest), plan.Furthest);
-        await system.Terminate();
     }
 
     private sealed class Answering : ReceiveActor

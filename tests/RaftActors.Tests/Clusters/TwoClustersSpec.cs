@@ -29,8 +29,8 @@ public sealed class TwoClustersSpec
 
         // The leader of A goes on speaking to the address of its member 3, in a higher term than any of B's.
         await leaderOfA.Stream.StepDownAsync();
-        ImmutableArray<Member> ofB = [gone, NewMember(4), NewMember(5)];
-        await using TestNode three = await Start(a.Stream, ofB, 0);
+        ImmutableArray<Member> ofB = [gone, a.Voter(4), a.Voter(5)];
+        TestNode three = await Start(a, ofB, 0);
         await a.Leader();
         RaftStreams atThree = RaftStreams.Get(three.System);
         long received = atThree.Traffic.FramesReceived;
@@ -38,8 +38,8 @@ public sealed class TwoClustersSpec
         Assert.NotEqual(new NodeId(1), (await three.Stream.GetStatusAsync()).Leader);
         Assert.NotEqual(new NodeId(2), (await three.Stream.GetStatusAsync()).Leader);
 
-        await using TestNode four = await Start(a.Stream, ofB, 1);
-        await using TestNode five = await Start(a.Stream, ofB, 2);
+        TestNode four = await Start(a, ofB, 1);
+        TestNode five = await Start(a, ofB, 2);
         StreamStatus formed = await three.Until(s => s.Identity.IsGiven && ofB.Any(m => m.Id == s.Leader));
         await Write(three, "b1");
         await Write(await a.Leader(), "a2");
@@ -65,11 +65,6 @@ public sealed class TwoClustersSpec
         Assert.IsType<ProposalCommitted>(await session.ProposeAsync(Encoding.UTF8.GetBytes(text)));
     }
 
-    private static Member NewMember(uint id) => new(new NodeId(id), MemberKind.Voter, $"127.0.0.1:{FreePort.Next()}");
-
-    private static Task<TestNode> Start(StreamId stream, ImmutableArray<Member> members, int which)
-    {
-        int port = int.Parse(members[which].Address.Split(':')[1], System.Globalization.CultureInfo.InvariantCulture);
-        return TestNode.StartAsync(stream, members[which].Id, members, InMemory.WithFallback(TestConfig.Remoting(port)), Brief);
-    }
+    private static Task<TestNode> Start(TestCluster site, ImmutableArray<Member> members, int which) =>
+        TestNode.StartAsync(site.StartSystem(members[which].Id), site.Stream, members[which].Id, members, Brief);
 }

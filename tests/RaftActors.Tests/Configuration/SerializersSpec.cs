@@ -41,17 +41,16 @@ public sealed class SerializersSpec
     [Fact]
     public async Task Frame_that_arrives_before_the_extension_must_be_a_dead_letter_and_no_error()
     {
-        int port = FreePort.Next();
-        using ActorSystem peer = ActorSystem.Create("tests", RaftSettings.Serializers().WithFallback(TestConfig.Remoting(FreePort.Next())).WithFallback(TestConfig.Fast));
-        using ActorSystem late = ActorSystem.Create("tests", RaftSettings.Serializers().WithFallback(TestConfig.Remoting(port)).WithFallback(TestConfig.Fast));
+        await using InProcessCluster cluster = new(2);
+        ActorSystem peer = cluster.StartSystem(1, RaftSettings.Serializers());
+        ActorSystem late = cluster.StartSystem(2, RaftSettings.Serializers());
         TaskCompletionSource<object> seen = new(TaskCreationOptions.RunContinuationsAsynchronously);
         IActorRef watcher = late.ActorOf(Props.Create(() => new Watcher(seen)));
         Assert.True(late.EventStream.Subscribe(watcher, typeof(AllDeadLetters)) && late.EventStream.Subscribe(watcher, typeof(Error)));
 
-        peer.ActorSelection($"akka.tcp://tests@127.0.0.1:{port}/user/raft").Tell(new PeerFrame(new byte[39]));
+        peer.ActorSelection($"akka.tcp://{cluster.Name}@{cluster.Address(2)}/user/raft").Tell(new PeerFrame(new byte[39]));
 
         Assert.IsAssignableFrom<AllDeadLetters>(await seen.Task.WaitAsync(Wait));
-        await Task.WhenAll(peer.Terminate(), late.Terminate());
     }
 
     private sealed class Watcher : UntypedActor

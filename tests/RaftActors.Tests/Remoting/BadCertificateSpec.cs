@@ -1,28 +1,27 @@
-using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
-using Akka.Actor.Setup;
-using Akka.Configuration;
-using Akka.Event;
 using Akka.Remote;
 using Akka.Remote.Transport.DotNetty;
 using RaftActors.Remoting;
 using RaftActors.Tests.Shared;
-using RaftActors.Tests.Support;
 
 namespace RaftActors.Tests.Remoting;
 
 /// <summary>One peer whose TLS handshake fails must not end a healthy node, as it does with Akka.Remote's own transport.</summary>
-public sealed class BadCertificateSpec : IDisposable
+public sealed class BadCertificateSpec : IAsyncLifetime
 {
+    private readonly InProcessCluster _cluster = new(3);
     private readonly X509Certificate2 _ours = Certificate("ours");
     private readonly X509Certificate2 _foreign = Certificate("foreign");
 
-    public void Dispose()
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
     {
+        await _cluster.DisposeAsync();
         _ours.Dispose();
         _foreign.Dispose();
     }
@@ -33,12 +32,15 @@ public sealed class BadCertificateSpec : IDisposable
     [InlineData("has a foreign certificate")]
     public async Task Peer_that_fails_the_handshake_must_not_end_the_node(string bad)
     {
-        int badPort = FreePort.Next();
-        using ActorSystem node = Create(_ours, FreePort.Next());
-        using ActorSystem good = Create(_ours, FreePort.Next());
+        int badPort = _cluster.Port(3);
+        ActorSystem node = Start(1, _ours);
+        ActorSystem good = Start(2, _ours);
         using TcpListener listener = new(IPAddress.Loopback, badPort);
-        using ActorSystem? foreign = bad == "has a foreign certificate" ? Create(_foreign, badPort) : null;
-        if (foreign is null)
+        if (bad == "has a foreign certificate")
+        {
+            Start(3, _foreign);
+        }
+        else
         {
             listener.Start();
             _ = AcceptAsync(listener, close: bad == "closes");
@@ -48,26 +50,22 @@ public sealed class BadCertificateSpec : IDisposable
         TaskCompletionSource failedOften = new(TaskCreationOptions.RunContinuationsAsynchronously);
         IActorRef counter = node.ActorOf(Props.Create(() => new FailureCounter(address, 3, failedOften)));
         node.EventStream.Subscribe(counter, typeof(AssociationErrorEvent));
-        ConcurrentQueue<string> lines = new();
-        node.EventStream.Subscribe(node.ActorOf(Props.Create(() => new LineReader(lines))), typeof(LogEvent));
         using (new Timer(_ => node.ActorSelection($"{address}/user").Tell("hello"), null, 0, 50))
         {
-            await Poll.UntilAsync(() => Task.FromResult(lines), _ => failedOften.Task.IsCompleted);
+            await failedOften.Task.WaitAsync(Poll.Limit);
         }
 
         Assert.Null(CoordinatedShutdown.Get(node).ShutdownReason);
         await MustAnswerAsync(node, AddressOf(good));
-        await Task.WhenAll(node.Terminate(), good.Terminate(), foreign?.Terminate() ?? Task.CompletedTask);
     }
 
     [Fact]
     public async Task Peer_that_comes_back_with_a_good_certificate_must_be_reached_again()
     {
-        int port = FreePort.Next();
-        using ActorSystem node = Create(_ours, FreePort.Next());
+        ActorSystem node = Start(1, _ours);
         foreach (X509Certificate2 certificate in (X509Certificate2[])[_ours, _foreign, _ours])
         {
-            using ActorSystem peer = Create(certificate, port);
+            ActorSystem peer = Start(2, certificate);
             if (certificate == _ours)
             {
                 await MustAnswerAsync(node, AddressOf(peer));
@@ -81,11 +79,10 @@ public sealed class BadCertificateSpec : IDisposable
                 Assert.False(await Poll.UntilAsync(() => AnswersAsync(node, address), answers => answers || failedOften.Task.IsCompleted));
             }
 
-            await peer.Terminate();
+            await _cluster.StopAsync(2);
         }
 
         Assert.Null(CoordinatedShutdown.Get(node).ShutdownReason);
-        await node.Terminate();
     }
 
     private static Task MustAnswerAsync(ActorSystem node, Address peer) => Poll.UntilAsync(() => AnswersAsync(node, peer));
@@ -105,17 +102,14 @@ public sealed class BadCertificateSpec : IDisposable
 
     private static Address AddressOf(ActorSystem system) => ((ExtendedActorSystem)system).Provider.DefaultAddress;
 
-    private static ActorSystem Create(X509Certificate2 certificate, int port)
-    {
-        Config config = ConfigurationFactory.ParseString("""
-            akka.loglevel = INFO
-            akka.stdout-loglevel = OFF
-            akka.remote.dot-netty.tcp { enable-ssl = true, connection-timeout = 1s }
-            """).WithFallback(TestConfig.Remoting(port)).WithFallback(TestConfig.Fast);
-        ActorSystemSetup setup = MemberSystem.Setup(config)
-            .And(new DotNettySslSetup(certificate, suppressValidation: false, requireMutualAuthentication: true, CertificateValidation.PinnedCertificate(certificate.Thumbprint)));
-        return ActorSystem.Create("tls", setup);
-    }
+    private ActorSystem Start(int node, X509Certificate2 certificate) => _cluster.StartSystem(
+        node,
+        "akka.remote.dot-netty.tcp { enable-ssl = true, connection-timeout = 1s }",
+        config => MemberSystem.Setup(config).And(new DotNettySslSetup(
+            certificate,
+            suppressValidation: false,
+            requireMutualAuthentication: true,
+            CertificateValidation.PinnedCertificate(certificate.Thumbprint))));
 
     private static X509Certificate2 Certificate(string name)
     {
@@ -148,11 +142,6 @@ public sealed class BadCertificateSpec : IDisposable
             // The test is over.
             open.ForEach(s => s.Dispose());
         }
-    }
-
-    private sealed class LineReader : ReceiveActor
-    {
-        public LineReader(ConcurrentQueue<string> lines) => Receive<LogEvent>(e => lines.Enqueue(e.ToString()));
     }
 
     private sealed class FailureCounter : ReceiveActor

@@ -20,36 +20,33 @@ public sealed class BundlingSpec
     public async Task Vote_requests_of_many_streams_must_go_together_only_to_a_node_that_reads_bundles()
     {
         using CancellationTokenSource late = new(Patience);
-        (int own, int other) = (FreePort.Next(), FreePort.Next());
-        Member[] members = [new(Self, MemberKind.Voter, $"127.0.0.1:{own}"), new(new NodeId(2), MemberKind.Voter, $"127.0.0.1:{other}")];
-        using ActorSystem node = Start(own);
-        await Task.WhenAll(Enumerable.Range(0, Streams).Select(_ => TestNode.StartAsync(node, TestConfig.NewStream(), Self, [.. members])));
+        await using InProcessCluster cluster = new(2);
+        ActorSystem node = Start(cluster, 1);
+        await Task.WhenAll(
+            Enumerable.Range(0, Streams).Select(_ => TestNode.StartAsync(node, TestConfig.NewStream(), Self, cluster.Members)));
 
-        using (ActorSystem peer = Start(other))
+        ActorSystem peer = Start(cluster, 2);
+        ChannelReader<PeerFrame> frames = Listen(peer);
+        await AssertAloneAsync(frames, late.Token);
+
+        ((ExtendedActorSystem)peer).SystemActorOf(Props.Create<MemberWatch>(), BundleNegotiation.ActorName);
+        int streamsInOneMessage;
+        do
         {
-            ChannelReader<PeerFrame> frames = Listen(peer);
-            await AssertAloneAsync(frames, late.Token);
-
-            ((ExtendedActorSystem)peer).SystemActorOf(Props.Create<MemberWatch>(), BundleNegotiation.ActorName);
-            int streamsInOneMessage;
-            do
-            {
-                streamsInOneMessage = StreamsThatAskForVotes(await frames.ReadAsync(late.Token));
-            }
-            while (streamsInOneMessage < 2);
-            await peer.Terminate();
+            streamsInOneMessage = StreamsThatAskForVotes(await frames.ReadAsync(late.Token));
         }
+        while (streamsInOneMessage < 2);
+        await cluster.StopAsync(2);
 
-        using ActorSystem older = Start(other);
+        ActorSystem older = Start(cluster, 2);
         await AssertAloneAsync(Listen(older), late.Token, mayBeUnderWay: Streams * 2);
-        await Task.WhenAll(node.Terminate(), older.Terminate());
     }
 
     [Fact]
     public async Task Node_must_take_each_frame_of_a_bundle_and_none_of_a_damaged_one()
     {
-        using ActorSystem node = Start(FreePort.Next());
-        RaftStreams streams = RaftStreams.Get(node);
+        await using InProcessCluster cluster = new(1);
+        RaftStreams streams = RaftStreams.Get(Start(cluster, 1));
         PeerFrame frame = PeerBody.Encode(new TimeoutNow(new Term(1)), new StreamId(7), new NodeId(2), Self);
         PeerFrame bundle = BundleBody.Encode([frame, frame, frame]);
         byte[] damaged = bundle.Bytes.ToArray();
@@ -60,17 +57,15 @@ public sealed class BundlingSpec
         await streams.Supervisor.Ask<ActorIdentity>(new Identify("behind both"), Patience);
 
         Assert.Equal((1, 3), (streams.Traffic.BadFrames, streams.Traffic.UnknownStreams));
-        await node.Terminate();
     }
 
-    private static ActorSystem Start(int port)
+    private static ActorSystem Start(InProcessCluster cluster, int node)
     {
         // Nobody is elected here: short timeouts only make for many vote requests.
         Config config = ConfigurationFactory.ParseString("""
-            akka.loglevel = OFF
             raft-actors.stream-defaults { election-timeout-min = 300ms, election-timeout-max = 600ms }
             """).WithFallback(TestConfig.Fast);
-        return ActorSystem.Create("bundling", MemberSystem.Setup(config.WithFallback(TestConfig.Remoting(port))));
+        return cluster.StartSystem(node, config, MemberSystem.Setup);
     }
 
     private static ChannelReader<PeerFrame> Listen(ActorSystem system)

@@ -4,7 +4,6 @@ using Google.Protobuf;
 using RaftActors.Internal.Network;
 using RaftActors.Remoting;
 using RaftActors.Tests.Shared;
-using RaftActors.Tests.Support;
 
 namespace RaftActors.Tests.Remoting;
 
@@ -14,13 +13,12 @@ public sealed class ClosedConnectionSpec
     [Fact]
     public async Task Handshake_must_count_as_sent_so_that_Akka_Remote_notices_the_end_of_the_connection()
     {
-        using ActorSystem system = ActorSystem.Create("closed", MemberSystem.Setup(TestConfig.Remoting(FreePort.Next())));
-        TransportAdapter adapter = TransportAdapter.Of(system)!;
+        await using InProcessCluster cluster = new(1);
+        TransportAdapter adapter = TransportAdapter.Of(cluster.StartSystem(1, setup: MemberSystem.Setup))!;
 
         // The association treats all control messages alike.
         Assert.True(new Association(adapter, new ClosedConnection(), new Endpoint("closed", "peer", 1)).Write(ControlPdu.Heartbeat));
         Assert.False(new Association(adapter, new ClosedConnection()).Write(ControlPdu.Heartbeat));
-        await system.Terminate();
     }
 
     private sealed class ClosedConnection() : AssociationHandle(Address.AllSystems, Address.AllSystems)

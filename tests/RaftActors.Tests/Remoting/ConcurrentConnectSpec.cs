@@ -5,7 +5,6 @@ using Akka.Dispatch.MessageQueues;
 using RaftActors.Internal.Wire;
 using RaftActors.Remoting;
 using RaftActors.Tests.Shared;
-using RaftActors.Tests.Support;
 
 namespace RaftActors.Tests.Remoting;
 
@@ -20,11 +19,9 @@ public sealed class ConcurrentConnectSpec
     [Fact]
     public async Task Connection_to_a_node_must_be_opened_once()
     {
-        Config config = ConfigurationFactory.ParseString($"""
-            akka.loglevel = OFF
-            akka.actor.default-mailbox.mailbox-type = "{typeof(HookedMailbox).AssemblyQualifiedName}"
-            """);
-        using ActorSystem system = ActorSystem.Create("connect", config.WithFallback(TestConfig.Remoting(FreePort.Next())));
+        await using InProcessCluster cluster = new(1);
+        ActorSystem system = cluster.StartSystem(
+            1, $"akka.actor.default-mailbox.mailbox-type = \"{typeof(HookedMailbox).AssemblyQualifiedName}\"");
         AkkaRemoteTransport transport = new((ExtendedActorSystem)system);
         transport.Start(ActorRefs.Nobody);
 
@@ -47,7 +44,6 @@ public sealed class ConcurrentConnectSpec
 
         Assert.Equal(1, opened);
         Assert.Same(ofFirstStream, ofSecondStream);
-        await system.Terminate();
     }
 
     private sealed class HookedMailbox(Settings settings, Config config) : MailboxType(settings, config), IProducesMessageQueue<HookedQueue>

@@ -2,12 +2,10 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Akka.Actor;
-using Akka.Configuration;
 using Akka.Remote;
 using Google.Protobuf;
 using RaftActors.Remoting;
 using RaftActors.Tests.Shared;
-using RaftActors.Tests.Support;
 
 namespace RaftActors.Tests.Remoting;
 
@@ -22,8 +20,10 @@ public sealed class CrossedConnectionsSpec
     public async Task Connection_that_the_peer_has_given_up_must_not_leave_a_node_deaf(bool nodeDials, bool staysOpen)
     {
         using CancellationTokenSource late = new(TimeSpan.FromSeconds(60));
-        using ActorSystem node = Start();
-        using ActorSystem peer = Start();
+        const string ShortGate = "akka.remote.retry-gate-closed-for = 50 ms";
+        await using InProcessCluster cluster = new(2);
+        ActorSystem node = cluster.StartSystem(1, ShortGate, MemberSystem.Setup);
+        ActorSystem peer = cluster.StartSystem(2, ShortGate, MemberSystem.Setup);
         ActorSelection guardian = (nodeDials ? node : peer).ActorSelection($"{AddressOf(nodeDials ? peer : node)}/user");
         await guardian.ResolveOne(TimeSpan.FromSeconds(60));
         using Inbox events = Inbox.Create(node);
@@ -45,13 +45,9 @@ public sealed class CrossedConnectionsSpec
         }
 
         await Poll.RetryAsync(() => guardian.ResolveOne(TimeSpan.FromMilliseconds(300)), e => e is ActorNotFoundException);
-        await Task.WhenAll(node.Terminate(), peer.Terminate());
     }
 
     private static Address AddressOf(ActorSystem system) => ((ExtendedActorSystem)system).Provider.DefaultAddress;
-
-    private static ActorSystem Start() => ActorSystem.Create("crossed", MemberSystem.Setup(ConfigurationFactory
-        .ParseString("akka { loglevel = OFF, remote.retry-gate-closed-for = 50 ms }").WithFallback(TestConfig.Remoting(FreePort.Next()))));
 
     private static byte[] HandshakeOf(ActorSystem system)
     {

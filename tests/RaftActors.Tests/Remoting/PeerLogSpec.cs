@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
-using Akka.Configuration;
 using Akka.Event;
 using RaftActors.Remoting;
 using RaftActors.Tests.Shared;
@@ -14,19 +13,20 @@ public sealed class PeerLogSpec
     [Fact]
     public async Task Dead_member_must_cost_one_line_when_it_goes_and_one_when_it_returns()
     {
-        int[] ports = [FreePort.Next(), FreePort.Next(), FreePort.Next()];
-        int strangers = FreePort.Next();
+        await using InProcessCluster cluster = new(3);
+        int[] ports = [.. cluster.Founders.Select(cluster.Port)];
+        int strangers = cluster.Port(cluster.NewOutsider());
         StreamId stream = TestConfig.NewStream();
-        using ActorSystem system = Create(ports[0]);
+        ActorSystem system = cluster.StartSystem(1, TestConfig.Fast, MemberSystem.Setup);
         ConcurrentQueue<string> lines = new();
         ConcurrentQueue<string> unfiltered = new();
         IActorRef reader = system.ActorOf(Props.Create(() => new Reader(lines, unfiltered)));
         system.EventStream.Subscribe(reader, typeof(LogEvent));
-        await StartAsync(system, stream, 1, ports);
+        await cluster.StartStreamAsync(1, stream, () => new ChainedHashStateMachine());
 
         // Five attempts a second for each member, and one of the application's own.
         await UntilAsync(() => lines.Count(l => l.Contains("cannot be reached at the moment", StringComparison.Ordinal)) == 2, lines);
-        system.ActorSelection($"akka.tcp://log@127.0.0.1:{strangers}/user/x").Tell("hello");
+        system.ActorSelection($"akka.tcp://{cluster.Name}@127.0.0.1:{strangers}/user/x").Tell("hello");
         await UntilAsync(() => ports[1..].All(p => FailedAttempts(p) >= 4) && FailedAttempts(strangers) > 0, unfiltered);
         string[] about = [.. lines.Where(l => ports[1..].Any(p => l.Contains($":{p}", StringComparison.Ordinal) || l.Contains($"%3A{p}", StringComparison.Ordinal)))];
 
@@ -38,25 +38,13 @@ public sealed class PeerLogSpec
         Assert.True(about.Length == 2, string.Join('\n', about));
         Assert.Contains(lines, l => l.Contains($":{strangers}", StringComparison.Ordinal) && l.Contains("Tried to associate", StringComparison.Ordinal));
 
-        using ActorSystem back = Create(ports[1]);
-        await StartAsync(back, stream, 2, ports);
+        cluster.StartSystem(2, TestConfig.Fast, MemberSystem.Setup);
+        await cluster.StartStreamAsync(2, stream, () => new ChainedHashStateMachine());
         await UntilAsync(() => lines.Any(l => l.Contains($":{ports[1]} can be reached again", StringComparison.Ordinal)), lines);
-        await Task.WhenAll(system.Terminate(), back.Terminate());
 
         int FailedAttempts(int port) => unfiltered.Count(
             l => l.Contains($":{port}", StringComparison.Ordinal) && l.Contains("Tried to associate", StringComparison.Ordinal));
     }
-
-    private static ActorSystem Create(int port) =>
-        ActorSystem.Create("log", MemberSystem.Setup(ConfigurationFactory.ParseString("akka.loglevel = INFO").WithFallback(TestConfig.Remoting(port)).WithFallback(TestConfig.Fast)));
-
-    private static Task StartAsync(ActorSystem system, StreamId stream, uint node, int[] ports) => RaftStreams.Get(system).StartStreamAsync(new StreamDefinition
-    {
-        Id = stream,
-        NodeId = new NodeId(node),
-        Members = [.. ports.Select((p, i) => new Member(new NodeId((uint)i + 1), MemberKind.Voter, $"127.0.0.1:{p}"))],
-        StateMachine = () => new ChainedHashStateMachine(),
-    });
 
     private static Task UntilAsync(Func<bool> done, ConcurrentQueue<string> lines) =>
         Poll.UntilAsync(() => Task.FromResult(lines), _ => done());

@@ -1,9 +1,6 @@
-using System.Diagnostics;
 using Akka.Actor;
-using Akka.Configuration;
 using RaftActors.Remoting;
 using RaftActors.Tests.Shared;
-using RaftActors.Tests.Support;
 
 namespace RaftActors.Tests.Remoting;
 
@@ -12,9 +9,6 @@ public sealed class ReturningNodeSpec
 {
     private const int Returns = 40;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
-    private static readonly Config Quiet = ConfigurationFactory.ParseString("akka { loglevel = OFF, remote.retry-gate-closed-for = 50 ms }");
-
     /// <summary>
     /// With <c>akka.remote.use-passive-connections</c>, one of some sixty returns left the new process deaf for good: it went on reading
     /// from a connection that the other side had forgotten.
@@ -22,11 +16,11 @@ public sealed class ReturningNodeSpec
     [Fact]
     public async Task Node_that_comes_back_must_hear_the_others_every_time()
     {
-        int port = FreePort.Next();
-        using ActorSystem stays = Start(FreePort.Next());
+        await using InProcessCluster cluster = new(2);
+        ActorSystem stays = Start(cluster, 1);
         for (int i = 0; i < Returns; i++)
         {
-            using ActorSystem returns = Start(port);
+            ActorSystem returns = Start(cluster, 2);
             using CancellationTokenSource heard = new();
 
             // As members do, the one that stayed speaks all the time.
@@ -35,16 +29,13 @@ public sealed class ReturningNodeSpec
             await AskAsync(EchoOf(stays, returns));
             await heard.CancelAsync();
             await speaking;
-            await returns.Terminate();
+            await cluster.StopAsync(2);
         }
-
-        await stays.Terminate();
     }
 
-    private static ActorSystem Start(int port)
+    private static ActorSystem Start(InProcessCluster cluster, int node)
     {
-        Config config = Quiet.WithFallback(TestConfig.Remoting(port)).WithFallback(TestConfig.Fast);
-        ActorSystem system = ActorSystem.Create("returning", MemberSystem.Setup(config));
+        ActorSystem system = cluster.StartSystem(node, "akka.remote.retry-gate-closed-for = 50 ms", MemberSystem.Setup);
         system.ActorOf(Props.Create<Echo>(), "echo");
         return system;
     }
@@ -61,22 +52,9 @@ public sealed class ReturningNodeSpec
         }
     }
 
-    private static async Task AskAsync(ActorSelection echo)
-    {
-        Stopwatch waited = Stopwatch.StartNew();
-        while (true)
-        {
-            try
-            {
-                await echo.Ask<string>("there?", TimeSpan.FromMilliseconds(200));
-                return;
-            }
-            catch (AskTimeoutException) when (waited.Elapsed < Patience)
-            {
-                // Lost with a connection that was not open yet.
-            }
-        }
-    }
+    // A message may be lost with a connection that was not open yet.
+    private static Task<string> AskAsync(ActorSelection echo) =>
+        Poll.RetryAsync(() => echo.Ask<string>("there?", TimeSpan.FromMilliseconds(200)), e => e is AskTimeoutException);
 
     private sealed class Echo : ReceiveActor
     {

@@ -15,24 +15,24 @@ public sealed class SharedPortSpec
     [Fact]
     public async Task Second_system_at_a_port_that_Akka_lets_it_share_must_be_refused_by_the_extension()
     {
-        int port = FreePort.Next();
-        Config shared = ConfigurationFactory.ParseString("akka.remote.dot-netty.tcp.tcp-reuse-addr = on").WithFallback(TestConfig.Remoting(port)).WithFallback(TestConfig.Fast);
-        using ActorSystem first = ActorSystem.Create("once", shared);
-        _ = RaftStreams.Get(first);
+        await using InProcessCluster cluster = new(2);
+        int port = cluster.Port(1);
+        Config shared = $"akka.remote.dot-netty.tcp {{ tcp-reuse-addr = on, port = {port} }}";
+        _ = RaftStreams.Get(cluster.StartSystem(1, shared.WithFallback(TestConfig.Fast)));
 
-        using ActorSystem second = ActorSystem.Create("once", shared);
+        ActorSystem second = cluster.StartSystem(2, shared.WithFallback(TestConfig.Fast));
         RaftConfigurationException refused = Assert.Throws<RaftConfigurationException>(() => RaftStreams.Get(second));
 
         Assert.Contains($"'{port}'", refused.Message, StringComparison.Ordinal);
         Assert.Contains("in use by another process", refused.Message, StringComparison.Ordinal);
-        await Task.WhenAll(first.Terminate(), second.Terminate());
     }
 
     [Fact]
     public async Task Port_with_one_listener_for_each_address_must_be_accepted_while_other_sockets_open_and_close()
     {
         // Linux hands out its socket table in parts, and may repeat a socket at each seam. All of 127.0.0.0/8 is local there.
-        int port = FreePort.Next();
+        await using InProcessCluster cluster = new(2);
+        int port = cluster.Port(1);
         Config config = ConfigurationFactory.ParseString($"akka.remote.dot-netty.tcp.port = {port}");
         TcpListener[] listeners = [.. Enumerable.Range(1, OperatingSystem.IsLinux() ? 250 : 1).Select(host => Listen(host, port))];
         using CancellationTokenSource enough = new();
@@ -69,13 +69,13 @@ public sealed class SharedPortSpec
     [Fact]
     public async Task Second_system_made_for_members_must_not_get_the_port()
     {
-        Config config = TestConfig.Remoting(FreePort.Next()).WithFallback(ConfigurationFactory.ParseString("akka.loglevel = OFF")).WithFallback(TestConfig.Fast);
-        using ActorSystem first = ActorSystem.Create("once", MemberSystem.Setup(config));
-        Assert.ThrowsAny<Exception>(() => ActorSystem.Create("once", MemberSystem.Setup(config)));
-        await first.Terminate();
+        await using InProcessCluster cluster = new(2);
+        Config samePort = $"akka.remote.dot-netty.tcp.port = {cluster.Port(1)}";
+        cluster.StartSystem(1, setup: MemberSystem.Setup);
+        Assert.ThrowsAny<Exception>(() => cluster.StartSystem(2, samePort, MemberSystem.Setup));
+        await cluster.StopAsync(1);
 
         // The port is free at once.
-        using ActorSystem again = ActorSystem.Create("once", MemberSystem.Setup(config));
-        await again.Terminate();
+        cluster.StartSystem(2, samePort, MemberSystem.Setup);
     }
 }

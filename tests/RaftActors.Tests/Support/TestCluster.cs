@@ -58,6 +58,22 @@ internal sealed class TestCluster : IAsyncDisposable
         return member;
     }
 
+    /// <summary>A node that is not among the <see cref="Members"/>.</summary>
+    public Member Voter(int node) => _hosts.Voter(node);
+
+    /// <summary>Gives a stopped node another address.</summary>
+    public void Move(NodeId id) => _hosts.Move((int)id.Value);
+
+    /// <summary>Starts only the node's actor system.</summary>
+    public ActorSystem StartSystem(NodeId id)
+    {
+        int node = (int)id.Value;
+        Config network = _isInMemory
+            ? TestConfig.InMemoryNetwork($"net-{Stream}", _hosts.Address(node))
+            : TestConfig.Remoting(_hosts.Port(node));
+        return _hosts.StartSystem(node, _extra.WithFallback(Handover).WithFallback(network).WithFallback(TestConfig.Fast));
+    }
+
     public Task Stop(NodeId id)
     {
         _nodes.Remove(id);
@@ -114,15 +130,6 @@ internal sealed class TestCluster : IAsyncDisposable
 
         await Poll.UntilAsync(Statuses, all => all.All(s => s.IsReady));
         return this;
-    }
-
-    private ActorSystem StartSystem(NodeId id)
-    {
-        int node = (int)id.Value;
-        Config network = _isInMemory
-            ? TestConfig.InMemoryNetwork($"net-{Stream}", _hosts.Address(node))
-            : TestConfig.Remoting(_hosts.Port(node));
-        return _hosts.StartSystem(node, _extra.WithFallback(Handover).WithFallback(network).WithFallback(TestConfig.Fast));
     }
 
     private Task<StreamStatus[]> Statuses() => Task.WhenAll(Nodes.Select(n => n.Stream.GetStatusAsync()));

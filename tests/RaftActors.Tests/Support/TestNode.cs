@@ -26,6 +26,7 @@ internal sealed class TestNode : IAsyncDisposable
     /// <summary>The state machine of the newest run of the node.</summary>
     public RecordingStateMachine Machine => _machine();
 
+    /// <summary>Starts it in a local actor system of its own. A node with a port takes its system from a cluster.</summary>
     public static async Task<TestNode> StartAsync(
         StreamId stream,
         NodeId self,

@@ -16,20 +16,13 @@ public sealed class NewerClientSpec
     [Fact]
     public async Task Client_must_use_the_old_names_and_be_refused_what_has_none()
     {
-        int port = FreePort.Next();
+        await using InProcessCluster cluster = new(1);
         StreamId id = TestConfig.NewStream();
-        Member member = new(new NodeId(1), MemberKind.Voter, $"127.0.0.1:{port}");
-        using ActorSystem node = ActorSystem.Create("tests", TestConfig.Remoting(port).WithFallback(TestConfig.Fast));
-        using ActorSystem elsewhere = ActorSystem.Create("tests", TestConfig.Remoting(0).WithFallback(TestConfig.Fast));
-        await RaftStreams.Get(node).StartStreamAsync(new StreamDefinition
-        {
-            Id = id,
-            NodeId = member.Id,
-            Members = [member],
-            StateMachine = TypedStreams.StateMachineOf(node, () => new Old.Till()),
-        });
+        ActorSystem node = cluster.StartSystem(1, TestConfig.Fast);
+        ActorSystem elsewhere = cluster.StartSystem(cluster.NewOutsider(), TestConfig.Fast);
+        await cluster.StartStreamAsync(1, id, TypedStreams.StateMachineOf(node, () => new Old.Till()));
         IActorRef client = elsewhere.ActorOf(StreamClient.Props<New.ITillCommand>(
-            elsewhere, new() { Stream = id, Members = [member.Address], Timeout = TimeSpan.FromSeconds(60) }));
+            elsewhere, new() { Stream = id, Members = [cluster.Address(1)], Timeout = TimeSpan.FromSeconds(60) }));
 
         Assert.Equal(5, await client.Ask<long>(new New.Ring(5)));
         Assert.Equal(7, await client.Ask<long>(new IdempotentCommand("k", new New.Ring(2))));
@@ -41,15 +34,14 @@ public sealed class NewerClientSpec
         }
 
         Assert.Equal(8, await client.Ask<long>(new New.Ring(1)));
-        await Task.WhenAll(node.Terminate(), elsewhere.Terminate());
     }
 
     // A stand-in, because a query may be of any type: a real member in this process would find the new one.
     [Fact]
     public async Task Query_must_be_asked_again_with_the_names_that_the_member_tells()
     {
-        int port = FreePort.Next();
-        using ActorSystem system = ActorSystem.Create("tests", TestConfig.Remoting(port).WithFallback(TestConfig.Fast));
+        await using InProcessCluster cluster = new(1);
+        ActorSystem system = cluster.StartSystem(1, TestConfig.Fast);
         TaskCompletionSource started = new(TaskCreationOptions.RunContinuationsAsynchronously);
         system.ActorOf(
             raft => raft.OnPreStart = context =>
@@ -60,11 +52,10 @@ public sealed class NewerClientSpec
             "raft");
         await started.Task;
         IActorRef client = system.ActorOf(
-            StreamClient.Props<New.ITillCommand>(system, new() { Stream = new StreamId(1), Members = [$"127.0.0.1:{port}"] }));
+            StreamClient.Props<New.ITillCommand>(system, new() { Stream = new StreamId(1), Members = [cluster.Address(1)] }));
 
         Assert.Equal(70, await client.Ask<long>(new StreamQuery(new New.TakingsInCents(10))));
         await Assert.ThrowsAsync<QueryFailedException>(() => client.Ask<long>(new StreamQuery(new New.TakingsInCents(10, true))));
-        await system.Terminate();
     }
 
     private static ReadAnswer Answer(ReadOnlyMemory<byte> query) => query.Span.SequenceEqual(ObjectCodec.SchemaQuery.Span)

@@ -128,7 +128,7 @@ public sealed class StreamClientSpec : IAsyncLifetime
     [Fact]
     public async Task Sender_must_be_told_at_once_when_too_much_is_open_and_in_time_when_nobody_answers()
     {
-        string nobody = $"127.0.0.1:{FreePort.Next()}";
+        string nobody = _cluster.Address(_cluster.NewOutsider());
         IActorRef full = Client(options => options with { Members = [nobody], MaxOpen = 2 });
         Task<long>[] open = Open(full);
         ProposalFailedException busy = await Assert.ThrowsAsync<ProposalFailedException>(() => full.Ask<long>(new Deposit("dora", 1)));

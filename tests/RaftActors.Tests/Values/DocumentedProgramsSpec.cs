@@ -10,9 +10,9 @@ public sealed class DocumentedProgramsSpec(Codecs codecs) : IClassFixture<Codecs
     [Fact]
     public async Task Clients_must_write_and_read()
     {
-        int port = FreePort.Next();
-        Member self = new(new NodeId(1), MemberKind.Voter, $"127.0.0.1:{port}");
-        using ActorSystem system = ActorSystem.Create("tests", TestConfig.Remoting(port).WithFallback(TestConfig.Fast));
+        await using InProcessCluster cluster = new(1);
+        ActorSystem system = cluster.StartSystem(1, TestConfig.Fast);
+        Member self = cluster.Voter(1);
         RaftStream stream = await RaftStreams.Get(system).StartStreamAsync(new StreamDefinition
         {
             Id = TestConfig.NewStream(),
@@ -32,7 +32,6 @@ public sealed class DocumentedProgramsSpec(Codecs codecs) : IClassFixture<Codecs
         int count = await client.Ask<int>(new StreamQuery(new CountOf("nails")));
         Assert.Equal((45, 45), (left, count));
         Assert.True(await stock.ProposeAsync(new Discontinue("nails")));
-        await system.Terminate();
     }
 
     [Fact]

@@ -11,8 +11,8 @@ public sealed class OldMemberSpec
     [Fact]
     public async Task Stream_client_must_send_only_what_an_old_node_reads_unchanged()
     {
-        int port = FreePort.Next();
-        using ActorSystem system = ActorSystem.Create("tests", TestConfig.Remoting(port).WithFallback(TestConfig.Fast));
+        await using InProcessCluster cluster = new(1);
+        ActorSystem system = cluster.StartSystem(1, TestConfig.Fast);
         TaskCompletionSource started = new(TaskCreationOptions.RunContinuationsAsynchronously);
         system.ActorOf(
             raft => raft.OnPreStart = context =>
@@ -23,7 +23,7 @@ public sealed class OldMemberSpec
             "raft");
         await started.Task;
         IActorRef client = system.ActorOf(
-            StreamClient.Props<object>(system, new() { Stream = new StreamId(1), Members = [$"127.0.0.1:{port}"] }));
+            StreamClient.Props<object>(system, new() { Stream = new StreamId(1), Members = [cluster.Address(1)] }));
 
         Assert.Equal(new Box<int>(1), await client.Ask<object>(new Box<int>(1)));
         Assert.Equal(new Box<int>(2), await client.Ask<object>(new StreamQuery(new Box<int>(2))));
@@ -32,7 +32,6 @@ public sealed class OldMemberSpec
         Assert.Contains("would change this Identified", refused.Message);
         refused = await Assert.ThrowsAsync<ProposalFailedException>(() => client.Ask<object>(new IdempotentCommand("k", new Box<int>(3))));
         Assert.Equal(RefusalCode.VersionNotEffective, Assert.IsType<ProposalRefused>(refused.Answer).Code);
-        await system.Terminate();
     }
 
     private static object Answer(object message) => message switch

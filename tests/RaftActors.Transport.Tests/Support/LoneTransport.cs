@@ -23,6 +23,7 @@ internal sealed class LoneTransport : IAssociationEventListener, IAsyncDisposabl
     {
         _system = ActorSystem.Create("alone", $"akka {{ loggers = [], stdout-loglevel = OFF\n{akka} }}");
         _system.EventStream.Subscribe(new LogReader(Log, _system), typeof(LogEvent));
+        TestLog.Current.Watch("transport", _system);
         try
         {
             Transport = new TcpTransport(_system, ConfigurationFactory.ParseString("hostname = \"127.0.0.1\", port = 0\n" + settings));

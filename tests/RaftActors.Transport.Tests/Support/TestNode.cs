@@ -1,5 +1,6 @@
 using System.Threading.Channels;
 using Akka.Actor;
+using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Event;
 using Akka.Remote;
@@ -7,16 +8,17 @@ using RaftActors.Tests.Shared;
 
 namespace RaftActors.Transport.Tests.Support;
 
-/// <summary>An actor system with remoting on 127.0.0.1, an actor that sends back what it gets, and its log.</summary>
+/// <summary>An actor system of an <see cref="InProcessCluster"/>, with an actor that sends back what it gets.</summary>
 internal sealed class TestNode : IAsyncDisposable
 {
     public static readonly TimeSpan Long = Poll.Limit;
 
+    private readonly InProcessCluster _host;
     private readonly Channel<object> _events = Channel.CreateUnbounded<object>();
 
-    private TestNode(ActorSystem system)
+    private TestNode(InProcessCluster host, ActorSystem system)
     {
-        System = system;
+        (_host, System) = (host, system);
         Address = Provider.DefaultAddress;
         IActorRef listener = system.ActorOf(Props.Create(() => new Listener(_events.Writer)));
         foreach (Type type in new[] { typeof(LogEvent), typeof(RemotingLifecycleEvent) })
@@ -24,7 +26,6 @@ internal sealed class TestNode : IAsyncDisposable
             system.EventStream.Subscribe(listener, type);
         }
 
-        TestLog.Current.Watch($"port {Address.Port}", system);
         system.ActorOf(Props.Create<Echo>(), "echo");
     }
 
@@ -34,21 +35,15 @@ internal sealed class TestNode : IAsyncDisposable
 
     public Address Address { get; }
 
-    public static TestNode Start(string settings = "", int port = 0, bool dotNetty = false)
+    /// <param name="at">Another node, whose port it takes.</param>
+    /// <param name="setup">As for <see cref="InProcessCluster.StartSystem"/>.</param>
+    public static TestNode Start(
+        string settings = "", TestNode? at = null, bool dotNetty = false, Func<Config, ActorSystemSetup>? setup = null)
     {
-        Config config = ConfigurationFactory.ParseString(settings).WithFallback(ConfigurationFactory.ParseString($$"""
-            akka {
-              loglevel = INFO
-              stdout-loglevel = OFF
-              loggers = []
-              actor.provider = remote
-              remote {
-                retry-gate-closed-for = 100 ms
-                dot-netty.tcp { hostname = "127.0.0.1", port = {{port}} }
-              }
-            }
-            """));
-        return new TestNode(ActorSystem.Create("test", dotNetty ? config : RaftTransport.Config.WithFallback(config)));
+        InProcessCluster host = new(1);
+        Config config = ConfigurationFactory.ParseString(settings).WithFallback(
+            $"akka.remote {{ retry-gate-closed-for = 100 ms, dot-netty.tcp.port = {at?.Address.Port ?? host.Port(1)} }}");
+        return new TestNode(host, host.StartSystem(1, dotNetty ? config : RaftTransport.Config.WithFallback(config), setup));
     }
 
     public ActorSelection EchoOf(TestNode other) => System.ActorSelection(new RootActorPath(other.Address) / "user" / "echo");
@@ -66,11 +61,7 @@ internal sealed class TestNode : IAsyncDisposable
     public Task<T> SeenAsync<T>()
         where T : class => SeenAsync(e => e as T);
 
-    public async ValueTask DisposeAsync()
-    {
-        await System.Terminate().WaitAsync(Long);
-        System.Dispose();
-    }
+    public async ValueTask DisposeAsync() => await _host.DisposeAsync().AsTask().WaitAsync(Long);
 
     private async Task<T> SeenAsync<T>(Func<object, T?> choose)
         where T : class

@@ -79,7 +79,7 @@ internal class HostCluster(int founders, Action<IHostApplicationBuilder>? servic
 
         HttpClient http = new() { BaseAddress = host is WebApplication web ? new Uri(web.Urls.First()) : null };
         _hosts[node] = (host, http);
-        Add(node, host.Services.GetRequiredService<ActorSystem>(), async () =>
+        Add(node, host.Services.GetRequiredService<ActorSystem>, async () =>
         {
             _hosts.TryRemove(node, out _);
             http.Dispose();

@@ -40,7 +40,8 @@ internal class InProcessCluster(int founders) : IAsyncDisposable
 
     private readonly TestLog _testLog = TestLog.Current;
     private readonly ConcurrentDictionary<int, int> _ports = new();
-    private readonly ConcurrentDictionary<int, (ActorSystem System, Func<Task> Stop)> _running = new();
+    private readonly ConcurrentDictionary<int, (Func<ActorSystem> System, Func<Task> Stop)> _running = new();
+    private readonly Lazy<TemporaryFolder> _folder = new();
     private int _outsiders;
 
     /// <summary>The name of every actor system.</summary>
@@ -56,7 +57,8 @@ internal class InProcessCluster(int founders) : IAsyncDisposable
     /// <summary>A folder with existing data, in a subfolder for each node; null for <see cref="Folder"/>.</summary>
     public string? Data { get; init; }
 
-    public TemporaryFolder Folder { get; } = new();
+    /// <summary>Created on first use.</summary>
+    public TemporaryFolder Folder => _folder.Value;
 
     /// <summary>What all nodes have logged, from level Info.</summary>
     public ConcurrentQueue<LogEvent> Log { get; } = new();
@@ -70,13 +72,16 @@ internal class InProcessCluster(int founders) : IAsyncDisposable
     /// <summary>A node keeps its port when it restarts.</summary>
     public int Port(int node) => _ports.GetOrAdd(node, _ => FreePort.Next());
 
+    /// <summary>Gives the node another port for its next start.</summary>
+    public void Move(int node) => _ports.TryRemove(node, out _);
+
     public string Address(int node) => $"{HostName}:{Port(node)}";
 
     public Member Voter(int node) => new(new NodeId((uint)node), MemberKind.Voter, Address(node));
 
     public string DataOf(int node) => Path.Combine(Data ?? Folder.Path, $"{node}");
 
-    public ActorSystem System(int node) => _running[node].System;
+    public ActorSystem System(int node) => _running[node].System();
 
     /// <summary>A number for a client or a tool. It stops with the cluster, but is not among the <see cref="Running"/> nodes.</summary>
     public int NewOutsider() => FirstOutsider + Interlocked.Increment(ref _outsiders);
@@ -94,7 +99,7 @@ internal class InProcessCluster(int founders) : IAsyncDisposable
             """).WithFallback(Settings).WithFallback(Timeouts);
         ActorSystem system = setup is null ? ActorSystem.Create(Name, whole) : ActorSystem.Create(Name, setup(whole));
         Watch(node, system);
-        Add(node, system, system.Terminate);
+        Add(node, () => system, system.Terminate);
         return system;
     }
 
@@ -127,7 +132,10 @@ internal class InProcessCluster(int founders) : IAsyncDisposable
     public virtual async ValueTask DisposeAsync()
     {
         await StopAllAsync();
-        Folder.Dispose();
+        if (_folder.IsValueCreated)
+        {
+            Folder.Dispose();
+        }
     }
 
     protected static Task ElectAsync(IEnumerable<ActorSystem> systems) => Task.WhenAll(systems
@@ -136,7 +144,7 @@ internal class InProcessCluster(int founders) : IAsyncDisposable
         .GroupBy(member => member.Id)
         .Select(members => Elections.ElectAsync([.. members])));
 
-    protected void Add(int node, ActorSystem system, Func<Task> stop)
+    protected void Add(int node, Func<ActorSystem> system, Func<Task> stop)
     {
         if (!_running.TryAdd(node, (system, stop)))
         {
