@@ -173,7 +173,7 @@ public sealed class HostedLeaseSpec : IAsyncLifetime
     public async Task Singletons_and_shards_must_be_left_alone_on_request()
     {
         HostedNode node = await HostedNode.StartAsync(_cluster, _cluster.NewOutsider(), (akka, _) => akka
-            .WithRemoting("127.0.0.1", FreePort.Next())
+            .WithRemoting("127.0.0.1", _cluster.NewPort())
             .AddHocon("other { lease-class = \"RaftActors.Coordination.RaftLease, RaftActors.Coordination\" }", HoconAddMode.Append)
             .WithRaftLease(lease => (lease.Voters, lease.GuardSingletonsAndShards) = ([_cluster.Address(1)], false)));
 

@@ -45,7 +45,7 @@ internal sealed class HostedNode(HostCluster cluster, int node)
         cluster.NewOutsider(),
         (akka, configuration) => akka
             .AddHocon("akka.remote.retry-gate-closed-for = 200ms", HoconAddMode.Prepend)
-            .WithRemoting("127.0.0.1", FreePort.Next())
+            .WithRemoting("127.0.0.1", cluster.NewPort())
             .WithRaftLease(configuration.GetSection("Lease")),
         [.. cluster.Founders.Select(voter => $"Lease:Voters:{voter - 1}={cluster.Address(voter)}"), .. settings]);
 

@@ -7,31 +7,21 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.FaultInjection.Tests;
 
 /// <summary>Runs what examples/KvServer/README.md prints, in its order, on other ports and folders.</summary>
-public sealed class KvServerReadmeSpec : IAsyncLifetime, IAsyncDisposable
+public sealed class KvServerReadmeSpec : IAsyncLifetime
 {
     private const string Start = "dotnet run --project examples/KvServer -- ";
     private const string Client = "redis-cli -p ";
-    private readonly string _folder = Directory.CreateTempSubdirectory("kv-readme-").FullName;
-    private readonly int[] _peers = FreePort.Several(4);
-    private readonly int[] _clients = FreePort.Several(4);
-    private readonly KvCluster _nodes = new([]);
+    private readonly TestCluster _cluster = TestCluster.Prepare(3);
 
-    Task IAsyncLifetime.InitializeAsync() => Task.CompletedTask;
+    public Task InitializeAsync() => Task.CompletedTask;
 
-    // xUnit 2 does not call IAsyncDisposable, and the nodes would run beside all later tests.
-    Task IAsyncLifetime.DisposeAsync() => DisposeAsync().AsTask();
-
-    public async ValueTask DisposeAsync()
-    {
-        await _nodes.DisposeAsync();
-        TemporaryFolder.Delete(_folder);
-    }
+    public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
     [Fact]
     public async Task Every_command_must_work_in_its_order()
     {
-        File.WriteAllText(Path.Combine(_folder, "cluster.json"), TestCluster.ClusterJson(_peers[..3]));
-        File.WriteAllText(Path.Combine(_folder, "with-node-4.json"), TestCluster.ClusterJson(_peers));
+        string withFourth = TestCluster.ClusterJson(Enumerable.Range(1, 4).Select(_cluster.PeerPortOf));
+        File.WriteAllText(Path.Combine(_cluster.Folder, "with-node-4.json"), withFourth);
         string readme = Path.Combine(Repository.Root, "examples", "KvServer", "README.md");
         string[] commands = [.. File.ReadLines(readme).Where(l => l.StartsWith("    ", StringComparison.Ordinal)).Select(l => l.Trim())];
         List<string> answers = [];
@@ -61,8 +51,8 @@ public sealed class KvServerReadmeSpec : IAsyncLifetime, IAsyncDisposable
         foreach (int id in ids)
         {
             string own = options.Replace("N", id.ToString(CultureInfo.InvariantCulture), StringComparison.Ordinal);
-            _nodes.Add(SettingsOf(own.Split(' ')));
-            started.Add(_nodes.Launch(id));
+            _cluster.Nodes.Add(SettingsOf(own.Split(' ')));
+            started.Add(_cluster.Nodes.Launch(id));
         }
 
         await Task.WhenAll(started.Select(node => node.WaitReadyAsync(TestCluster.Patience)));
@@ -76,19 +66,19 @@ public sealed class KvServerReadmeSpec : IAsyncLifetime, IAsyncDisposable
         return new KvNodeSettings
         {
             NodeId = int.Parse(Of("--node-id"), CultureInfo.InvariantCulture),
-            ClusterFile = Path.Combine(_folder, Path.GetFileName(Of("--cluster"))),
-            DataFolder = Path.Combine(_folder, Of("--data")),
+            ClusterFile = Path.Combine(_cluster.Folder, Path.GetFileName(Of("--cluster"))),
+            DataFolder = Path.Combine(_cluster.Folder, Of("--data")),
             Endpoint = EndpointOf(Of("--resp-port")),
             Join = options.Contains("--join"),
         };
     }
 
-    private IPEndPoint EndpointOf(string port) => new(IPAddress.Loopback, _clients[int.Parse(port, CultureInfo.InvariantCulture) - 6401]);
+    private IPEndPoint EndpointOf(string port) => _cluster.SettingsOf(int.Parse(port, CultureInfo.InvariantCulture) - 6400).Endpoint;
 
     private async Task<string> AskAsync(string[] words)
     {
         await using RespClient client = await RespClient.ConnectAsync(EndpointOf(words[0]));
-        string fourth = string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{_peers[3]}");
+        string fourth = string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{_cluster.PeerPortOf(4)}");
         string[] command = [.. words[1..].Select(word => word == "127.0.0.1:4414" ? fourth : word)];
 
         // Two nodes are a quorum, so the third may hear of its leader only after the first write.

@@ -84,8 +84,8 @@ public sealed class LiveMembersSpec(ITestOutputHelper output)
         await UntilDoneAsync(cluster, other, "SET", "a", "1");
 
         // Nobody is there to catch up, so it takes its time.
-        Task<Outcome> asked = client.TryAsync("RAFT", "ADD", "9", $"127.0.0.1:{FreePort.Next()}");
-        await cluster.UntilAsync(async () =>
+        Task<Outcome> asked = client.TryAsync("RAFT", "ADD", "9", $"127.0.0.1:{cluster.PeerPortOf(9)}");
+        await Poll.UntilAsync(async () =>
             asked.IsCompleted || (await watch.SendAsync("RAFT", "MEMBERS")).Text.Contains("\"node_id\":9,", StringComparison.Ordinal));
         Assert.False(asked.IsCompleted);
 
@@ -106,22 +106,10 @@ public sealed class LiveMembersSpec(ITestOutputHelper output)
 
     private static (KvCluster Fourth, string Address) Fourth(TestCluster cluster)
     {
-        int[] ports = FreePort.Several(2);
         string file = Path.Combine(cluster.Folder, "cluster-of-node4.json");
-        File.WriteAllText(file, TestCluster.ClusterJson([.. cluster.Nodes.NodeIds.Select(cluster.PeerPortOf), ports[0]]));
-        KvCluster fourth = new(
-        [
-            new KvNodeSettings
-            {
-                NodeId = 4,
-                ClusterFile = file,
-                ConfigFile = Path.Combine(cluster.Folder, "node.conf"),
-                DataFolder = Path.Combine(cluster.Folder, "node4"),
-                Endpoint = new IPEndPoint(IPAddress.Loopback, ports[1]),
-                Join = true,
-            },
-        ]);
-        return (fourth, $"127.0.0.1:{ports[0]}");
+        File.WriteAllText(file, TestCluster.ClusterJson(cluster.Nodes.NodeIds.Append(4).Select(cluster.PeerPortOf)));
+        KvCluster fourth = new([cluster.SettingsOf(4) with { ClusterFile = file, Join = true }]);
+        return (fourth, $"127.0.0.1:{cluster.PeerPortOf(4)}");
     }
 
     // A change may be refused for the moment, or its outcome be unknown, while leaders change; asking for the same again does no harm.

@@ -17,7 +17,7 @@ public sealed class ReleasedShardedKvSpec(ITestOutputHelper output)
     {
         using ReleasedFolders data = new("7a8afc2-sharded-kv.tar.gz");
         using ProcessGroup servers = new(output);
-        int[] clients = FreePort.Several(4);
+        int[] clients = [.. Enumerable.Range(1, 4).Select(id => servers.PortOf(id, "clients"))];
         Array.ForEach([1, 2, 3, 4], id => servers.Start(id, Server(id)));
         await FindAllKeysAsync(clients[3]);
         Assert.Equal("OK", await SendAsync(clients[0], "SHARD", "SPLIT", "2"));

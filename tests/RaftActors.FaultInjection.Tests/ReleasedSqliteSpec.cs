@@ -3,6 +3,7 @@ using System.Net;
 using KvServer.Client;
 using KvServer.Client.Processes;
 using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
 
 namespace RaftActors.FaultInjection.Tests;
 
@@ -15,6 +16,7 @@ public sealed class ReleasedSqliteSpec
     public async Task Everything_that_an_earlier_release_stored_must_be_there_and_stay()
     {
         using ReleasedFolders data = new("e286768-kv-sqlite.tar.gz");
+        using ProcessGroup ports = new(output: null);
 
         // The data names the peer ports 21201 to 21203, which FreePort never hands out.
         await using KvCluster cluster = new(Enumerable.Range(1, 3).Select(id => new KvNodeSettings
@@ -22,7 +24,7 @@ public sealed class ReleasedSqliteSpec
             NodeId = id,
             ClusterFile = Path.Combine(data.Path, "cluster.json"),
             DataFolder = Path.Combine(data.Path, "old-sqlite", id.ToString(CultureInfo.InvariantCulture)),
-            Endpoint = new IPEndPoint(IPAddress.Loopback, FreePort.Next()),
+            Endpoint = new IPEndPoint(IPAddress.Loopback, ports.PortOf(id, "clients")),
         }));
         await cluster.StartAllAsync(TestCluster.Patience);
         int leader = await cluster.WaitForLeaderAsync(TestCluster.Patience);

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using KvServer.Client;
+using RaftActors.Tests.Shared;
 using Xunit.Abstractions;
 
 namespace RaftActors.FaultInjection.Tests;
@@ -54,7 +55,7 @@ public sealed class SessionKillSpec(ITestOutputHelper output)
         Task ProgressAsync(int increments)
         {
             int goal = numbers.Count + increments;
-            return cluster.UntilAsync(() => Task.FromResult(numbers.Count >= goal || clients.Any(c => c.IsFaulted)));
+            return Poll.UntilAsync(() => Task.FromResult(numbers.Count >= goal || clients.Any(c => c.IsFaulted)));
         }
     }
 }

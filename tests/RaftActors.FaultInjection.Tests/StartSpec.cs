@@ -71,7 +71,7 @@ public sealed class StartSpec
         Assert.Contains("is a file", await FailsAsync(cluster, Storage), StringComparison.Ordinal);
 
         // Not even root can make a folder there.
-        KvNodeSettings settings = Settings(cluster) with { DataFolder = "/proc/kv-server-data" };
+        KvNodeSettings settings = cluster.SettingsOf(1) with { DataFolder = "/proc/kv-server-data" };
         Assert.Contains("/proc/kv-server-data", await FailsAsync(settings, Storage), StringComparison.Ordinal);
     }
 
@@ -81,7 +81,7 @@ public sealed class StartSpec
         await using TestCluster cluster = await TestCluster.StartAsync(3);
         await Task.WhenAll(cluster.Nodes.NodeIds.Select(cluster.Nodes.KillAsync));
         string[] before = Files(DataOf(cluster));
-        KvNodeSettings settings = Settings(cluster) with { NodeId = 2 };
+        KvNodeSettings settings = cluster.SettingsOf(1) with { NodeId = 2 };
         Assert.Contains("belongs to node 1, not to node 2", await FailsAsync(settings, Storage), StringComparison.Ordinal);
         File.AppendAllText(Path.Combine(cluster.Folder, "node.conf"), "\nkv-server.cluster-name = \"other\"\n");
         Assert.Contains("belongs to cluster 'kv', not to 'other'", await FailsAsync(cluster, Storage), StringComparison.Ordinal);
@@ -92,7 +92,7 @@ public sealed class StartSpec
     public async Task Data_folder_in_use_must_be_refused_with_its_user()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(1);
-        KvNodeSettings settings = Settings(cluster) with { Endpoint = new IPEndPoint(IPAddress.Loopback, FreePort.Next()) };
+        KvNodeSettings settings = cluster.SettingsOf(1) with { Endpoint = cluster.SettingsOf(2).Endpoint };
         Assert.Contains($"in use by another process (process {cluster.Nodes[1].ProcessId})", await FailsAsync(settings, Storage), StringComparison.Ordinal);
         await using RespClient client = await cluster.ConnectAsync(1);
         await client.AcknowledgedAsync("SET", "a", "1");
@@ -223,16 +223,7 @@ public sealed class StartSpec
 
     private static string DataOf(TestCluster cluster) => Path.Combine(cluster.Folder, "node1");
 
-    private static KvNodeSettings Settings(TestCluster cluster) => new()
-    {
-        NodeId = 1,
-        ClusterFile = Path.Combine(cluster.Folder, "cluster.json"),
-        ConfigFile = Path.Combine(cluster.Folder, "node.conf"),
-        DataFolder = DataOf(cluster),
-        Endpoint = cluster.Nodes.EndpointOf(1),
-    };
-
-    private static Task<string> FailsAsync(TestCluster cluster, int code) => FailsAsync(Settings(cluster), code);
+    private static Task<string> FailsAsync(TestCluster cluster, int code) => FailsAsync(cluster.SettingsOf(1), code);
 
     private static async Task<string> FailsAsync(KvNodeSettings settings, int code)
     {

@@ -1,13 +1,16 @@
 using System.Globalization;
 using System.Net;
-using System.Runtime.CompilerServices;
 using KvServer.Client;
 using KvServer.Client.Processes;
 using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
 
 namespace RaftActors.FaultInjection.Tests;
 
-/// <summary>A cluster of processes in a temporary folder, on free ports, with timings for one machine.</summary>
+/// <summary>
+/// KvServer nodes on the ports and folders of a <see cref="ProcessGroup"/>, with timings for one machine. The example's own
+/// <see cref="KvCluster"/> launches them, as it does in the demo. A test that fails shows the ends of their logs.
+/// </summary>
 internal sealed class TestCluster : IAsyncDisposable
 {
     public static readonly TimeSpan Patience = Poll.Limit;
@@ -24,15 +27,12 @@ internal sealed class TestCluster : IAsyncDisposable
         }
         """;
 
-    private TestCluster(string folder, KvCluster nodes)
-    {
-        Folder = folder;
-        Nodes = nodes;
-    }
+    private readonly ProcessGroup _group = new(output: null);
+    private readonly TestLog _log = TestLog.Current;
 
-    public string Folder { get; }
+    public string Folder => _group.Folder.Path;
 
-    public KvCluster Nodes { get; }
+    public KvCluster Nodes { get; } = new([]);
 
     /// <summary>Makes the files of a cluster; starts nothing.</summary>
     /// <param name="count">How many nodes.</param>
@@ -41,22 +41,17 @@ internal sealed class TestCluster : IAsyncDisposable
     /// <param name="own">HOCON for one node, behind the others.</param>
     public static TestCluster Prepare(int count, string settings = "", long heapLimit = 0, Func<int, string>? own = null)
     {
-        string folder = Directory.CreateTempSubdirectory("kv-faults-").FullName;
-        int[] ports = FreePort.Several(2 * count);
-        string cluster = Path.Combine(folder, "cluster.json");
-        File.WriteAllText(cluster, ClusterJson(ports[..count]));
-        string config = Path.Combine(folder, "node.conf");
-        File.WriteAllText(config, Settings + "\n" + settings);
-        return new TestCluster(folder, new KvCluster(Enumerable.Range(1, count).Select(id => new KvNodeSettings
+        TestCluster cluster = new();
+        IEnumerable<int> ids = Enumerable.Range(1, count);
+        File.WriteAllText(Path.Combine(cluster.Folder, "cluster.json"), ClusterJson(ids.Select(cluster.PeerPortOf)));
+        File.WriteAllText(Path.Combine(cluster.Folder, "node.conf"), Settings + "\n" + settings);
+        foreach (int id in ids)
         {
-            NodeId = id,
-            ClusterFile = cluster,
-            ConfigFile = own is null ? config : OwnConfig(folder, id, own(id)),
-            DataFolder = Path.Combine(folder, $"node{id}"),
-            LogFile = Path.Combine(folder, $"node{id}.log"),
-            Endpoint = new IPEndPoint(IPAddress.Loopback, ports[count + id - 1]),
-            HeapLimit = heapLimit,
-        })));
+            KvNodeSettings node = cluster.SettingsOf(id) with { LogFile = cluster.LogFileOf(id), HeapLimit = heapLimit };
+            cluster.Nodes.Add(own is null ? node : node with { ConfigFile = cluster.Configure(id, own(id)) });
+        }
+
+        return cluster;
     }
 
     /// <summary>Makes a cluster and waits until it has a leader.</summary>
@@ -80,54 +75,50 @@ internal sealed class TestCluster : IAsyncDisposable
         CultureInfo.InvariantCulture,
         $$"""{"stream_id":1,"node_id":{{i + 1}},"ip":"127.0.0.1","port":{{port}},"role":"{{(i == 0 ? "LEADER" : "FOLLOWER")}}"}"""))) + "]";
 
-    /// <summary>Changes the settings that a node has of its own, from its next start on.</summary>
-    public void Configure(int node, string settings) => OwnConfig(Folder, node, settings);
+    /// <summary>The node's folder and port, with the files that all nodes share.</summary>
+    public KvNodeSettings SettingsOf(int node) => new()
+    {
+        NodeId = node,
+        ClusterFile = Path.Combine(Folder, "cluster.json"),
+        ConfigFile = Path.Combine(Folder, "node.conf"),
+        DataFolder = Path.Combine(Folder, $"node{node}"),
+        Endpoint = new IPEndPoint(IPAddress.Loopback, PortOf(node, "clients")),
+    };
+
+    /// <summary>Changes the settings that a node has of its own, from its next start on, and returns their file.</summary>
+    public string Configure(int node, string settings)
+    {
+        string file = Path.Combine(Folder, $"node{node}.conf");
+        File.WriteAllText(file, $"include \"node.conf\"\n{settings}");
+        return file;
+    }
 
     public Task<RespClient> ConnectAsync(int node) => RespClient.ConnectAsync(Nodes.EndpointOf(node));
 
     /// <summary>The port at which a node talks to its peers.</summary>
-    public int PeerPortOf(int node)
-    {
-        using System.Text.Json.JsonDocument json = System.Text.Json.JsonDocument.Parse(File.ReadAllText(Path.Combine(Folder, "cluster.json")));
-        return json.RootElement[node - 1].GetProperty("port").GetInt32();
-    }
+    public int PeerPortOf(int node) => _group.PortOf(node);
+
+    public int PortOf(int node, string purpose) => _group.PortOf(node, purpose);
 
     /// <summary>Everything that a node has printed so far, former runs of it too.</summary>
     public string LogOf(int node)
     {
-        using FileStream stream = new(Path.Combine(Folder, $"node{node}.log"), FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
+        using FileStream stream = new(LogFileOf(node), FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
         using StreamReader reader = new(stream);
         return reader.ReadToEnd();
     }
 
     /// <summary>Waits until one of these nodes has logged something: what a node logs is written behind what it does.</summary>
-    public Task LoggedAsync(string text, params IEnumerable<int> nodes) => UntilAsync(
-        () => Task.FromResult(nodes.Any(n => LogOf(n).Contains(text, StringComparison.Ordinal))),
-        $"one of the nodes {string.Join(", ", nodes)} logs '{text}'");
-
-    /// <summary>Waits for a condition, and fails with the end of each node's log.</summary>
-    public async Task UntilAsync(Func<Task<bool>> condition, [CallerArgumentExpression(nameof(condition))] string what = "")
-    {
-        try
-        {
-            await Poll.UntilAsync(condition, what: what);
-        }
-        catch (TimeoutException e)
-        {
-            throw new TimeoutException($"{e.Message}\n{Nodes.Tails()}", e);
-        }
-    }
-
-    private static string OwnConfig(string folder, int node, string settings)
-    {
-        string file = Path.Combine(folder, $"node{node}.conf");
-        File.WriteAllText(file, $"include \"node.conf\"\n{settings}");
-        return file;
-    }
+    public Task LoggedAsync(string text, params IEnumerable<int> nodes) => Poll.UntilAsync(
+        () => nodes.Any(n => LogOf(n).Contains(text, StringComparison.Ordinal)),
+        what: $"one of the nodes {string.Join(", ", nodes)} logs '{text}'");
 
     public async ValueTask DisposeAsync()
     {
+        _log.Add("The ends of the logs", "\n" + Nodes.Tails());
         await Nodes.DisposeAsync();
-        TemporaryFolder.Delete(Folder);
+        _group.Dispose();
     }
+
+    private string LogFileOf(int node) => Path.Combine(Folder, $"node{node}.log");
 }

@@ -59,8 +59,7 @@ public sealed class LogSpec : IDisposable
     [Fact]
     public async Task Member_that_is_down_must_be_told_once_and_not_at_each_attempt()
     {
-        await using HostCluster host = await StartAsync(
-            akka => akka.WithRaftStream<Counter>("first"), $"raft-actors.nodes.2 = \"127.0.0.1:{FreePort.Next()}\"");
+        await using HostCluster host = await StartAsync(akka => akka.WithRaftStream<Counter>("first"), founders: 2);
 
         await _lines.FirstAsync(l => l.Text.Contains("cannot be reached", StringComparison.Ordinal));
         await host.StopAsync(1);
@@ -73,10 +72,12 @@ public sealed class LogSpec : IDisposable
         int.TryParse(line["EventId"], out _) && !line.Fields.Keys.Any(name => char.IsAsciiDigit(name[0])),
         line.Text);
 
-    private async Task<HostCluster> StartAsync(Action<AkkaConfigurationBuilder> streams, string hocon = "")
+    private async Task<HostCluster> StartAsync(Action<AkkaConfigurationBuilder> streams, string hocon = "", int founders = 1)
     {
         HostCluster cluster = new(
-            1, host => host.Logging.AddProvider(_lines), akka => streams(akka.ConfigureLoggers(loggers => loggers.AddLoggerFactory())))
+            founders,
+            host => host.Logging.AddProvider(_lines),
+            akka => streams(akka.ConfigureLoggers(loggers => loggers.AddLoggerFactory())))
         {
             // What is still on its way at the end is Akka's to tell.
             Settings = hocon + "\nakka.log-dead-letters = off",

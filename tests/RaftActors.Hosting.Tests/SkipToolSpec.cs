@@ -2,19 +2,20 @@ using System.Text.RegularExpressions;
 using Akka.Actor;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Processes;
+using Xunit.Abstractions;
 
 namespace RaftActors.Hosting.Tests;
 
 /// <summary><c>raftactors node</c> outlives a failing command, so that <c>raftactors skip</c> can reach it.</summary>
 [Trait("Tier", "Full")]
-public sealed class SkipToolSpec
+public sealed class SkipToolSpec(ITestOutputHelper output)
 {
     [Fact]
     public async Task Node_must_stay_up_and_skip_all_failing_commands_with_the_words_that_the_tool_prints()
     {
-        using TemporaryFolder folder = new();
-        int port = FreePort.Next();
-        await File.WriteAllTextAsync(folder.File("node.conf"), $$"""
+        using ProcessGroup nodes = new(output);
+        int port = nodes.PortOf(1);
+        await File.WriteAllTextAsync(Path.Combine(nodes.FolderOf(1), "node.conf"), $$"""
             akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{port}} }
             akka.loglevel = OFF
             akka.persistence.journal.plugin = "akka.persistence.journal.inmem"
@@ -25,7 +26,7 @@ public sealed class SkipToolSpec
               streams = [ { id = 1, state-machine = "{{typeof(Poisoned).FullName}}, {{typeof(Poisoned).Assembly.GetName().Name}}" } ]
             }
             """);
-        using TestProcess node = TestProgram.DotnetWithTestTypes(Tool.Assembly, "node", "--config", folder.File("node.conf")).Start();
+        TestProcess node = nodes.Start(1, TestProgram.DotnetWithTestTypes(Tool.Assembly, "node", "--config", "node.conf"));
         await node.PrintsAsync("The node stays up");
         string failure = node.Errors.Split('\n')[0];
         Assert.Contains("The node stays up", failure);

@@ -22,41 +22,32 @@ public sealed class ReleasedWalSpec
         // The addresses are those that the cluster had.
         ImmutableArray<Member> members = [.. Enumerable.Range(1, 3).Select(i => new Member(new NodeId((uint)i), MemberKind.Voter, $"127.0.0.1:{21400 + i}"))];
         Counting[] machines = [new(), new(), new()];
+        await using InProcessCluster cluster = new(3) { Name = "raftactors", Timeouts = InProcessCluster.ProductDefaults };
         List<ActorSystem> systems = [];
-        try
+        for (int i = 0; i < members.Length; i++)
         {
-            for (int i = 0; i < members.Length; i++)
-            {
-                Counting machine = machines[i];
-                ActorSystem system = ActorSystem.Create("raftactors", ConfigurationFactory.ParseString($$"""
-                    akka.coordinated-shutdown.exit-clr = off
-                    akka.actor.provider = remote
-                    akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{21401 + i}} }
-                    akka.remote.retry-gate-closed-for = 200ms
-                    raft-actors.stream-defaults.stop-timeout = 200ms
-                    raft-actors.journal.wal.directory = "{{data.Path}}/old-walbench/n{{i}}/journal"
-                    """).WithFallback(Plugins.Config(Path.Combine(data.Path, "unused"))));
-                systems.Add(system);
-                await RaftStreams.Get(system).StartStreamAsync(new StreamDefinition { Id = new StreamId(1), NodeId = members[i].Id, Members = members, StateMachine = () => machine });
-            }
-
-            foreach ((Counting machine, ActorSystem system) in machines.Zip(systems))
-            {
-                await machine.Complete.Task.WaitAsync(Patience);
-                StreamStatus status = await RaftStreams.Get(system).GetStream(new StreamId(1)).GetStatusAsync();
-                Assert.True(status.CommitIndex.Value >= LastCommitted, $"commit index {status.CommitIndex}");
-                Assert.Equal(Entries, machine.Found);
-                Assert.Null(machine.Wrong);
-            }
-
-            // That release knew of no identities: the stream gets one, the same everywhere.
-            StreamIdentity[] identities = await Task.WhenAll(systems.Select(IdentityAsync));
-            Assert.Single(identities.Distinct());
+            Counting machine = machines[i];
+            systems.Add(cluster.StartSystem(i + 1, ConfigurationFactory.ParseString($$"""
+                akka.remote.dot-netty.tcp.port = {{21401 + i}}
+                raft-actors.stream-defaults.stop-timeout = 200ms
+                raft-actors.journal.wal.directory = "{{data.Path}}/old-walbench/n{{i}}/journal"
+                """).WithFallback(Plugins.Config(Path.Combine(data.Path, "unused")))));
+            await RaftStreams.Get(systems[i]).StartStreamAsync(
+                new StreamDefinition { Id = new StreamId(1), NodeId = members[i].Id, Members = members, StateMachine = () => machine });
         }
-        finally
+
+        foreach ((Counting machine, ActorSystem system) in machines.Zip(systems))
         {
-            await Task.WhenAll(systems.Select(s => s.Terminate()));
+            await machine.Complete.Task.WaitAsync(Patience);
+            StreamStatus status = await RaftStreams.Get(system).GetStream(new StreamId(1)).GetStatusAsync();
+            Assert.True(status.CommitIndex.Value >= LastCommitted, $"commit index {status.CommitIndex}");
+            Assert.Equal(Entries, machine.Found);
+            Assert.Null(machine.Wrong);
         }
+
+        // That release knew of no identities: the stream gets one, the same everywhere.
+        StreamIdentity[] identities = await Task.WhenAll(systems.Select(IdentityAsync));
+        Assert.Single(identities.Distinct());
     }
 
     private static async Task<StreamIdentity> IdentityAsync(ActorSystem system)

@@ -1,5 +1,3 @@
-using System.Threading.Channels;
-using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
 using RaftActors.Journal.Tests.Sqlite;
@@ -13,7 +11,6 @@ namespace RaftActors.Journal.Tests;
 public sealed class StoredDataSpec : IDisposable
 {
     private readonly TestFolder _folder = new();
-    private readonly Channel<string> _warnings = Channel.CreateUnbounded<string>();
 
     private Config OnSqlite => SqliteSpec.PluginsOf(Path.Combine(_folder.Path, "journal.db"), Path.Combine(_folder.Path, "snapshots"));
 
@@ -67,33 +64,17 @@ public sealed class StoredDataSpec : IDisposable
         await started.WriteAsync(new byte[1], repeatable: true);
     }
 
-    private Task MustWarnAsync(Config plugins, uint stream, string text) => RunAsync(plugins, async streams =>
+    private static async Task MustWarnAsync(Config plugins, uint stream, string text)
     {
-        await WriteAsync(streams, stream, node: 1);
-        using CancellationTokenSource late = new(TimeSpan.FromMinutes(1));
-        Assert.True(await _warnings.Reader.ReadAllAsync(late.Token).AnyAsync(line => line.Contains(text, StringComparison.Ordinal)));
-    });
-
-    private async Task RunAsync(Config plugins, Func<RaftStreams, Task> use)
-    {
-        ActorSystem system = ActorSystem.Create("one", ConfigurationFactory.ParseString("""
-            akka.loglevel = WARNING
-            akka.actor.provider = remote
-            akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0 }
-            """).WithFallback(plugins));
-        try
-        {
-            system.EventStream.Subscribe(system.ActorOf(Props.Create(() => new Listener(_warnings.Writer))), typeof(Warning));
-            await use(RaftStreams.Get(system));
-        }
-        finally
-        {
-            await system.Terminate();
-        }
+        await using InProcessCluster cluster = new(1);
+        await WriteAsync(RaftStreams.Get(cluster.StartSystem(1, plugins)), stream, node: 1);
+        await Poll.UntilAsync(
+            () => cluster.Log.OfType<Warning>().Any(line => $"{line}".Contains(text, StringComparison.Ordinal)), what: text);
     }
 
-    private sealed class Listener(ChannelWriter<string> lines) : UntypedActor
+    private static async Task RunAsync(Config plugins, Func<RaftStreams, Task> use)
     {
-        protected override void OnReceive(object message) => lines.TryWrite($"{message}");
+        await using InProcessCluster cluster = new(1);
+        await use(RaftStreams.Get(cluster.StartSystem(1, plugins)));
     }
 }

@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Akka.Configuration;
-using RaftActors.Configuration;
 using RaftActors.Journal;
 using RaftActors.Protocol;
 using RaftActors.Remoting;
@@ -23,11 +22,10 @@ public sealed class BackupMemorySpec
     [InlineData(false)]
     public async Task Backup_and_restore_must_hold_only_a_small_part_of_the_data_in_memory(bool hasSnapshots)
     {
-        using TemporaryFolder folder = new();
-        int port = FreePort.Next();
-        string file = folder.File("large.backup");
-        using ActorSystem node = Create(folder.File("old"), port);
-        using ActorSystem tool = Create(folder.File("new"), FreePort.Next());
+        await using InProcessCluster cluster = new(2) { Name = "raftactors" };
+        string file = cluster.Folder.File("large.backup");
+        ActorSystem node = StartAlone(cluster, 1);
+        ActorSystem tool = StartAlone(cluster, 2);
         RaftStream old = await StartAsync(node, hasSnapshots);
         for (int i = 0; i < StateMiB; i++)
         {
@@ -35,7 +33,7 @@ public sealed class BackupMemorySpec
         }
 
         HeapWatch heap = new();
-        await new RaftAdmin(tool).BackupAsync($"127.0.0.1:{port}", node.Name, file, progress: heap);
+        await new RaftAdmin(tool).BackupAsync(cluster.Address(1), node.Name, file, progress: heap);
         await RaftBackup.RestoreAsync(tool, [file], progress: heap);
 
         Assert.InRange(new FileInfo(file).Length, StateMiB * MiB, (StateMiB + 1) * MiB);
@@ -43,25 +41,22 @@ public sealed class BackupMemorySpec
         Assert.InRange(heap.MaxGrowth, 0, 40 * MiB);
         ReadCompleted count = Assert.IsType<ReadCompleted>(await (await StartAsync(tool, hasSnapshots)).QueryAsync(default));
         Assert.Equal(StateMiB, BitConverter.ToInt32(count.Result.Span));
-        await Task.WhenAll(node.Terminate(), tool.Terminate());
     }
 
-    private static ActorSystem Create(string data, int port) => ActorSystem.Create(
-        "raftactors",
-        MemberSystem.Setup(ConfigurationFactory.ParseString(
-            $$"""
-            akka.loglevel = OFF
-            akka.actor.provider = remote
-            akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{port}} }
+    // Each system is node 1 of a cluster of its own.
+    private static ActorSystem StartAlone(InProcessCluster cluster, int system) => cluster.StartSystem(
+        system,
+        ConfigurationFactory.ParseString($$"""
             raft-actors {
               node-id = 1
-              nodes { 1 = "127.0.0.1:{{port}}" }
+              nodes { 1 = "{{cluster.Address(system)}}" }
               journal { plugin = {{RaftJournal.JournalPluginId}}, snapshot-plugin = {{RaftJournal.SnapshotStorePluginId}} }
-              journal.wal.directory = "{{data.Replace('\\', '/')}}/log"
-              snapshot-store.file.directory = "{{data.Replace('\\', '/')}}/snapshots"
+              journal.wal.directory = "{{cluster.DataOf(system).Replace('\\', '/')}}/log"
+              snapshot-store.file.directory = "{{cluster.DataOf(system).Replace('\\', '/')}}/snapshots"
               stream-defaults { election-timeout-min = 20s, election-timeout-max = 30s, client-timeout = 60s }
             }
-            """).WithFallback(RaftTransport.Config).WithFallback(RaftSettings.Serializers()).WithFallback(RaftJournal.DefaultConfig())));
+            """).WithFallback(RaftTransport.Config).WithFallback(RaftJournal.DefaultConfig()),
+        MemberSystem.Setup);
 
     private static Task<RaftStream> StartAsync(ActorSystem system, bool hasSnapshots) => RaftStreams.Get(system).StartStreamAsync(new()
     {

@@ -3,23 +3,23 @@ using System.Text.Json;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Processes;
 using Xunit;
+using Xunit.Abstractions;
 
 namespace RaftActors.Node.Tests;
 
 /// <summary><c>raftactors bootstrap</c> from outside: what it prepares, what it prints, and its exit codes.</summary>
-public sealed class BootstrapCommandSpec : IDisposable
+public sealed class BootstrapCommandSpec(ITestOutputHelper log) : IDisposable
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly ProcessGroup _nodes = new(log);
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _nodes.Dispose();
 
     [Theory]
     [InlineData("sqlite")]
     [InlineData("wal")]
     public async Task A_node_begins_with_the_state_of_the_file_and_is_prepared_only_once(string kind)
     {
-        int port = FreePort.Next();
-        string config = Write(kind, port);
+        string config = Write(kind);
         string state = State(applied: 41, hash: 0x1234_5678_9abc_def0);
         (int code, string output, string errors) =
             await Tool.RunAsync("bootstrap", "--config", config, "--stream", "1", "--state", state, "--last-index", "100");
@@ -31,10 +31,10 @@ public sealed class BootstrapCommandSpec : IDisposable
         Assert.Contains("its journal is not empty", errors, StringComparison.Ordinal);
         Assert.DoesNotContain("   at ", errors, StringComparison.Ordinal);
 
-        using TestProcess node = Tool.Start("node", "--config", config);
+        TestProcess node = _nodes.StartNode(1, config);
         JsonElement status = default;
         await node.UntilAsync(async () =>
-            await NodeStatus.AskAsync(port) is { } answer && (status = answer).GetProperty("ready").GetBoolean());
+            await NodeStatus.AskAsync(_nodes.PortOf(1)) is { } answer && (status = answer).GetProperty("ready").GetBoolean());
 
         Assert.True(status.GetProperty("commit").GetInt64() > 100);
         Assert.Equal("123456789abcdef0", status.GetProperty("state_hash").GetString());
@@ -45,7 +45,7 @@ public sealed class BootstrapCommandSpec : IDisposable
     public async Task Without_a_state_the_membership_is_prepared()
     {
         (int code, string output, string errors) =
-            await Tool.RunAsync("bootstrap", "--config", Write("sqlite", FreePort.Next()), "--stream", "1");
+            await Tool.RunAsync("bootstrap", "--config", Write("sqlite"), "--stream", "1");
         Assert.True(code == ExitCode.Ok, output + errors);
         Assert.Contains("the log begins with its membership", output, StringComparison.Ordinal);
     }
@@ -57,7 +57,7 @@ public sealed class BootstrapCommandSpec : IDisposable
     [InlineData("folder", "cannot be read")]
     public async Task A_bad_file_is_one_line_and_nothing_is_written(string kind, string message)
     {
-        string file = _folder.File(kind);
+        string file = _nodes.Folder.File(kind);
         switch (kind)
         {
             case "short":
@@ -71,7 +71,7 @@ public sealed class BootstrapCommandSpec : IDisposable
                 break;
         }
 
-        string config = Write("sqlite", FreePort.Next());
+        string config = Write("sqlite");
         (int code, _, string errors) =
             await Tool.RunAsync("bootstrap", "--config", config, "--stream", "1", "--state", file, "--last-index", "5");
         Assert.True(code == ExitCode.Configuration, errors);
@@ -89,7 +89,7 @@ public sealed class BootstrapCommandSpec : IDisposable
     [InlineData(ExitCode.Configuration, "raft-actors.nodes", "--stream", "1", "--node-id", "9")]
     public async Task What_cannot_be_meant_is_told(int expected, string message, params string[] arguments)
     {
-        (int code, _, string errors) = await Tool.RunAsync(["bootstrap", "--config", Write("sqlite", FreePort.Next()), .. arguments]);
+        (int code, _, string errors) = await Tool.RunAsync(["bootstrap", "--config", Write("sqlite"), .. arguments]);
         Assert.True(code == expected, errors);
         Assert.Contains(message, errors, StringComparison.Ordinal);
         Assert.DoesNotContain("   at ", errors, StringComparison.Ordinal);
@@ -101,18 +101,18 @@ public sealed class BootstrapCommandSpec : IDisposable
     public async Task A_folder_that_cannot_be_written_is_told(string kind)
     {
         // A file where the folder should be: refused for every user, root too.
-        await File.WriteAllTextAsync(_folder.File("data"), "in the way");
+        await File.WriteAllTextAsync(_nodes.Folder.File("data"), "in the way");
         (int code, _, string errors) =
-            await Tool.RunAsync("bootstrap", "--config", Write(kind, FreePort.Next()), "--stream", "1", "--state", State(1, 2), "--last-index", "5");
+            await Tool.RunAsync("bootstrap", "--config", Write(kind), "--stream", "1", "--state", State(1, 2), "--last-index", "5");
         Assert.True(code == ExitCode.Storage, errors);
-        Assert.Contains(_folder.File("data"), errors, StringComparison.Ordinal);
+        Assert.Contains(_nodes.Folder.File("data"), errors, StringComparison.Ordinal);
         Assert.DoesNotContain("   at ", errors, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task A_journal_in_memory_is_refused()
     {
-        string config = _folder.File("memory.conf");
+        string config = _nodes.Folder.File("memory.conf");
         await File.WriteAllTextAsync(config, $$"""include "{{Path.Combine(Repository.Root, "config", "in-memory.conf")}}" """);
         (int code, _, string errors) = await Tool.RunAsync("bootstrap", "--config", config, "--stream", "1");
         Assert.Equal(ExitCode.Configuration, code);
@@ -121,25 +121,26 @@ public sealed class BootstrapCommandSpec : IDisposable
 
     private string State(long applied, ulong hash)
     {
-        string file = _folder.File("state.bin");
+        string file = _nodes.Folder.File("state.bin");
         File.WriteAllBytes(file, [.. BitConverter.GetBytes(hash), .. BitConverter.GetBytes(applied)]);
         return file;
     }
 
-    private string Write(string kind, int port)
+    private string Write(string kind)
     {
+        int port = _nodes.PortOf(1);
         string journal = kind == "wal"
             ? string.Create(CultureInfo.InvariantCulture, $$"""
                 akka.persistence.journal.plugin = "raft-actors.journal.wal"
                 akka.persistence.snapshot-store.plugin = "raft-actors.snapshot-store.file"
-                raft-actors.journal.wal.directory = "{{_folder.File("data/journal")}}"
-                raft-actors.snapshot-store.file.directory = "{{_folder.File("data/snapshots")}}"
+                raft-actors.journal.wal.directory = "{{_nodes.Folder.File("data/journal")}}"
+                raft-actors.snapshot-store.file.directory = "{{_nodes.Folder.File("data/snapshots")}}"
                 """)
             : $$"""
-                akka.persistence.journal.sql.connection-string = "Data Source={{_folder.File("data/journal.db")}}"
-                akka.persistence.snapshot-store.local.dir = "{{_folder.File("data/snapshots")}}"
+                akka.persistence.journal.sql.connection-string = "Data Source={{_nodes.Folder.File("data/journal.db")}}"
+                akka.persistence.snapshot-store.local.dir = "{{_nodes.Folder.File("data/snapshots")}}"
                 """;
-        string file = _folder.File($"node-{port}.conf");
+        string file = _nodes.Folder.File($"node-{port}.conf");
         File.WriteAllText(file, $$"""
             include "{{Path.Combine(Repository.Root, "config", "common.conf")}}"
             akka.remote.dot-netty.tcp.port = {{port}}

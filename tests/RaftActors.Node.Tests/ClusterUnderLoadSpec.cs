@@ -1,5 +1,4 @@
 using Akka.Actor;
-using Akka.Configuration;
 using RaftActors.Configuration;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Processes;
@@ -10,7 +9,7 @@ using Xunit.Abstractions;
 namespace RaftActors.Node.Tests;
 
 /// <summary>Three processes of <c>raftactors node</c>, and clients in this process whose requests must all succeed.</summary>
-public sealed class ClusterUnderLoadSpec(ITestOutputHelper output) : IDisposable
+public sealed class ClusterUnderLoadSpec(ITestOutputHelper output) : IAsyncLifetime
 {
     private const int Clients = 8;
     private const string Wal = """
@@ -20,17 +19,15 @@ public sealed class ClusterUnderLoadSpec(ITestOutputHelper output) : IDisposable
     private static readonly int[] All = [1, 2, 3];
 
     private readonly ProcessGroup _nodes = new(output);
-    private readonly ActorSystem _client = ActorSystem.Create("client", ConfigurationFactory.ParseString("""
-        akka { loglevel = OFF, actor.provider = remote }
-        akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0 }
-        akka.remote.retry-gate-closed-for = 200ms
-        """).WithFallback(RaftTransport.Config).WithFallback(RaftSettings.Serializers()));
+    private readonly InProcessCluster _client = new(1) { Name = "client" };
 
     private long _acknowledged;
 
-    public void Dispose()
+    public Task InitializeAsync() => Task.FromResult(_client.StartSystem(1, RaftTransport.Config.WithFallback(RaftSettings.Serializers())));
+
+    public async Task DisposeAsync()
     {
-        _client.Dispose();
+        await _client.DisposeAsync();
         _nodes.Dispose();
     }
 
@@ -95,7 +92,7 @@ public sealed class ClusterUnderLoadSpec(ITestOutputHelper output) : IDisposable
     }
 
     private ActorSelection StreamAt(int node) =>
-        _client.ActorSelection($"akka.tcp://raftactors@{_nodes.AddressOf(node)}/user/raft/stream-1");
+        _client.System(1).ActorSelection($"akka.tcp://raftactors@{_nodes.AddressOf(node)}/user/raft/stream-1");
 
     /// <summary>Waits until each of these nodes serves linearizable reads, and has applied exactly the acknowledged writes.</summary>
     private Task CaughtUpAsync(params int[] nodes) => Task.WhenAll(nodes.Select(async node =>

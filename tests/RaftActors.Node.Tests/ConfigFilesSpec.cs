@@ -6,11 +6,12 @@ using RaftActors.Dcf;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Processes;
 using Xunit;
+using Xunit.Abstractions;
 
 namespace RaftActors.Node.Tests;
 
 /// <summary>Every file under config/ is loaded: what we ship as an example has to be right.</summary>
-public sealed class ConfigFilesSpec
+public sealed class ConfigFilesSpec(ITestOutputHelper output)
 {
     public static TheoryData<string> HoconFiles => Files("*.conf");
 
@@ -70,10 +71,11 @@ public sealed class ConfigFilesSpec
     [InlineData("in-memory.conf")]
     public async Task Every_sample_of_a_node_starts_and_keeps_its_data_in_one_folder(string file)
     {
-        using TemporaryFolder folder = new();
+        using ProcessGroup nodes = new(output);
+        TemporaryFolder folder = nodes.Folder;
         Directory.CreateDirectory(folder.File("data/tls"));
         WriteCertificate(folder.File("data/tls/node.pfx"));
-        int port = FreePort.Next();
+        int port = nodes.PortOf(1);
         string config = folder.File("data/node.conf");
         string sample = Path.Combine(Repository.Root, "config", file);
         string id = (await NodeSettings.LoadAsync(sample, CancellationToken.None)).GetString("raft-actors.node-id");
@@ -83,7 +85,7 @@ public sealed class ConfigFilesSpec
             akka.remote.dot-netty.tcp.port = {{port}}
             raft-actors.stream-defaults.snapshot-every-entries = 1
             """);
-        using TestProcess node = Tool.Program("node", "--config", config).In(folder.Path).Start();
+        TestProcess node = nodes.Start(1, Tool.Program("node", "--config", config).In(folder.Path));
         await node.PrintsAsync("is up");
 
         (await node.TerminateAsync()).MustBe(ExitCode.Ok);

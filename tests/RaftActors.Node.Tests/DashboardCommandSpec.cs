@@ -7,21 +7,22 @@ using RaftActors.Node.Watching;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Processes;
 using Xunit;
+using Xunit.Abstractions;
 
 namespace RaftActors.Node.Tests;
 
 /// <summary><c>raftactors dashboard</c>: the page about nodes elsewhere.</summary>
-public sealed class DashboardCommandSpec : IDisposable
+public sealed class DashboardCommandSpec(ITestOutputHelper output) : IDisposable
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly ProcessGroup _nodes = new(output);
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _nodes.Dispose();
 
     [Fact]
     public async Task Page_must_show_the_streams_of_a_node_and_who_is_silent_and_end_on_a_signal()
     {
-        int port = FreePort.Next(), silent = FreePort.Next(), page = FreePort.Next();
-        using TestProcess node = Tool.Start("node", "--config", LoneNodeFile.Write(_folder, port));
+        int port = _nodes.PortOf(1), silent = _nodes.PortOf(2), page = _nodes.PortOf(0, "page");
+        TestProcess node = _nodes.StartNode(1, LoneNodeFile.Write(_nodes));
         using TestProcess dashboard =
             Tool.Start("dashboard", "--nodes", $"127.0.0.1:{port},127.0.0.1:{silent}", "--listen", $"localhost:{page}");
         using CancellationTokenSource late = new(TimeSpan.FromSeconds(120));
@@ -58,7 +59,7 @@ public sealed class DashboardCommandSpec : IDisposable
         taken.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         taken.Listen();
         (int code, _, string errors) =
-            await Tool.RunAsync("dashboard", "--nodes", $"127.0.0.1:{FreePort.Next()}", "--listen", $"{taken.LocalEndPoint}");
+            await Tool.RunAsync("dashboard", "--nodes", _nodes.AddressOf(1), "--listen", $"{taken.LocalEndPoint}");
 
         Assert.Equal(ExitCode.Address, code);
         Assert.Contains($"cannot be served at {taken.LocalEndPoint}", errors, StringComparison.Ordinal);

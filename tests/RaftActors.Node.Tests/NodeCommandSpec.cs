@@ -5,11 +5,12 @@ using Microsoft.Data.Sqlite;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Processes;
 using Xunit;
+using Xunit.Abstractions;
 
 namespace RaftActors.Node.Tests;
 
 /// <summary>The program from outside: what it prints, and what its exit code says.</summary>
-public sealed class NodeCommandSpec : IDisposable
+public sealed class NodeCommandSpec(ITestOutputHelper log) : IDisposable
 {
     private const string Wal = "akka.persistence.journal.plugin = \"raft-actors.journal.wal\"\n";
 
@@ -20,22 +21,23 @@ public sealed class NodeCommandSpec : IDisposable
         raft-actors { journal.wal.directory = "FOLDER/wal", snapshot-store.file.directory = "FOLDER/snapshots" }
         """;
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly ProcessGroup _nodes = new(log);
 
-    public void Dispose() => _folder.Dispose();
+    private int Port => _nodes.PortOf(1);
+
+    public void Dispose() => _nodes.Dispose();
 
     [Fact]
     public async Task A_node_runs_answers_status_and_ends_on_SIGTERM_with_0()
     {
-        int port = FreePort.Next();
-        string config = Write(port);
-        using TestProcess node = Tool.Start("node", "--config", config);
+        string config = Write(Port);
+        TestProcess node = _nodes.StartNode(1, config);
         await node.PrintsAsync("is up");
 
         JsonElement status = default;
         await node.UntilAsync(async () =>
         {
-            status = await NodeStatus.AskAsync(port) ?? default;
+            status = await NodeStatus.AskAsync(Port) ?? default;
             return status.ValueKind == JsonValueKind.Object && status.GetProperty("role").GetString() == "leader" && status.GetProperty("ready").GetBoolean();
         });
 
@@ -54,13 +56,12 @@ public sealed class NodeCommandSpec : IDisposable
     [Fact]
     public async Task A_database_server_that_is_not_there_is_one_line_and_exit_code_5()
     {
-        string config = _folder.File("postgresql.conf");
-        int port = FreePort.Next();
+        string config = _nodes.Folder.File("postgresql.conf");
         File.WriteAllText(config, File.ReadAllText(Path.Combine(Repository.Root, "config/postgresql/cluster.conf")) + $$"""
 
-            akka.remote.dot-netty.tcp.port = {{port}}
+            akka.remote.dot-netty.tcp.port = {{Port}}
             raft-actors.node-id = 1
-            raft-actors.nodes.1 = "127.0.0.1:{{port}}"
+            raft-actors.nodes.1 = "127.0.0.1:{{Port}}"
             akka.persistence.journal.sql.connection-string = "Host=127.0.0.1;Port=1;Username=raft;Password=secret;Database=logs"
             """);
         (int code, _, string errors) = await Tool.RunAsync("node", "--config", config);
@@ -73,20 +74,19 @@ public sealed class NodeCommandSpec : IDisposable
     [Fact]
     public async Task A_second_node_is_added_made_leader_and_removed()
     {
-        int port = FreePort.Next();
-        int other = FreePort.Next();
-        using TestProcess node = Tool.Start("node", "--config", Write(port, "akka.persistence.snapshot-store.local.dir = \"FOLDER\""));
-        string second = _folder.File("second.conf");
-        File.WriteAllText(second, File.ReadAllText(_folder.File("node.conf"))
+        int other = _nodes.PortOf(2);
+        TestProcess node = _nodes.StartNode(1, Write(Port, "akka.persistence.snapshot-store.local.dir = \"FOLDER\""));
+        string second = _nodes.Folder.File("second.conf");
+        File.WriteAllText(second, File.ReadAllText(_nodes.Folder.File("node.conf"))
             .Replace("node-id = 1", "node-id = 2", StringComparison.Ordinal)
-            .Replace("port = " + port, "port = " + other, StringComparison.Ordinal)
-            .Replace($"nodes {{ 1 = \"127.0.0.1:{port}\" }}", $"nodes {{ 2 = \"127.0.0.1:{other}\" }}", StringComparison.Ordinal)
+            .Replace("port = " + Port, "port = " + other, StringComparison.Ordinal)
+            .Replace($"nodes {{ 1 = \"127.0.0.1:{Port}\" }}", $"nodes {{ 2 = \"127.0.0.1:{other}\" }}", StringComparison.Ordinal)
             .Replace("id = 1,", "id = 1, join = on,", StringComparison.Ordinal)
             .Replace("journal.db", "journal2.db", StringComparison.Ordinal));
-        using TestProcess joining = Tool.Start("node", "--config", second);
+        TestProcess joining = _nodes.StartNode(2, second);
         await node.PrintsAsync("is up");
         await joining.PrintsAsync("is up");
-        string[] common = ["--node", $"127.0.0.1:{port}", "--stream", "1", "--timeout", "20"];
+        string[] common = ["--node", $"127.0.0.1:{Port}", "--stream", "1", "--timeout", "20"];
 
         ProcessResult added = await Tool.RetryAsync(["members", "add", "--id", "2", "--address", $"127.0.0.1:{other}", .. common]);
         Assert.Contains("voters 1,2", added.Output, StringComparison.Ordinal);
@@ -106,32 +106,29 @@ public sealed class NodeCommandSpec : IDisposable
     [Fact]
     public async Task A_node_is_put_into_read_only_mode_and_out_of_it()
     {
-        int port = FreePort.Next();
-        using TestProcess node = Tool.Start("node", "--config", Write(port));
-        await node.UntilAsync(async () => await NodeStatus.AskAsync(port) is { } status && status.GetProperty("ready").GetBoolean());
+        TestProcess node = _nodes.StartNode(1, Write(Port));
+        await node.UntilAsync(async () => await NodeStatus.AskAsync(Port) is { } status && status.GetProperty("ready").GetBoolean());
 
         foreach (string mode in (string[])["on", "off"])
         {
             (int code, string output, string errors) =
-                await Tool.RunAsync("readonly", mode, "--node", $"127.0.0.1:{port}", "--stream", "1");
+                await Tool.RunAsync("readonly", mode, "--node", $"127.0.0.1:{Port}", "--stream", "1");
             Assert.True(code == ExitCode.Ok, output + errors);
-            (_, output, _) = await Tool.RunAsync("status", "--nodes", $"127.0.0.1:{port}", "--timeout", "60");
+            (_, output, _) = await Tool.RunAsync("status", "--nodes", $"127.0.0.1:{Port}", "--timeout", "60");
             Assert.Equal(mode == "on", JsonDocument.Parse(output.Trim()).RootElement.GetProperty("read_only").GetBoolean());
         }
 
-        (int wrong, _, _) = await Tool.RunAsync("readonly", "perhaps", "--node", $"127.0.0.1:{port}", "--stream", "1");
+        (int wrong, _, _) = await Tool.RunAsync("readonly", "perhaps", "--node", $"127.0.0.1:{Port}", "--stream", "1");
         Assert.Equal(ExitCode.Usage, wrong);
     }
 
     [Fact]
     public async Task A_node_that_does_not_answer_is_named_and_the_exit_code_says_so()
     {
-        int port = FreePort.Next();
-
-        (int code, _, string errors) = await Tool.RunAsync("status", "--nodes", $"127.0.0.1:{port}", "--timeout", "1");
+        (int code, _, string errors) = await Tool.RunAsync("status", "--nodes", $"127.0.0.1:{Port}", "--timeout", "1");
 
         Assert.Equal(ExitCode.Unreachable, code);
-        Assert.Contains($"127.0.0.1:{port} did not answer", errors, StringComparison.Ordinal);
+        Assert.Contains($"127.0.0.1:{Port} did not answer", errors, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -156,24 +153,24 @@ public sealed class NodeCommandSpec : IDisposable
     [InlineData(Files + "raft-actors.snapshot-store.file.max-load-attempts = 0", "max-load-attempts is less than 1")]
     public async Task Wrong_settings_are_named_before_there_is_any_file(string wrong, string named)
     {
-        await MustBeRefusedAsync(Write(FreePort.Next(), wrong), ExitCode.Configuration, named);
-        Assert.False(File.Exists(_folder.File("journal.db")));
+        await MustBeRefusedAsync(Write(Port, wrong), ExitCode.Configuration, named);
+        Assert.False(File.Exists(_nodes.Folder.File("journal.db")));
     }
 
     [Fact]
     public Task A_state_machine_that_there_is_not_is_named() => MustBeRefusedAsync(
-        Write(FreePort.Next(), "raft-actors { streams = [ { id = 1, state-machine = \"No.Such, Thing\" } ] }"), ExitCode.Configuration, "No.Such");
+        Write(Port, "raft-actors { streams = [ { id = 1, state-machine = \"No.Such, Thing\" } ] }"), ExitCode.Configuration, "No.Such");
 
     [Fact]
     public async Task Of_two_nodes_started_at_once_on_one_folder_one_is_refused()
     {
         // Neither sees the other's log in its first look; one of them finds it locked when its stream begins.
         string more = OnFiles + "\nraft-actors.journal.wal.lock-timeout = 1s";
-        (int port, int other) = (FreePort.Next(), FreePort.Next());
-        using TestProcess first = Tool.Start("node", "--config", Write(port, more, "first.conf"));
-        using TestProcess second = Tool.Start("node", "--config", Write(other, more, "second.conf"));
+        int other = _nodes.PortOf(2);
+        TestProcess first = _nodes.StartNode(1, Write(Port, more, "first.conf"));
+        TestProcess second = _nodes.StartNode(2, Write(other, more, "second.conf"));
         await first.UntilAsync(() => Task.FromResult(first.HasExited || second.HasExited));
-        (TestProcess refused, TestProcess up, int upPort) = first.HasExited ? (first, second, other) : (second, first, port);
+        (TestProcess refused, TestProcess up, int upPort) = first.HasExited ? (first, second, other) : (second, first, Port);
 
         (await refused.WaitAsync()).MustBe(ExitCode.Storage);
         Assert.Contains("is in use", refused.Errors, StringComparison.Ordinal);
@@ -184,7 +181,7 @@ public sealed class NodeCommandSpec : IDisposable
     public async Task A_folder_for_snapshots_that_cannot_be_made_is_named_at_start()
     {
         // Not even root can make a folder there.
-        string config = Write(FreePort.Next(), "akka.persistence.snapshot-store.local.dir = \"/proc/snapshots\"");
+        string config = Write(Port, "akka.persistence.snapshot-store.local.dir = \"/proc/snapshots\"");
         await MustBeRefusedAsync(config, ExitCode.Storage, "/proc/snapshots (akka.persistence.snapshot-store.local.dir)");
     }
 
@@ -193,23 +190,22 @@ public sealed class NodeCommandSpec : IDisposable
     [InlineData(OnFiles)]
     public async Task The_journal_of_another_node_is_refused_with_both_names(string more)
     {
-        int port = FreePort.Next();
-        using (TestProcess node = Tool.Start("node", "--config", Write(port, more)))
+        using (TestProcess node = _nodes.StartNode(1, Write(Port, more)))
         {
             await node.PrintsAsync("is up");
-            await node.UntilAsync(async () => await NodeStatus.AskAsync(port) is { } s && s.GetProperty("role").GetString() == "leader");
+            await node.UntilAsync(async () => await NodeStatus.AskAsync(Port) is { } s && s.GetProperty("role").GetString() == "leader");
             (await node.TerminateAsync()).MustBe(ExitCode.Ok);
         }
 
-        int other = FreePort.Next();
-        string config = Write(other, more + $"\nraft-actors {{ node-id = 2, nodes = {{ 1 = \"127.0.0.1:{port}\", 2 = \"127.0.0.1:{other}\" }} }}");
+        int other = _nodes.PortOf(2);
+        string config = Write(other, more + $"\nraft-actors {{ node-id = 2, nodes = {{ 1 = \"127.0.0.1:{Port}\", 2 = \"127.0.0.1:{other}\" }} }}");
         await MustBeRefusedAsync(config, ExitCode.Storage, "is the journal of node 1, not of node 2 (raft-actors.node-id)");
     }
 
     [Fact]
     public async Task Malformed_HOCON_is_answered_with_file_and_place()
     {
-        string file = _folder.File("broken.conf");
+        string file = _nodes.Folder.File("broken.conf");
         await File.WriteAllTextAsync(file, "akka {\n  loglevel = INFO\n  actor { \n");
 
         (int code, _, string errors) = await Tool.RunAsync("node", "--config", file);
@@ -221,7 +217,7 @@ public sealed class NodeCommandSpec : IDisposable
     [Fact]
     public async Task A_missing_file_is_named()
     {
-        (int code, _, string errors) = await Tool.RunAsync("node", "--config", _folder.File("none.conf"));
+        (int code, _, string errors) = await Tool.RunAsync("node", "--config", _nodes.Folder.File("none.conf"));
 
         Assert.Equal(ExitCode.Configuration, code);
         Assert.Contains("none.conf", errors, StringComparison.Ordinal);
@@ -242,8 +238,8 @@ public sealed class NodeCommandSpec : IDisposable
     [Fact]
     public async Task A_locked_journal_is_refused()
     {
-        string config = Write(FreePort.Next());
-        await using SqliteConnection other = new($"Data Source={_folder.File("journal.db")};Pooling=False");
+        string config = Write(Port);
+        await using SqliteConnection other = new($"Data Source={_nodes.Folder.File("journal.db")};Pooling=False");
         other.Open();
         using SqliteCommand command = other.CreateCommand();
         command.CommandText = "CREATE TABLE t(a); BEGIN EXCLUSIVE;";
@@ -258,8 +254,8 @@ public sealed class NodeCommandSpec : IDisposable
     [Fact]
     public async Task A_damaged_journal_is_refused()
     {
-        string config = Write(FreePort.Next());
-        await File.WriteAllTextAsync(_folder.File("journal.db"), new string('x', 8192));
+        string config = Write(Port);
+        await File.WriteAllTextAsync(_nodes.Folder.File("journal.db"), new string('x', 8192));
 
         (int code, _, string errors) = await Tool.RunAsync("node", "--config", config);
 
@@ -270,10 +266,10 @@ public sealed class NodeCommandSpec : IDisposable
     [Fact]
     public async Task A_damaged_write_ahead_log_is_refused_before_anything_starts()
     {
-        string log = _folder.File("wal");
+        string log = _nodes.Folder.File("wal");
         Directory.CreateDirectory(log);
         await File.WriteAllBytesAsync(Path.Combine(log, "0000000000000001.wal"), new byte[100_000]);
-        string config = Write(FreePort.Next(), $"akka.persistence.journal.plugin = \"raft-actors.journal.wal\"\nraft-actors.journal.wal.directory = \"{log}\"");
+        string config = Write(Port, $"akka.persistence.journal.plugin = \"raft-actors.journal.wal\"\nraft-actors.journal.wal.directory = \"{log}\"");
 
         (int code, string output, string errors) = await Tool.RunAsync("node", "--config", config);
 
@@ -313,17 +309,17 @@ public sealed class NodeCommandSpec : IDisposable
 
     private string Write(int port, string more = "", string name = "node.conf")
     {
-        string file = _folder.File(name);
+        string file = _nodes.Folder.File(name);
         File.WriteAllText(file, $$"""
             include "{{Path.Combine(Repository.Root, "config", "common.conf")}}"
             akka.remote.dot-netty.tcp.port = {{port}}
-            akka.persistence.journal.sql.connection-string = "Data Source={{_folder.File("journal.db")}}"
+            akka.persistence.journal.sql.connection-string = "Data Source={{_nodes.Folder.File("journal.db")}}"
             raft-actors {
               node-id = 1
               nodes { 1 = "127.0.0.1:{{port}}" }
               streams = [ { id = 1, name = "events", state-machine = "RaftActors.ChainedHashStateMachine, RaftActors" } ]
             }
-            {{more.Replace("FOLDER", _folder.File("data"), StringComparison.Ordinal)}}
+            {{more.Replace("FOLDER", _nodes.Folder.File("data"), StringComparison.Ordinal)}}
             """);
         return file;
     }

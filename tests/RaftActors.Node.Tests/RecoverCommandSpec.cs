@@ -2,29 +2,30 @@ using System.Text.Json;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Processes;
 using Xunit;
+using Xunit.Abstractions;
 
 namespace RaftActors.Node.Tests;
 
 /// <summary><c>raftactors recover</c> and <c>members quorum</c>, as an operator uses them.</summary>
-public sealed class RecoverCommandSpec : IDisposable
+public sealed class RecoverCommandSpec(ITestOutputHelper log) : IDisposable
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly ProcessGroup _nodes = new(log);
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _nodes.Dispose();
 
     [Fact]
     public async Task A_survivor_goes_on_when_the_operator_has_said_so_in_words()
     {
-        int[] ports = [FreePort.Next(), FreePort.Next()];
-        using TestProcess survivor = Tool.Start("node", "--config", Write(1, ports));
+        int[] ports = [_nodes.PortOf(1), _nodes.PortOf(2)];
+        TestProcess survivor = _nodes.StartNode(1, Write(1, ports));
         string[] ask = ["recover", "--stream", "1", "--survivor", $"1=127.0.0.1:{ports[0]}", "--timeout", "20"];
-        string[] quorum = ["members", "quorum", "--node", $"127.0.0.1:{ports[0]}", "--stream", "1", "--timeout", "20"];
-        using (TestProcess other = Tool.Start("node", "--config", Write(2, ports)))
+        string[] quorum = ["members", "quorum", "--node", _nodes.AddressOf(1), "--stream", "1", "--timeout", "20"];
+        using (TestProcess other = _nodes.StartNode(2, Write(2, ports)))
         {
             await survivor.UntilAsync(async () => (await NodeStatus.AskAsync(ports[0]))?.GetProperty("ready").GetBoolean() == true);
 
             // With a commit quorum of one a leader goes on without the other, so the other has to lead.
-            await Tool.RetryAsync("transfer", "--to", "2", "--node", $"127.0.0.1:{ports[0]}", "--stream", "1", "--timeout", "10");
+            await Tool.RetryAsync("transfer", "--to", "2", "--node", _nodes.AddressOf(1), "--stream", "1", "--timeout", "10");
             await other.UntilAsync(async () => await NodeStatus.AskAsync(ports[1]) is { } s
                 && s.GetProperty("role").GetString() == "leader" && s.GetProperty("ready").GetBoolean());
             (int impossible, string refused, _) = await Tool.RunAsync([.. quorum, "--commit", "1", "--election", "1"]);
@@ -47,13 +48,13 @@ public sealed class RecoverCommandSpec : IDisposable
         await survivor.UntilAsync(async () => await NodeStatus.AskAsync(ports[0]) is { } s
             && s.GetProperty("role").GetString() == "leader" && s.GetProperty("ready").GetBoolean() && s.GetProperty("generation").GetInt32() == 1);
 
-        using TestProcess back = Tool.Start("node", "--config", Write(2, ports));
+        TestProcess back = _nodes.StartNode(2, Write(2, ports));
         await back.PrintsAsync("fenced");
     }
 
     private string Write(int id, int[] ports)
     {
-        string file = _folder.File($"node-{id}.conf");
+        string file = _nodes.Folder.File($"node-{id}.conf");
         File.WriteAllText(file, $$"""
             akka.loglevel = INFO
             akka.actor.provider = remote
@@ -63,11 +64,11 @@ public sealed class RecoverCommandSpec : IDisposable
             akka.persistence.journal.sql {
               class = "Akka.Persistence.Sql.Journal.SqlWriteJournal, Akka.Persistence.Sql"
               provider-name = "SQLite.MS"
-              connection-string = "Data Source={{_folder.File($"journal-{id}.db")}}"
+              connection-string = "Data Source={{_nodes.Folder.File($"journal-{id}.db")}}"
               auto-initialize = true
               replay-filter.mode = fail
             }
-            akka.persistence.snapshot-store.local.dir = "{{_folder.File($"snapshots-{id}")}}"
+            akka.persistence.snapshot-store.local.dir = "{{_nodes.Folder.File($"snapshots-{id}")}}"
             raft-actors {
               node-id = {{id}}
               nodes { 1 = "127.0.0.1:{{ports[0]}}", 2 = "127.0.0.1:{{ports[1]}}" }

@@ -2,30 +2,31 @@ using System.Text.Json;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Processes;
 using Xunit;
+using Xunit.Abstractions;
 
 namespace RaftActors.Node.Tests;
 
 /// <summary>
 /// <c>raftactors status</c> for scripts: JSON on standard output and nothing else, and an exit code that says whether every node answered.
 /// </summary>
-public sealed class StatusCommandSpec : IDisposable
+public sealed class StatusCommandSpec(ITestOutputHelper log) : IDisposable
 {
     private const int Streams = 1000;
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly ProcessGroup _nodes = new(log);
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _nodes.Dispose();
 
     [Fact]
     public async Task A_thousand_streams_are_a_thousand_lines_of_JSON()
     {
-        int port = FreePort.Next();
+        int port = _nodes.PortOf(1);
         const string Machine = "state-machine = \"RaftActors.ChainedHashStateMachine, RaftActors\"";
         string streams = string.Join('\n', Enumerable.Range(1, Streams).Select(id => $"{{ id = {id}, {Machine} }}"));
-        using TestProcess node = Tool.Start("node", "--config", LoneNodeFile.Write(_folder, port, streams));
+        TestProcess node = _nodes.StartNode(1, LoneNodeFile.Write(_nodes, streams));
         await node.PrintsAsync("is up");
 
-        int silent = FreePort.Next();
+        int silent = _nodes.PortOf(2);
         (int code, string output, string errors) = await Tool.RunAsync("status", "--nodes", $"127.0.0.1:{port}", "--timeout", "60");
         string both = $"127.0.0.1:{silent},127.0.0.1:{port}";
         (int codeOfTwo, string outputOfTwo, string errorsOfTwo) = await Tool.RunAsync("status", "--nodes", both, "--timeout", "20");

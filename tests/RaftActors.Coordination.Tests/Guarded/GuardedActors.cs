@@ -28,7 +28,7 @@ internal sealed class GuardedActors(HostCluster cluster, string leaseTimeout)
 
     public Task<HostedNode> StartAsync(string role, Action<AkkaConfigurationBuilder> actors)
     {
-        int port = FreePort.Next();
+        int port = cluster.NewPort();
         _seed ??= $"akka.tcp://{cluster.Name}@127.0.0.1:{port}";
         return HostedNode.StartAsync(
             cluster,

@@ -36,7 +36,7 @@ internal sealed class ProcessCluster : IAsyncDisposable
     /// <summary>The voters run config/locks, on free ports. Their IDs in the log are negative.</summary>
     public void StartWithThreeRaftActorsNodes()
     {
-        int[] ports = FreePort.Several(3);
+        int[] ports = [_processes.PortOf(-1), _processes.PortOf(-2), _processes.PortOf(-3)];
         for (int id = 1; id <= ports.Length; id++)
         {
             File.WriteAllText(Path.Combine(_processes.FolderOf(-id), "voter.conf"), $$"""

@@ -1,5 +1,4 @@
 using System.Globalization;
-using RaftActors.Tests.Shared;
 
 namespace RaftActors.FaultInjection.Tests.Chaos;
 
@@ -12,7 +11,8 @@ internal sealed partial class PeerLinks
     /// </summary>
     public static PeerLinks Prepare(TestCluster cluster)
     {
-        PeerLinks links = new(cluster.Nodes.NodeIds.ToDictionary(node => node, node => (cluster.PeerPortOf(node), FreePort.Next())));
+        PeerLinks links = new(
+            cluster.Nodes.NodeIds.ToDictionary(node => node, node => (cluster.PeerPortOf(node), cluster.PortOf(node, "own"))));
         foreach ((int node, (int open, int own)) in links._ports)
         {
             File.AppendAllText(Path.Combine(cluster.Folder, $"node{node}.conf"), string.Create(CultureInfo.InvariantCulture, $$"""

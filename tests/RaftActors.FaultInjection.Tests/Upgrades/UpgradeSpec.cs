@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using KvServer.Client;
 using KvServer.Client.Processes;
+using RaftActors.Tests.Shared;
 using Xunit.Abstractions;
 
 namespace RaftActors.FaultInjection.Tests.Upgrades;
@@ -123,17 +124,18 @@ public sealed class UpgradeSpec(ITestOutputHelper output)
     private static async Task MissSnapshotAsync(TestCluster cluster)
     {
         long goal = await CommittedAsync(cluster) + (EntriesBetweenSnapshots * 3 / 2);
-        await cluster.UntilAsync(async () => await CommittedAsync(cluster) >= goal, $"two nodes commit entry {goal}");
+        await Poll.UntilAsync(async () => await CommittedAsync(cluster) >= goal, what: $"two nodes commit entry {goal}");
     }
 
     private static async Task CatchUpAsync(TestCluster cluster, int node)
     {
         long goal = await CommittedAsync(cluster);
-        await cluster.UntilAsync(
-            async () => (await KvStatus.TryAskAsync(cluster.Nodes.EndpointOf(node)))?.Applied >= goal, $"node {node} applies entry {goal}");
+        await Poll.UntilAsync(
+            async () => (await KvStatus.TryAskAsync(cluster.Nodes.EndpointOf(node)))?.Applied >= goal,
+            what: $"node {node} applies entry {goal}");
     }
 
-    private static Task LeadAsync(TestCluster cluster, int node) => cluster.UntilAsync(
+    private static Task LeadAsync(TestCluster cluster, int node) => Poll.UntilAsync(
         async () =>
         {
             if (await cluster.Nodes.LeaderAsync() == node)
@@ -145,7 +147,7 @@ public sealed class UpgradeSpec(ITestOutputHelper output)
             _ = await client.TryAsync("RAFT", "TRANSFER", node.ToString(CultureInfo.InvariantCulture));
             return false;
         },
-        $"node {node} leads");
+        what: $"node {node} leads");
 
     private void Say(string what) =>
         output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{_watch.Elapsed.TotalSeconds,6:0.0} s  {what}"));

@@ -1,34 +1,33 @@
-using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Processes;
+using Xunit.Abstractions;
 
 namespace RaftActors.Hosting.Tests.Health;
 
 /// <summary>SIGTERM arrives during the start, for instance while a snapshot loads.</summary>
 [Trait("Tier", "Full")]
-public sealed class InterruptedStartSpec : IDisposable
+public sealed class InterruptedStartSpec(ITestOutputHelper output) : IDisposable
 {
     private const string SnapshotAtOnce = "raft-actors.stream-defaults.snapshot-every-entries = 1";
     private const string SnapshotTaken = "snapshot of entry";
 
-    private readonly TemporaryFolder _folder = new();
-    private readonly int _port = FreePort.Next();
+    private readonly ProcessGroup _nodes = new(output);
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _nodes.Dispose();
 
     [Fact]
     public async Task Node_program_must_exit_with_0()
     {
-        await File.WriteAllTextAsync(_folder.File("node.conf"), $$"""
-            akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{_port}} }
+        await File.WriteAllTextAsync(_nodes.Folder.File("node.conf"), $$"""
+            akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{_nodes.PortOf(1)}} }
             {{SnapshotAtOnce}}
             raft-actors {
               node-id = 1
-              nodes { 1 = "127.0.0.1:{{_port}}" }
+              nodes { 1 = "{{_nodes.AddressOf(1)}}" }
               journal { plugin = raft-actors.journal.wal, snapshot-plugin = raft-actors.snapshot-store.file }
               streams = [{ id = 1, state-machine = "{{typeof(StalledStateMachine).FullName}}, RaftActors.Hosting.Tests" }]
             }
             """);
-        await MustExitAsync(TestProgram.DotnetWithTestTypes(Tool.Assembly, "node", "--config", "node.conf").In(_folder.Path));
+        await MustExitAsync(TestProgram.DotnetWithTestTypes(Tool.Assembly, "node", "--config", "node.conf").In(_nodes.Folder.Path));
     }
 
     [Fact]
@@ -40,7 +39,7 @@ public sealed class InterruptedStartSpec : IDisposable
     [InlineData(StalledApplication.BeforeKestrel)]
     public async Task Hosted_application_must_exit_with_0_wherever_its_start_waits(string place)
     {
-        using TestProcess application = Application($"--Stall={place}").Start();
+        TestProcess application = _nodes.Start(1, Application($"--Stall={place}"));
         await application.PrintsAsync(StalledApplication.Waiting);
         Assert.Empty((await application.TerminateAsync()).MustBe(0).Errors);
     }
@@ -50,17 +49,17 @@ public sealed class InterruptedStartSpec : IDisposable
         nameof(StalledApplication),
         "--urls=http://127.0.0.1:0",
         "--Raft:NodeId=1",
-        $"--Raft:Nodes:1=127.0.0.1:{_port}",
-        option).In(_folder.Path);
+        $"--Raft:Nodes:1={_nodes.AddressOf(1)}",
+        option).In(_nodes.Folder.Path);
 
-    private static async Task MustExitAsync(TestProgram program)
+    private async Task MustExitAsync(TestProgram program)
     {
-        using (TestProcess first = program.Start())
+        using (TestProcess first = _nodes.Start(1, program))
         {
             await first.PrintsAsync(SnapshotTaken);
         }
 
-        using TestProcess second = program.Start();
+        TestProcess second = _nodes.Start(1, program);
         await second.PrintsAsync(StalledStateMachine.Loading);
         Assert.Empty((await second.TerminateAsync()).MustBe(0).Errors);
     }

@@ -18,7 +18,7 @@ public sealed class ClientBatchesSpec
         await using Site site = new();
         await site.NodeAsync(1);
         using ForwardedPort port = new(site.Ports[0]);
-        ActorSystem client = await site.ClientAsync(port.Address, hocon: Site.BehindNat());
+        ActorSystem client = await site.ClientAsync(port.Address, hocon: site.BehindNat());
         bool hasBatches = false;
         port.Drops = bytes =>
         {

@@ -60,7 +60,7 @@ public sealed class GuestSpec
     public async Task Silent_member_must_be_disconnected_and_a_silent_peer_of_the_application_must_not()
     {
         await using Site site = new(2);
-        int inner = FreePort.Next();
+        int inner = site.NewPort();
         using ForwardedPort toMember = new(inner, site.Ports[1]);
         ActorSystem member = await site.OutsiderAsync(
             $"akka.remote.dot-netty.tcp {{ port = {inner}, public-hostname = localhost, public-port = {site.Ports[1]} }}");
@@ -68,7 +68,7 @@ public sealed class GuestSpec
 
         // It cannot be dialled back either, so an answer proves that its first connection is in use.
         ActorSystem peer = await site.OutsiderAsync(
-            $"akka.remote {{ transport-failure-detector.heartbeat-interval = 100 s, dot-netty.tcp.public-port = {FreePort.Next()} }}");
+            $"akka.remote {{ transport-failure-detector.heartbeat-interval = 100 s, dot-netty.tcp.public-port = {site.NewPort()} }}");
         Assert.Equal("first", await Site.EchoOf(peer, node).Ask<string>("first", Site.Long));
         await ConnectAsync(Site.EchoOf(node, member));
 
@@ -121,7 +121,7 @@ public sealed class GuestSpec
     public async Task Remoting_at_another_address_must_be_refused_naming_both(bool remotingFirst)
     {
         await using Site site = new();
-        int port = FreePort.Next();
+        int port = site.NewPort();
 
         RaftConfigurationException refused = await Assert.ThrowsAsync<RaftConfigurationException>(() => site.StartAsync(akka => _ =
             remotingFirst

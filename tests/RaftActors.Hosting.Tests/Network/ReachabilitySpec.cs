@@ -18,7 +18,7 @@ public sealed class ReachabilitySpec
         ActorSystem[] nodes = await site.NodesAsync();
         int follower = (await Site.LeaderAsync(nodes) + 1) % 3;
         using ForwardedPort port = new(site.Ports[follower]);
-        ActorSystem client = await site.ClientAsync(port.Address, hocon: Site.BehindNat());
+        ActorSystem client = await site.ClientAsync(port.Address, hocon: site.BehindNat());
         RaftAdmin admin = new(client);
 
         Assert.Equal(2, await Site.AddAsync(client, 2));
@@ -38,7 +38,7 @@ public sealed class ReachabilitySpec
         await using Site site = new();
         await site.NodeAsync(1);
         using ForwardedPort port = new(site.Ports[0]);
-        ActorSystem client = await site.ClientAsync(port.Address, hocon: Site.BehindNat());
+        ActorSystem client = await site.ClientAsync(port.Address, hocon: site.BehindNat());
         Assert.Equal(1, await Site.AddAsync(client, 1));
 
         port.Cut(nodeNotices);

@@ -23,8 +23,8 @@ internal sealed class Site : HostCluster
     public int[] Ports => [.. Founders.Select(Port)];
 
     /// <summary>For a system that announces a port where nothing listens, and cannot connect to the nodes' own addresses.</summary>
-    public static string BehindNat() =>
-        $"akka.remote.dot-netty.tcp {{ public-port = {FreePort.Next()}, dns-use-ipv6 = on, enforce-ip-family = on }}\n";
+    public string BehindNat() =>
+        $"akka.remote.dot-netty.tcp {{ public-port = {NewPort()}, dns-use-ipv6 = on, enforce-ip-family = on }}\n";
 
     /// <summary>Elects a leader for every stream, and returns the index of the one of <see cref="Stream"/>.</summary>
     public static async Task<int> LeaderAsync(params ActorSystem[] systems)

@@ -45,7 +45,7 @@ public sealed class ToolSpec
         await ExpectAsync(7, @"node1\] is not valid.*does not use TLS", [.. both, "--config", Settings(plain, new { Tls = stranger })]);
         stranger.Authority = secure.Tls("unused").Authority;
         await ExpectAsync(7, "refuses this side's certificate", [.. both, "--config", Settings(plain, new { Tls = stranger })]);
-        await ExpectAsync(7, "not running.*was not sent", "readonly", "on", "--stream", "1", "--node", $"127.0.0.1:{FreePort.Next()}");
+        await ExpectAsync(7, "not running.*was not sent", "readonly", "on", "--stream", "1", "--node", $"127.0.0.1:{plain.NewPort()}");
         stranger.Key = "missing.key";
         await ExpectAsync(3, "^raftactors: [^\n]*missing.key[^\n]*$", [.. both, "--config", Settings(plain, new { Tls = stranger })]);
         await ExpectAsync(3, "Ssl", [.. both, "--config", Settings(plain, new { Ssl = stranger })]);

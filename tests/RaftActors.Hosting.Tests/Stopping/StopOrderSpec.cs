@@ -162,10 +162,10 @@ public sealed class StopOrderSpec
     [Fact]
     public async Task Calls_that_wait_for_a_start_that_fails_must_say_why()
     {
-        using TemporaryFolder data = new();
+        await using InProcessCluster site = new(1);
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Services.AddRaftStream<Add, long>("broken").AddRaftStream<Deposit>("later").AddAkka(HostCluster.SystemName, akka => akka
-            .WithRaft(node => (node.NodeId, node.Nodes["1"], node.DataPath) = (1, $"127.0.0.1:{FreePort.Next()}", data.Path))
+            .WithRaft(node => (node.NodeId, node.Nodes["1"], node.DataPath) = (1, site.Address(1), site.DataOf(1)))
             .WithRaftStream<Broken>("broken")
             .WithRaftStream<Account>("later"));
         AddCatalog(builder);

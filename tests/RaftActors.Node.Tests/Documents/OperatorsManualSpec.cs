@@ -3,26 +3,17 @@ using System.Text.RegularExpressions;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Processes;
 using Xunit;
+using Xunit.Abstractions;
 
 namespace RaftActors.Node.Tests.Documents;
 
 /// <summary>Runs every <c>raftactors</c> command that the documents print, in their order, against a cluster of processes.</summary>
 [Trait("Tier", "Full")]
-public sealed partial class OperatorsManualSpec : IDisposable
+public sealed partial class OperatorsManualSpec(ITestOutputHelper output) : IDisposable
 {
-    private readonly TemporaryFolder _folder = new();
-    private readonly int[] _ports = [FreePort.Next(), FreePort.Next(), FreePort.Next(), FreePort.Next()];
-    private readonly Dictionary<int, TestProcess> _nodes = [];
+    private readonly ProcessGroup _nodes = new(output);
 
-    public void Dispose()
-    {
-        foreach (TestProcess node in _nodes.Values)
-        {
-            node.Dispose();
-        }
-
-        _folder.Dispose();
-    }
+    public void Dispose() => _nodes.Dispose();
 
     [Fact]
     public async Task Every_command_of_the_documents_must_work_in_their_order()
@@ -30,13 +21,13 @@ public sealed partial class OperatorsManualSpec : IDisposable
         for (int id = 1; id <= 4; id++)
         {
             string config = Write($"host{id}.conf", id, $"data/{id}", join: id == 4);
-            _nodes[id] = Tool.Program("node", "--config", config).In(_folder.Path).Start();
+            _nodes.Start(id, Tool.Program("node", "--config", config).In(_nodes.Folder.Path));
         }
 
         // For `raftactors bootstrap`: a node that has not been started yet, and a state of its state machine.
         Write("node1.conf", 1, "data/new", join: false);
-        File.WriteAllBytes(_folder.File("state.bin"), new byte[16]);
-        await UntilAsync(["status", "--nodes", Host(1)], ExitCode.Ok, "\"ready\":true");
+        File.WriteAllBytes(_nodes.Folder.File("state.bin"), new byte[16]);
+        await UntilAsync(["status", "--nodes", _nodes.AddressOf(1)], ExitCode.Ok, "\"ready\":true");
 
         string[] commands = [.. Manual.Commands("raftactors ")];
         Assert.Contains(commands, c => c.StartsWith("raftactors members add", StringComparison.Ordinal));
@@ -54,28 +45,27 @@ public sealed partial class OperatorsManualSpec : IDisposable
         }
     }
 
-    private string Host(int id) => string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{_ports[id - 1]}");
-
     // What stands for something else in the documents; and fewer seeds, as every build runs this.
     private string[] Arguments(string command)
     {
-        string filled = HostName().Replace(command, match => Host(int.Parse(match.Groups[1].Value, CultureInfo.InvariantCulture)));
-        filled = Seeds().Replace(filled, "--seeds 2").Replace(" ANY", " " + Host(1), StringComparison.Ordinal);
-        filled = filled.Replace(" DIR", " " + _folder.File("data/3/journal"), StringComparison.Ordinal);
+        string filled = HostName().Replace(
+            command, match => _nodes.AddressOf(int.Parse(match.Groups[1].Value, CultureInfo.InvariantCulture)));
+        filled = Seeds().Replace(filled, "--seeds 2").Replace(" ANY", " " + _nodes.AddressOf(1), StringComparison.Ordinal);
+        filled = filled.Replace(" DIR", " " + _nodes.Folder.File("data/3/journal"), StringComparison.Ordinal);
         return filled.Split(' ', StringSplitOptions.RemoveEmptyEntries)[1..];
     }
 
     // Nodes may be electing, or still be compiled: as an operator would, it asks again.
     private async Task UntilAsync(string[] arguments, int expected, string text) => (await Poll.UntilAsync(
-        Tool.Program(arguments).In(_folder.Path).RunAsync,
+        Tool.Program(arguments).In(_nodes.Folder.Path).RunAsync,
         result => result.Is(expected, text) || result.Code == ExitCode.Usage)).MustBe(expected, text);
 
     private string Write(string name, int id, string data, bool join)
     {
-        string nodes = string.Join(", ", Enumerable.Range(1, join ? 4 : 3).Select(n => $"{n} = \"{Host(n)}\""));
-        File.WriteAllText(_folder.File(name), $$"""
+        string nodes = string.Join(", ", Enumerable.Range(1, join ? 4 : 3).Select(n => $"{n} = \"{_nodes.AddressOf(n)}\""));
+        File.WriteAllText(_nodes.Folder.File(name), $$"""
             include "{{Path.Combine(Repository.Root, "config", "common.conf")}}"
-            akka.remote.dot-netty.tcp.port = {{_ports[id - 1]}}
+            akka.remote.dot-netty.tcp.port = {{_nodes.PortOf(id)}}
             akka.persistence.journal.plugin = "raft-actors.journal.wal"
             akka.persistence.snapshot-store.plugin = "raft-actors.snapshot-store.file"
             raft-actors {
@@ -88,7 +78,7 @@ public sealed partial class OperatorsManualSpec : IDisposable
               stream-defaults { election-timeout-min = 3 s, election-timeout-max = 4 s }
             }
             """);
-        return _folder.File(name);
+        return _nodes.Folder.File(name);
     }
 
     [GeneratedRegex(@"host(\d):\d+")]

@@ -54,9 +54,9 @@ public sealed partial class TutorialSpec
     [Fact]
     public async Task Commands_must_give_the_output_that_the_page_shows()
     {
-        using TemporaryFolder folder = new();
-        Dictionary<string, int> raftPorts = Enumerable.Range(1, 3).ToDictionary(n => $"localhost:400{n}", _ => FreePort.Next());
-        string WithFreePorts(string text) => RaftPort().Replace(text, address => $"localhost:{raftPorts[address.Value]}");
+        using ProcessGroup nodes = new(output: null);
+        TemporaryFolder folder = nodes.Folder;
+        string WithFreePorts(string text) => RaftPort().Replace(text, address => $"localhost:{nodes.PortOf(0, address.Value)}");
         await File.WriteAllTextAsync(folder.File("appsettings.json"), WithFreePorts(Text("appsettings.json")));
         foreach (int version in (int[])[1, 2, 3])
         {
@@ -72,7 +72,7 @@ public sealed partial class TutorialSpec
         string script = $$"""
             set -ex
             trap 'kill -9 $(jobs -p) 2> /dev/null || true; tail -n 20 node?.log' EXIT
-            web=(0 {{FreePort.Next()}} {{FreePort.Next()}} {{FreePort.Next()}})
+            web=(0 {{nodes.PortOf(1, "web")}} {{nodes.PortOf(2, "web")}} {{nodes.PortOf(3, "web")}})
             raftactors() { dotnet "{{typeof(ExitCode).Assembly.Location}}" "$@"; }
             expect() { cat output; [[ $(< output) == *"$1"* ]]; }
             {{string.Join('\n', lines)}}
@@ -84,12 +84,11 @@ public sealed partial class TutorialSpec
     [Fact]
     public async Task Commands_of_the_last_chapter_must_give_the_output_that_the_page_shows()
     {
-        using TemporaryFolder folder = new();
+        using ProcessGroup nodes = new(output: null);
+        TemporaryFolder folder = nodes.Folder;
         string project = Path.Combine(Repository.Root, "examples", "Reservations");
         string program = Path.Combine(project, Output, "Reservations.dll");
-        Dictionary<string, int> ports = [];
-        int PortFor(string address) => ports.TryGetValue(address, out int port) ? port : ports[address] = FreePort.Next();
-        string WithFreePorts(string text) => AnyPort().Replace(text, address => $"localhost:{PortFor(address.Value)}");
+        string WithFreePorts(string text) => AnyPort().Replace(text, address => $"localhost:{nodes.PortOf(0, address.Value)}");
         await File.WriteAllTextAsync(folder.File("appsettings.json"), WithFreePorts(Text(Path.Combine(project, "appsettings.json"))));
         IEnumerable<string> lines = Blocks("sh", ofLastChapter: true).SelectMany(block => block.Split('\n'))
             .Select(line => Promise().Replace(WithFreePorts(line), "{ ${command}; } > output || true; expect '${output}'"))

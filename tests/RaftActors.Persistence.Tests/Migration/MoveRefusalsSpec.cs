@@ -69,7 +69,7 @@ public sealed class MoveRefusalsSpec
         await ExpectAsync(3, "connection string is not valid", "MySql", "Password=top;secret=1");
         await ExpectAsync(5, "does not exist", "SQLite.MS", $"Data Source={missing}");
         await ExpectAsync(5, "Table journal of empty.db cannot be read", "SQLite.MS", $"Data Source={empty}");
-        string nobody = $"Host=127.0.0.1;Port={FreePort.Next()};Username=u;Password=secret";
+        string nobody = $"Host=127.0.0.1;Port={cluster.NewPort()};Username=u;Password=secret";
         ProcessResult result = await cluster.RunAsync("import", "--provider", "PostgreSQL", "--connection", nobody);
 
         Assert.DoesNotContain("secret", result.MustBe(5, "Cannot connect").Text, StringComparison.Ordinal);

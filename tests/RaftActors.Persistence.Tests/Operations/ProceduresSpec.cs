@@ -141,7 +141,7 @@ public sealed class ProceduresSpec
             host => host.Configuration.AddCommandLine(
                 [.. cluster.Founders.Select(node => $"Persistence:Voters:{node - 1}={cluster.Address(node)}"), .. settings]),
             (akka, configuration) => akka
-                .WithRemoting("127.0.0.1", FreePort.Next())
+                .WithRemoting("127.0.0.1", cluster.NewPort())
                 .AddHocon("akka.remote.retry-gate-closed-for = 200ms", HoconAddMode.Prepend)
                 .WithRaftPersistence(configuration.GetSection("Persistence")));
         return services.GetRequiredService<ActorSystem>();

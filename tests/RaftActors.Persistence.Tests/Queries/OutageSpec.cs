@@ -49,7 +49,8 @@ public sealed class OutageSpec
     public async Task A_live_query_must_leave_a_voter_that_is_cut_off_and_that_voter_catch_up_later()
     {
         await using InProcessCluster cluster = new(3) { Timeouts = InProcessCluster.QuickElections };
-        Dictionary<int, (int Public, int Own)> ports = Enumerable.Range(1, 4).ToDictionary(n => n, n => (cluster.Port(n), FreePort.Next()));
+        Dictionary<int, (int Public, int Own)> ports =
+            Enumerable.Range(1, 4).ToDictionary(n => n, n => (cluster.Port(n), cluster.NewPort()));
         await using PeerLinks links = new(ports);
         links.Open();
         foreach ((int node, (int open, int own)) in ports)

@@ -146,7 +146,7 @@ public sealed class HostingSpec
             host.Configuration.AddJsonStream(new MemoryStream(Encoding.UTF8.GetBytes($$"""{ "Persistence": {{section}} }""")));
             host.Services.AddHealthChecks();
         },
-        (akka, configuration) => akka.WithRemoting("127.0.0.1", FreePort.Next()).WithRaftPersistence(
+        (akka, configuration) => akka.WithRemoting("127.0.0.1", cluster.NewPort()).WithRaftPersistence(
             configuration.GetSection("Persistence"), journal => journal.WithHealthCheck(), snapshots => snapshots.WithHealthCheck()));
 
     private sealed class Shouting : IEventAdapter

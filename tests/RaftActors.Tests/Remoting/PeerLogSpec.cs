@@ -15,7 +15,7 @@ public sealed class PeerLogSpec
     {
         await using InProcessCluster cluster = new(3);
         int[] ports = [.. cluster.Founders.Select(cluster.Port)];
-        int strangers = cluster.Port(cluster.NewOutsider());
+        int strangers = cluster.NewPort();
         StreamId stream = TestConfig.NewStream();
         ActorSystem system = cluster.StartSystem(1, TestConfig.Fast, MemberSystem.Setup);
         ConcurrentQueue<string> lines = new();

@@ -86,6 +86,9 @@ internal class InProcessCluster(int founders) : IAsyncDisposable
     /// <summary>A number for a client or a tool. It stops with the cluster, but is not among the <see cref="Running"/> nodes.</summary>
     public int NewOutsider() => FirstOutsider + Interlocked.Increment(ref _outsiders);
 
+    /// <summary>A port that no node has: for a client, a proxy, or an address at which nobody listens.</summary>
+    public int NewPort() => Port(NewOutsider());
+
     /// <summary>Starts an actor system that listens at the node's address.</summary>
     /// <param name="config">It overrides <see cref="Settings"/>.</param>
     /// <param name="setup">Makes the system's setup from its whole configuration.</param>

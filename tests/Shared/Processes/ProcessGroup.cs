@@ -8,7 +8,8 @@ namespace RaftActors.Tests.Shared.Processes;
 /// The processes of a cluster by node ID, with their ports and folders. Disposing kills them, and writes the end of their common log to
 /// the test's output, which is shown if the test fails.
 /// </summary>
-internal class ProcessGroup(ITestOutputHelper output) : IDisposable
+/// <param name="output">Null if the group only provides ports and folders, and a program under test launches the nodes.</param>
+internal class ProcessGroup(ITestOutputHelper? output) : IDisposable
 {
     private const int LinesPerNode = 200;
 
@@ -80,7 +81,7 @@ internal class ProcessGroup(ITestOutputHelper output) : IDisposable
         what: $"node {node} logs '{text}'"))!;
 
     /// <summary>Writes a step of the test to its output, with the time of the log.</summary>
-    public void Note(string step) => output.WriteLine($"{_clock.Elapsed.TotalSeconds,5:0.0} s  {step}");
+    public void Note(string step) => output?.WriteLine($"{_clock.Elapsed.TotalSeconds,5:0.0} s  {step}");
 
     public virtual void Dispose()
     {
@@ -89,7 +90,7 @@ internal class ProcessGroup(ITestOutputHelper output) : IDisposable
             process.Dispose();
         }
 
-        output.WriteLine(string.Join('\n', _log
+        output?.WriteLine(string.Join('\n', _log
             .GroupBy(entry => entry.Node, (_, entries) => entries.TakeLast(LinesPerNode))
             .SelectMany(entries => entries)
             .OrderBy(entry => entry.Time)

@@ -9,6 +9,10 @@ internal static class Tool
 
     public static TestProcess Start(params string[] arguments) => Program(arguments).Start();
 
+    /// <summary>Starts <c>raftactors node</c> as a process of this group.</summary>
+    public static TestProcess StartNode(this ProcessGroup nodes, int node, string config) =>
+        nodes.Start(node, Program("node", "--config", config));
+
     public static Task<ProcessResult> RunAsync(params string[] arguments) => Program(arguments).RunAsync();
 
     /// <summary>Repeats a command that does no harm twice until it succeeds, as an operator does during an election.</summary>
