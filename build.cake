@@ -178,6 +178,13 @@ Task("Rules").Does(() =>
     bool mayStartProcess(string file) =>
         !file.StartsWith("tests/") || file.StartsWith("tests/Benchmarks/") || file == "tests/Shared/Processes/TestProcess.cs";
 
+    // The harnesses own the ports of all nodes, and start every actor system that listens.
+    var picksPort = new Regex(@"\bFreePort\.Next\b|\bActorSystem\.Create\(.*\bRemoting\(");
+    bool mayPickPort(string file) =>
+        !file.StartsWith("tests/") || file.StartsWith("tests/Benchmarks/") || file.StartsWith("tests/Shared/")
+        || file == "tests/RaftActors.Journal.Tests/PostgreSql/PostgreSqlServer.cs" // A database server, not a node.
+        || file == "tests/RaftActors.Tests/Backup/ClusterBackupSpec.cs"; // Its stand-in for an older node is not on a harness yet.
+
     // Lines of the log have numbers, which alerts go by, and stand together, so that no number is given twice.
     var logCall = new Regex(@"(\b_?log|GetLogger\(.*\))\.(Debug|Info|Warning|Error|Log)\(", RegexOptions.IgnoreCase);
     var numbers = new HashSet<string>();
@@ -191,6 +198,7 @@ Task("Rules").Does(() =>
             if (file.StartsWith("src/") && logCall.IsMatch(lines[i])) wrong.Add($"{file}:{i + 1}: lines of the log stand in LogLines.cs, each with its .Event(number)");
             if (file.EndsWith("LogLines.cs") && Regex.Match(lines[i], @"\.Event\((\d+)\)") is { Success: true } number && !numbers.Add(number.Value)) wrong.Add($"{file}:{i + 1}: {number.Value} is another line's number");
             if (!mayStartProcess(file) && startsProcess.IsMatch(lines[i])) wrong.Add($"{file}:{i + 1}: start processes with TestProgram");
+            if (!mayPickPort(file) && picksPort.IsMatch(lines[i])) wrong.Add($"{file}:{i + 1}: take ports from InProcessCluster or ProcessGroup");
             if (lines[i].Length > 140) longLines.Add($"{file}:{i + 1}");
         }
     }

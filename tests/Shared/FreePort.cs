@@ -37,8 +37,6 @@ internal static class FreePort
         throw new InvalidOperationException($"None of the ports {First} to {First + Count - 1} is free.");
     }
 
-    public static int[] Several(int count) => [.. Enumerable.Range(0, count).Select(_ => Next())];
-
     private static bool IsFree(int port)
     {
         using Socket socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
