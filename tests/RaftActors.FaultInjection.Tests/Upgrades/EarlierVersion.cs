@@ -4,14 +4,9 @@ using RaftActors.Tests.Shared.Processes;
 namespace RaftActors.FaultInjection.Tests.Upgrades;
 
 /// <summary>Programs as they were in an earlier version, built once from the history of this repository.</summary>
-internal static class EarlierVersion
+/// <param name="commit">A full commit ID, because git fetches no abbreviated one.</param>
+internal sealed class EarlierVersion(string commit)
 {
-    /// <summary>
-    /// The version that today's nodes must get along with. A release changes this line. It is a full commit ID, because git fetches no
-    /// abbreviated one.
-    /// </summary>
-    public const string Commit = "7a8afc2b5c71e11f21d3d3b372a2cddff4cf1f6a";
-
     // The template's own project takes the packages, which that version did not publish.
     private const string TemplateProject = """
         <Project Sdk="Microsoft.NET.Sdk.Web">
@@ -25,12 +20,28 @@ internal static class EarlierVersion
         </Project>
         """;
 
-    private static readonly string Folder = Path.Combine(Repository.Root, "artifacts", "earlier", Commit[..7]);
-    private static readonly string Source = Path.Combine(Folder, "source");
+    /// <summary>The last release before the current formats of typed streams.</summary>
+    public static EarlierVersion Release020 { get; } = new("7a8afc2b5c71e11f21d3d3b372a2cddff4cf1f6a");
+
+    /// <summary>0.3.0, which most users upgrade from. A release changes this line.</summary>
+    public static EarlierVersion Latest { get; } = new("bfc5b92c6ce6aae447439f146ae5f0c6bf1a217f");
+
+    public string Commit => commit;
+
+    private string Folder => Path.Combine(Repository.Root, "artifacts", "earlier", commit[..7]);
+
+    private string Source => Path.Combine(Folder, "source");
+
+    /// <summary>Where the build has put one of today's projects that the tests do not load.</summary>
+    public static string OutputOf(string project)
+    {
+        DirectoryInfo own = new(AppContext.BaseDirectory);
+        return Path.Combine(Repository.Root, "src", project, "bin", own.Parent!.Name, own.Name);
+    }
 
     /// <summary>Builds KvServer, unless an earlier run has.</summary>
     /// <returns>Its KvServer.dll.</returns>
-    public static async Task<string> BuildAsync()
+    public async Task<string> BuildAsync()
     {
         await ExtractAsync();
         return await BuildAsync("examples/KvServer", "KvServer");
@@ -38,7 +49,7 @@ internal static class EarlierVersion
 
     /// <summary>Builds the template's application, unless an earlier run has.</summary>
     /// <returns>Its RaftApp.dll, and a copy of that file beside today's libraries.</returns>
-    public static async Task<(string Earlier, string Today)> BuildTemplateAsync()
+    public async Task<(string Earlier, string Today)> BuildTemplateAsync()
     {
         await ExtractAsync();
         string project = Directory.CreateDirectory(Path.Combine(Source, "RaftApp")).FullName;
@@ -46,8 +57,7 @@ internal static class EarlierVersion
         string earlier = await BuildAsync("RaftApp", "RaftApp");
 
         string today = Directory.CreateDirectory(Path.Combine(Folder, "RaftApp-today")).FullName;
-        DirectoryInfo own = new(AppContext.BaseDirectory);
-        string libraries = Path.Combine(Repository.Root, "src", "RaftActors.Hosting", "bin", own.Parent!.Name, own.Name);
+        string libraries = OutputOf("RaftActors.Hosting");
         foreach (string file in Directory.GetFiles(Path.GetDirectoryName(earlier)!).Concat(Directory.GetFiles(libraries, "*.dll")))
         {
             File.Copy(file, Path.Combine(today, Path.GetFileName(file)), overwrite: true);
@@ -58,7 +68,7 @@ internal static class EarlierVersion
         return (earlier, Path.Combine(today, "RaftApp.dll"));
     }
 
-    private static async Task ExtractAsync()
+    private async Task ExtractAsync()
     {
         string extracted = Path.Combine(Folder, "extracted");
         if (File.Exists(extracted))
@@ -75,7 +85,7 @@ internal static class EarlierVersion
         await File.WriteAllTextAsync(extracted, "");
     }
 
-    private static async Task<string> BuildAsync(string project, string name)
+    private async Task<string> BuildAsync(string project, string name)
     {
         string output = Path.Combine(Folder, name);
         string built = Path.Combine(Folder, $"{name}.built");

@@ -1,4 +1,6 @@
 using System.Text;
+using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
 using Xunit.Abstractions;
 
 namespace RaftActors.FaultInjection.Tests.Upgrades;
@@ -13,7 +15,7 @@ public sealed class TypedUpgradeSpec(ITestOutputHelper output)
     [Fact]
     public async Task Nodes_of_both_versions_must_share_commands_and_snapshots_and_change_the_format_last()
     {
-        (string earlier, string today) = await EarlierVersion.BuildTemplateAsync();
+        (string earlier, string today) = await EarlierVersion.Release020.BuildTemplateAsync();
         using Shops shops = new(3, output);
         Array.ForEach([1, 2, 3], node => shops.Start(node, earlier));
         await WriteAsync(shops, 1, 2, 3);
@@ -46,7 +48,7 @@ public sealed class TypedUpgradeSpec(ITestOutputHelper output)
     [Fact]
     public async Task Snapshot_that_the_earlier_version_could_write_but_not_read_must_be_recovered()
     {
-        (string earlier, string today) = await EarlierVersion.BuildTemplateAsync();
+        (string earlier, string today) = await EarlierVersion.Release020.BuildTemplateAsync();
         using Shops shops = new(1, output);
         shops.Start(1, earlier);
         await SetAsync(shops, 1, "$type", 1);
@@ -61,6 +63,45 @@ public sealed class TypedUpgradeSpec(ITestOutputHelper output)
 
         shops.Start(1, today);
         await AssertStockAsync(shops, 1);
+    }
+
+    [Fact]
+    public async Task Nodes_of_the_latest_release_and_today_must_get_their_state_from_each_other_by_catching_up_and_by_a_rebuild()
+    {
+        (string earlier, string today) = await EarlierVersion.Latest.BuildTemplateAsync();
+        using Shops shops = new(3, output);
+        Array.ForEach([1, 2, 3], node => shops.Start(node, earlier));
+        await WriteAsync(shops, 1, 2, 3);
+
+        // Node 3 is upgraded under an earlier leader. Then it leads, while node 1 restarts without an upgrade.
+        foreach ((int leader, int member, string program) in new[] { (2, 3, today), (3, 1, earlier) })
+        {
+            await ToolAsync(shops, leader, "transfer", "--to", $"{leader}");
+            await shops.KillAsync(member);
+            await WriteAsync(shops, leader);
+            await WriteAsync(shops, leader);
+            shops.Start(member, program);
+            await AssertStockAsync(shops, member);
+            await (program == today ? shops.LoggedAsync(leader, "sending snapshot") : shops.LoggedAsync(member, "is installed"));
+
+            await ToolAsync(shops, leader, "transfer", "--to", $"{leader}");
+            (await ToolAsync(shops, member, "rebuild")).MustBe(0, "the member restarts from the leader");
+            await WriteAsync(shops, 1, 2, 3);
+            await AssertStockAsync(shops, member);
+        }
+
+        // The rollback, on data that today's version has written.
+        await shops.KillAsync(3);
+        shops.Start(3, earlier);
+        await WriteAsync(shops, 1, 2, 3);
+        await AssertStockAsync(shops, 3);
+    }
+
+    private static Task<ProcessResult> ToolAsync(Shops shops, int node, params string[] command)
+    {
+        string tool = Path.Combine(EarlierVersion.OutputOf("RaftActors.Node"), "RaftActors.Node.dll");
+        TestProgram program = TestProgram.Dotnet(tool, [.. command, "--node", shops.AddressOf(node), "--stream", "stock"]);
+        return Poll.UntilAsync(() => program.RunAsync(), result => result.Code == 0, what: $"{command[0]} at node {node}");
     }
 
     private async Task WriteAsync(Shops shops, params int[] nodes)

@@ -29,8 +29,8 @@ public sealed class UpgradeSpec(ITestOutputHelper output)
     [Fact]
     public async Task Cluster_must_lose_nothing_while_its_nodes_get_the_new_version_one_by_one_and_the_earlier_one_back()
     {
-        string earlier = await EarlierVersion.BuildAsync();
-        Say($"version {EarlierVersion.Commit} is built");
+        string earlier = await EarlierVersion.Release020.BuildAsync();
+        Say($"version {EarlierVersion.Release020.Commit} is built");
         string files = Directory.CreateTempSubdirectory("kv-upgrade-").FullName;
         try
         {
