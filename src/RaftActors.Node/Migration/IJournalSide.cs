@@ -31,7 +31,13 @@ internal interface IJournalSide
     /// <summary>In any order, with inline content.</summary>
     IAsyncEnumerable<IReadOnlyList<SnapshotRecord>> ReadSnapshotsAsync();
 
-    Task BeginAsync(string source);
+    async Task<bool> IsEmptyAsync() =>
+        await ReadLastOffsetAsync().ConfigureAwait(false) == 0
+        && !await ReadIdsAsync().AnyAsync(static page => page.Count > 0).ConfigureAwait(false)
+        && !await ReadSnapshotsAsync().AnyAsync(static page => page.Count > 0).ConfigureAwait(false);
+
+    /// <summary>Sets the mark. False, with nothing changed, if an actor or another copy has come first.</summary>
+    Task<bool> TryBeginAsync(string source);
 
     /// <summary>After a failure, the first ones of them may be stored.</summary>
     Task AppendAsync(IReadOnlyList<CopiedEvent> events);

@@ -88,11 +88,6 @@ internal sealed class JournalCopy(IJournalSide source, IJournalSide destination,
         }
     }
 
-    private static async Task<bool> IsEmptyAsync(IJournalSide side) =>
-        await side.ReadLastOffsetAsync().ConfigureAwait(false) == 0
-        && !await side.ReadIdsAsync().AnyAsync(static page => page.Count > 0).ConfigureAwait(false)
-        && !await side.ReadSnapshotsAsync().AnyAsync(static page => page.Count > 0).ConfigureAwait(false);
-
     /// <summary>False if the destination has data and no mark, so that it must not be changed.</summary>
     private async Task<bool> BeginAsync()
     {
@@ -105,20 +100,15 @@ internal sealed class JournalCopy(IJournalSide source, IJournalSide destination,
                     $"The destination holds an unfinished copy from {mark}, and this source is {source.Name}. Nothing was changed.");
         }
 
-        if (!await IsEmptyAsync(destination).ConfigureAwait(false))
+        if (!await destination.IsEmptyAsync().ConfigureAwait(false))
         {
             return false;
         }
 
-        // An actor may have written just before the mark.
-        await destination.BeginAsync(source.Name).ConfigureAwait(false);
-        if (await IsEmptyAsync(destination).ConfigureAwait(false))
-        {
-            return true;
-        }
-
-        await destination.FinishAsync(0).ConfigureAwait(false);
-        return false;
+        return await destination.TryBeginAsync(source.Name).ConfigureAwait(false)
+            ? true
+            : throw new MigrationException(
+                "Another copy or an application has just begun to write to the destination. Nothing was changed by this run.");
     }
 
     /// <summary>The data are either those of an earlier run that succeeded, or somebody else's.</summary>

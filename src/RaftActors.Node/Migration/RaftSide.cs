@@ -78,7 +78,9 @@ internal sealed class RaftSide(JournalClient journal, string stream) : IJournalS
     public IAsyncEnumerable<IReadOnlyList<SnapshotRecord>> ReadSnapshotsAsync() => DownloadAsync<SnapshotRecord>(
         journal.ReadSnapshotsAsync, static s => s.Payload, static (s, payload) => s with { Payload = payload }, Describe);
 
-    public Task BeginAsync(string source) => ProposeAsync([new Operation.MarkImport(source, 0)]);
+    public async Task<bool> TryBeginAsync(string source) =>
+        await journal.Connection.ProposeAsync([new Operation.MarkImport(source, 0).Encode()]).ConfigureAwait(false)
+            is [{ Kind: OutcomeKind.Done }];
 
     public Task FinishAsync(long head) => ProposeAsync([new Operation.MarkImport("", head)]);
 

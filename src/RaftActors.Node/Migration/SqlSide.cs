@@ -138,7 +138,18 @@ internal sealed class SqlSide(JournalConfig config, SqlDatabase journal, SqlData
         }
     }
 
-    public Task BeginAsync(string source) => journal.InsertAsync([DeletedRow(MarkOffset, OwnId, 0, source)]);
+    // The mark's primary key keeps a second copy out, but an actor may have written just before it.
+    public async Task<bool> TryBeginAsync(string source)
+    {
+        await journal.InsertAsync([DeletedRow(MarkOffset, OwnId, 0, source)]).ConfigureAwait(false);
+        if (await ((IJournalSide)this).IsEmptyAsync().ConfigureAwait(false))
+        {
+            return true;
+        }
+
+        await FinishAsync(0).ConfigureAwait(false);
+        return false;
+    }
 
     public async Task AppendAsync(IReadOnlyList<CopiedEvent> events)
     {

@@ -115,6 +115,7 @@ internal abstract record Operation
     internal sealed record ImportDeletion(string Id, long To) : Operation;
 
     /// <summary>Begins an import, during which actors can neither recover nor write, or ends it.</summary>
+    /// <remarks>Only an empty journal without a running import lets one begin.</remarks>
     /// <param name="Source">Describes where it comes from; empty to end it.</param>
     /// <param name="Head">Later events get offsets above this one.</param>
     internal sealed record MarkImport(string Source, long Head) : Operation;

@@ -19,6 +19,6 @@ internal enum OutcomeKind
     /// <summary>An import has begun and not ended.</summary>
     Importing = 5,
 
-    /// <summary>The operation contradicts itself, exceeds a limit, or is part of an import that is not under way.</summary>
+    /// <summary>The operation contradicts itself, exceeds a limit, or is part of an import that is not under way or cannot begin.</summary>
     Invalid = 6,
 }

@@ -30,6 +30,9 @@ internal sealed class OffsetTable(Sql sql)
 
     public void RaiseFloor(Step step, long offset) => sql.Execute("UPDATE journal SET floor = ?", step.Head = Math.Max(step.Head, offset));
 
+    public bool IsEmpty(Step step) =>
+        step.Head == 0 && sql.Number("SELECT 1 FROM entities WHERE highest > 0 UNION ALL SELECT 1 FROM snapshots LIMIT 1") is null;
+
     public void MarkImport(Step step, Operation.MarkImport mark)
     {
         sql.Execute("UPDATE journal SET importing = ?", mark.Source);

@@ -104,13 +104,40 @@ public sealed class JournalCopySpec : IAsyncLifetime, IDisposable
     [Fact]
     public async Task Events_of_a_killed_run_that_arrive_late_must_not_stop_the_next()
     {
-        await _raft.BeginAsync(_sql.Name);
+        Assert.True(await _raft.TryBeginAsync(_sql.Name));
         IReadOnlyList<CopiedEvent> events = await _sql.ReadEventsAsync(0).FirstAsync();
 
         await _raft.AppendAsync([events[0]]);
         await _raft.AppendAsync(events);
 
         await Import().FinishAsync();
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task An_import_that_another_writer_overtakes_must_leave_the_mark_as_it_is(bool isAnotherImport)
+    {
+        WatchedSide overtaken = new(_raft, _ => Task.CompletedTask)
+        {
+            AfterCheck = async () =>
+            {
+                if (isAnotherImport)
+                {
+                    Assert.True(await _raft.TryBeginAsync(_sql.Name));
+                    await _raft.AppendAsync([(await _sql.ReadEventsAsync(0).FirstAsync())[0]]);
+                }
+                else
+                {
+                    await Service.OnRaft(_cluster.System(1)).WriteAsync("early", "one");
+                }
+            },
+        };
+
+        MigrationException refusal = await Assert.ThrowsAsync<MigrationException>(new JournalCopy(_sql, overtaken, _progress).FinishAsync);
+
+        Assert.Contains("has just begun to write", refusal.Message, StringComparison.Ordinal);
+        Assert.Equal(isAnotherImport ? _sql.Name : "", await _raft.ReadMarkAsync());
     }
 
     [Fact]
@@ -180,6 +207,8 @@ public sealed class JournalCopySpec : IAsyncLifetime, IDisposable
 
     private sealed class WatchedSide(IJournalSide side, Func<string, Task> afterWrite) : IJournalSide
     {
+        public Func<Task> AfterCheck { get; init; } = () => Task.CompletedTask;
+
         public string Name => side.Name;
 
         public bool CommitsOutOfOrder => side.CommitsOutOfOrder;
@@ -198,7 +227,19 @@ public sealed class JournalCopySpec : IAsyncLifetime, IDisposable
 
         public IAsyncEnumerable<IReadOnlyList<SnapshotRecord>> ReadSnapshotsAsync() => side.ReadSnapshotsAsync();
 
-        public Task BeginAsync(string source) => WatchAsync(side.BeginAsync(source));
+        public async Task<bool> IsEmptyAsync()
+        {
+            bool isEmpty = await side.IsEmptyAsync();
+            await AfterCheck();
+            return isEmpty;
+        }
+
+        public async Task<bool> TryBeginAsync(string source)
+        {
+            Task<bool> hasBegun = side.TryBeginAsync(source);
+            await WatchAsync(hasBegun);
+            return await hasBegun;
+        }
 
         public Task AppendAsync(IReadOnlyList<CopiedEvent> events) => WatchAsync(side.AppendAsync(events));
 
