@@ -110,6 +110,32 @@ public sealed class EventStorageSpec
         Assert.Equal(Page, Convert.ToHexString(PageReply.Decode(reply.Result).Part.Span));
     }
 
+    [Fact]
+    public void Parts_of_a_large_command_must_come_from_one_encoding_that_is_dropped_after_the_last()
+    {
+        const int MaxBytes = 1000;
+        PageQuery query = new(new LogIndex(6), PageContent.CommandsAndEvents);
+        byte[] command = [.. Enumerable.Range(0, 10 * MaxBytes).Select(i => (byte)(0xEE + i))];
+        EntryBatch batch = EntryBatch.Create(new Term(1), new LogIndex(7), [new(EntryKind.Normal, command)]);
+        PendingCommandPage.Found found = new(new CommandPage([batch], new LogIndex(7), new LogIndex(7), []));
+        SplitPage split = new();
+
+        ReadAnswer first = PageReply.Encode(query, found, MaxBytes, whole => split.Keep(query, whole, TimeSpan.Zero));
+
+        PageReply reply = PageReply.Decode(((ReadCompleted)first).Result);
+        Assert.Null(split.TryContinue(new PageQuery(new LogIndex(5), query.Content, reply.Part.Length), MaxBytes, TimeSpan.Zero));
+        for (int offset = reply.Part.Length; offset < reply.Size; offset += reply.Part.Length)
+        {
+            query = query with { Offset = offset };
+            ReadOnlyMemory<byte> kept = split.TryContinue(query, MaxBytes, TimeSpan.Zero)!.Result;
+            Assert.Equal(((ReadCompleted)PageReply.Encode(query, found, MaxBytes)).Result.ToArray(), kept.ToArray());
+            reply = PageReply.Decode(kept);
+        }
+
+        Assert.True(query.Offset > 9 * MaxBytes);
+        Assert.Null(split.TryContinue(query, MaxBytes, TimeSpan.Zero));
+    }
+
     private static void Hold(TableMember member, long position) =>
         member.Tables.Admit(new CommandEnvelope(null, 0, EnvelopeKind.Reader, position, "outbox", default));
 

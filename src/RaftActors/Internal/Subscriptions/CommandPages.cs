@@ -24,6 +24,7 @@ internal sealed class CommandPages(
     private readonly List<PendingCommandPage> _waiting = [];
     private readonly List<PendingCommandPage> _reading = [];
     private readonly List<PendingCommandPage> _attaching = [];
+    private readonly SplitPage _split = new();
     private int _pruneAt;
 
     // A replica that is not declared is stopped by whoever placed it, which ends its subscriptions normally.
@@ -57,6 +58,8 @@ internal sealed class CommandPages(
     /// <summary>Answers the waiting requests that can be answered now.</summary>
     public void Review()
     {
+        _split.Expire(clock);
+
         // An answered request holds its page.
         _attaching.RemoveAll(static earlier => earlier.IsAnswered);
         if (_waiting.Count > 0)
@@ -107,6 +110,12 @@ internal sealed class CommandPages(
         }
 
         int maxBytes = Math.Min(PageBytes, (read as ForeignRead)?.MaxResultBytes ?? int.MaxValue);
+        if (_split.TryContinue(query, maxBytes, clock.Now) is { } part)
+        {
+            read.Answer(part);
+            return;
+        }
+
         CancellationTokenSource expiry = new(PageQuery.Wait, clock.Timers);
         PendingCommandPage request = new(query.After, waits: true, query.Content)
         {
@@ -114,7 +123,7 @@ internal sealed class CommandPages(
             OnAnswer = outcome =>
             {
                 expiry.Dispose();
-                read.Answer(PageReply.Encode(query, outcome, maxBytes));
+                read.Answer(PageReply.Encode(query, outcome, maxBytes, whole => _split.Keep(query, whole, clock.Now)));
             },
         };
         _ = expiry.Token.Register(() => request.Answer(new PendingCommandPage.NotReached()));

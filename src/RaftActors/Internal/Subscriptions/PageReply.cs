@@ -26,15 +26,32 @@ internal sealed record PageReply(PageReply.PageStatus Status, LogIndex Index, in
         Lost = 2,
     }
 
-    public static ReadAnswer Encode(PageQuery query, PendingCommandPage.Outcome outcome, int maxBytes) => outcome switch
+    /// <param name="query">What was asked.</param>
+    /// <param name="outcome">What the member has found.</param>
+    /// <param name="maxBytes">The largest reply.</param>
+    /// <param name="onSplit">Gets the whole page if further parts of it follow.</param>
+    public static ReadAnswer Encode(PageQuery query, PendingCommandPage.Outcome outcome, int maxBytes, Action<PageReply>? onSplit = null)
     {
-        PendingCommandPage.Found { Page.GapEnd: { } next } => Reply(PageStatus.Lost, next),
-        PendingCommandPage.Found found => Encode(found.Page, query.Offset, maxBytes - HeadSize),
-        PendingCommandPage.Compacted compacted => Reply(PageStatus.Compacted, compacted.Earliest),
-        PendingCommandPage.NotReached => Reply(PageStatus.Page, query.After),
-        PendingCommandPage.Failed failed => new ReadFailed(failed.Reason, NodeId.None, failed.MayPass),
-        _ => new ReadFailed("the member is busy or stopping", NodeId.None, CanRetry: true),
-    };
+        if (outcome is PendingCommandPage.Found { Page: { GapEnd: null } page })
+        {
+            PageReply whole = Whole(page, maxBytes - HeadSize);
+            if (!whole.IsLastPart(query.Offset, maxBytes))
+            {
+                onSplit?.Invoke(whole);
+            }
+
+            return whole.EncodePart(query.Offset, maxBytes);
+        }
+
+        return outcome switch
+        {
+            PendingCommandPage.Found { Page.GapEnd: { } next } => Empty(PageStatus.Lost, next),
+            PendingCommandPage.Compacted compacted => Empty(PageStatus.Compacted, compacted.Earliest),
+            PendingCommandPage.NotReached => Empty(PageStatus.Page, query.After),
+            PendingCommandPage.Failed failed => new ReadFailed(failed.Reason, NodeId.None, failed.MayPass),
+            _ => new ReadFailed("the member is busy or stopping", NodeId.None, CanRetry: true),
+        };
+    }
 
     /// <exception cref="RaftActorsException">A byte state machine has answered.</exception>
     public static PageReply Decode(ReadOnlyMemory<byte> reply) => reply.Span is [<= (byte)PageStatus.Lost, ..] && reply.Length >= HeadSize
@@ -55,7 +72,27 @@ internal sealed record PageReply(PageReply.PageStatus Status, LogIndex Index, in
         }
     }
 
-    private static ReadCompleted Encode(CommandPage page, int offset, int room)
+    /// <summary>For a whole page.</summary>
+    public bool IsLastPart(int offset, int maxBytes) => Size - offset <= maxBytes - HeadSize;
+
+    /// <inheritdoc cref="IsLastPart"/>
+    public ReadCompleted EncodePart(int offset, int maxBytes)
+    {
+        ReadOnlySpan<byte> rest = Part.Span[Math.Min(offset, Size)..];
+        byte[] reply = [.. new byte[HeadSize], .. rest[..Math.Min(rest.Length, maxBytes - HeadSize)]];
+        reply[0] = (byte)Status;
+        BinaryPrimitives.WriteInt64LittleEndian(reply.AsSpan(1), Index.Value);
+        BinaryPrimitives.WriteInt32LittleEndian(reply.AsSpan(9), Size);
+        BinaryPrimitives.WriteUInt32LittleEndian(reply.AsSpan(13), Checksum);
+        return new ReadCompleted(reply, Index);
+    }
+
+    private static ReadCompleted Empty(PageStatus status, LogIndex index) => Of(status, index, default).EncodePart(0, HeadSize);
+
+    private static PageReply Of(PageStatus status, LogIndex index, ReadOnlyMemory<byte> page) =>
+        new(status, index, page.Length, Crc32C.Compute(page.Span), page);
+
+    private static PageReply Whole(CommandPage page, int room)
     {
         using MemoryStream bytes = new();
         using BinaryWriter to = new(bytes);
@@ -74,17 +111,6 @@ internal sealed record PageReply(PageReply.PageStatus Status, LogIndex Index, in
             to.WriteBlock(events ?? []);
         }
 
-        return Reply(PageStatus.Page, last, bytes.GetBuffer().AsSpan(0, (int)bytes.Length), offset, room);
-    }
-
-    private static ReadCompleted Reply(PageStatus status, LogIndex index, ReadOnlySpan<byte> page = default, int offset = 0, int room = 0)
-    {
-        ReadOnlySpan<byte> rest = page[Math.Min(offset, page.Length)..];
-        byte[] reply = [.. new byte[HeadSize], .. rest[..Math.Min(rest.Length, room)]];
-        reply[0] = (byte)status;
-        BinaryPrimitives.WriteInt64LittleEndian(reply.AsSpan(1), index.Value);
-        BinaryPrimitives.WriteInt32LittleEndian(reply.AsSpan(9), page.Length);
-        BinaryPrimitives.WriteUInt32LittleEndian(reply.AsSpan(13), Crc32C.Compute(page));
-        return new ReadCompleted(reply, index);
+        return Of(PageStatus.Page, last, bytes.GetBuffer().AsMemory(0, (int)bytes.Length));
     }
 }

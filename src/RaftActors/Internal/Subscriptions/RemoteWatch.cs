@@ -17,7 +17,7 @@ internal sealed class RemoteWatch(
 {
     private readonly Lock _gate = new();
 
-    // All waiters share one request, so that any number of them takes no room from commands.
+    // All waiters share one request for news. Each still repeats its own query when there is some.
     private (LogIndex After, Task<ReadAnswer> Answer)? _change;
 
     public override bool IsOver => over.IsCancellationRequested;
