@@ -9,6 +9,11 @@ namespace RaftActors.Tests.Backup;
 /// <summary>What a named reader holds is part of a backup.</summary>
 public sealed class HeldLogBackupSpec
 {
+    private const string NoReserve = "raft-actors.stream-defaults { snapshot-reserved-entries = 0, snapshot-reserved-bytes = 0 }";
+
+    private static readonly string Pausing =
+        $"{NoReserve}\nakka.persistence.snapshot-store.inmem.class = \"{typeof(PausingStore).AssemblyQualifiedName}\"";
+
     [Fact]
     public async Task Held_commands_must_be_readable_after_a_restore_and_after_a_restore_of_that()
     {
@@ -53,10 +58,7 @@ public sealed class HeldLogBackupSpec
     public async Task A_reader_that_moves_on_during_a_backup_must_continue_from_its_restored_position(bool isReleased, bool isCompacted)
     {
         await using BackupSite site = new();
-        ActorSystem system = site.Node(1, $"""
-            akka.persistence.snapshot-store.inmem.class = "{typeof(PausingStore).AssemblyQualifiedName}"
-            raft-actors.stream-defaults.snapshot-reserved-entries = 0
-            """);
+        ActorSystem system = site.Node(1, Pausing);
         RaftStream<int, int> stream = await StartAsync(system);
         await stream.HoldLogAsync("outbox", LogIndex.Zero);
         await stream.ProposeAsync(1);
@@ -89,9 +91,65 @@ public sealed class HeldLogBackupSpec
         Assert.Equal([1, 2, 5], await stream.SubscribeAsync().Take(3).Select(c => c.Command).ToListAsync());
     }
 
-    private static async Task<RaftStream<int, int>> StartAsync(ActorSystem system)
+    [Fact]
+    public async Task A_backup_that_reuses_a_large_snapshot_must_have_the_commands_after_the_positions_in_that()
     {
-        RaftStream stream = await BackupSite.StartAsync(system, Voters(1), TypedStreams.StateMachineOf(system, () => new Latest()));
+        await using BackupSite site = new();
+        ActorSystem system = site.Node(1, NoReserve);
+        RaftStream<int, int> stream = await StartAsync(system, () => new Large());
+        await stream.HoldLogAsync("outbox", LogIndex.Zero);
+        await stream.ProposeAsync(1);
+        SnapshotCompleted snapshot = Assert.IsType<SnapshotCompleted>(await stream.Stream.TakeSnapshotAsync());
+        await stream.HoldLogAsync("outbox", snapshot.Index);
+
+        Assert.Equal(snapshot.Index, (await RaftBackup.WriteAsync(system, site.File)).Single().SnapshotIndex);
+
+        await system.Terminate();
+        system = site.Node(1);
+        await RaftBackup.RestoreAsync(system, [site.File], new RestoreOptions { Members = Voters(1) });
+        Assert.Equal(1, (await (await StartAsync(system, () => new Large())).SubscribeAsync().FirstAsync()).Command);
+    }
+
+    [Fact]
+    public async Task A_follower_that_loses_held_commands_during_its_backup_must_fail_it()
+    {
+        await using BackupSite site = new();
+        ActorSystem[] systems = [site.Node(1, NoReserve), site.Node(2, NoReserve), site.Node(3, Pausing)];
+        RaftStream[] members = await Task.WhenAll(
+            systems.Select(node => BackupSite.StartAsync(node, Voters(1, 2, 3), TypedStreams.StateMachineOf(node, () => new Latest()))));
+        await ElectAsync(members[0]);
+        RaftStream<int, int> leader = members[0].Typed<int, int>(systems[0]);
+        await leader.HoldLogAsync("outbox", LogIndex.Zero);
+        await leader.ProposeAsync(1);
+        Pause pause = PausingStore.Next = new();
+        Task backup = RaftBackup.WriteAsync(systems[2], site.File);
+        await pause.Begun.Task.WaitAsync(Poll.Limit);
+
+        // The follower gets a snapshot that replaces its log.
+        site.Network.Isolate("n3:1");
+        await leader.ProposeAsync(2);
+        await leader.HoldLogAsync("outbox", (await leader.Stream.GetStatusAsync()).CommitIndex);
+        await Poll.UntilAsync(async () =>
+        {
+            await leader.ProposeAsync(3);
+            await leader.Stream.TakeSnapshotAsync();
+            LogIndex end = (await members[2].GetStatusAsync()).LastEntry.Index;
+            return await Record.ExceptionAsync(async () => await leader.SubscribeAsync(end).FirstAsync()) is LogCompactedException;
+        });
+        LogIndex sent = (await leader.Stream.GetStatusAsync()).SnapshotIndex;
+        site.Network.Heal();
+        await Poll.UntilAsync(async () => (await members[2].GetStatusAsync()).AppliedIndex >= sent);
+        pause.Ended.SetResult();
+
+        Assert.Contains("dropped commands that a reader holds", (await Assert.ThrowsAsync<BackupException>(() => backup)).Message);
+        await RaftBackup.WriteAsync(systems[2], site.File);
+    }
+
+    private static Task<RaftStream<int, int>> StartAsync(ActorSystem system) => StartAsync(system, () => new Latest());
+
+    private static async Task<RaftStream<int, int>> StartAsync(ActorSystem system, Func<IStateMachine<int, int>> machine)
+    {
+        RaftStream stream = await BackupSite.StartAsync(system, Voters(1), TypedStreams.StateMachineOf(system, machine));
         await ElectAsync(stream);
         return stream.Typed<int, int>(system);
     }
@@ -105,6 +163,17 @@ public sealed class HeldLogBackupSpec
         public int Save() => _latest;
 
         public void Load(int state) => _latest = state;
+    }
+
+    private sealed class Large : IStateMachine<int, int>, ISnapshotOf<byte[]>
+    {
+        private byte[] _state = new byte[17 << 20];
+
+        public int Apply(int command) => command;
+
+        public byte[] Save() => _state;
+
+        public void Load(byte[] state) => _state = state;
     }
 
     private sealed class Pause

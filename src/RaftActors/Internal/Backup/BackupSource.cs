@@ -1,5 +1,6 @@
 using System.IO.Pipelines;
 using Akka.Actor;
+using RaftActors.Features.Readers;
 using RaftActors.Features.Tables;
 using RaftActors.Features.Versions;
 using RaftActors.Internal.Diagnostics;
@@ -63,7 +64,7 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
         DateTimeOffset takenAt = environment.Clock.Date;
         Lazy<SnapshotStorage> storage = SnapshotStorage.Of(stream.Link, environment, system);
         using ReaderLease lease = new();
-        HeldLogExport heldLog = new(stream.Link, environment.Clock, storage, cancellation) { Lease = lease };
+        HeldLogExport heldLog = new(stream.Link, environment.Clock, storage, lease, cancellation);
         LogIndex needed = await ReadIndexAsync(stream, heldLog, cancellation).ConfigureAwait(false);
         using IDisposable hold = stream.Link.Status.IsOnDisk
             ? await CopyStoreAsync(stream, needed, cancellation).ConfigureAwait(false)

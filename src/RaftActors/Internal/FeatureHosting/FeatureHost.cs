@@ -68,6 +68,7 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
         _publisher = new BuildPublisher(node, ports.Self, member, ports.Health, environment.Builds);
         _beforeStart.ForEach(Step);
         _beforeStart.Clear();
+        ports.Held.Positions.OnLoaded();
     }
 
     public void Step(IFeatureInput input)
@@ -91,7 +92,12 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
     {
         if (report is StateRestored)
         {
+            ports.Held.Positions.OnLoaded();
             Step(new StateReplaced());
+        }
+        else if (report is SnapshotCaptured)
+        {
+            ports.Held.Positions.OnCaptured();
         }
         else if (report is PruningBegun pruning)
         {

@@ -19,23 +19,22 @@ internal sealed class HeldLog(
     INode node, Applying applying, MachineView machine, IActorRef stateMachine, Lazy<SnapshotStorage> storage, RaftClock clock)
     : ILogHolder
 {
-    private readonly HashSet<ReaderLease> _leases = [];
     private Task<HeldCommands?> _received = Task.FromResult<HeldCommands?>(null);
     private LogIndex _receivedAt;
 
     public SnapshotExtension? Extension => machine.Typed is null ? null : new(
-        (header, end) => new HeldLogExport(node.Link, clock, storage, end).ExtendAsync(header),
+        (header, end) =>
+        {
+            ReaderLease lease = new();
+            _ = end.Register(lease.Dispose);
+            return new HeldLogExport(node.Link, clock, storage, lease, end).ExtendAsync(header);
+        },
         (log, peer) => ReaderLogLines.SentWithoutHeldLog(log, node.Link.Id, node.Link.Self, peer));
 
     // A member that is being rebuilt may not know the readers.
-    public bool NeedsBaseSnapshot => machine.Typed is not null && (applying.HasStopped || Readers.Any(r => r.Position < Base));
+    public bool NeedsBaseSnapshot => machine.Typed is not null && (applying.HasStopped || Positions.All.Any(r => r.Position < Base));
 
-    /// <summary>The readers whose commands this member has, or may have, lowest first. A backup adds their earlier positions.</summary>
-    private (string Name, LogIndex Position)[] Readers =>
-        [.. Readable(All.Concat(_leases.Where(lease => !lease.IsOver).SelectMany(lease => lease.Readers)))];
-
-    private IEnumerable<(string Name, LogIndex Position)> All =>
-        machine.Readers.Positions.OrderBy(r => r.Value).Select(r => (r.Key, new LogIndex(r.Value)));
+    public HeldPositions Positions => field ??= new(IsReadable);
 
     private LogIndex Base => node.Core.LogBase.Index;
 
@@ -56,39 +55,54 @@ internal sealed class HeldLog(
         }
     }
 
-    /// <summary>Starts to find out what <see cref="Readers"/> would otherwise have to assume.</summary>
-    public void Prepare() => _ = Readers;
+    /// <summary>Starts to find out what <see cref="Positions"/> would otherwise have to assume.</summary>
+    public void Prepare() => _ = Positions.All;
 
     /// <summary>The state machine's actor has reported a change.</summary>
     public void Learn(ReaderState readers)
     {
         machine.Readers = readers;
-        UpdateLeases();
+        Positions.Learn(readers);
     }
 
     public void Compact(RaftInput.SnapshotTaken taken)
     {
+        if (!(node.Core.Snapshot?.Last.Index >= taken.Snapshot.Last.Index))
+        {
+            Positions.OnTaken();
+        }
+
         LogIndex before = Base;
-        (string Name, LogIndex Position)[] readers = Readers;
+        ReaderPosition[] readers = Positions.All;
         node.Step(taken with
         {
             Readers = readers.Length == 0 ? null : [.. readers.Select(r => LogIndex.Max(r.Position, before))],
             MaxReaderLag = node.Link.Settings.SnapshotReservedForReaders,
         });
-        foreach ((string name, LogIndex position) in readers.Intersect(All).Where(r => LogIndex.Max(r.Position, before) < Base))
+        foreach (ReaderPosition lost in readers.Intersect(Positions.Current).Where(r => LogIndex.Max(r.Position, before) < Base))
         {
-            ReaderLogLines.ReaderLeftBehind(node.Log, node.Link.Id, node.Link.Self, name, position.Value);
+            ReaderLogLines.ReaderLeftBehind(node.Log, node.Link.Id, node.Link.Self, lost.Name, lost.Position.Value);
         }
     }
 
     // What a reader needs before the log is kept too: a member that is rebuilt from this one may have that part as its log.
     public void OnCompacted(LogIndex logBase) =>
-        stateMachine.Tell(new ForgetOutcomes(Readers is [var lowest, ..] ? LogIndex.Min(lowest.Position, logBase) : logBase));
+        stateMachine.Tell(new ForgetOutcomes(Positions.All is [var lowest, ..] ? LogIndex.Min(lowest.Position, logBase) : logBase));
 
-    public LogNotTruncated? ObjectTo(LogIndex firstKept) =>
-        Readers is [var (reader, position), ..] && LogIndex.Max(position, Base).Next is var held && firstKept > held
-            ? new($"reader '{reader}' holds the log after index {position}. If it is gone for good, release it (ReleaseLogAsync)", held)
-            : null;
+    public LogNotTruncated? ObjectTo(LogIndex firstKept)
+    {
+        if (Positions.InUse is not [var lowest, ..] || firstKept <= FirstHeld(lowest))
+        {
+            return null;
+        }
+
+        string remedy = Positions.Current.Contains(lowest)
+            ? "If it is gone for good, release it (ReleaseLogAsync)"
+            : "It has moved on, but a running backup or snapshot transfer has that position. Repeat the request when that has ended";
+        return new($"reader '{lowest.Name}' holds the log after index {lowest.Position}. {remedy}", FirstHeld(lowest));
+
+        LogIndex FirstHeld(ReaderPosition reader) => LogIndex.Max(reader.Position, Base).Next;
+    }
 
     /// <summary>The lowest index after which this member can deliver every command.</summary>
     public Task<LogIndex> EarliestAsync() => EarliestAsync(Received, Base, KnownAfter, EventsAfter);
@@ -96,7 +110,7 @@ internal sealed class HeldLog(
     /// <summary>The answer for a position that this member no longer has.</summary>
     public PendingCommandPage.Compacted Compacted(LogIndex position)
     {
-        (string Name, LogIndex Position)[] all = [.. All];
+        (string Name, LogIndex Position)[] all = [.. Positions.Current.Select(r => (r.Name, r.Position))];
         return new(LogIndex.Max(LogIndex.Max(Base, KnownAfter), EventsAfter))
         {
             Reader = all.Length == 0 ? null : all.LastOrDefault(r => r.Position <= position, all[0]),
@@ -105,16 +119,14 @@ internal sealed class HeldLog(
 
     public void Take(PendingReaders request)
     {
-        if (request.Lease is { } lease)
+        Positions.Add(request.Lease);
+        if (node.Core.AppliedIndex < Base)
         {
-            _leases.Add(lease);
-            UpdateLeases();
+            request.Answer(null);
+            return;
         }
 
-        // The events that a leased position needs are in the backup's snapshot, even if this member has dropped them since.
-        (IEnumerable<(string Name, LogIndex Position)> readers, LogIndex events) =
-            request.Lease is null ? (All, EventsAfter) : (Readers, LogIndex.Zero);
-        _ = AnswerAsync(request, node.Core.AppliedIndex < Base ? null : [.. readers.Select(r => r.Position)], events);
+        _ = AnswerAsync(request, [.. Positions.All.Select(r => r.Position)], [.. request.Lease.Positions.Select(r => r.Position)], Base);
     }
 
     /// <summary>Answers a position whose events are gone.</summary>
@@ -158,12 +170,15 @@ internal sealed class HeldLog(
         }
     }
 
-    private async Task AnswerAsync(PendingReaders request, LogIndex[]? positions, LogIndex events)
+    private async Task AnswerAsync(PendingReaders request, LogIndex[] positions, LogIndex[] leased, LogIndex logBase)
     {
         try
         {
-            LogIndex earliest = positions is [_, ..] ? await EarliestAsync(Received, Base, KnownAfter, events).ConfigureAwait(false) : default;
-            request.Answer(positions?.Where(p => p >= earliest).ToArray());
+            // Events do not count: a snapshot has those that its readers need, even if this member has dropped them since.
+            LogIndex earliest = positions.Length + leased.Length == 0
+                ? default
+                : await EarliestAsync(Received, logBase, KnownAfter, LogIndex.Zero).ConfigureAwait(false);
+            request.Answer(new([.. positions.Where(p => p >= earliest)], Array.Exists(leased, p => p < earliest) ? logBase : default));
         }
         catch (Exception)
         {
@@ -187,18 +202,6 @@ internal sealed class HeldLog(
         }
     }
 
-    private void UpdateLeases()
-    {
-        _leases.RemoveWhere(static lease => lease.IsOver);
-        foreach (ReaderLease lease in _leases)
-        {
-            lease.Readers = [.. Readable(All.Concat(lease.Readers)).DistinctBy(r => r.Name)];
-        }
-    }
-
-    private IEnumerable<(string Name, LogIndex Position)> Readable(IEnumerable<(string Name, LogIndex Position)> readers) =>
-        readers.Where(r => r.Position >= Base || MayHaveReceived(r.Position)).OrderBy(r => r.Position);
-
-    private bool MayHaveReceived(LogIndex position) =>
-        Received is not { IsCompletedSuccessfully: true } known || known.Result?.After <= position;
+    private bool? IsReadable(LogIndex position) =>
+        position >= Base ? true : Received is { IsCompletedSuccessfully: true } known ? known.Result?.After <= position : null;
 }

@@ -1,4 +1,5 @@
 using RaftActors.Configuration;
+using RaftActors.Features.Readers;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.Snapshots;
@@ -10,7 +11,8 @@ namespace RaftActors.Internal.Subscriptions;
 /// Adds the <see cref="HeldCommands"/> to a snapshot that leaves this member. It reads them as a subscription does, and stores nothing:
 /// what does not fit in memory is read again when its block is due.
 /// </summary>
-internal sealed class HeldLogExport(StreamLink link, RaftClock clock, Lazy<SnapshotStorage> storage, CancellationToken cancellation)
+internal sealed class HeldLogExport(
+    StreamLink link, RaftClock clock, Lazy<SnapshotStorage> storage, ReaderLease lease, CancellationToken cancellation)
 {
     private const int ChunkBytes = 256 << 10;
     private const int MaxBytesInMemory = 16 << 20;
@@ -19,10 +21,7 @@ internal sealed class HeldLogExport(StreamLink link, RaftClock clock, Lazy<Snaps
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>For a backup. A member needs none, because the log after the snapshot tells it how far the readers have come.</summary>
-    public ReaderLease? Lease { get; init; }
-
-    /// <summary>Starts the <see cref="Lease"/>. False if the member cannot do that at the moment.</summary>
+    /// <summary>Starts the lease before the snapshot is chosen. False if the member cannot do that at the moment.</summary>
     public async Task<bool> TryLeaseAsync() => await AskForReadersAsync().ConfigureAwait(false) is not null;
 
     /// <summary>A header whose blocks the storage loads like those of any other; the same header if no reader needs more.</summary>
@@ -33,14 +32,19 @@ internal sealed class HeldLogExport(StreamLink link, RaftClock clock, Lazy<Snaps
         {
             try
             {
-                LogIndex[] readers = await AskForReadersAsync().ConfigureAwait(false)
+                PendingReaders.Held held = await AskForReadersAsync().ConfigureAwait(false)
                     ?? throw new HeldLogException("the member has not loaded its state");
-                List<Chunk> chunks = await ScanAsync(readers, snapshot.Info.Last.Index).ConfigureAwait(false);
+                if (snapshot.Info.Last.Index < held.CompleteFrom)
+                {
+                    throw new HeldLogException("the member has meanwhile dropped commands that a reader holds in this snapshot; try again");
+                }
+
+                List<Chunk> chunks = await ScanAsync(held.Positions, snapshot.Info.Last.Index).ConfigureAwait(false);
                 return chunks.Count == 0 ? snapshot : await ComposeAsync(snapshot, chunks).ConfigureAwait(false);
             }
             catch (HeldLogException) when (attempt < MaxAttempts)
             {
-                // A reader may have moved on, and its log been compacted.
+                // The node may be restarting, or loading a snapshot.
                 await Task.Delay(link.Settings.HeartbeatInterval, clock.Timers, cancellation).ConfigureAwait(false);
             }
         }
@@ -143,7 +147,8 @@ internal sealed class HeldLogExport(StreamLink link, RaftClock clock, Lazy<Snaps
         }
     }
 
-    private Task<LogIndex[]?> AskForReadersAsync() => AskAsync<LogIndex[]?>(then => new PendingReaders { Lease = Lease, OnAnswer = then });
+    private Task<PendingReaders.Held?> AskForReadersAsync() =>
+        AskAsync<PendingReaders.Held?>(then => new PendingReaders(lease) { OnAnswer = then });
 
     // Not through the request's own task, which always continues on the thread pool, even in virtual time.
     private async Task<T> AskAsync<T>(Func<Action<T>, PendingRequest<T>> create)

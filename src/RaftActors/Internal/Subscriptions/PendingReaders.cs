@@ -1,14 +1,18 @@
+using RaftActors.Features.Readers;
 using RaftActors.Internal.Clients;
 
 namespace RaftActors.Internal.Subscriptions;
 
-/// <summary>Asks for the positions of the named readers that this member serves, ascending. Null if it cannot say now.</summary>
-internal sealed class PendingReaders : PendingRequest<LogIndex[]?>
+/// <summary>Starts or continues a lease, and asks which positions this member serves. Null if it cannot say now.</summary>
+internal sealed class PendingReaders(ReaderLease lease) : PendingRequest<PendingReaders.Held?>
 {
-    /// <summary>Starts or renews this lease, and asks for the leased positions too.</summary>
-    public ReaderLease? Lease { get; init; }
+    public ReaderLease Lease => lease;
 
     public override void Abandon(string reason, RefusalCode code) => Answer(null);
 
     public override void TimeOut() => Answer(null);
+
+    /// <param name="Positions">Ascending.</param>
+    /// <param name="CompleteFrom">A snapshot before this index may have a position whose commands are gone.</param>
+    internal sealed record Held(LogIndex[] Positions, LogIndex CompleteFrom);
 }

@@ -1,0 +1,14 @@
+namespace RaftActors.Features.Readers;
+
+/// <summary>Keeps the <see cref="HeldPositions"/> for a backup or a snapshot transfer, until it is disposed on any thread.</summary>
+internal sealed class ReaderLease : IDisposable
+{
+    private volatile bool _isOver;
+
+    public bool IsOver => _isOver;
+
+    /// <summary>Only <see cref="HeldPositions"/> changes them. They stay here so that the lease outlives a restart of the node.</summary>
+    public List<ReaderPosition> Positions { get; } = [];
+
+    public void Dispose() => _isOver = true;
+}
