@@ -25,7 +25,9 @@ internal readonly record struct CommandEnvelope(
     private const byte StampKind = 0x11;
     private const int HeadSize = 11;
 
-    public static bool IsPresent(ReadOnlySpan<byte> entry) => entry is [>= StampKind and <= (byte)EnvelopeKind.Reader, ..];
+    private static readonly byte LastKind = (byte)Enum.GetValues<EnvelopeKind>().Max();
+
+    public static bool IsPresent(ReadOnlySpan<byte> entry) => entry is [>= StampKind and var kind, ..] && kind <= LastKind;
 
     public static bool IsIdempotent(ReadOnlySpan<byte> proposal) => proposal is [(byte)EnvelopeKind.Idempotent, ..];
 

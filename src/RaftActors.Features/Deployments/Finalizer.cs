@@ -103,12 +103,12 @@ internal sealed class Finalizer : EffectQueue
         DeploymentPoll question = new(_id, _round, _requests.Exists(request => request.HasReleased), _waitsFor, []);
 
         // This node's own report is taken with each of the others, so that it is as fresh as the last of them.
-        DeploymentVerdict? verdict = null;
+        DeploymentVerdict verdict = new([]);
         _poll.AskOnce(
             () => Spread(question),
             _options.ElectionTimeoutMin,
             () => (verdict = new DeploymentVerdict([_survey.Take(), .. _poll.Reports.Values])).IsComplete,
-            () => Conclude(verdict!));
+            () => Conclude(verdict));
     }
 
     /// <summary>Sends the poll to each node that shares a stream with this one and has not been asked.</summary>

@@ -19,6 +19,11 @@ internal sealed class SectionWriter
 
     public void WriteEach<T>(byte kind, Func<IEnumerable<T>> items, Action<BinaryWriter, T> write)
     {
+        if (kind is 1 or 2 or 7 or 8)
+        {
+            throw new ArgumentOutOfRangeException(nameof(kind), kind, "The runtime uses this section of a snapshot itself.");
+        }
+
         _sections.TryAdd(kind, []);
         _sections[kind].Add(Steps);
 

@@ -228,7 +228,7 @@ public sealed record SimulationProfile
     /// <summary>A world with every fault there is, each as likely as the seed says.</summary>
     public static SimulationProfile Hostile(SimulationRandom random) => WithFlow(Hostile(random, random.Pick([3, 3, 3, 5, 4, 2, 1]), random.Chance(0.6)), random.Fork(0xF1));
 
-    /// <summary>One of <see cref="Names"/>, its details drawn from <paramref name="random"/>.</summary>
+    /// <summary>One of <see cref="Names"/>, with details chosen by <paramref name="random"/>.</summary>
     /// <exception cref="ArgumentException">There is no such profile.</exception>
     public static SimulationProfile Named(string name, SimulationRandom random)
     {

@@ -18,7 +18,7 @@ public sealed class SimulationRandom
     }
 
     /// <summary>
-    /// Another source that depends on the seed and on <paramref name="name"/> only, not on what was drawn here before. A component with its
+    /// Another source that depends on the seed and on <paramref name="name"/> only, not on what this one has generated. A component with its
     /// own source is not disturbed when something else is taken out of a run, which shrinking relies on.
     /// </summary>
     public SimulationRandom Fork(ulong name) => new(new SeededRandom(_seed ^ ((name + 1) * 0xD6E8FEB86659FD93)).Next());

@@ -25,6 +25,15 @@ public sealed class TableFormatSpec
     private const string Snapshot =
         "0100000075000000" + "0300000040000000" + Time + "040000000E000000" + Readers + "050000000F000000" + Ineffective;
 
+    [Fact]
+    public void Every_kind_of_envelope_must_be_read_and_no_table_take_a_section_of_the_runtime()
+    {
+        Assert.All(
+            Enum.GetValues<EnvelopeKind>().Except([EnvelopeKind.None]),
+            kind => Assert.Equal(kind, CommandEnvelope.Read(CommandEnvelope.Wrap(kind, 1, "k", [])).Kind));
+        Assert.Throws<ArgumentOutOfRangeException>(() => new SectionWriter().Write(7, static _ => { }));
+    }
+
     [Theory]
     [InlineData(0, "1103" + N7 + "AB")]
     [InlineData(0x12, "1103" + N7 + "12" + N9 + "0200C3BC" + "AB")]
