@@ -11,7 +11,9 @@ public sealed class KvServerReadmeSpec : IAsyncLifetime
 {
     private const string Start = "dotnet run --project examples/KvServer -- ";
     private const string Client = "redis-cli -p ";
-    private readonly TestCluster _cluster = TestCluster.Prepare(3);
+
+    // The README's commands add the nodes.
+    private readonly TestCluster _cluster = TestCluster.Prepare(0);
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -20,8 +22,9 @@ public sealed class KvServerReadmeSpec : IAsyncLifetime
     [Fact]
     public async Task Every_command_must_work_in_its_order()
     {
-        string withFourth = TestCluster.ClusterJson(Enumerable.Range(1, 4).Select(_cluster.PeerPortOf));
-        File.WriteAllText(Path.Combine(_cluster.Folder, "with-node-4.json"), withFourth);
+        int[] peers = [.. Enumerable.Range(1, 4).Select(_cluster.PeerPortOf)];
+        File.WriteAllText(Path.Combine(_cluster.Folder, "cluster.json"), TestCluster.ClusterJson(peers[..3]));
+        File.WriteAllText(Path.Combine(_cluster.Folder, "with-node-4.json"), TestCluster.ClusterJson(peers));
         string readme = Path.Combine(Repository.Root, "examples", "KvServer", "README.md");
         string[] commands = [.. File.ReadLines(readme).Where(l => l.StartsWith("    ", StringComparison.Ordinal)).Select(l => l.Trim())];
         List<string> answers = [];
