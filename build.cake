@@ -182,8 +182,7 @@ Task("Rules").Does(() =>
     var picksPort = new Regex(@"\bFreePort\.Next\b|\bActorSystem\.Create\(.*\bRemoting\(");
     bool mayPickPort(string file) =>
         !file.StartsWith("tests/") || file.StartsWith("tests/Benchmarks/") || file.StartsWith("tests/Shared/")
-        || file == "tests/RaftActors.Journal.Tests/PostgreSql/PostgreSqlServer.cs" // A database server, not a node.
-        || file == "tests/RaftActors.Tests/Backup/ClusterBackupSpec.cs"; // Its stand-in for an older node is not on a harness yet.
+        || file == "tests/RaftActors.Journal.Tests/PostgreSql/PostgreSqlServer.cs"; // A database server, not a node.
 
     // Lines of the log have numbers, which alerts go by, and stand together, so that no number is given twice.
     var logCall = new Regex(@"(\b_?log|GetLogger\(.*\))\.(Debug|Info|Warning|Error|Log)\(", RegexOptions.IgnoreCase);

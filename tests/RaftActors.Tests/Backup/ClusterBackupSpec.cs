@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Actor.Dsl;
-using Akka.Configuration;
 using RaftActors.Administration;
 using RaftActors.Configuration;
 using RaftActors.Internal.Backup;
@@ -108,10 +107,9 @@ public sealed class ClusterBackupSpec
     {
         await using BackupSite site = new();
         (ActorSystem system, _) = (await site.ClusterAsync(Voters(1), () => new Ledger(true)))[0];
-        int port = FreePort.Next();
-        Config serializers = RaftSettings.Serializers();
-        using ActorSystem older = ActorSystem.Create("tests", TestConfig.Remoting(port).WithFallback(serializers));
-        using ActorSystem tool = ActorSystem.Create("tool", TestConfig.Remoting(0));
+        await using InProcessCluster hosts = new(1) { Name = "tests" };
+        ActorSystem older = hosts.StartSystem(1, RaftSettings.Serializers());
+        ActorSystem tool = hosts.StartSystem(hosts.NewOutsider());
         AdminReply refusal = new(false, ["allowed: backup begin all|STREAM,..; backup read ID BYTES; backup end ID"]);
         older.ActorOf(
             raft => raft.Receive<AdminRequest>((request, context) =>
@@ -121,7 +119,7 @@ public sealed class ClusterBackupSpec
             }),
             "raft");
 
-        IReadOnlyList<StreamBackup> streams = await new RaftAdmin(tool).BackupAsync($"127.0.0.1:{port}", "tests", site.File);
+        IReadOnlyList<StreamBackup> streams = await new RaftAdmin(tool).BackupAsync(hosts.Address(1), "tests", site.File);
 
         Assert.Equal("ledger", Assert.Single(streams).Name);
     }
