@@ -50,11 +50,11 @@ public sealed class QuiescenceWatch
     /// <summary>
     /// A peer that has been silent for the given time; none if all are reachable. The core learns it by <see cref="RaftInput.PeerSilent"/>.
     /// </summary>
-    public NodeId FindSilent(TimeSpan now, TimeSpan timeout)
+    public NodeId FindSilent(TimeSpan now, TimeSpan patience)
     {
         for (int i = 0; i < _peers.Length; i++)
         {
-            if (now - _heardAt[i] >= timeout)
+            if (now - _heardAt[i] >= patience)
             {
                 return _peers[i];
             }
