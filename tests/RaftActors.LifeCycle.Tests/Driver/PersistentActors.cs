@@ -96,12 +96,15 @@ internal sealed class PersistentActors(Cluster cluster)
     {
         private readonly ServiceNode _node;
         private readonly Virtual.Machine _machine;
+        private readonly ActorSystem _system;
         private readonly IActorRef _actor;
         private readonly Task _stopped;
+        private bool _hasRecovered;
 
         public Incarnation(ServiceNode node)
         {
-            (_node, _machine, _actor) = (node, node.Machine!, node.Get<ActorSystem>().ActorOf(Props.Create<Account>()));
+            (_node, _machine, _system) = (node, node.Machine!, node.Get<ActorSystem>());
+            _actor = _system.ActorOf(Props.Create<Account>());
             _stopped = _actor.WatchAsync();
         }
 
@@ -112,7 +115,16 @@ internal sealed class PersistentActors(Cluster cluster)
         public Task<T> AskAsync<T>(object message) => _node.CallAsync(async _ =>
         {
             Task<T> answer = _actor.Ask<T>(message);
-            await Task.WhenAny(answer, _stopped);
+
+            // A recovery waits for a majority without a limit, so its caller has to give up. A write must end by itself.
+            Task limit = Task.Delay(_hasRecovered ? Timeout.InfiniteTimeSpan : Cluster.Patience / 3, Virtual.EventLoop.Instance);
+            if (await Task.WhenAny(answer, _stopped, limit) == limit)
+            {
+                _system.Stop(_actor);
+                await _stopped;
+            }
+
+            _hasRecovered |= answer.IsCompleted;
             return answer.IsCompleted ? await answer : throw new RaftActorsException("The persistent actor has stopped.");
         });
     }
