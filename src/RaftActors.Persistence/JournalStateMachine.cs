@@ -94,8 +94,9 @@ internal sealed class JournalStateMachine : SqliteStateMachine, ITimedStateMachi
                 return _events.Import(step, import.Event);
             case Operation.ImportDeletion import when isImporting:
                 return _events.Delete(step, import.Id, import.To, mayRaiseHighest: true);
-            case Operation.MarkImport { Source.Length: > 0 } when isImporting || !_offsets.IsEmpty(step):
-                return new(OutcomeKind.Invalid);
+            case Operation.BeginImport begin when !isImporting && _offsets.IsEmpty(step):
+                _offsets.MarkImport(step, new(begin.Source, 0));
+                return default;
             case Operation.MarkImport { Head: <= Limits.Offset } mark:
                 _offsets.MarkImport(step, mark);
                 return default;

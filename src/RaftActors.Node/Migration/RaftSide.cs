@@ -79,7 +79,7 @@ internal sealed class RaftSide(JournalClient journal, string stream) : IJournalS
         journal.ReadSnapshotsAsync, static s => s.Payload, static (s, payload) => s with { Payload = payload }, Describe);
 
     public async Task<bool> TryBeginAsync(string source) =>
-        await journal.Connection.ProposeAsync([new Operation.MarkImport(source, 0).Encode()]).ConfigureAwait(false)
+        await journal.Connection.ProposeAsync([new Operation.BeginImport(source).Encode()]).ConfigureAwait(false)
             is [{ Kind: OutcomeKind.Done }];
 
     public Task FinishAsync(long head) => ProposeAsync([new Operation.MarkImport("", head)]);

@@ -17,6 +17,7 @@ internal abstract record Operation
         ImportEvent = 7,
         ImportDeletion = 8,
         MarkImport = 9,
+        BeginImport = 10,
     }
 
     /// <summary>Joins encoded operations.</summary>
@@ -38,6 +39,7 @@ internal abstract record Operation
         Kind.ImportEvent => new ImportEvent(StoredEvent.Read(from)),
         Kind.ImportDeletion => new ImportDeletion(from.ReadString(), from.ReadNumber()),
         Kind.MarkImport => new MarkImport(from.ReadString(), from.ReadNumber()),
+        Kind.BeginImport => new BeginImport(from.ReadString()),
         var kind => throw new MalformedException($"Operation {kind} is unknown to the voters. Upgrade them before their clients."),
     };
 
@@ -79,6 +81,9 @@ internal abstract record Operation
                 Begin(Kind.MarkImport).Write(mark.Source);
                 to.WriteNumbers(mark.Head);
                 break;
+            case BeginImport begin:
+                Begin(Kind.BeginImport).Write(begin.Source);
+                break;
         }
 
         BinaryWriter Begin(Kind kind)
@@ -115,8 +120,10 @@ internal abstract record Operation
     internal sealed record ImportDeletion(string Id, long To) : Operation;
 
     /// <summary>Begins an import, during which actors can neither recover nor write, or ends it.</summary>
-    /// <remarks>Only an empty journal without a running import lets one begin.</remarks>
     /// <param name="Source">Describes where it comes from; empty to end it.</param>
     /// <param name="Head">Later events get offsets above this one.</param>
     internal sealed record MarkImport(string Source, long Head) : Operation;
+
+    /// <summary>A <see cref="MarkImport"/> that is refused unless the journal is empty and has no running import.</summary>
+    internal sealed record BeginImport(string Source) : Operation;
 }

@@ -61,6 +61,19 @@ public sealed class FormatSpec
         Assert.Equal("0200000207", Convert.ToHexString(Outcome.Encode([default, new(OutcomeKind.StaleWriter, 7)])));
     }
 
+    [Fact]
+    public void The_frozen_start_of_an_import_must_mark_an_empty_journal()
+    {
+        const string Begin = "010A0373716C";
+        using LocalJournal journal = new();
+        Operation[] operations = Operation.Decode(Convert.FromHexString(Begin));
+
+        journal.Do(operations);
+
+        Assert.Equal(Begin, Convert.ToHexString(LocalJournal.Command(operations)));
+        Assert.Equal("000373716C", Convert.ToHexString(journal.Ask(new Request.Status())));
+    }
+
     private static IEnumerable<string> RowsOf(string file)
     {
         using SqliteConnection store = new($"Data Source={file};Mode=ReadOnly;Pooling=false");
