@@ -116,7 +116,7 @@ internal sealed class PersistentActors(Cluster cluster)
         {
             Task<T> answer = _actor.Ask<T>(message);
 
-            // A recovery waits for a majority without a limit, so its caller has to give up. A write must end by itself.
+            // A node's first recovery waits minutes for a majority, so its caller has to give up. A write must end by itself.
             Task limit = Task.Delay(_hasRecovered ? Timeout.InfiniteTimeSpan : Cluster.Patience / 3, Virtual.EventLoop.Instance);
             if (await Task.WhenAny(answer, _stopped, limit) == limit)
             {
