@@ -11,24 +11,26 @@ internal readonly record struct ReaderPosition(string Name, LogIndex Position);
 internal sealed class HeldPositions(Func<LogIndex, bool?> isReadable)
 {
     private readonly HashSet<ReaderLease> _leases = [];
-    private ReaderState _state = ReaderState.Empty;
     private ReaderState _ofSnapshot = ReaderState.Empty;
     private ReaderState _captured = ReaderState.Empty;
 
+    /// <summary>As the state machine's actor has last reported it.</summary>
+    public ReaderState State { get; private set; } = ReaderState.Empty;
+
     /// <summary>Where the readers are now, lowest first, also those that have lost commands.</summary>
-    public ReaderPosition[] Current => [.. Of(_state).OrderBy(static r => r.Position)];
+    public ReaderPosition[] Current => [.. Of(State).OrderBy(static r => r.Position)];
 
     /// <summary>Everything that holds the log, lowest first.</summary>
-    public ReaderPosition[] All => Readable(Of(_state).Concat(Of(_ofSnapshot)).Concat(Leased));
+    public ReaderPosition[] All => Readable(Of(State).Concat(Of(_ofSnapshot)).Concat(Leased));
 
     /// <summary>What an operator may not truncate, lowest first. The snapshot's positions are only a precaution.</summary>
-    public ReaderPosition[] InUse => Readable(Of(_state).Concat(Leased));
+    public ReaderPosition[] InUse => Readable(Of(State).Concat(Leased));
 
     private IEnumerable<ReaderPosition> Leased => _leases.Where(static lease => !lease.IsOver).SelectMany(static lease => lease.Positions);
 
     public void Learn(ReaderState state)
     {
-        _state = state;
+        State = state;
         _leases.RemoveWhere(static lease => lease.IsOver);
         foreach (ReaderLease lease in _leases)
         {
@@ -37,10 +39,10 @@ internal sealed class HeldPositions(Func<LogIndex, bool?> isReadable)
     }
 
     /// <summary>The current positions are those of a snapshot that the state machine has loaded.</summary>
-    public void OnLoaded() => _ofSnapshot = _state;
+    public void OnLoaded() => _ofSnapshot = State;
 
     /// <summary>The current positions are those of a snapshot that is being written.</summary>
-    public void OnCaptured() => _captured = _state;
+    public void OnCaptured() => _captured = State;
 
     /// <summary>That snapshot has become the newest.</summary>
     public void OnTaken() => _ofSnapshot = _captured;
@@ -51,7 +53,7 @@ internal sealed class HeldPositions(Func<LogIndex, bool?> isReadable)
         _leases.RemoveWhere(static other => other.IsOver);
         _leases.Add(lease);
         Extend(lease, _ofSnapshot);
-        Extend(lease, _state);
+        Extend(lease, State);
     }
 
     private static IEnumerable<ReaderPosition> Of(ReaderState state) =>

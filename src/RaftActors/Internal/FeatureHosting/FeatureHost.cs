@@ -75,7 +75,7 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
     {
         if (input is ReaderState readers)
         {
-            ports.Held.Learn(readers);
+            ports.Held.Positions.Learn(readers);
         }
 
         Core.Step(Conditions, input);

@@ -1,5 +1,4 @@
 using RaftActors.Features.Machines;
-using RaftActors.Features.Readers;
 using RaftActors.Internal.TypedMachines;
 
 namespace RaftActors.Internal.StateMachine;
@@ -11,9 +10,6 @@ internal sealed class MachineView
 
     /// <summary>Only its thread-safe members may be used; null for a byte state machine.</summary>
     public ITypedMachine? Typed { get; private set; }
-
-    /// <summary>As the state machine's actor has last reported them.</summary>
-    public ReaderState Readers { get; set; } = ReaderState.Empty;
 
     public void Learn(StateMachineReady ready) => (Traits, Typed) = (ready.Traits, ready.Typed);
 }

@@ -27,6 +27,8 @@ internal sealed class CommandPages(
     private readonly SplitPage _split = new();
     private int _pruneAt;
 
+    private ReaderState Readers => held.Positions.State;
+
     // A replica that is not declared is stopped by whoever placed it, which ends its subscriptions normally.
     private string? WhyNoMoreEntries => node.Link.Definition.IsDeclared ? MembershipText.WhyItTakesNoPart(node.Core) : null;
 
@@ -45,7 +47,7 @@ internal sealed class CommandPages(
                 held.Take(readers);
                 return true;
             case PendingReaderPosition position:
-                position.Answer(machine.Readers.Positions.GetValueOrDefault(position.Reader, CommandEnvelope.Released));
+                position.Answer(Readers.Positions.GetValueOrDefault(position.Reader, CommandEnvelope.Released));
                 return true;
             case PendingRead read when machine.Typed is not null && PageQuery.Decode(read.Request.Span) is { } query:
                 Take(read, query);
@@ -226,7 +228,7 @@ internal sealed class CommandPages(
     /// <summary>False if the events are not to be had; the request is then answered.</summary>
     private bool TryRouteToEvents(PendingCommandPage request)
     {
-        if (machine.Readers.EventsAfter is not { } eventsAfter)
+        if (Readers.EventsAfter is not { } eventsAfter)
         {
             return true;
         }
@@ -282,7 +284,7 @@ internal sealed class CommandPages(
     {
         LogIndex first = request.After.Next;
         LogIndex last = LogIndex.Min(batches[^1].LastIndex, upTo);
-        IneffectiveView ineffective = machine.Readers.Ineffective;
+        IneffectiveView ineffective = Readers.Ineffective;
         if (request.After < ineffective.KnownAfter || batches[0].FirstIndex > first)
         {
             request.Answer(held.Compacted(request.After));

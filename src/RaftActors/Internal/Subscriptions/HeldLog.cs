@@ -38,9 +38,9 @@ internal sealed class HeldLog(
 
     private LogIndex Base => node.Core.LogBase.Index;
 
-    private LogIndex KnownAfter => machine.Readers.Ineffective.KnownAfter;
+    private LogIndex KnownAfter => Positions.State.Ineffective.KnownAfter;
 
-    private LogIndex EventsAfter => new(machine.Readers.EventsAfter ?? 0);
+    private LogIndex EventsAfter => new(Positions.State.EventsAfter ?? 0);
 
     private Task<HeldCommands?> Received
     {
@@ -57,13 +57,6 @@ internal sealed class HeldLog(
 
     /// <summary>Starts to find out what <see cref="Positions"/> would otherwise have to assume.</summary>
     public void Prepare() => _ = Positions.All;
-
-    /// <summary>The state machine's actor has reported a change.</summary>
-    public void Learn(ReaderState readers)
-    {
-        machine.Readers = readers;
-        Positions.Learn(readers);
-    }
 
     public void Compact(RaftInput.SnapshotTaken taken)
     {
