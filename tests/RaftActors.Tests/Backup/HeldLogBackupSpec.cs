@@ -11,8 +11,13 @@ public sealed class HeldLogBackupSpec
 {
     private const string NoReserve = "raft-actors.stream-defaults { snapshot-reserved-entries = 0, snapshot-reserved-bytes = 0 }";
 
-    private static readonly string Pausing =
-        $"{NoReserve}\nakka.persistence.snapshot-store.inmem.class = \"{typeof(PausingStore).AssemblyQualifiedName}\"";
+    private static readonly string Pausing = $$"""
+        {{NoReserve}}
+        akka.persistence.snapshot-store.inmem {
+            class = "{{typeof(PausingStore).AssemblyQualifiedName}}"
+            circuit-breaker.call-timeout = 5m # Longer than any pause.
+        }
+        """;
 
     [Fact]
     public async Task Held_commands_must_be_readable_after_a_restore_and_after_a_restore_of_that()
@@ -122,7 +127,9 @@ public sealed class HeldLogBackupSpec
         await leader.HoldLogAsync("outbox", LogIndex.Zero);
         await leader.ProposeAsync(1);
         Pause pause = PausingStore.Next = new();
-        Task backup = RaftBackup.WriteAsync(systems[2], site.File);
+
+        // Naming the stream asks this member once. A backup of the whole cluster would try again after the failure.
+        Task backup = RaftBackup.WriteAsync(systems[2], site.File, [BackupSite.Stream]);
         await pause.Begun.Task.WaitAsync(Poll.Limit);
 
         // The follower gets a snapshot that replaces its log.
@@ -142,7 +149,7 @@ public sealed class HeldLogBackupSpec
         pause.Ended.SetResult();
 
         Assert.Contains("dropped commands that a reader holds", (await Assert.ThrowsAsync<BackupException>(() => backup)).Message);
-        await RaftBackup.WriteAsync(systems[2], site.File);
+        Assert.True((await RaftBackup.WriteAsync(systems[2], site.File, [BackupSite.Stream])).Single().SnapshotIndex >= sent);
     }
 
     private static Task<RaftStream<int, int>> StartAsync(ActorSystem system) => StartAsync(system, () => new Latest());
