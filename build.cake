@@ -1,5 +1,7 @@
 // The build of RaftActors. Run it through ./build.sh, which lists the targets and restores Cake.
 using System.Diagnostics;
+using System.Security.Cryptography;
+using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
 
@@ -11,6 +13,9 @@ var all = HasArgument("all") || target.Equals("verify", StringComparison.Ordinal
 
 const string Solution = "RaftActors.sln";
 
+var runtime = System.IO.Path.GetDirectoryName(typeof(object).Assembly.Location);
+var aspNetCore = runtime.Replace("Microsoft.NETCore.App", "Microsoft.AspNetCore.App");
+
 int Dotnet(string arguments, bool mayFail = false)
 {
     var info = new ProcessStartInfo("dotnet", arguments) { UseShellExecute = false };
@@ -18,6 +23,14 @@ int Dotnet(string arguments, bool mayFail = false)
     process.WaitForExit();
     if (process.ExitCode != 0 && !mayFail) throw new Exception($"dotnet {arguments.Split(' ')[0]} failed with exit code {process.ExitCode}.");
     return process.ExitCode;
+}
+
+(int ExitCode, string Output) Capture(string program, params string[] arguments)
+{
+    using var process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true })!;
+    var output = process.StandardOutput.ReadToEnd();
+    process.WaitForExit();
+    return (process.ExitCode, output);
 }
 
 // The quick tier leaves out these projects, and elsewhere the tests with [Trait("Tier", "Full")]. What is asked for by name always runs.
@@ -38,7 +51,40 @@ IEnumerable<string> TestProjects() =>
 
 Task("Build").Does(() => Dotnet($"build {Solution} -c {configuration} -v quiet -nologo -clp:NoSummary"));
 
-Task("Test").IsDependentOn("Build").Does(() =>
+// The full tier starts hundreds of processes, and each would JIT-compile the same libraries. ReadyToRun does that once.
+// The next build copies the original files back.
+Task("Precompile").IsDependentOn("Build").WithCriteria(all).Does(() =>
+{
+    // Not every library: the compiler does not finish LanguageExt.Core, and test assemblies run only once.
+    var wanted = new Regex(@"^(RaftActors|Akka|DotNetty|Google\.Protobuf|Newtonsoft|linq2db|Npgsql|Spectre|System\.CommandLine)(?!.*Tests)");
+    var folder = System.IO.Path.GetFullPath("artifacts/precompiled");
+    CleanDirectory(folder);
+    var sdk = Capture("dotnet", "msbuild", "src/RaftActors.Protocol", "-restore", "-t:ResolveFrameworkReferences;ResolveReadyToRunCompilers",
+        "-p:UseCurrentRuntimeIdentifier=true", "-p:PublishReadyToRun=true", $"-p:ArtifactsPath={folder}", "-getItem:Crossgen2Tool");
+    if (sdk.ExitCode != 0)
+    {
+        Console.WriteLine("The ReadyToRun compiler could not be restored. All tests run without it, but take longer.");
+        return;
+    }
+    var compiler = (string)JsonNode.Parse(sdk.Output)!["Items"]!["Crossgen2Tool"]![0]!["FullPath"]!;
+    var libraries = GetFiles($"{{src,tests,examples}}/**/bin/{configuration}/net10.0/*.runtimeconfig.json")
+        .Select(program => program.GetDirectory().FullPath).Distinct()
+        .SelectMany(bin => System.IO.Directory.GetFiles(bin, "*.dll"))
+        .Where(file => wanted.IsMatch(System.IO.Path.GetFileName(file)))
+        .GroupBy(file => Convert.ToHexString(SHA256.HashData(System.IO.File.ReadAllBytes(file))))
+        .ToList();
+    Console.WriteLine($"--- Precompiling {libraries.Count} libraries");
+    foreach (var copies in libraries)
+    {
+        var (library, compiled) = (copies.First(), System.IO.Path.Combine(folder, copies.Key + ".dll"));
+        var (exit, output) = Capture(compiler, library, "-O", "-o", compiled,
+            "-r", $"{runtime}/*.dll", "-r", $"{aspNetCore}/*.dll", "-r", $"{System.IO.Path.GetDirectoryName(library)}/*.dll");
+        if (exit != 0) throw new Exception($"Precompiling {library} failed with exit code {exit}.\n{output}");
+        foreach (var copy in copies) System.IO.File.Copy(compiled, copy, overwrite: true);
+    }
+});
+
+Task("Test").IsDependentOn("Precompile").Does(() =>
 {
     var results = System.IO.Path.GetFullPath("artifacts/test-results");
     if (System.IO.Directory.Exists(results)) System.IO.Directory.Delete(results, true);
@@ -138,8 +184,6 @@ Task("Docs").Does(() =>
         Dotnet($"build src/RaftActors.{name} -c {configuration} -v quiet -nologo -clp:NoSummary");
         CopyFiles($"src/RaftActors.{name}/bin/{configuration}/net10.0/*.{{dll,xml}}", "artifacts/api-assemblies");
     }
-    var runtime = System.IO.Path.GetDirectoryName(typeof(object).Assembly.Location);
-    var aspNetCore = runtime.Replace("Microsoft.NETCore.App", "Microsoft.AspNetCore.App");
     CopyFiles($"{aspNetCore}/*.dll", "artifacts/api-assemblies");
     Dotnet("tool exec docfx@2.81.0 --yes -- docs/docfx.json --logLevel warning");
     Console.WriteLine("The API reference is in artifacts/docs/index.html.");
@@ -156,10 +200,7 @@ const int MaxLongLines = 2200;
 Task("Rules").Does(() =>
 {
     // What must not stand in a tracked file, and what the layout must keep.
-    var info = new ProcessStartInfo("git", "ls-files") { RedirectStandardOutput = true, UseShellExecute = false };
-    using var git = Process.Start(info)!;
-    var files = git.StandardOutput.ReadToEnd().Split('\n', StringSplitOptions.RemoveEmptyEntries);
-    git.WaitForExit();
+    var files = Capture("git", "ls-files").Output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
     var wrong = new List<string>();
     foreach (var needed in new[] { "README.md", Solution, "build.cake", "build.sh", ".ci/run", "src", "tests", "config", "examples" })
         if (!System.IO.File.Exists(needed) && !System.IO.Directory.Exists(needed)) wrong.Add($"{needed} is missing at the top level");
