@@ -19,7 +19,7 @@ internal sealed class SectionWriter
 
     public void WriteEach<T>(byte kind, Func<IEnumerable<T>> items, Action<BinaryWriter, T> write)
     {
-        if (kind is 1 or 2 or 7 or 8)
+        if (kind is SnapshotSection.Sessions or SnapshotSection.Rules or SnapshotSection.Extension or SnapshotSection.OnDisk)
         {
             throw new ArgumentOutOfRangeException(nameof(kind), kind, "The runtime uses this section of a snapshot itself.");
         }

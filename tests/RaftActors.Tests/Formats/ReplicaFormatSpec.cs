@@ -55,9 +55,21 @@ public sealed class ReplicaFormatSpec
             byte[] body = Convert.FromHexString(frozen);
             Assert.Equal(frozen, BodyOf(message));
             Assert.True(ReplicaBody.TryDecode(body, out ReplicaMessage? read));
+            Assert.IsType(message.GetType(), read);
             Assert.Equal(frozen, BodyOf(read));
             Assert.All(Enumerable.Range(0, 2 + (8 * body[1])), cut => Assert.False(ReplicaBody.TryDecode(body.AsMemory(0, cut), out _)));
         }
+    }
+
+    // Two messages with one number could not both be read back.
+    [Fact]
+    public void Every_message_must_have_a_frozen_sample()
+    {
+        Type[] sampled = [.. Messages.Select(sample => sample.Message.GetType()), typeof(DeploymentPoll), typeof(DeploymentReport)];
+
+        Assert.All(
+            typeof(ReplicaMessage).Assembly.GetTypes().Where(type => type.IsSubclassOf(typeof(ReplicaMessage)) && !type.IsAbstract),
+            type => Assert.Contains(type, sampled));
     }
 
     [Fact]
@@ -89,6 +101,7 @@ public sealed class ReplicaFormatSpec
             byte[] body = Convert.FromHexString(frozen);
             Assert.Equal(frozen, BodyOf(message));
             Assert.True(ReplicaBody.TryDecode(body, out ReplicaMessage? read));
+            Assert.IsType(message.GetType(), read);
             Assert.Equal(frozen, BodyOf(read));
             Assert.All(Enumerable.Range(0, body.Length), cut => Assert.False(ReplicaBody.TryDecode(body.AsMemory(0, cut), out _)));
         }

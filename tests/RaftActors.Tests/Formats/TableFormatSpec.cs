@@ -1,3 +1,4 @@
+using System.Reflection;
 using RaftActors.Features.Commands;
 using RaftActors.Features.Keys;
 using RaftActors.Features.Readers;
@@ -139,6 +140,28 @@ public sealed class TableFormatSpec
         LogIndex knownAfter = tables.Get<ReaderTable>().Ineffective.View.KnownAfter;
 
         Assert.Equal((400, 0UL), (knownAfter.Value, tables.Digest));
+    }
+
+    [Fact]
+    public void No_number_of_a_section_or_a_record_must_be_taken_twice()
+    {
+        const BindingFlags Static = BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic;
+        FieldInfo[] numbers =
+        [
+            .. typeof(StreamTables).Assembly.GetTypes()
+                .SelectMany(type => type.GetFields(Static))
+                .Where(number => number.IsLiteral && number.FieldType == typeof(byte)),
+        ];
+
+        MustDiffer(n => n.DeclaringType == typeof(SnapshotSection) || n.Name.EndsWith("Section", StringComparison.Ordinal), atLeast: 9);
+        MustDiffer(n => n.DeclaringType == typeof(RecordKeys), atLeast: 11);
+
+        void MustDiffer(Func<FieldInfo, bool> belongs, int atLeast)
+        {
+            byte[] taken = [.. numbers.Where(belongs).Select(number => (byte)number.GetRawConstantValue()!)];
+            Assert.Distinct(taken);
+            Assert.InRange(taken.Length, atLeast, byte.MaxValue);
+        }
     }
 
     private static string Write(StreamTables tables)

@@ -18,10 +18,6 @@ internal static class SnapshotContent
     public const int HeadSize = 8;
 
     private const int SectionSize = HeadSize;
-    private const byte Sessions = 1;
-    private const byte Rules = 2;
-    private const byte Extension = 7;
-    private const byte OnDisk = 8;
 
     /// <summary>Writes what comes before the state machine's bytes.</summary>
     public static void WritePrefix(Stream to, SessionTable sessions, LogRules? rules = null, List<SnapshotSection>? further = null)
@@ -39,14 +35,14 @@ internal static class SnapshotContent
 
     /// <summary>Writes what comes before the export of a state on disk.</summary>
     public static void WriteStorePrefix(Stream to, LogRules rules) =>
-        WritePrefix(to, new SessionTable(), rules, [new(OnDisk, new byte[] { 1 })]);
+        WritePrefix(to, new SessionTable(), rules, [new(SnapshotSection.OnDisk, new byte[] { 1 })]);
 
     /// <summary>Whether an export of a state on disk follows these sections.</summary>
-    public static bool IsOfStore(List<SnapshotSection> further) => further.Exists(static section => section.Kind == OnDisk);
+    public static bool IsOfStore(List<SnapshotSection> further) => further.Exists(static section => section.Kind == SnapshotSection.OnDisk);
 
     /// <summary>The start of a content, up to the bytes of its extension.</summary>
     public static byte[] HeadWithExtension(long otherSections, long extension) =>
-        [.. Head(1, otherSections + HeadSize + extension), .. Head(Extension, extension)];
+        [.. Head(1, otherSections + HeadSize + extension), .. Head(SnapshotSection.Extension, extension)];
 
     /// <summary>The size of all sections, and of the extension among them, which is 0 without one.</summary>
     public static async Task<(long Sections, long Extension)> MeasureAsync(PiecedBytes content)
@@ -96,8 +92,8 @@ internal static class SnapshotContent
     // What only tells the time is worth keeping too: time never goes back.
     private static EncodedSection[] SectionsOf(SessionTable sessions, LogRules? rules) =>
     [
-        Whole(Sessions, sessions.Count == 0 && sessions.LogTime == TimeSpan.Zero ? [] : sessions.Encode()),
-        Whole(Rules, rules is { IsNone: false } ? rules.Encode() : []),
+        Whole(SnapshotSection.Sessions, sessions.Count == 0 && sessions.LogTime == TimeSpan.Zero ? [] : sessions.Encode()),
+        Whole(SnapshotSection.Rules, rules is { IsNone: false } ? rules.Encode() : []),
     ];
 
     private static EncodedSection Whole(byte kind, ReadOnlyMemory<byte> bytes) => new(kind, bytes.Length, [bytes]);
@@ -128,7 +124,8 @@ internal static class SnapshotContent
     private static long LengthIn(ReadOnlySpan<byte> head) =>
         ((long)(BinaryPrimitives.ReadUInt32LittleEndian(head) >> 8) << 32) | BinaryPrimitives.ReadUInt32LittleEndian(head[4..]);
 
-    private static long ExtensionSizeIn(byte[] head) => head is [Extension, _, _, _, _, _, _, _] ? HeadSize + LengthIn(head) : 0;
+    private static long ExtensionSizeIn(byte[] head) =>
+        head is [SnapshotSection.Extension, _, _, _, _, _, _, _] ? HeadSize + LengthIn(head) : 0;
 
     private static SessionTable Read(ReadOnlyMemory<byte> all, Action<LogRules>? onRules, List<SnapshotSection>? further)
     {
@@ -142,13 +139,13 @@ internal static class SnapshotContent
                 throw new SnapshotUnusableException("the runtime's part of the snapshot is damaged");
             }
 
-            if (part[0] == Sessions)
+            if (part[0] == SnapshotSection.Sessions)
             {
                 sessions = SessionTable.TryDecode(part.Slice(SectionSize, length), out SessionTable? table, out string? error)
                     ? table
                     : throw new SnapshotUnusableException($"the snapshot holds {error}");
             }
-            else if (part[0] == Rules)
+            else if (part[0] == SnapshotSection.Rules)
             {
                 onRules?.Invoke(LogRules.Decode(part.Slice(SectionSize, length))
                     ?? throw new SnapshotUnusableException("the snapshot's version section is damaged"));
