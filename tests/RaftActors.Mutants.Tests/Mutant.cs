@@ -135,6 +135,9 @@ public enum Mutant
     /// <summary>A member confirms a reader's position before it knows the reader.</summary>
     HoldIsConfirmedBeforeItIsApplied,
 
+    /// <summary>A snapshot drops the events that a reader has not read yet.</summary>
+    EventsIgnoreReaders,
+
     /// <summary>A rebuild takes the member's own snapshot for the leader's.</summary>
     RebuildEndsWithOwnSnapshot,
 }

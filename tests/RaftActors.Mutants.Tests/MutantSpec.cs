@@ -25,6 +25,7 @@ public sealed class MutantSpec(ITestOutputHelper output) : IDisposable
         [Mutant.ReplacedTimerFires] = "TimersFireOnceWhenDue",
         [Mutant.KeysAreNotRestored] = "KeysApplyOnce",
         [Mutant.HoldIsConfirmedBeforeItIsApplied] = "HeldLogIsKept",
+        [Mutant.EventsIgnoreReaders] = "HeldEventsAreKept",
         [Mutant.RebuildEndsWithOwnSnapshot] = "RebuildsReplaceTheState",
     };
 

@@ -27,9 +27,6 @@ internal sealed class EmittedEvents
     /// <summary>They are complete after this index; null if there has never been one.</summary>
     public long? KnownAfter { get; private set; }
 
-    /// <summary>The member's settings. Nothing is dropped without them.</summary>
-    public FeatureOptions? Options { get; set; }
-
     public static byte[] Join(List<byte[]> events)
     {
         using MemoryStream bytes = new(events.Sum(static one => one.Length + 2));
@@ -79,10 +76,13 @@ internal sealed class EmittedEvents
     /// <summary>Only named readers can still need the events up to this index.</summary>
     public void ForgetUpTo(LogIndex index) => _obsoleteUpTo = Math.Max(_obsoleteUpTo, index.Value);
 
-    /// <summary>Drops what nobody needs, and then the oldest events while there are too many.</summary>
-    public void Trim(ImmutableSortedDictionary<string, long> readers, int maxCommands = int.MaxValue)
+    /// <summary>Drops what nobody needs, and then the oldest events while there are more than the options allow.</summary>
+    public void Trim(ImmutableSortedDictionary<string, long> readers, FeatureOptions? options, int maxCommands = int.MaxValue)
     {
-        long limit = Options?.EventLimit(_storage is EventsOnDisk) ?? long.MaxValue;
+#if RAFT_MUTANTS
+        readers = Protocol.Mutants.Active == Mutant.EventsIgnoreReaders ? readers.Clear() : readers;
+#endif
+        long limit = options?.EventLimit(_storage is EventsOnDisk) ?? long.MaxValue;
         if (KnownAfter is not { } known || (_obsoleteUpTo <= _trimmedUpTo && _bytes <= limit))
         {
             return;
@@ -110,11 +110,11 @@ internal sealed class EmittedEvents
     /// Saves what readers hold and the log's reserve. With all events since the previous snapshot, snapshots would grow with their
     /// interval, which grows with their size. The rest is dropped now, so that the member promises no more than survives its restart.
     /// </summary>
-    public void Save(SectionWriter sections, ImmutableSortedDictionary<string, long> readers)
+    public void Save(SectionWriter sections, ImmutableSortedDictionary<string, long> readers, FeatureOptions? options)
     {
         EventsInMemory events = (EventsInMemory)_storage;
-        ForgetUpTo(new LogIndex(events.IndexBeforeLast(Options?.SnapshotReservedEntries ?? int.MaxValue)));
-        Trim(readers);
+        ForgetUpTo(new LogIndex(events.IndexBeforeLast(options?.SnapshotReservedEntries ?? int.MaxValue)));
+        Trim(readers, options);
         if (KnownAfter is { } known)
         {
             (long Index, byte[] Events)[] kept = events.Capture();
@@ -145,9 +145,9 @@ internal sealed class EmittedEvents
     }
 
     /// <summary>Deletes somewhat more than the batch has added, so that no batch stalls on a backlog.</summary>
-    public void Flush(ImmutableSortedDictionary<string, long> readers)
+    public void Flush(ImmutableSortedDictionary<string, long> readers, FeatureOptions? options)
     {
-        Trim(readers, MinDeletions + (2 * _added));
+        Trim(readers, options, MinDeletions + (2 * _added));
         ((EventsOnDisk)_storage).WriteSummary(KnownAfter, _bytes);
         _added = 0;
     }

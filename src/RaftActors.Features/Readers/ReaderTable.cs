@@ -22,6 +22,9 @@ internal sealed class ReaderTable : FeatureTable
     private IRecordStore? _records;
     private IneffectiveRecords? _storedIneffective;
 
+    // Null for a state machine that runs outside a member, whose events have no limit.
+    private FeatureOptions? _options;
+
     /// <inheritdoc cref="ReaderState.Positions"/>
     public ImmutableSortedDictionary<string, long> Positions { get; private set; } = ReaderState.Empty.Positions;
 
@@ -69,10 +72,10 @@ internal sealed class ReaderTable : FeatureTable
 
     public override void Publish(EffectQueue effects, FeatureOptions options)
     {
-        Events.Options = options;
+        _options = options;
         if (_records is null)
         {
-            Events.Trim(Positions);
+            Events.Trim(Positions, options);
         }
 
         if (_published.EventsAfter < Events.KnownAfter)
@@ -97,7 +100,7 @@ internal sealed class ReaderTable : FeatureTable
         }
 
         sections.Write(IneffectiveSection, Ineffective.View.Write);
-        Events.Save(sections, Positions);
+        Events.Save(sections, Positions, _options);
     }
 
     public override void Load(SectionReader sections, LogIndex snapshot)
@@ -128,7 +131,7 @@ internal sealed class ReaderTable : FeatureTable
     public override void Flush()
     {
         _storedIneffective!.Flush();
-        Events.Flush(Positions);
+        Events.Flush(Positions, _options);
     }
 
     private static void Write(BinaryWriter to, ImmutableSortedDictionary<string, long> positions)

@@ -80,7 +80,10 @@ public sealed class SimulationSpec(ITestOutputHelper output)
 
         Assert.Subset(
             seen.ToHashSet(),
-            new HashSet<string> { "timers", "Obsolete", "KeyInUse", "Overloaded", "holds", "divergences", "rebuilds Done", "skips Done" });
+            new HashSet<string>
+            {
+                "timers", "Obsolete", "KeyInUse", "Overloaded", "holds", "dropped events", "divergences", "rebuilds Done", "skips Done",
+            });
     }
 
     [Fact]

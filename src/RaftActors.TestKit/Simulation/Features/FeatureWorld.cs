@@ -25,7 +25,7 @@ internal sealed class FeatureWorld(CoreCluster cluster)
         MaxEntrySize = 1024,
         MaxBatchEntries = 2,
         MaxBatchBytes = 1024,
-        SnapshotReservedEntries = 10_000,
+        SnapshotReservedEntries = 2,
         SnapshotReservedForReaders = 1 << 30,
     };
 
@@ -36,6 +36,9 @@ internal sealed class FeatureWorld(CoreCluster cluster)
     public Dictionary<NodeId, TimeSpan> DateErrors { get; } = [];
 
     public Dictionary<NodeId, StoredVerdict?> Verdicts { get; } = [];
+
+    /// <summary>The event that the command at each index has emitted.</summary>
+    public SortedDictionary<long, ulong> Events { get; } = [];
 
     /// <summary>A fix is deployed: no command fails on a member that starts from now on.</summary>
     public bool IsFixed { get; set; }

@@ -3,6 +3,7 @@ using RaftActors.Features.Commands;
 using RaftActors.Features.Comparison;
 using RaftActors.Features.Keys;
 using RaftActors.Features.Machines;
+using RaftActors.Features.Readers;
 using RaftActors.Features.Skips;
 using RaftActors.Features.Tables;
 using RaftActors.Features.Timers;
@@ -36,9 +37,12 @@ internal sealed class SimulatedApplication : IMachine
             IsTimed = true,
         };
         State = new AppliedState(this, traits, FeatureWorld.Options, _tables);
+        Events = new SimulatedEvents(world, self, _tables.Get<ReaderTable>());
     }
 
     public AppliedState State { get; }
+
+    public SimulatedEvents Events { get; }
 
     public ApplyStopped? Stopped { get; private set; }
 
@@ -121,6 +125,7 @@ internal sealed class SimulatedApplication : IMachine
             to.Write(key.Value);
         });
         to.Write(_sum);
+        Events.CheckDropped(AppliedIndex);
     }
 
     public void Load(BinaryReader from, LogIndex snapshot)
@@ -134,6 +139,7 @@ internal sealed class SimulatedApplication : IMachine
         ReadAll(from, () => _keys.Add(from.ReadString(), from.ReadInt64()));
         (_sum, AppliedIndex) = (from.ReadUInt64(), snapshot);
         _tables.Load(sections, snapshot);
+        Events.CheckComplete(snapshot);
     }
 
     private static void WriteAll<T>(BinaryWriter to, ICollection<T> items, Action<T> write)
@@ -185,6 +191,7 @@ internal sealed class SimulatedApplication : IMachine
         }
 
         ChangeTimers(entry, command);
+        Events.Emit(entry.Id.Index, command.Value);
         _sum = (_sum * 31) + command.Value;
         return true;
     }

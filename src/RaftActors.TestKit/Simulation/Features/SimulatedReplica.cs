@@ -193,6 +193,7 @@ internal sealed class SimulatedReplica : IKnownBuilds, INodeSurvey
     public void Report()
     {
         Application.State.Publish();
+        Application.Events.CheckDropped(Application.AppliedIndex);
         while (Application.State.TakeEffect() is { } effect)
         {
             if (effect is FeatureEffect.Post post)
@@ -220,6 +221,7 @@ internal sealed class SimulatedReplica : IKnownBuilds, INodeSurvey
         _host.Take(new RaftInput.SnapshotTaken(snapshot) { Readers = held, MaxReaderLag = long.MaxValue });
         LastCompaction = (before, Raft.LogBase.Index);
         _world.CheckHolds(_host);
+        Run(new FeatureEffect.AskMachine(new ForgetOutcomes(Raft.LogBase.Index)));
     }
 
     private void Later(TimeSpan delay, IFeatureInput input) => _host.Later(delay, () => Step(input));
