@@ -191,8 +191,14 @@ internal sealed class SimulatedApplication : IMachine
         }
 
         ChangeTimers(entry, command);
-        Events.Emit(entry.Id.Index, command.Value);
         _sum = (_sum * 31) + command.Value;
+
+        // A failed member only tries entries. They are beyond its applied index, where no subscription reads.
+        if (!HasFailed)
+        {
+            Events.Emit(entry.Id.Index, command.Value);
+        }
+
         return true;
     }
 
