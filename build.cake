@@ -19,6 +19,16 @@ var aspNetCore = runtime.Replace("Microsoft.NETCore.App", "Microsoft.AspNetCore.
 int Dotnet(string arguments, bool mayFail = false)
 {
     var info = new ProcessStartInfo("dotnet", arguments) { UseShellExecute = false };
+    if (arguments.Split(' ')[0] is "build" or "pack")
+    {
+        // The compiler ends before profile-guided compilation pays, and its server GC needs spare cores. The size is hexadecimal.
+        info.Environment["DOTNET_TieredPGO"] = "0";
+        if (System.Environment.ProcessorCount <= 2)
+        {
+            info.Environment["DOTNET_gcServer"] = info.Environment["DOTNET_gcConcurrent"] = "0";
+            info.Environment["DOTNET_GCgen0size"] = "8000000";
+        }
+    }
     using var process = Process.Start(info)!;
     process.WaitForExit();
     if (process.ExitCode != 0 && !mayFail) throw new Exception($"dotnet {arguments.Split(' ')[0]} failed with exit code {process.ExitCode}.");
