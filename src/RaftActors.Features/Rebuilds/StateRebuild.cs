@@ -21,6 +21,9 @@ internal sealed class StateRebuild : Feature
     public StateRebuild(FeatureContext member) =>
         (_member, _verdicts, _next) = (member, member.Get<OwnVerdicts>(), new FeatureTimer(member, () => Continue(_attempt!)));
 
+    /// <summary>A finished attempt may still wait for its cancelled fetch, and clears the member's verdict only then.</summary>
+    public override bool DelaysRestart => _attempt is { IsDone: true };
+
     public override void Handle(IFeatureInput input)
     {
         if (input is RebuildRequest request)

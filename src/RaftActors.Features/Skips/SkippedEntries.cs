@@ -12,6 +12,7 @@ internal sealed class SkippedEntries : Feature
     // Decisions that arrived when the state machine had already been given their entry.
     private readonly List<EntryId> _late = [];
     private LogIndex _givenUpTo;
+    private LogIndex _recordedSnapshot;
 
     public SkippedEntries(FeatureContext member) => (_member, _check) = (member, new FeatureTimer(member, ReplayIfNeeded));
 
@@ -35,6 +36,24 @@ internal sealed class SkippedEntries : Feature
         {
             _late.Add(logged.Entry);
             Watch();
+        }
+        else if (input is SnapshotRecorded recorded)
+        {
+            _recordedSnapshot = recorded.Index;
+            RestartIfFailedEntryIsReplaced();
+        }
+        else if (input is ApplyStopped)
+        {
+            RestartIfFailedEntryIsReplaced();
+        }
+    }
+
+    /// <summary>A member that lags never sees the decision if the leader has compacted it. It gets a snapshot instead.</summary>
+    private void RestartIfFailedEntryIsReplaced()
+    {
+        if (_member.Stopped?.Suspects?.From <= LogIndex.Min(_recordedSnapshot, _member.Raft.LogBase.Index))
+        {
+            _member.Restart("the leader's snapshot has replaced the entry that stopped the state machine");
         }
     }
 

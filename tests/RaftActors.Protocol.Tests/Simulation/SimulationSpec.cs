@@ -66,6 +66,7 @@ public sealed class SimulationSpec(ITestOutputHelper output)
     [InlineData(202612329312, "all")]
     [InlineData(468, "features")]
     [InlineData(1184, "features")]
+    [InlineData(7627, "features")]
     public void Seeds_that_failed_stay_good(ulong seed, string faults) => Run(seed, 1, faults);
 
     [Fact]

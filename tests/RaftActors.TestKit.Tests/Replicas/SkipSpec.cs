@@ -44,6 +44,31 @@ public sealed class SkipSpec
     }
 
     [Fact]
+    public void Member_that_gets_a_snapshot_instead_of_the_decision_must_continue_too()
+    {
+        using LocalCluster cluster = Start(12, _ => new SavedLedger(), "snapshot-reserved-entries = 0, snapshot-reserved-bytes = 0");
+        cluster.Send(new Deposit(100));
+        LogIndex entry = Poison(cluster, new Divide(0), new Deposit(5));
+        NodeId leader = cluster.UntilAny(s => s.Role == Role.Leader).Node;
+        NodeId late = cluster.Members.First(m => m != leader);
+
+        // It still answers the leader's poll, but gets no more entries.
+        cluster.Wait(cluster.Begin(leader, "pause", s => s.PauseReplicationAsync(late, TimeSpan.FromSeconds(10)), _ => null!));
+        Assert.Equal(RepairOutcome.Done, cluster.Skip(entry).Outcome);
+        cluster.Isolate(late);
+        cluster.Pass(10);
+        Assert.Equal(106, cluster.Send(new Deposit(1)));
+        cluster.Pass(1);
+        Assert.All(cluster.Members.Except([late]), m => Assert.IsType<SnapshotCompleted>(cluster.TakeSnapshot(m)));
+        Assert.Equal(StreamHealth.Failed, cluster.Status(late).Health);
+
+        cluster.HealNetwork();
+
+        cluster.AssertBalance(106);
+        Assert.True(cluster.Status(late).SnapshotIndex > entry);
+    }
+
+    [Fact]
     public void Command_that_its_client_has_repeated_must_be_skipped_each_time()
     {
         using LocalCluster cluster = Filled(5);
