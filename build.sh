@@ -20,7 +20,7 @@ targets() {
   ./build.sh bench    the whole benchmark: three processes, every load, journal and failure; table and plot under artifacts/bench
                       --seconds=S --runs=N --postgresql=CONNECTION
   ./build.sh pack     NuGet packages under artifacts/packages
-                      --suffix=TEXT (a preview: 0.4.0-TEXT)
+                      --suffix=TEXT (a preview: 0.5.0-TEXT)
   ./build.sh docs     the API reference, built with docfx, under artifacts/docs
   ./build.sh format   rewrite white space as .editorconfig says
   ./build.sh verify   read-only: rules, then all tests
