@@ -70,7 +70,7 @@ internal sealed class TestCluster : IAsyncDisposable
         int node = (int)id.Value;
         Config network = _isInMemory
             ? TestConfig.InMemoryNetwork($"net-{Stream}", _hosts.Address(node))
-            : TestConfig.Remoting(_hosts.Port(node));
+            : ConfigurationFactory.ParseString("raft-actors.stream-defaults.heartbeat-interval = 100ms");
         return _hosts.StartSystem(node, _extra.WithFallback(Handover).WithFallback(network).WithFallback(TestConfig.Fast));
     }
 

@@ -48,12 +48,4 @@ internal static class TestConfig
         raft-actors.remoting.transport = "{{typeof(InMemoryTransport).AssemblyQualifiedName}}"
         tests { network = "{{network}}", address = "{{address}}" }
         """);
-
-    public static Config Remoting(int port) => ConfigurationFactory.ParseString(
-        $$"""
-        akka.actor.provider = remote
-        akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{port}} }
-        akka.remote.retry-gate-closed-for = 200ms
-        raft-actors.stream-defaults.heartbeat-interval = 100ms
-        """);
 }
