@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text;
 using KvServer.State;
+using RaftActors.Tests.Shared;
 
 namespace KvServer.Tests;
 
@@ -146,7 +147,7 @@ public sealed class KvStoreSpec
     [Fact]
     public void Store_must_survive_every_truncation_and_bit_of_noise_in_an_entry()
     {
-        int seed = Environment.TickCount;
+        int seed = TestSeed.Fresh();
         Random random = new(seed);
         ArrayBufferWriter<byte> writer = new();
         KvWriter.EntryHeader(writer, 1000);
@@ -173,7 +174,7 @@ public sealed class KvStoreSpec
     [Fact]
     public void Hash_must_depend_on_the_state_and_not_on_the_way_to_it()
     {
-        int seed = Environment.TickCount;
+        int seed = TestSeed.Fresh();
         Random random = new(seed);
         for (int round = 0; round < 50; round++)
         {

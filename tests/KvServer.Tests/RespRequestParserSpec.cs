@@ -1,5 +1,6 @@
 using System.Text;
 using KvServer.Resp;
+using RaftActors.Tests.Shared;
 
 namespace KvServer.Tests;
 
@@ -97,7 +98,7 @@ public sealed class RespRequestParserSpec
     [Fact]
     public void Parser_must_give_the_same_requests_for_random_requests_in_random_pieces()
     {
-        int seed = Environment.TickCount;
+        int seed = TestSeed.Fresh();
         Random random = new(seed);
         for (int round = 0; round < 300; round++)
         {
@@ -117,7 +118,7 @@ public sealed class RespRequestParserSpec
     [Fact]
     public void Parser_must_survive_noise_without_holding_more_than_arrived()
     {
-        int seed = Environment.TickCount;
+        int seed = TestSeed.Fresh();
         Random random = new(seed);
         string[] fragments = ["*1\r\n", "*3\r\n", "$5\r\n", "$0\r\n", "\r\n", "*", "$", "PING", "-1", "99999999", "'", "\"", "\\x", " "];
         for (int round = 0; round < 2000; round++)

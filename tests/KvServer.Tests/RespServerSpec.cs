@@ -168,7 +168,7 @@ public sealed class RespServerSpec : RespServerFixture
     {
         RespClient good = await ConnectAsync();
         await good.SendAsync("SET", "a", "1");
-        int seed = Environment.TickCount;
+        int seed = TestSeed.Fresh();
         Random random = new(seed);
         for (int i = 0; i < 20; i++)
         {

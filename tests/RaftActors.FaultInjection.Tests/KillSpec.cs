@@ -13,9 +13,7 @@ public sealed class KillSpec(ITestOutputHelper output)
     [Fact]
     public async Task Cluster_must_lose_nothing_when_any_node_is_killed_at_any_moment()
     {
-        int seed = Environment.TickCount;
-        output.WriteLine($"seed {seed}");
-        Random random = new(seed);
+        Random random = new(TestSeed.Fresh());
         await using TestCluster cluster = await TestCluster.StartAsync(3);
         CheckedLoad load = new(cluster.Nodes, clients: 4);
         load.Start();

@@ -3,21 +3,19 @@ using System.Net;
 using System.Net.Sockets;
 using KvServer.Client;
 using KvServer.Client.Processes;
-using Xunit.Abstractions;
+using RaftActors.Tests.Shared;
 
 namespace RaftActors.FaultInjection.Tests;
 
 /// <summary>Garbage on the ports, and values of every size.</summary>
-public sealed class NoiseSpec(ITestOutputHelper output, NoiseSpec.SharedCluster shared) : IClassFixture<NoiseSpec.SharedCluster>
+public sealed class NoiseSpec(NoiseSpec.SharedCluster shared) : IClassFixture<NoiseSpec.SharedCluster>
 {
     private const int Limit = 4 * 1024 * 1024;
 
     [Fact]
     public async Task Noise_on_any_port_must_be_noticed_and_change_nothing()
     {
-        int seed = Environment.TickCount;
-        output.WriteLine($"seed {seed}");
-        Random random = new(seed);
+        Random random = new(TestSeed.Fresh());
         await using TestCluster cluster = await TestCluster.StartAsync(3, TestCluster.OneLeader);
         await using (RespClient first = await cluster.ConnectAsync(1))
         {
@@ -70,8 +68,7 @@ public sealed class NoiseSpec(ITestOutputHelper output, NoiseSpec.SharedCluster 
     [InlineData(Limit)]
     public async Task Value_larger_than_a_frame_must_be_replicated(int size)
     {
-        int seed = Environment.TickCount;
-        output.WriteLine($"seed {seed}");
+        int seed = TestSeed.Fresh();
         byte[] value = new byte[size];
         new Random(seed).NextBytes(value);
         TestCluster cluster = shared.Cluster;

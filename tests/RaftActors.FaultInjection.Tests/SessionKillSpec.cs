@@ -13,9 +13,7 @@ public sealed class SessionKillSpec(ITestOutputHelper output)
     [Fact]
     public async Task Counter_must_stand_exactly_at_the_number_of_acknowledged_increments()
     {
-        int seed = Environment.TickCount;
-        output.WriteLine($"seed {seed}");
-        Random random = new(seed);
+        Random random = new(TestSeed.Fresh());
         await using TestCluster cluster = await TestCluster.StartAsync(3, "raft-actors.stream-defaults { snapshot-every-entries = 50, snapshot-reserved-entries = 5 }");
         ConcurrentBag<long> numbers = [];
         long repeated = 0;

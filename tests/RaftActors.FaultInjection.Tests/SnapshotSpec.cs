@@ -1,4 +1,5 @@
 using KvServer.Client;
+using RaftActors.Tests.Shared;
 using Xunit.Abstractions;
 
 namespace RaftActors.FaultInjection.Tests;
@@ -17,9 +18,7 @@ public sealed class SnapshotSpec(ITestOutputHelper output)
     [Fact]
     public async Task Cluster_must_lose_nothing_when_nodes_are_killed_while_they_take_and_install_snapshots()
     {
-        int seed = Environment.TickCount;
-        output.WriteLine($"seed {seed}");
-        Random random = new(seed);
+        Random random = new(TestSeed.Fresh());
         await using TestCluster cluster = await TestCluster.StartAsync(3, Often);
         CheckedLoad load = new(cluster.Nodes, clients: 4);
         load.Start();

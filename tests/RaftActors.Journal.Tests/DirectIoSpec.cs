@@ -1,11 +1,11 @@
 using RaftActors.Journal.Storage;
 using RaftActors.Journal.Wal;
-using Xunit.Abstractions;
+using RaftActors.Tests.Shared;
 
 namespace RaftActors.Journal.Tests;
 
 /// <summary>Writes past the system's cache: what they leave on the disk, and where they are refused.</summary>
-public sealed class DirectIoSpec(ITestOutputHelper output) : IDisposable
+public sealed class DirectIoSpec : IDisposable
 {
     private const int Invalid = 22;
     private const int InputOutput = 5;
@@ -17,9 +17,7 @@ public sealed class DirectIoSpec(ITestOutputHelper output) : IDisposable
     [Fact]
     public async Task Batches_of_all_sizes_past_the_cache_and_through_it_must_read_back_the_same()
     {
-        int seed = Random.Shared.Next();
-        output.WriteLine($"seed {seed}");
-        Random random = new(seed);
+        Random random = new(TestSeed.Fresh());
         List<(long, string)> expected = [];
         for (int run = 0; run < 6; run++)
         {
@@ -151,9 +149,7 @@ public sealed class DirectIoSpec(ITestOutputHelper output) : IDisposable
     public async Task A_power_cut_in_the_middle_of_a_write_must_lose_nothing_that_was_acknowledged()
     {
         const int Sector = 512;
-        int seed = Random.Shared.Next();
-        output.WriteLine($"seed {seed}");
-        Random random = new(seed);
+        Random random = new(TestSeed.Fresh());
         FaultyFiles files = new() { Blocks = true };
         byte[] first;
         await using (WriteAheadLog log = await TestFolder.OpenAsync(_folder.Settings with { SegmentSize = 1024 * 1024 }, files))

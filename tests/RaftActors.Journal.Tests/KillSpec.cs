@@ -1,5 +1,6 @@
 using System.Globalization;
 using RaftActors.Journal.Wal;
+using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Processes;
 
 namespace RaftActors.Journal.Tests;
@@ -15,8 +16,7 @@ public sealed class KillSpec : IDisposable
     [Fact]
     public async Task No_acknowledged_event_must_be_lost_when_the_process_is_killed()
     {
-        int seed = Environment.GetEnvironmentVariable("RAFT_SEED") is { Length: > 0 } given ? int.Parse(given, CultureInfo.InvariantCulture) : Random.Shared.Next();
-        Console.WriteLine($"seed {seed}");
+        int seed = TestSeed.Fresh();
         Random random = new(seed);
         int rounds = Environment.GetEnvironmentVariable("RAFT_KILL_ROUNDS") is { Length: > 0 } many ? int.Parse(many, CultureInfo.InvariantCulture) : 8;
         Dictionary<string, long> acknowledged = [];

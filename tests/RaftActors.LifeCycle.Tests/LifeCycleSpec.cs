@@ -43,9 +43,8 @@ public sealed class LifeCycleSpec
         "18 3 automatic 25 disk Backup Restart:62+Partition Restore:0 Restore:4 Recover");
 
     [Fact]
-    public Task A_service_keeps_its_promises_through_random_lives() => RunAsync(
-        "--seed", Environment.GetEnvironmentVariable("RAFT_SEED") ?? "1",
-        "--seeds", Environment.GetEnvironmentVariable("RAFT_SEEDS") ?? "4");
+    public Task A_service_keeps_its_promises_through_random_lives() =>
+        RunAsync("--seed", $"{TestSeed.Or(1)}", "--seeds", $"{TestSeed.CountOr(4)}");
 
     private static Task RunPlansAsync(params string[] plans) => RunAsync([.. plans.SelectMany(plan => (string[])["--plan", plan])]);
 

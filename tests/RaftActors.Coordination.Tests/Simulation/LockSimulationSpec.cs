@@ -1,4 +1,3 @@
-using RaftActors.TestKit;
 using Xunit.Abstractions;
 
 namespace RaftActors.Coordination.Tests.Simulation;
@@ -16,18 +15,10 @@ public sealed class LockSimulationSpec(ITestOutputHelper output)
     private void Run(TimeSpan duration)
     {
         using LockSimulation simulation = new();
-        output.WriteLine($"seed {simulation.Seed}");
-        try
-        {
-            simulation.RunWithFaults(duration);
-            simulation.HealAndAssertNoLockIsStuck();
-            simulation.AssertWaitersAreServedInOrder();
-            output.WriteLine($"{simulation.Grants} grants, {simulation.Takeovers} of them after a loss or a crash");
-            Assert.True(simulation.Takeovers > 0, "No lock was taken over from a failed holder.");
-        }
-        catch (Exception e) when (e is not LocalClusterException)
-        {
-            throw new LocalClusterException(e.Message, simulation.Seed, e);
-        }
+        simulation.RunWithFaults(duration);
+        simulation.HealAndAssertNoLockIsStuck();
+        simulation.AssertWaitersAreServedInOrder();
+        output.WriteLine($"{simulation.Grants} grants, {simulation.Takeovers} of them after a loss or a crash");
+        Assert.True(simulation.Takeovers > 0, "No lock was taken over from a failed holder.");
     }
 }

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using RaftActors.TestKit.Linearizability;
+using RaftActors.Tests.Shared;
 using Xunit.Abstractions;
 
 namespace RaftActors.FaultInjection.Tests.Chaos;
@@ -22,7 +23,7 @@ public sealed class LinearizabilitySpec(ITestOutputHelper output)
     [Fact]
     public async Task What_clients_saw_must_be_linearizable_whatever_happened_to_the_processes()
     {
-        int seed = Number("RAFT_SEED", Environment.TickCount);
+        int seed = TestSeed.Fresh();
         TimeSpan duration = TimeSpan.FromSeconds(Number("RAFT_CHAOS_SECONDS", 30));
         output.WriteLine($"seed {seed}, {duration.TotalSeconds:0} s");
         using Disks disks = new();

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Net;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Processes;
@@ -22,10 +21,7 @@ public sealed class ReservationsSpec(ITestOutputHelper output) : IAsyncLifetime
     [Fact]
     public async Task Seats_must_be_sold_once_and_holds_expire_once_and_projections_equal_the_streams()
     {
-        int seed = int.TryParse(Environment.GetEnvironmentVariable("RAFT_SEED"), CultureInfo.InvariantCulture, out int given)
-            ? given
-            : Random.Shared.Next(1_000_000);
-        Note($"seed {seed}");
+        int seed = TestSeed.Fresh();
         await _nodes.StartAsync(All);
         foreach (string venue in Venues)
         {

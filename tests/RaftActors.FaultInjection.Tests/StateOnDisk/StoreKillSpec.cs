@@ -17,9 +17,7 @@ public sealed class StoreKillSpec(ITestOutputHelper output)
     [Fact]
     public async Task Nothing_must_be_lost_or_repeated_when_nodes_are_killed_also_during_a_transfer()
     {
-        int seed = int.TryParse(Environment.GetEnvironmentVariable("RAFT_SEED"), out int given) ? given : Random.Shared.Next();
-        output.WriteLine($"seed {seed}");
-        Random random = new(seed);
+        Random random = new(TestSeed.Fresh());
         using ProcessGroup nodes = new(output) { Intercept = Take };
         Array.ForEach(All, Start);
         await ProgressAsync(random.Next(50, 200));

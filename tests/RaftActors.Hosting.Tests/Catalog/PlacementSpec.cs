@@ -1,4 +1,5 @@
 using RaftActors.Hosting.Catalog;
+using RaftActors.Tests.Shared;
 using static RaftActors.Hosting.Catalog.CatalogCommand;
 
 namespace RaftActors.Hosting.Tests.Catalog;
@@ -70,7 +71,7 @@ public sealed class PlacementSpec
     [Fact]
     public void Any_history_must_end_with_full_and_even_placements()
     {
-        int seed = Random.Shared.Next();
+        int seed = TestSeed.Fresh();
         Random random = new(seed);
         for (int history = 0; history < 30; history++)
         {

@@ -1,5 +1,5 @@
 using RaftActors.Persistence.Format;
-using Xunit.Abstractions;
+using RaftActors.Tests.Shared;
 using static RaftActors.Persistence.Tests.Store.LocalJournal;
 
 namespace RaftActors.Persistence.Tests.Store;
@@ -11,18 +11,12 @@ public sealed class ModelSpec : IDisposable
     private static readonly string[] Tags = ["x", "y", "z"];
 
     private readonly LocalJournal _journal = new();
-    private readonly Random _random;
+    private readonly Random _random = new(TestSeed.Fresh());
     private readonly List<StoredEvent> _events = [];
     private readonly Dictionary<string, long> _highest = [];
     private readonly Dictionary<string, long> _writers = [];
     private readonly SortedSet<(string Id, long Number)> _snapshots = [];
     private long _head;
-
-    public ModelSpec(ITestOutputHelper output)
-    {
-        output.WriteLine($"{_journal.Cluster}");
-        _random = new Random((int)_journal.Cluster.Seed);
-    }
 
     [Fact]
     public void The_journal_must_answer_like_a_list_of_events()

@@ -1,5 +1,5 @@
-using RaftActors.Protocol.Tests.Simulation;
 using RaftActors.TestKit.Simulation;
+using RaftActors.Tests.Shared;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -11,8 +11,7 @@ public sealed class EntryBatchFuzzSpec(ITestOutputHelper output)
     [Fact]
     public void Damaged_bytes_are_refused_and_never_throw()
     {
-        ulong seed = TestSeed.GivenOrFresh();
-        output.WriteLine($"seed {seed}");
+        ulong seed = (ulong)TestSeed.Fresh();
         SimulationRandom random = new(seed);
         for (int i = 0; i < 20_000; i++)
         {
@@ -28,8 +27,7 @@ public sealed class EntryBatchFuzzSpec(ITestOutputHelper output)
     [Fact]
     public void Bytes_with_a_right_checksum_are_refused_or_make_sense()
     {
-        ulong seed = TestSeed.GivenOrFresh();
-        output.WriteLine($"seed {seed}");
+        ulong seed = (ulong)TestSeed.Fresh();
         SimulationRandom random = new(seed);
         int accepted = 0;
         for (int i = 0; i < 20_000; i++)

@@ -1,20 +1,19 @@
 using FsCheck;
 using FsCheck.Fluent;
-using RaftActors.Protocol.Tests.Simulation;
 using RaftActors.TestKit.Simulation;
+using RaftActors.Tests.Shared;
 using Xunit;
 
 namespace RaftActors.Protocol.Tests.Properties;
 
 /// <summary>
-/// The log by batches, the conflict search and the commit rule, against plain lists of terms. Cases are made from a seed,
-/// which is printed when one fails; RAFT_SEED repeats it.
+/// The log by batches, the conflict search and the commit rule, against plain lists of terms. Cases are made from a seed.
 /// </summary>
 public sealed class LogProperties
 {
-    private static readonly Config Thorough = Config.QuickThrowOnFailure.WithMaxTest(500);
+    private static Config Thorough => Config.QuickThrowOnFailure.WithMaxTest(500).WithReplay((ulong)TestSeed.Fresh(), 0x9E3779B97F4A7C15);
 
-    private static readonly Arbitrary<ulong> Seeds = Gen.Choose(0, int.MaxValue).Select(i => TestSeed.Given ?? (ulong)i).ToArbitrary();
+    private static readonly Arbitrary<ulong> Seeds = Gen.Choose(0, int.MaxValue).Select(i => (ulong)i).ToArbitrary();
 
     [Fact]
     public void A_log_of_batches_behaves_like_a_list_of_terms() => Check.One(Thorough, Prop.ForAll(Seeds, seed =>

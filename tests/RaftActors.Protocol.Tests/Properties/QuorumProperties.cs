@@ -1,14 +1,15 @@
 using FsCheck;
 using FsCheck.Fluent;
+using RaftActors.Tests.Shared;
 using Xunit;
 using static RaftActors.Protocol.Tests.Driver.CoreDriver;
 
 namespace RaftActors.Protocol.Tests.Properties;
 
-/// <summary>Quorum arithmetic against plain counting. A failure prints FsCheck's seed and the smallest case it found.</summary>
+/// <summary>Quorum arithmetic against plain counting. A failure prints the smallest case that FsCheck found.</summary>
 public sealed class QuorumProperties
 {
-    private static readonly Config Thorough = Config.QuickThrowOnFailure.WithMaxTest(1000);
+    private static Config Thorough => Config.QuickThrowOnFailure.WithMaxTest(1000).WithReplay((ulong)TestSeed.Fresh(), 0x9E3779B97F4A7C15);
 
     private static readonly Gen<int[]> Values = Gen.Choose(1, 9).SelectMany(n => Gen.Choose(0, 12).ArrayOf(n));
 

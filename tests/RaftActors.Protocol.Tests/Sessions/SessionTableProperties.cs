@@ -1,3 +1,4 @@
+using RaftActors.Tests.Shared;
 using Xunit;
 
 namespace RaftActors.Protocol.Tests.Sessions;
@@ -7,8 +8,6 @@ public sealed class SessionTableProperties
 {
     private const int Histories = 300;
     private const int Steps = 250;
-
-    private static ulong FirstSeed => Environment.GetEnvironmentVariable("RAFT_SEED") is { Length: > 0 } seed ? ulong.Parse(seed, System.Globalization.CultureInfo.InvariantCulture) : 1;
 
     [Fact]
     public void It_decides_like_a_plain_one() => ForEverySeed((random, history) =>
@@ -109,18 +108,10 @@ public sealed class SessionTableProperties
 
     private static void ForEverySeed(Action<Random, List<Entry>> check)
     {
-        for (ulong seed = FirstSeed; seed < FirstSeed + Histories; seed++)
+        foreach (int seed in TestSeed.Range(1, Histories))
         {
-            Random random = new((int)seed);
-            List<Entry> history = History(random);
-            try
-            {
-                check(random, history);
-            }
-            catch (Exception e)
-            {
-                throw new InvalidOperationException($"RAFT_SEED={seed}: {e.Message}", e);
-            }
+            Random random = new(seed);
+            check(random, History(random));
         }
     }
 

@@ -1,5 +1,6 @@
 using RaftActors.Protocol.Tests.Driver;
 using RaftActors.TestKit.Simulation;
+using RaftActors.Tests.Shared;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -185,14 +186,15 @@ public sealed class DisasterSpec(ITestOutputHelper output)
     [Fact]
     public void Random_disasters_lose_only_what_no_survivor_had()
     {
-        ulong count = TestSeed.CountOr(100);
+        ulong first = (ulong)TestSeed.Or(1);
+        ulong count = (ulong)TestSeed.CountOr(100);
         int recoveries = 0;
         int replaced = 0;
         int givenUp = 0;
         object gate = new();
         Parallel.For(0, (long)count, offset =>
         {
-            SimulationSchedule schedule = SimulationSchedule.Of((ulong)offset + 1, "disasters");
+            SimulationSchedule schedule = SimulationSchedule.Of(first + (ulong)offset, "disasters");
             SimulationResult result = Simulator.Run(schedule);
             Assert.True(result.Failure is null, $"seed {schedule.Seed}: {result.Failure?.Invariant}: {result.Failure?.Message}");
             lock (gate)

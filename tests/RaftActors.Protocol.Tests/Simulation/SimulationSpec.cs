@@ -1,4 +1,5 @@
 using RaftActors.TestKit.Simulation;
+using RaftActors.Tests.Shared;
 using Xunit;
 using Xunit.Abstractions;
 using Xunit.Sdk;
@@ -18,8 +19,8 @@ public sealed class SimulationSpec(ITestOutputHelper output)
     [Fact]
     public void A_cluster_keeps_its_promises_under_faults_and_recovers_when_they_end()
     {
-        ulong count = TestSeed.Given is null ? TestSeed.CountOr(FixedSeeds) : 1;
-        Counters all = Run(TestSeed.Given ?? 1, count, "all");
+        ulong count = (ulong)TestSeed.CountOr(TestSeed.IsGiven ? 1 : FixedSeeds);
+        Counters all = Run((ulong)TestSeed.Or(1), count, "all");
         output.WriteLine($"{count} seeds, {all.Steps} steps, {all.Acknowledged} writes acknowledged, {all.Reads} reads confirmed, {all.Installed} snapshots installed, {all.Changes} memberships changed, {all.Transfers} offices handed over");
 
         // The simulation itself must not go blind: most of what clients ask for has to succeed.
@@ -52,7 +53,8 @@ public sealed class SimulationSpec(ITestOutputHelper output)
     [InlineData("defaults")]
     [InlineData("restores")]
     [InlineData("features")]
-    public void A_cluster_keeps_its_promises_in_every_kind_of_bad_world(string faults) => Run(1, TestSeed.CountOr(40), faults);
+    public void A_cluster_keeps_its_promises_in_every_kind_of_bad_world(string faults) =>
+        Run((ulong)TestSeed.Or(1), (ulong)TestSeed.CountOr(40), faults);
 
     /// <summary>Each of these found a defect once.</summary>
     [Theory]
@@ -160,7 +162,7 @@ public sealed class SimulationSpec(ITestOutputHelper output)
     [Fact]
     public void A_cluster_keeps_its_promises_for_seeds_that_nobody_has_seen()
     {
-        ulong first = TestSeed.GivenOrFresh();
+        ulong first = (ulong)TestSeed.Fresh();
         output.WriteLine($"seeds from {first} on");
         Run(first, FreshSeeds, "all");
     }
@@ -207,6 +209,7 @@ public sealed class SimulationSpec(ITestOutputHelper output)
 
     private void Tell(SimulationSchedule schedule)
     {
+        TestLog.Current.Seed = (int)schedule.Seed;
         FailureReport report = FailureReport.Of(Simulator.Run(schedule));
         foreach (string line in report.Describe().Concat(report.MinimalTrace().TakeLast(TraceLines)))
         {
@@ -215,7 +218,7 @@ public sealed class SimulationSpec(ITestOutputHelper output)
 
         SimulationFailure failure = report.Original.Failure!;
 
-        throw new XunitException($"seed {schedule.Seed} (rerun with RAFT_SEED={schedule.Seed}): {failure.Invariant}: {failure.Message}", failure.Cause);
+        throw new XunitException($"seed {schedule.Seed}: {failure.Invariant}: {failure.Message}", failure.Cause);
     }
 
     private sealed class Counters

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using RaftActors.TestKit.Linearizability;
 using RaftActors.TestKit.Tests.Linearizability.Support;
+using RaftActors.Tests.Shared;
 using Xunit.Abstractions;
 
 namespace RaftActors.TestKit.Tests.Linearizability;
@@ -54,7 +55,7 @@ public sealed class CheckerBoundsSpec(ITestOutputHelper output)
     [InlineData("kv", 100, 0.01)]
     public void Hundred_thousand_operations_of_fifty_clients(string kind, int keys, double unknown)
     {
-        int seed = Environment.TickCount;
+        int seed = TestSeed.Fresh();
         KeyValueModel model = new();
         History history = RandomHistories.Correct(new Random(seed), model, kind, 100_000, 50, keys, unknown, RandomHistories.AnswerOfRegister);
         LinearizabilityResult result = LinearizabilityChecker.Check(history, model, new LinearizabilityOptions { TimeLimit = TimeSpan.FromSeconds(30) });

@@ -1,6 +1,6 @@
-using System.Globalization;
 using RaftActors.TestKit.Linearizability;
 using RaftActors.TestKit.Tests.Linearizability.Support;
+using RaftActors.Tests.Shared;
 using Xunit.Abstractions;
 
 namespace RaftActors.TestKit.Tests.Linearizability;
@@ -8,7 +8,7 @@ namespace RaftActors.TestKit.Tests.Linearizability;
 /// <summary>The checker against the definition, on thousands of small histories; and against objects that are correct by construction.</summary>
 public sealed class CheckerPropertySpec(ITestOutputHelper output)
 {
-    private readonly int _seed = int.TryParse(Environment.GetEnvironmentVariable("RAFT_SEED"), NumberStyles.Integer, CultureInfo.InvariantCulture, out int seed) ? seed : Environment.TickCount;
+    private readonly int _seed = TestSeed.Fresh();
 
     [Theory]
     [InlineData("register")]

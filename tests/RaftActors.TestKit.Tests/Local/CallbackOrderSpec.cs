@@ -1,6 +1,7 @@
 using System.Text;
 using Akka.Configuration;
 using RaftActors.Protocol;
+using RaftActors.Tests.Shared;
 
 namespace RaftActors.TestKit.Tests.Local;
 
@@ -8,14 +9,13 @@ namespace RaftActors.TestKit.Tests.Local;
 [Trait("Tier", "Full")]
 public sealed class CallbackOrderSpec
 {
-    private static readonly int Seeds = int.TryParse(Environment.GetEnvironmentVariable("RAFT_SEEDS"), out int count) ? count : 30;
+    private const int Seeds = 30;
 
     [Fact]
     public void Calls_must_come_in_the_documented_order_whatever_happens()
     {
-        ulong first = ulong.TryParse(Environment.GetEnvironmentVariable("RAFT_SEED"), out ulong given) ? given : 1;
         Dictionary<string, int> all = [];
-        for (ulong seed = first; seed < first + (ulong)Seeds; seed++)
+        foreach (int seed in TestSeed.Range(1, Seeds))
         {
             foreach ((string call, int times) in Run(seed))
             {
@@ -23,7 +23,7 @@ public sealed class CallbackOrderSpec
             }
         }
 
-        if (Seeds >= 30)
+        if (TestSeed.CountOr(Seeds) >= Seeds)
         {
             // Without all of them it would have shown nothing.
             string[] expected =
@@ -36,9 +36,9 @@ public sealed class CallbackOrderSpec
         }
     }
 
-    private static Dictionary<string, int> Run(ulong seed)
+    private static Dictionary<string, int> Run(int seed)
     {
-        Random random = new((int)seed);
+        Random random = new(seed);
         List<CallbackOrder> machines = [];
         List<string> violations = [];
         using LocalCluster cluster = new(new LocalClusterOptions
@@ -49,7 +49,7 @@ public sealed class CallbackOrderSpec
                 machines.Add(machine);
                 return machine;
             },
-            Seed = seed,
+            Seed = (ulong)seed,
             Network = new LocalNetworkOptions { Loss = random.Next(3) == 0 ? 0.05 : 0, Duplication = random.Next(3) == 0 ? 0.05 : 0 },
             Settings = ConfigurationFactory.ParseString(
                 """

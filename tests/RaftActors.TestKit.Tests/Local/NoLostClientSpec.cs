@@ -2,6 +2,7 @@ using System.Text;
 using Akka.Actor;
 using Akka.Configuration;
 using RaftActors.Protocol;
+using RaftActors.Tests.Shared;
 
 namespace RaftActors.TestKit.Tests.Local;
 
@@ -12,7 +13,7 @@ namespace RaftActors.TestKit.Tests.Local;
 [Trait("Tier", "Full")]
 public sealed class NoLostClientSpec
 {
-    private static readonly int SeedsPerFault = int.TryParse(Environment.GetEnvironmentVariable("RAFT_SEEDS"), out int count) ? count : 12;
+    private const int SeedsPerFault = 12;
 
     private const string Bomb = "bomb";
 
@@ -33,20 +34,19 @@ public sealed class NoLostClientSpec
     [MemberData(nameof(Faults))]
     public void Every_request_must_be_answered_within_two_election_timeouts(string fault)
     {
-        ulong first = ulong.TryParse(Environment.GetEnvironmentVariable("RAFT_SEED"), out ulong given) ? given : (ulong)fault.Length * 1000;
-        for (ulong seed = first; seed < first + (ulong)SeedsPerFault; seed++)
+        foreach (int seed in TestSeed.Range(fault.Length * 1000, SeedsPerFault))
         {
             Run(fault, seed);
         }
     }
 
-    private static void Run(string fault, ulong seed)
+    private static void Run(string fault, int seed)
     {
-        Random random = new((int)seed);
+        Random random = new(seed);
         using LocalCluster cluster = new(new LocalClusterOptions
         {
             StateMachine = _ => new Machine(),
-            Seed = seed,
+            Seed = (ulong)seed,
             Settings = ConfigurationFactory.ParseString(
                 $$"""
                 election-timeout-min = 500ms

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using RaftActors.Protocol;
 using RaftActors.TestKit.Simulation;
+using RaftActors.Tests.Shared;
 using Xunit.Abstractions;
 
 namespace RaftActors.TestKit.Tests.Simulation;
@@ -10,7 +11,7 @@ namespace RaftActors.TestKit.Tests.Simulation;
 [Trait("Tier", "Full")]
 public sealed class ActorSimulationSpec(ITestOutputHelper output)
 {
-    private static readonly int Seeds = int.TryParse(Environment.GetEnvironmentVariable("RAFT_ACTOR_SEEDS"), NumberStyles.None, CultureInfo.InvariantCulture, out int seeds) ? seeds : 40;
+    private static readonly int Seeds = TestSeed.CountOr(40);
 
     [Theory]
     [InlineData("all", 5)]
@@ -24,7 +25,7 @@ public sealed class ActorSimulationSpec(ITestOutputHelper output)
     [InlineData("ahead", 2)]
     public void Nothing_must_break_while_there_are_faults_and_everything_must_recover_afterwards(string faults, int tenths)
     {
-        ulong first = ulong.TryParse(Environment.GetEnvironmentVariable("RAFT_SEED"), NumberStyles.None, CultureInfo.InvariantCulture, out ulong given) ? given : 1;
+        ulong first = (ulong)TestSeed.Or(1);
         int count = Math.Max(1, Seeds * tenths / 10);
         Stopwatch clock = Stopwatch.StartNew();
         long acknowledged = 0;

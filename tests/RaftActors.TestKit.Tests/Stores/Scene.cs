@@ -1,6 +1,7 @@
 using RaftActors.Protocol;
 using RaftActors.TestKit.Local;
 using RaftActors.TestKit.Tests.Replicas;
+using RaftActors.Tests.Shared;
 
 namespace RaftActors.TestKit.Tests.Stores;
 
@@ -41,7 +42,7 @@ internal sealed class Scene : IDisposable
     /// <returns>The names of the steps.</returns>
     public static List<string> AtEveryStep(Operation operation, Func<Scene, int, string?> play)
     {
-        ulong seed = ulong.TryParse(Environment.GetEnvironmentVariable("RAFT_SEED"), out ulong given) ? given : 1;
+        ulong seed = (ulong)TestSeed.Or(1);
         List<string> steps = [];
         while (true)
         {

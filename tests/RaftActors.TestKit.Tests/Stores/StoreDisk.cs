@@ -7,6 +7,8 @@ internal sealed class StoreDisk
 {
     public const int NoSpace = 28;
 
+    private int _tasks;
+
     /// <summary>Is called before each step with its name, and with whether a crash there leaves other files than one before it.</summary>
     public Action<string, bool> OnStep { get; set; } = static (_, _) => { };
 
@@ -23,5 +25,5 @@ internal sealed class StoreDisk
 
     public void Step(string name, bool changesFiles) => OnStep(name, changesFiles);
 
-    public Task Finish() => HasThreads ? Task.Delay(Random.Shared.Next(1, 4)) : Task.CompletedTask;
+    public Task Finish() => HasThreads ? Task.Delay(1 + (Interlocked.Increment(ref _tasks) % 3)) : Task.CompletedTask;
 }

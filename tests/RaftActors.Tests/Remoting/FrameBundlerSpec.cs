@@ -1,6 +1,7 @@
 using Akka.Dispatch;
 using RaftActors.Internal.Wire;
 using RaftActors.Remoting;
+using RaftActors.Tests.Shared;
 using RaftActors.Tests.Support;
 
 namespace RaftActors.Tests.Remoting;
@@ -49,7 +50,7 @@ public sealed class FrameBundlerSpec
     [Fact]
     public void Frames_of_any_size_must_arrive_once_in_order_and_within_the_size_of_a_frame()
     {
-        int seed = Seed.Next();
+        int seed = TestSeed.Fresh();
         Random random = new(seed);
         List<PeerFrame> sent = [];
         for (uint i = 0; i < 5000; i++)

@@ -1,6 +1,7 @@
 using RaftActors.Internal.Wire;
 using RaftActors.Persistence;
 using RaftActors.Remoting;
+using RaftActors.Tests.Shared;
 using RaftActors.Tests.Support;
 
 namespace RaftActors.Tests.Remoting;
@@ -301,7 +302,7 @@ public sealed class PeerFrameSpec
     [Fact]
     public void Body_of_random_bytes_must_be_refused_without_harm()
     {
-        int seed = Seed.Next();
+        int seed = TestSeed.Fresh();
         Random random = new(seed);
         for (int i = 0; i < 20_000; i++)
         {

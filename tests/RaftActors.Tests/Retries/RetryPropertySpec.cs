@@ -1,3 +1,4 @@
+using RaftActors.Tests.Shared;
 using RaftActors.Tests.Support;
 
 namespace RaftActors.Tests.Retries;
@@ -28,17 +29,9 @@ public sealed class RetryPropertySpec
 
     private static void ForEachSeed(Action<int> run)
     {
-        int first = Seed.Next();
-        for (int i = 0; i < Runs; i++)
+        foreach (int seed in TestSeed.Range(TestSeed.Fresh(), Runs))
         {
-            try
-            {
-                run(unchecked(first + i));
-            }
-            catch (Exception e)
-            {
-                throw new InvalidOperationException($"RAFT_SEED={unchecked(first + i)}: {e.Message}", e);
-            }
+            run(seed);
         }
     }
 }

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Text;
 using Akka.Actor;
 using RaftActors.Internal.Clients;
+using RaftActors.Tests.Shared;
 using RaftActors.Tests.Support;
 
 namespace RaftActors.Tests.Runtime;
@@ -83,7 +84,7 @@ public sealed class CancellationSpec
     [Fact]
     public async Task Cancelling_at_any_moment_must_be_certain_or_harmless()
     {
-        int seed = Seed.Next();
+        int seed = TestSeed.Fresh();
         Random random = new(seed);
         await using TestCluster cluster = await TestCluster.StartInMemoryAsync();
         TestNode leader = await cluster.Leader();

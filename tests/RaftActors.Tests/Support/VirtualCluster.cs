@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using Akka.Configuration;
 using RaftActors.Remoting;
 using RaftActors.TestKit;
+using RaftActors.Tests.Shared;
 
 namespace RaftActors.Tests.Support;
 
@@ -34,7 +35,7 @@ internal sealed class VirtualCluster : IDisposable
         Local = new LocalCluster(new LocalClusterOptions
         {
             Members = members,
-            Seed = Environment.GetEnvironmentVariable("RAFT_SEED") is null ? 1 : null,
+            Seed = (ulong)TestSeed.Or(1),
             Settings = ConfigurationFactory.ParseString(settings),
             SystemConfig = system is null ? null : ConfigurationFactory.ParseString(system),
             Observer = observers,

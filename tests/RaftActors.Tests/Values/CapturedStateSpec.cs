@@ -9,6 +9,7 @@ using System.Text.Json.Nodes;
 using Newtonsoft.Json.Linq;
 using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Values;
+using RaftActors.Tests.Shared;
 using RaftActors.Tests.Support;
 
 namespace RaftActors.Tests.Values;
@@ -72,8 +73,7 @@ public sealed class CapturedStateSpec(Codecs codecs) : IClassFixture<Codecs>
     [Fact]
     public void Random_values_must_be_written_alike_in_runs()
     {
-        int seeds = int.Parse(Environment.GetEnvironmentVariable("RAFT_VALUE_SEEDS") ?? "40");
-        for (int seed = 0; seed < seeds; seed++)
+        foreach (int seed in TestSeed.Range(0, 40))
         {
             Delegate generate = new RandomValues(new Random(seed), withViews: seed % 3 == 1).Next(depth: seed % 4);
             List<object?> state = [.. Enumerable.Range(0, seed % 4 == 0 ? 2000 : 200).Select(_ => generate.DynamicInvoke())];
@@ -85,7 +85,7 @@ public sealed class CapturedStateSpec(Codecs codecs) : IClassFixture<Codecs>
     [Fact]
     public async Task Random_graphs_must_be_written_as_they_were_while_they_change()
     {
-        int seed = Seed.Next();
+        int seed = TestSeed.Fresh();
         Random random = new(seed);
         for (int round = 0; round < 6; round++)
         {

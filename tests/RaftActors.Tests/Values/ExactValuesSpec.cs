@@ -12,6 +12,7 @@ using System.Text.RegularExpressions;
 using Akka.Actor;
 using Newtonsoft.Json;
 using Newtonsoft.Json.Linq;
+using RaftActors.Tests.Shared;
 
 namespace RaftActors.Tests.Values;
 
@@ -22,8 +23,7 @@ public sealed class ExactValuesSpec(Codecs codecs) : IClassFixture<Codecs>
     [Trait("Tier", "Full")]
     public void Random_values_of_random_types_must_arrive_unchanged()
     {
-        int seeds = int.Parse(Environment.GetEnvironmentVariable("RAFT_VALUE_SEEDS") ?? "200");
-        for (int seed = 0; seed < seeds; seed++)
+        foreach (int seed in TestSeed.Range(0, 200))
         {
             Delegate generate = new RandomValues(new Random(seed)).Next(depth: seed % 4);
             for (int i = 0; i < 5; i++)

@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using System.Reflection;
 using Newtonsoft.Json.Linq;
 using RaftActors.TestKit;
+using RaftActors.Tests.Shared;
 
 namespace RaftActors.Tests.Values;
 
@@ -41,8 +42,7 @@ public sealed class ValueDigestSpec(Codecs codecs) : IClassFixture<Codecs>
     public void Restored_state_must_have_the_digest_of_the_original()
     {
         MethodInfo check = GetType().GetMethod(nameof(Check), BindingFlags.Instance | BindingFlags.NonPublic)!;
-        int seeds = int.Parse(Environment.GetEnvironmentVariable("RAFT_VALUE_SEEDS") ?? "200");
-        for (int seed = 0; seed < seeds; seed++)
+        foreach (int seed in TestSeed.Range(0, 200))
         {
             Delegate generate = new RandomValues(new Random(seed), withViews: true).Next(seed % 4);
             Exception? failure = Record.Exception(() => check.MakeGenericMethod(generate.Method.ReturnType).Invoke(this, [generate]));

@@ -16,6 +16,9 @@ internal sealed class TestLog
     /// <summary>Read it in the test's own flow: the threads of actors do not inherit it.</summary>
     public static TestLog Current => OfCollection.Value ?? new TestLog();
 
+    /// <summary>What <see cref="TestSeed"/> has given to the running test.</summary>
+    public int? Seed { get; set; }
+
     public static TestLog Begin() => OfCollection.Value = new TestLog();
 
     public void Add(string node, object line)
@@ -38,7 +41,11 @@ internal sealed class TestLog
         system.EventStream.Subscribe(system.ActorOf(Props.Create(() => new Recorder(record))), typeof(LogEvent));
     }
 
-    public void Clear() => _lines.Clear();
+    public void Clear()
+    {
+        _lines.Clear();
+        Seed = null;
+    }
 
     public override string ToString() => string.Concat(_lines.Select(entry => $"{entry.Node}: {entry.Line}\n"));
 

@@ -4,7 +4,7 @@ using Xunit.Sdk;
 
 namespace RaftActors.Tests.Shared;
 
-/// <summary>xUnit, with the <see cref="TestLog"/> added to the output of a failed test. A test cannot see its own outcome.</summary>
+/// <summary>xUnit, with the seed and the <see cref="TestLog"/> in the output of a failed test. A test cannot see its own outcome.</summary>
 internal sealed class TestLogFramework(IMessageSink diagnostics) : XunitTestFramework(diagnostics)
 {
     protected override ITestFrameworkExecutor CreateExecutor(AssemblyName assemblyName) =>
@@ -16,6 +16,7 @@ internal sealed class TestLogFramework(IMessageSink diagnostics) : XunitTestFram
         protected override async void RunTestCases(
             IEnumerable<IXunitTestCase> testCases, IMessageSink executionMessageSink, ITestFrameworkExecutionOptions executionOptions)
         {
+            TestSeed.Export();
             using Runner runner = new(TestAssembly, testCases, DiagnosticMessageSink, executionMessageSink, executionOptions);
             await runner.RunAsync();
         }
@@ -40,8 +41,9 @@ internal sealed class TestLogFramework(IMessageSink diagnostics) : XunitTestFram
         {
             if (message is ITestFailed f)
             {
+                string output = TestSeed.Describe(log) + f.Output + log;
                 message = new TestFailed(
-                    f.Test, f.ExecutionTime, f.Output + log, f.ExceptionTypes, f.Messages, f.StackTraces, f.ExceptionParentIndices);
+                    f.Test, f.ExecutionTime, output, f.ExceptionTypes, f.Messages, f.StackTraces, f.ExceptionParentIndices);
             }
             else if (message is ITestFinished)
             {
