@@ -41,6 +41,8 @@ internal sealed class BareNode : INode
 
     public ILoggingAdapter Log => NoLogger.Instance;
 
+    public bool IsEnding => false;
+
     /// <summary>Carries out what the core wants, but for writes.</summary>
     public Action<Effect> OnEffect { get; set; } = static _ => { };
 
@@ -107,4 +109,6 @@ internal sealed class BareNode : INode
     }
 
     public void Fail(string reason, Exception? cause) => throw new InvalidOperationException(reason, cause);
+
+    public void Restart(string reason) => throw new InvalidOperationException(reason);
 }

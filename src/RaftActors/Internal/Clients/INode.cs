@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Akka.Event;
-using RaftActors.Internal.Clients;
 
 namespace RaftActors.Internal.Clients;
 
@@ -21,6 +20,9 @@ internal interface INode
 
     ILoggingAdapter Log { get; }
 
+    /// <summary>The node has failed, restarts or has been drained. The effects of the current step may still run.</summary>
+    bool IsEnding { get; }
+
     /// <summary>Gives the core an input and carries out the effects. Within an effect, the input waits until the effects before it are done.</summary>
     void Step(RaftInput input);
 
@@ -29,4 +31,7 @@ internal interface INode
 
     /// <summary>Ends the node for good: going on could break a promise.</summary>
     void Fail(string reason, Exception? cause);
+
+    /// <summary>Ends the node, so that it starts again at once with a new state machine.</summary>
+    void Restart(string reason);
 }

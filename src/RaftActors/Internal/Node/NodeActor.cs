@@ -1,16 +1,14 @@
-using System.Collections.Frozen;
 using Akka.Actor;
 using Akka.Event;
+using RaftActors.Configuration;
 using RaftActors.Features;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Compaction;
-using RaftActors.Internal.Compression;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.Election;
 using RaftActors.Internal.FeatureHosting;
 using RaftActors.Internal.Health;
-using RaftActors.Internal.Heartbeats;
 using RaftActors.Internal.Journaling;
 using RaftActors.Internal.Log;
 using RaftActors.Internal.NodeServices;
@@ -18,123 +16,105 @@ using RaftActors.Internal.Peers;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.StateMachine;
 using RaftActors.Internal.Subscriptions;
-using RaftActors.Remoting;
 
 namespace RaftActors.Internal.Node;
 
 /// <summary>
-/// Owns the protocol core of this member. Everything that happens becomes an input of the core, and this is the one place where the core's
-/// effects become messages to the actors below. Never blocks, never asks, never awaits.
+/// Owns the protocol core of this member. Everything that happens becomes an input of the core, and the core's effects become messages to
+/// the actors below. Never blocks, never asks, never awaits.
 /// </summary>
 /// <remarks>
-/// What is kept beside the core is in plain classes, one for each concern; this actor gives them their messages. A crash ends it: what it
-/// knew is rebuilt from the journal by a new one, and clients learn that the outcome is unknown.
+/// What is kept beside the core is in plain classes, one for each concern; this actor gives them their messages and effects. A crash ends
+/// it: what it knew is rebuilt from the journal by a new one, and clients learn that the outcome is unknown.
 /// </remarks>
-internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, IChannelHost
+internal sealed class NodeActor : UntypedActor, IWithTimers, INode
 {
-    private readonly StreamLink _link;
+    // With stop-timeout it must fit into the 5 seconds that Akka's coordinated shutdown gives to a phase.
+    private static readonly TimeSpan LastCalls = TimeSpan.FromSeconds(1);
+
     private readonly NodeEnvironment _environment;
-    private readonly ILoggingAdapter _log;
     private readonly Queue<RaftInput> _inputs = new();
-
-    private readonly IActorRef _journal;
-    private readonly IActorRef _stateMachine;
-    private IActorRef _snapshotActor;
-    private IActorRef _election = ActorRefs.Nobody;
-
-    private readonly OpenProposals _openProposals = new();
-    private readonly OpenRequests _openRequests = new();
-    private readonly JournalWrites _writes;
-    private readonly JournalReads _journalReads;
-    private readonly MemberChannels _channels;
-    private readonly EntryTraces _traces;
-    private readonly SharedAppends _appends;
-    private readonly MissingMembers _missing;
-    private readonly MemberHeartbeats _heartbeats;
-    private readonly MemberIdentity _identity;
-    private readonly DiskWatch _disk;
-    private readonly MemberHealth _health;
-    private readonly Applying _applying;
-    private readonly Proposals _proposals;
-    private readonly ForwardedProposals _forwarded;
-    private readonly FormerFollowers _formerFollowers;
-    private readonly Reads _reads;
-    private readonly SessionTime _sessionTime;
-    private readonly CommitNotice _commitNotice;
-    private readonly SnapshotSchedule _snapshots;
-    private readonly UnreadableStorage _unreadable;
-    private readonly OperatorRequests _operators;
+    private readonly TimerLag _timerLag = new();
+    private readonly NodeChildren _children;
+    private readonly NodePeers _peers;
+    private readonly NodeStorage _storage;
+    private readonly NodeRequests _requests;
+    private readonly ApplyLoop _apply;
+    private readonly RoleChanges _roles;
+    private readonly NodeDrain _drain;
     private readonly FeatureHost _features;
-    private readonly CommandGate _gate;
-    private readonly CommandPages _pages;
+    private readonly MemberHealth _health;
+    private readonly SessionTime _sessionTime;
 
     /// <summary>Null when the node has started.</summary>
     private NodeStart? _start;
-    private RaftCore _core = null!;
-    private JournalTail? _tail;
     private bool _isStepping;
-    private bool _isFlushQueued;
 
     public NodeActor(StreamLink link, NodeEnvironment environment)
     {
-        _link = link;
-        _log = StreamLog.Of(Context, link.Definition);
+        Link = link;
+        Log = StreamLog.Of(Context, link.Definition);
         _environment = environment;
         foreach (Member peer in link.Definition.Members)
         {
             link.Status.Peer(peer.Id).RenewIncoming();
         }
 
+        RaftClock clock = environment.Clock;
         Lazy<SnapshotStorage> storage = SnapshotStorage.Of(link, environment, Context.System);
-        _stateMachine = Start(FsmCallerActor.Props(link, environment), NodeSupervision.StateMachine);
-        _journal = Start(LogActor.Props(link.Id, Me, environment, link.Settings), NodeSupervision.Journal);
-        _snapshotActor = Start(SnapshotActor.Props(link, environment.Clock, storage), NodeSupervision.Snapshots);
-        _start = new NodeStart(this, environment, Self, _stateMachine, _snapshotActor, storage);
+        _children = new NodeChildren(Context, link, environment, storage);
+        IActorRef stateMachine = _children.StateMachine;
+        _start = new NodeStart(this, environment, Self, stateMachine, _children.Snapshots, storage);
+        _peers = new NodePeers(this, Self, environment, _children);
+        MemberChannels channels = _peers.Channels;
 
-        _channels = new MemberChannels(this, this, environment.Transport);
-        _traces = new EntryTraces(_channels);
-        _appends = new SharedAppends(link);
-        _writes = new JournalWrites(this, _traces);
-        _journalReads = new JournalReads(this, _journal);
-        _missing = new MissingMembers(this, _channels, environment);
-        _heartbeats = new MemberHeartbeats(this, Self, _channels, environment);
-        _identity = new MemberIdentity(this, _channels);
-        _applying = new Applying(link.Settings.ApplyWindowEntries, _openProposals);
-        _disk = new DiskWatch(this, _writes);
-        _health = new MemberHealth(this, _applying, _disk);
-        _sessionTime = new SessionTime(this);
-        _forwarded = new ForwardedProposals(this, _openProposals, _channels, environment.Randomness.Next());
-        _formerFollowers = new FormerFollowers(this, _channels);
-        _reads = new Reads(this, _health, _applying, _stateMachine);
-        _commitNotice = new CommitNotice(this);
+        OpenProposals open = new();
+        ForwardedProposals forwarded = new(this, open, channels, environment.Randomness.Next());
+        Applying applying = new(link.Settings.ApplyWindowEntries, open);
+        JournalWrites writes = new(this, _peers.Traces);
+        JournalReads journalReads = new(this, _children.Journal);
+        DiskWatch disk = new(this, writes);
+        _health = new MemberHealth(this, applying, disk);
+
         MachineView machine = new();
-        HeldLog held = new(this, _applying, machine, _stateMachine, storage, environment.Clock);
-        _snapshots = new(this, _applying, machine, _stateMachine, _snapshotActor, storage, environment.Randomness, held);
-        _pages = new CommandPages(this, _applying, machine, _journalReads, held, _stateMachine, environment.Clock);
-        _unreadable = new UnreadableStorage(this, _snapshots);
-        _operators = new OperatorRequests(this, _channels, _snapshots, held);
-        FeaturePorts ports = new(Self, _stateMachine, _snapshotActor, _channels, _applying, _health, _snapshots, held, storage);
+        HeldLog held = new(this, applying, machine, stateMachine, storage, clock);
+        SnapshotSchedule snapshots = new(this, applying, machine, stateMachine, _children.Snapshots, storage, environment.Randomness, held);
+        FeaturePorts ports = new(Self, stateMachine, _children.Snapshots, channels, applying, _health, snapshots, held, storage);
         _features = new FeatureHost(this, environment, machine, ports);
-        _gate = new CommandGate(this, _features, machine);
-        bool isWatched = environment.Watcher is not null;
-        _proposals = new Proposals(this, _openProposals, _applying, _channels, _forwarded, _sessionTime, _traces, isWatched, _gate);
-        _sweepEvery = TimeSpan.FromMilliseconds(Math.Clamp(link.Settings.ClientTimeout.TotalMilliseconds / 50, 10, 100));
+        _storage = new NodeStorage(this, _children, writes, journalReads, snapshots, _features);
 
-        _channels.OpenDefined();
-        _election = Start(ElectionActor.Props(link.Settings, environment.Clock, () => _channels.Actors), "election");
+        _sessionTime = new SessionTime(this);
+        CommandGate gate = new(this, _features, machine);
+        bool isWatched = environment.Watcher is not null;
+        Proposals proposals = new(this, open, applying, channels, forwarded, _sessionTime, _peers.Traces, isWatched, gate);
+        Reads reads = new(this, _health, applying, stateMachine);
+        CommandPages pages = new(this, applying, machine, journalReads, held, stateMachine, clock);
+        OperatorRequests operators = new(this, channels, snapshots, held);
+        StatusRequests statuses = new(this, _children, channels, _health, _timerLag, open, reads, writes, applying, _features);
+        RequestDeadlines deadlines = new(this, open, writes, disk, _health);
+        _requests = new(Self, deadlines, open, proposals, reads, pages, statuses, operators, journalReads, snapshots, _features);
+
+        FormerFollowers former = new(this, channels);
+        EventStream events = Context.System.EventStream;
+        _apply = new(this, Context.Parent, _children, applying, _requests, proposals, operators, snapshots, _health, _features);
+        _roles = new(this, clock, events, _children, _peers, former, _requests, operators, _sessionTime, applying, _health, _features);
+        _drain = new NodeDrain(this, _children, _requests, deadlines, pages, former, EndDrained);
+
+        channels.OpenDefined();
+        _children.StartElection(ElectionActor.Props(link.Settings, clock, () => channels.Actors));
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
 
     public TimeSpan Now => _environment.Clock.Now;
 
-    StreamLink INode.Link => _link;
+    public StreamLink Link { get; }
 
-    RaftCore INode.Core => _core;
+    public RaftCore Core { get; private set; } = null!;
 
-    ILoggingAdapter INode.Log => _log;
+    public ILoggingAdapter Log { get; }
 
-    private NodeId Me => _link.Self;
+    public bool IsEnding { get; private set; }
 
     public static Props Props(StreamLink link, NodeEnvironment environment) =>
         ActorProps.Of(() => new NodeActor(link, environment))
@@ -154,19 +134,19 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
 
         _isStepping = true;
         TimeSpan now = Now;
-        _heartbeats.Read(now, _inputs);
+        _peers.Heartbeats.Read(now, _inputs);
         _inputs.Enqueue(input);
         while (_inputs.TryDequeue(out RaftInput? next))
         {
-            _environment.Watcher?.OnInput(_core, next);
-            IReadOnlyList<Effect> effects = _core.Step(now, next);
+            _environment.Watcher?.OnInput(Core, next);
+            IReadOnlyList<Effect> effects = Core.Step(now, next);
             for (int i = 0; i < effects.Count; i++)
             {
-                _environment.Watcher?.OnEffect(_core, effects[i]);
+                _environment.Watcher?.OnEffect(Core, effects[i]);
                 Run(effects[i]);
             }
 
-            _environment.Watcher?.OnStepped(_core);
+            _environment.Watcher?.OnStepped(Core);
         }
 
         _isStepping = false;
@@ -174,19 +154,18 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
 
     public void Publish(object streamEvent) => Context.System.EventStream.Publish(streamEvent);
 
-    IActorRef IChannelHost.StartChannel(Member peer, string name) =>
-        new PeerChannel(_link, peer, _environment, Self, replicator => Start(replicator, name));
-
-    void IChannelHost.StopChannel(IActorRef channel) => Context.Stop(Context.Unwatch(((PeerChannel)channel).Replicator));
-
-    void IChannelHost.OnChannelsChanged(FrozenDictionary<NodeId, IActorRef> channels)
+    /// <summary>Nothing more is acknowledged, sent or written from here on.</summary>
+    public void Fail(string reason, Exception? cause)
     {
-        _election.Tell(new ChannelsChanged(channels));
-        _heartbeats.OnChanged();
-        if (!_isEnding)
-        {
-            _link.Gate.Open(Self, channels);
-        }
+        Context.Parent.Tell(new NodeFailed(reason, cause));
+        End($"the stream has failed here: {reason}", RefusalCode.StreamFailed, cause ?? new RaftActorsException(reason));
+    }
+
+    public void Restart(string reason)
+    {
+        ReplicaLogLines.Restarting(Log, Link.Id, Link.Self, reason);
+        Context.Parent.Tell(new NodeRestarts());
+        End($"the state machine restarts: {reason}", RefusalCode.Stopping, null);
     }
 
     protected override SupervisorStrategy SupervisorStrategy() => new NodeSupervision();
@@ -194,15 +173,15 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
     protected override void PostStop()
     {
         (string reason, RefusalCode code) = RequestGate.Closed;
-        _link.Gate.Close(Self, reason, code);
-        _link.Status.Leading.SetElected(Term.Zero, Context.System.EventStream);
-        _heartbeats.Stop();
-        AbandonOpen(reason, code);
+        Link.Gate.Close(Self, reason, code);
+        Link.Status.Leading.SetElected(Term.Zero, Context.System.EventStream);
+        _peers.Heartbeats.Stop();
+        _requests.AbandonAll(reason, code);
     }
 
     protected override void OnReceive(object message)
     {
-        if (_isEnding)
+        if (IsEnding)
         {
             OnEnding(message);
         }
@@ -216,20 +195,58 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
             OnRunning(message);
         }
 
-        if (_start is null && !_isEnding)
+        if (_start is null && !IsEnding)
         {
-            if (_openProposals.Leaderless > 0 || _gate.IsHolding)
-            {
-                EnsureSweep();
-            }
-
-            _heartbeats.Publish();
+            _requests.AfterMessage();
+            _peers.Heartbeats.Publish();
             _features.AfterMessage();
-            if (_features.RestartReason is { } reason && !_isEnding)
+            if (_features.RestartReason is { } reason && !IsEnding)
             {
                 Restart(reason);
             }
         }
+    }
+
+    private void OnStarting(NodeStart start, object message)
+    {
+        switch (message)
+        {
+            case ClientRequest request:
+                request.Abandon("the stream's node is starting", RefusalCode.Stopping);
+                break;
+            case ApplyFailed failed:
+                Fail(failed.Reason, failed.Cause);
+                break;
+            case RecoveredEvents or RecoveryFinished or StateMachineReady or ISnapshotReport:
+                if (start.Take(message) is { } core)
+                {
+                    Begin(core, start);
+                }
+
+                break;
+            case RaftInput or StrangerFrame or SpeaksFromElsewhere or ForwardedAnswers or TracedEntries or IFeatureInput or MachineReports:
+                // Peers do not know that this member is not there yet.
+                break;
+            default:
+                OnAlways(message);
+                break;
+        }
+    }
+
+    private void Begin(RaftCore core, NodeStart start)
+    {
+        Core = core;
+        _start = null;
+        _peers.Start();
+        _storage.Start(start);
+        _environment.Watcher?.OnStarted(core);
+        _features.Start();
+        Step(new RaftInput.Start());
+        _features.Step(start.Verdict);
+        _drain.ShutDownIfAsked();
+        Link.Gate.Open(Self, _peers.Channels.Actors);
+        _peers.Missing.Start();
+        Context.Parent.Tell(NodeStarted.Instance);
     }
 
     private void OnRunning(object message)
@@ -237,24 +254,19 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
         switch (message)
         {
             case ClientRequest request:
-                Take(request);
+                _requests.Take(request);
                 break;
             case FlushRequests:
-                Flush();
-                break;
-            case CommitsTellable:
-                _commitNotice.Send();
+                _requests.Flush();
                 break;
             case RaftInput.Received received:
                 OnReceived(received);
                 break;
             case RaftInput.Durable durable:
-                _writes.OnDurable(durable.Mark);
-                Step(durable);
-                _snapshots.OnDurable();
+                _storage.OnDurable(durable);
                 break;
             case RaftInput.Applied applied:
-                OnApplied(applied);
+                _apply.OnApplied(applied);
                 break;
             case TimerTick tick:
                 _timerLag.Note(Now, tick.Deadline);
@@ -264,140 +276,82 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
                 Step(input);
                 break;
             case ClockDue:
-                _sessionTime.OnClockDue(_proposals.IsStopping);
-                break;
-            case JournalRead read:
-                _journalReads.OnRead(read);
-                break;
-            case JournalReadFailed failed:
-                _journalReads.OnFailed(failed);
-                break;
-            case SnapshotUnreadable unreadable:
-                _unreadable.OnSnapshotUnreadable(unreadable);
+                _sessionTime.OnClockDue(_requests.IsStopping);
                 break;
             case ForwardedAnswers answers:
-                _proposals.OnForwardedAnswers(answers);
+                _requests.OnForwardedAnswers(answers);
                 break;
             case PeerDrained drained:
-                if (_formerFollowers.OnDrained(drained.Peer))
+                _drain.OnDrained(drained.Peer);
+                break;
+            case LookForMembers:
+                _peers.Missing.Look();
+                _health.LogChange();
+                _requests.ReviewPages();
+                break;
+            case SweepRequests:
+                _requests.Sweep();
+                _drain.Continue();
+                break;
+            default:
+                if (!_apply.Receive(message) && !_storage.Receive(message) && !_peers.Receive(message, Sender))
                 {
-                    EndWhenDrained();
+                    OnAlways(message);
                 }
 
                 break;
-            case TracedEntries traced:
-                _traces.Expect(traced);
+        }
+    }
+
+    /// <summary>What matters while the node starts, too.</summary>
+    private void OnAlways(object message)
+    {
+        switch (message)
+        {
+            case SessionsReport sessions:
+                _sessionTime.OnSessions(sessions);
                 break;
-            case StrangerFrame stranger:
-                _channels.OnStranger(stranger, Sender);
+            case UserMessageReceived userMessage when _start is null && !_apply.HasEnded:
+                _children.StateMachine.Tell(userMessage);
                 break;
-            case RetireChannel retire:
-                _channels.OnRetire(retire.Peer);
+            case UserMessageReceived userMessage:
+                userMessage.Room.Release(userMessage.Data.Length);
+                _environment.Traffic.DroppedUserMessage();
                 break;
-            case SpeaksFromElsewhere elsewhere:
-                _missing.OnSpeaksFromElsewhere(elsewhere);
+            case PeerReachability reachability:
+                OnReachability(reachability);
                 break;
-            case LookForMembers:
-                _missing.Look();
-                _health.LogChange();
-                _pages.Review();
+            case JournalFailed failed:
+                Fail(failed.Reason, failed.Cause);
                 break;
-            case SweepRequests:
-                Sweep();
+            case BeginShutdown:
+                _drain.ShutDownIfAsked();
                 break;
-            case StateRestored restored:
-                _features.OnSnapshotReport(restored);
-                _snapshots.OnRestored(restored);
-                OnApplied(new RaftInput.Applied(restored.Index));
+            case StopNode:
+                _drain.Begin();
                 break;
-            case ISnapshotReport report:
-                _features.OnSnapshotReport(report);
-                _snapshots.OnReport(report);
-                break;
-            case IFeatureInput input:
-                OnFeatureInputs(input);
-                break;
-            case MachineReports reports:
-                OnFeatureInputs(reports.Inputs);
-                break;
-            case ApplyFailed failed:
-                OnApplyFailed(failed);
+            case Terminated terminated:
+                OnChildEnded(terminated.ActorRef);
                 break;
             default:
-                OnAlways(message);
+                Unhandled(message);
                 break;
         }
     }
 
-    private void Take(ClientRequest request)
+    private void OnEnding(object message)
     {
-        if (request.IsAnswered)
+        switch (message)
         {
-            return;
-        }
-
-        if (_proposals.IsStopping && request is not PendingStatus)
-        {
-            request.Abandon("the stream is being stopped", RefusalCode.Stopping);
-            return;
-        }
-
-        if (_pages.TryTake(request))
-        {
-            return;
-        }
-
-        if (request is not PendingProposal proposal)
-        {
-            EnsureSweep();
-            Serve(request);
-            return;
-        }
-
-        EnsureSweep(proposal);
-        if (_proposals.Take(proposal))
-        {
-            _proposals.Flush();
-        }
-        else
-        {
-            QueueFlush();
-        }
-    }
-
-    /// <summary>
-    /// A marker behind the requests that are in the mailbox already: what has gathered when it arrives becomes one batch. No timer, no
-    /// added delay.
-    /// </summary>
-    private void QueueFlush()
-    {
-        if (!_isFlushQueued)
-        {
-            _isFlushQueued = true;
-            Self.Tell(FlushRequests.Instance);
-        }
-    }
-
-    private void Flush()
-    {
-        _isFlushQueued = false;
-        _proposals.Flush();
-        _reads.Flush();
-    }
-
-    private void OnReceived(RaftInput.Received received)
-    {
-        Step(received);
-        if (received.Message is RequestVoteReply reply)
-        {
-            // The core holds back the vote of a member that it has not met. If the introduction is lost, only another answer repeats it.
-            _election.Tell(new VoteAnswered(received.From, reply.RequestTerm, reply.PreVote, !_core.AwaitsVoteOf(received.From)));
-        }
-
-        _health.OnReceived(received);
-        if (received.Message is ReadIndexRequest)
-        {
-            _commitNotice.OnReadIndexRequest();
+            case ClientRequest request:
+                request.AbandonUnserved();
+                break;
+            case EndTimedOut:
+                Context.Stop(Self);
+                break;
+            case Terminated terminated when terminated.ActorRef.Equals(_children.StateMachine):
+                Context.Stop(Self);
+                break;
         }
     }
 
@@ -406,67 +360,30 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
         switch (effect)
         {
             case Effect.Persist persist:
-                Persist(persist);
+                _storage.Persist(persist);
                 break;
             case Effect.Send send:
-                if (_channels.Actors.TryGetValue(send.To, out IActorRef? channel))
-                {
-                    channel.Tell(_appends.Share(send.Message));
-                }
-
-                break;
-            case Effect.ProposalAccepted accepted:
-                _proposals.OnAccepted(accepted);
-                break;
-            case Effect.ProposalRefused refused:
-                _proposals.OnRefused(refused);
+                _peers.Send(send);
                 break;
             case Effect.Commit commit:
-                _proposals.OnCommit();
-                _applying.Add(commit);
-                Apply();
-                _operators.OnCommit();
-                break;
-            case Effect.ReadReady ready:
-                _reads.OnReady(ready);
-                break;
-            case Effect.ReadRefused refused:
-                _reads.OnRefused(refused);
-                break;
-            case Effect.ReadEntries read:
-                _journalReads.Read(read);
+                _apply.OnCommit(commit);
                 break;
             case Effect.StartTimer or Effect.StopTimer or Effect.BeginVoteRound or Effect.EndVoteRound:
-                _election.Tell(effect);
-                break;
-            case Effect.Quiesced quiesced:
-                Rest(quiesced);
-                break;
-            case Effect.Resumed:
-                Resume();
-                break;
-            case Effect.SendSnapshot send:
-                _snapshots.Send(send);
-                break;
-            case Effect.StopSendingSnapshot or Effect.SnapshotAcknowledged or Effect.StoreSnapshotBlock:
-                _snapshotActor.Tell(effect);
-                break;
-            case Effect.SnapshotNeeded needed:
-                _unreadable.OnSnapshotNeeded(needed.Peer);
-                break;
-            case Effect.RestoreState restore:
-                _snapshots.Restore(restore.Snapshot);
+                _children.Election.Tell(effect);
                 break;
             case Effect.RoleChanged change:
-                OnRoleChanged(change);
+                _roles.OnRoleChanged(change);
                 break;
             case Effect.MembershipChanged change:
-                _features.Step(new MembershipChanged());
-                OnMembershipChanged(change);
+                _roles.OnMembershipChanged(change);
+                break;
+            case Effect.RecoveryDone:
+                // It changes this member's identity, and answers the operator.
+                _peers.Run(effect);
+                _requests.Run(effect);
                 break;
             default:
-                // The end of a forced recovery concerns both.
-                if (!(_identity.Run(effect) | _operators.Run(effect)))
+                if (!_requests.Run(effect) && !_storage.Run(effect) && !_peers.Run(effect))
                 {
                     throw new RaftActorsException($"The effect {effect.GetType().Name} is not supported.");
                 }
@@ -475,62 +392,78 @@ internal sealed partial class NodeActor : UntypedActor, IWithTimers, INode, ICha
         }
     }
 
-    private void Persist(Effect.Persist persist)
+    private void OnReceived(RaftInput.Received received)
     {
-        if (persist.Event is EntriesAppended entries)
+        Step(received);
+        if (received.Message is RequestVoteReply reply)
         {
-            // Before anybody gets the batch: the journal and the peers see the same.
-            BatchPacking.Pack(entries.Batch, _link.Settings);
-            _features.Step(new EntriesLogged(entries.Batch));
+            // The core holds back the vote of a member that it has not met. If the introduction is lost, only another answer repeats it.
+            _children.Election.Tell(new VoteAnswered(received.From, reply.RequestTerm, reply.PreVote, !Core.AwaitsVoteOf(received.From)));
         }
 
-        _writes.Add(persist);
-        if (_tail is null)
+        _health.OnReceived(received);
+        if (received.Message is ReadIndexRequest)
         {
-            _journal.Tell(persist);
+            _apply.Notice.OnReadIndexRequest();
+        }
+    }
+
+    private void OnReachability(PeerReachability reachability)
+    {
+        _peers.Channels.OnReachability(reachability);
+        if (_start is null && !reachability.Reachable)
+        {
+            _requests.OnUnreachable(reachability.Peer);
+            Step(new RaftInput.PeerUnreachable(reachability.Peer));
+        }
+    }
+
+    private void OnChildEnded(IActorRef child)
+    {
+        if (child.Equals(_children.Journal))
+        {
+            Fail("the actor of the journal ended unexpectedly", null);
+        }
+        else if (child.Equals(_children.StateMachine))
+        {
+            _apply.OnActorEnded(_peers.Channels.Actors.Keys);
         }
         else
         {
-            _tail.Add(persist);
+            // It was restarted too often: restart the stream, with backoff.
+            throw new RaftActorsException($"{child.Path.Name} of stream {Link.Id} was restarted too often.");
         }
     }
 
-    /// <summary>Gives the state machine as much of what is committed as it may have now.</summary>
-    private void Apply()
+    private void EndDrained()
     {
-        if (!_isEnding && _applying.TakeNext(_features) is { } runs)
-        {
-            _stateMachine.Tell(runs);
-        }
+        Context.Parent.Tell(NodeDrained.Instance);
+        End("the stream has been stopped", RefusalCode.Stopping, null);
     }
 
-    private void OnApplied(RaftInput.Applied applied)
+    private void End(string reason, RefusalCode code, Exception? cause)
     {
-        _applying.OnApplied(applied.Index);
-        _link.Status.AppliedIndex = applied.Index;
-        Step(applied);
-        Apply();
-        _health.OnApplied();
-        _snapshots.TakeWhenDue();
-        _commitNotice.OnApplied();
-        _pages.Review();
-        OnFeatureInputs(EntriesApplied.Instance);
-    }
-
-    /// <summary>Any input of the features may release committed entries or proposals that they have held back.</summary>
-    private void OnFeatureInputs(params ReadOnlySpan<IFeatureInput> inputs)
-    {
-        foreach (IFeatureInput input in inputs)
+        IsEnding = true;
+        _inputs.Clear();
+        Link.Status.Leading.SetElected(Term.Zero, Context.System.EventStream);
+        Link.Gate.Close(Self, reason, code);
+        _requests.AbandonAll(reason, code);
+        _peers.Missing.Stop();
+        _peers.Heartbeats.Stop();
+        _children.StopTimersAndTransfers();
+        foreach (IActorRef child in _peers.Replicators.Append(_children.Journal))
         {
-            _features.Step(input);
+            Context.Stop(child);
         }
 
-        Apply();
-        if (_gate.IsHolding)
+        if (_apply.HasEnded)
         {
-            QueueFlush();
+            Context.Stop(Self);
+            return;
         }
-    }
 
-    private IActorRef Start(Props props, string name) => Context.Watch(Context.ActorOf(props, name));
+        // The state machine gets its last calls in order, before it is stopped with everything else.
+        _children.StateMachine.Tell(new ShutdownStateMachine(reason, cause));
+        Timers.StartSingleTimer(EndTimedOut.Instance, EndTimedOut.Instance, LastCalls);
+    }
 }

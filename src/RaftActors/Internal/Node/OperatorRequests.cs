@@ -15,6 +15,8 @@ internal sealed class OperatorRequests(INode node, MemberChannels channels, Snap
     private readonly List<PendingMembershipChange> _changesTooEarly = [];
     private readonly List<PendingTransferRequest> _handedOver = [];
     private long _ticket;
+    private bool _hasRole;
+    private bool _isElectionRequested;
 
     private StreamId Id => node.Link.Id;
 
@@ -58,6 +60,11 @@ internal sealed class OperatorRequests(INode node, MemberChannels channels, Snap
                 break;
             case PendingTruncation truncation:
                 Truncate(truncation);
+                break;
+            case PendingElection election when !_hasRole:
+                // The core ignores it until its incarnation is on disk, which is when it announces its first role.
+                _isElectionRequested = true;
+                election.Done();
                 break;
             case PendingElection election:
                 node.Step(new RaftInput.Campaign());
@@ -113,6 +120,16 @@ internal sealed class OperatorRequests(INode node, MemberChannels channels, Snap
         PendingMembershipChange[] early = [.. _changesTooEarly.Where(static c => !c.IsAnswered)];
         _changesTooEarly.Clear();
         Array.ForEach(early, Take);
+    }
+
+    public void OnRoleChanged()
+    {
+        _hasRole = true;
+        if (_isElectionRequested)
+        {
+            _isElectionRequested = false;
+            node.Step(new RaftInput.Campaign());
+        }
     }
 
     public void OnLeadershipLost()

@@ -47,6 +47,11 @@ internal sealed class Proposals(
     /// <summary>The stream is being stopped: nothing waits for a leader any more.</summary>
     public bool IsStopping { get; private set; }
 
+    /// <inheritdoc cref="CommandGate.IsHolding"/>
+    public bool IsHolding => gate?.IsHolding == true;
+
+    public ForwardedProposals Forwarded => forwarded;
+
     /// <summary>Takes a proposal.</summary>
     /// <returns>True when a batch is full, and <see cref="Flush"/> should not wait for more.</returns>
     public bool Take(PendingProposal proposal)
@@ -70,7 +75,7 @@ internal sealed class Proposals(
             if (node.Core.Role == Role.Leader)
             {
                 Propose();
-                if (gate?.IsHolding == true)
+                if (IsHolding)
                 {
                     return;
                 }

@@ -1,0 +1,167 @@
+using Akka.Actor;
+using RaftActors.Features;
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.Compaction;
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.FeatureHosting;
+using RaftActors.Internal.Health;
+using RaftActors.Internal.Log;
+using RaftActors.Internal.Snapshots;
+using RaftActors.Internal.StateMachine;
+
+namespace RaftActors.Internal.Node;
+
+/// <summary>Gives committed entries to the state machine's actor, and acts on what it reports: progress, snapshots and failures.</summary>
+internal sealed class ApplyLoop(
+    INode node,
+    IActorRef stream,
+    NodeChildren children,
+    Applying applying,
+    NodeRequests requests,
+    Proposals proposals,
+    OperatorRequests operators,
+    SnapshotSchedule snapshots,
+    MemberHealth health,
+    FeatureHost features)
+{
+    public CommitNotice Notice { get; } = new(node);
+
+    /// <inheritdoc cref="Applying.HasEnded"/>
+    public bool HasEnded => applying.HasEnded;
+
+    public void OnCommit(Effect.Commit commit)
+    {
+        proposals.OnCommit();
+        applying.Add(commit);
+        Apply();
+        operators.OnCommit();
+    }
+
+    public void OnApplied(RaftInput.Applied applied)
+    {
+        applying.OnApplied(applied.Index);
+        node.Link.Status.AppliedIndex = applied.Index;
+        node.Step(applied);
+        Apply();
+        health.OnApplied();
+        snapshots.TakeWhenDue();
+        Notice.OnApplied();
+        requests.ReviewPages();
+        OnFeatureInputs(EntriesApplied.Instance);
+    }
+
+    /// <summary>Handles a message if it is about the state, its snapshots or the features.</summary>
+    public bool Receive(object message)
+    {
+        switch (message)
+        {
+            case CommitsTellable:
+                Notice.Send();
+                return true;
+            case StateRestored restored:
+                features.OnSnapshotReport(restored);
+                snapshots.OnRestored(restored);
+                OnApplied(new RaftInput.Applied(restored.Index));
+                return true;
+            case ISnapshotReport report:
+                features.OnSnapshotReport(report);
+                snapshots.OnReport(report);
+                return true;
+            case IFeatureInput input:
+                OnFeatureInputs(input);
+                return true;
+            case MachineReports reports:
+                OnFeatureInputs(reports.Inputs);
+                return true;
+            case ApplyFailed failed:
+                OnApplyFailed(failed);
+                return true;
+            default:
+                return false;
+        }
+    }
+
+    public void OnActorEnded(IEnumerable<NodeId> peers)
+    {
+        applying.HasEnded = true;
+        RaftActorsException cause = new("The state machine's actor ended unexpectedly.");
+        if (node.Core is null)
+        {
+            node.Fail(cause.Message, cause);
+            return;
+        }
+
+        // What was in its mailbox is gone: nobody else answers it, or tells that its room is free.
+        foreach (NodeId peer in peers)
+        {
+            node.Link.Status.Peer(peer).RenewIncoming();
+        }
+
+        requests.AbandonWhatNeedsState(cause.Message);
+        OnApplyFailed(new ApplyFailed(cause.Message, cause, node.Core.AppliedIndex));
+    }
+
+    /// <summary>Gives the state machine as much of what is committed as it may have now.</summary>
+    private void Apply()
+    {
+        if (!node.IsEnding && applying.TakeNext(features) is { } runs)
+        {
+            children.StateMachine.Tell(runs);
+        }
+    }
+
+    /// <summary>Any input of the features may release committed entries or proposals that they have held back.</summary>
+    private void OnFeatureInputs(params ReadOnlySpan<IFeatureInput> inputs)
+    {
+        foreach (IFeatureInput input in inputs)
+        {
+            features.Step(input);
+        }
+
+        Apply();
+        requests.RetryHeld();
+    }
+
+    private void OnApplyFailed(ApplyFailed failed)
+    {
+        if (applying.HasStopped)
+        {
+            return;
+        }
+
+        applying.OnFailed(failed);
+        features.Step(new ApplyStopped(failed.Reason, failed.Suspects?.ToEntryRun()));
+        snapshots.OnStateMachineFailed();
+        node.Step(new RaftInput.StateMachineFailed());
+        if (failed.IsStoreDiscarded)
+        {
+            LogLines.StateMachineFailed(node.Log, failed.Cause, node.Link.Id, node.Link.Self, failed.Reason);
+            node.Restart("its state store is damaged");
+        }
+        else
+        {
+            Report(failed);
+        }
+    }
+
+    /// <summary>
+    /// Only a failure is published as <see cref="StreamFailed"/>. Programs exit on that event, and a member that waits for an upgrade or a
+    /// rebuild has to keep voting.
+    /// </summary>
+    private void Report(ApplyFailed failed)
+    {
+        switch (failed.Health)
+        {
+            case StreamHealth.Failed:
+                LogLines.StateMachineFailed(node.Log, failed.Cause, node.Link.Id, node.Link.Self, failed.Reason);
+                stream.Tell(new StateMachineFailed(failed.Reason, failed.Cause, failed.Suspects is not null));
+                break;
+            case StreamHealth.NeedsUpgrade:
+                ReplicaLogLines.NeedsUpgrade(node.Log, node.Link.Id, node.Link.Self, failed.Reason);
+                break;
+            case StreamHealth.Diverged:
+                ReplicaLogLines.Diverged(node.Log, node.Link.Id, node.Link.Self, failed.Reason);
+                break;
+        }
+    }
+}

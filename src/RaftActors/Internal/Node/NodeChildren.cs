@@ -1,0 +1,48 @@
+using Akka.Actor;
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.Log;
+using RaftActors.Internal.NodeServices;
+using RaftActors.Internal.Snapshots;
+using RaftActors.Internal.StateMachine;
+
+namespace RaftActors.Internal.Node;
+
+/// <summary>The actors below a node, which it watches.</summary>
+internal sealed class NodeChildren
+{
+    private readonly IActorContext _context;
+
+    public NodeChildren(IActorContext context, StreamLink link, NodeEnvironment environment, Lazy<SnapshotStorage> storage)
+    {
+        _context = context;
+        StateMachine = Start(FsmCallerActor.Props(link, environment), NodeSupervision.StateMachine);
+        Journal = Start(LogActor.Props(link.Id, link.Self, environment, link.Settings), NodeSupervision.Journal);
+        Snapshots = Start(SnapshotActor.Props(link, environment.Clock, storage), NodeSupervision.Snapshots);
+    }
+
+    public IActorRef StateMachine { get; }
+
+    public IActorRef Journal { get; }
+
+    public IActorRef Snapshots { get; private set; }
+
+    public IActorRef Election { get; private set; } = ActorRefs.Nobody;
+
+    public IActorRef Start(Props props, string name) => _context.Watch(_context.ActorOf(props, name));
+
+    public void StartElection(Props props) => Election = Start(props, "election");
+
+    /// <summary>Stops a child whose end is no failure.</summary>
+    public void Retire(IActorRef child) => _context.Stop(_context.Unwatch(child));
+
+    /// <summary>Later messages for these two actors are dropped, so that they do not show as dead letters.</summary>
+    public void StopTimersAndTransfers()
+    {
+        if (!Election.IsNobody())
+        {
+            _context.Stop(Election);
+            _context.Stop(Snapshots);
+            Election = Snapshots = ActorRefs.Nobody;
+        }
+    }
+}

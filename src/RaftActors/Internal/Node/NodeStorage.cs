@@ -1,0 +1,96 @@
+using Akka.Actor;
+using RaftActors.Features;
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.Compaction;
+using RaftActors.Internal.Compression;
+using RaftActors.Internal.FeatureHosting;
+using RaftActors.Internal.Journaling;
+using RaftActors.Internal.Log;
+using RaftActors.Internal.Snapshots;
+
+namespace RaftActors.Internal.Node;
+
+/// <summary>Carries out what the core wants from the journal and the snapshot store, and gives it their answers.</summary>
+internal sealed class NodeStorage(
+    INode node, NodeChildren children, JournalWrites writes, JournalReads reads, SnapshotSchedule snapshots, FeatureHost features)
+{
+    private readonly UnreadableStorage _unreadable = new(node, snapshots);
+    private JournalTail? _tail;
+
+    public void Start(NodeStart start)
+    {
+        _tail = start.Tail;
+        snapshots.Start(start.Snapshot, start.SnapshotBytes, start.IsNewestUnusable, start.MayHaveUnfinishedSnapshots);
+    }
+
+    public void Persist(Effect.Persist persist)
+    {
+        if (persist.Event is EntriesAppended entries)
+        {
+            // Before anybody gets the batch: the journal and the peers see the same.
+            BatchPacking.Pack(entries.Batch, node.Link.Settings);
+            features.Step(new EntriesLogged(entries.Batch));
+        }
+
+        writes.Add(persist);
+        if (_tail is null)
+        {
+            children.Journal.Tell(persist);
+        }
+        else
+        {
+            _tail.Add(persist);
+        }
+    }
+
+    public void OnDurable(RaftInput.Durable durable)
+    {
+        writes.OnDurable(durable.Mark);
+        node.Step(durable);
+        snapshots.OnDurable();
+    }
+
+    /// <summary>Handles a message if it is the outcome of a read.</summary>
+    public bool Receive(object message)
+    {
+        switch (message)
+        {
+            case JournalRead read:
+                reads.OnRead(read);
+                return true;
+            case JournalReadFailed failed:
+                reads.OnFailed(failed);
+                return true;
+            case SnapshotUnreadable unreadable:
+                _unreadable.OnSnapshotUnreadable(unreadable);
+                return true;
+            default:
+                return false;
+        }
+    }
+
+    /// <summary>Carries out an effect if it is about stored entries or snapshots.</summary>
+    public bool Run(Effect effect)
+    {
+        switch (effect)
+        {
+            case Effect.ReadEntries read:
+                reads.Read(read);
+                return true;
+            case Effect.SendSnapshot send:
+                snapshots.Send(send);
+                return true;
+            case Effect.StopSendingSnapshot or Effect.SnapshotAcknowledged or Effect.StoreSnapshotBlock:
+                children.Snapshots.Tell(effect);
+                return true;
+            case Effect.SnapshotNeeded needed:
+                _unreadable.OnSnapshotNeeded(needed.Peer);
+                return true;
+            case Effect.RestoreState restore:
+                snapshots.Restore(restore.Snapshot);
+                return true;
+            default:
+                return false;
+        }
+    }
+}

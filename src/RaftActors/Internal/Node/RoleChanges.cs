@@ -1,0 +1,96 @@
+using Akka.Actor;
+using Akka.Event;
+using RaftActors.Configuration;
+using RaftActors.Features;
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.FeatureHosting;
+using RaftActors.Internal.Health;
+using RaftActors.Internal.MemberState;
+using RaftActors.Internal.Snapshots;
+using RaftActors.Internal.StateMachine;
+
+namespace RaftActors.Internal.Node;
+
+/// <summary>Tells the parts of a node, its state machine and the actor system who leads and who belongs to the stream.</summary>
+internal sealed class RoleChanges(
+    INode node,
+    RaftClock clock,
+    EventStream events,
+    NodeChildren children,
+    NodePeers peers,
+    FormerFollowers formerFollowers,
+    NodeRequests requests,
+    OperatorRequests operators,
+    SessionTime sessionTime,
+    Applying applying,
+    MemberHealth health,
+    FeatureHost features)
+{
+    // Only to tell what has changed. The core knows who leads, and the link publishes it for other threads.
+    private Effect.RoleChanged? _lastRole;
+
+    public void OnRoleChanged(Effect.RoleChanged change)
+    {
+        bool lostTerm = _lastRole is { Role: Role.Leader } last && (change.Role != Role.Leader || change.Term != last.Term);
+        bool isNewLeader = change.Leader != (_lastRole?.Leader ?? NodeId.None);
+        if ((change.Role, change.Term, change.Leader) != (_lastRole?.Role, _lastRole?.Term, _lastRole?.Leader))
+        {
+            peers.Heartbeats.OnChanged();
+            features.Step(new RoleChanged());
+        }
+
+        if (lostTerm)
+        {
+            formerFollowers.OnLeadershipLost(_lastRole!.Term);
+        }
+
+        _lastRole = change;
+        node.Link.Status.Leading.SetElected(change.Role == Role.Leader ? change.Term : Term.Zero, events);
+        if (!change.Leader.IsNone && (change.Leader, change.Term) != (node.Link.Status.Leader?.Leader, node.Link.Status.Leader?.Term))
+        {
+            node.Link.Status.Leader =
+                new KnownLeader(change.Leader, node.Now, node.Core.Membership) { Term = change.Term, Date = clock.Date };
+        }
+
+        operators.OnRoleChanged();
+        sessionTime.OnRoleChanged(change.Role);
+        LogLines.RoleChanged(node.Log, node.Link.Id, node.Link.Self, change);
+        bool takesCare = change.Role == Role.Leader && (node.Core.IsCaretaker || applying.Failure is not null);
+        children.StateMachine.Tell(new RoleNotice(change.Role, change.Term, change.Leader, change.Reason, takesCare));
+        node.Publish(new StreamRoleChanged(node.Link.Id, node.Link.Self, change.Role, change.Term, change.Leader, change.Reason));
+        if (lostTerm)
+        {
+            children.Snapshots.Tell(StopTransfers.Instance);
+            requests.OnLeadershipLost(change.Reason);
+        }
+
+        if (isNewLeader)
+        {
+            health.OnNewLeader();
+            node.Publish(new StreamLeaderChanged(node.Link.Id, node.Link.Self, change.Leader, change.Term));
+            requests.OnNewLeader(change.Leader, change.Term);
+        }
+
+        if (!change.Leader.IsNone)
+        {
+            if (isNewLeader)
+            {
+                RaftMeter.LeaderChanged(node.Link);
+            }
+
+            requests.RetryLeaderless();
+        }
+
+        health.LogChange();
+    }
+
+    public void OnMembershipChanged(Effect.MembershipChanged change)
+    {
+        features.Step(new MembershipChanged());
+        LogLines.MembershipChanged(node.Log, node.Link.Id, node.Link.Self, change);
+        peers.Channels.Adopt(node.Core.Membership);
+        node.Publish(new StreamMembershipChanged(node.Link.Id, node.Link.Self, change.Membership, change.Index));
+        health.LogChange();
+    }
+}

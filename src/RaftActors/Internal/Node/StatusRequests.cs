@@ -1,0 +1,82 @@
+using Akka.Actor;
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.FeatureHosting;
+using RaftActors.Internal.Health;
+using RaftActors.Internal.Journaling;
+using RaftActors.Internal.Peers;
+using RaftActors.Internal.StateMachine;
+
+namespace RaftActors.Internal.Node;
+
+/// <summary>Gathers a member's status from the parts of its node. The state machine's actor completes it, and answers.</summary>
+internal sealed class StatusRequests(
+    INode node,
+    NodeChildren children,
+    MemberChannels channels,
+    MemberHealth health,
+    TimerLag timerLag,
+    OpenProposals proposals,
+    Reads reads,
+    JournalWrites writes,
+    Applying applying,
+    FeatureHost features)
+{
+    public void Take(PendingStatus request)
+    {
+        RaftCore core = node.Core;
+        (StreamHealth state, string? why) = health.Read();
+        var peers = core.Peers.Select(p => new StreamPeerStatus(p.Id, p.Match, p.Next, p.State.ToString(), channels.IsReachable(p.Id)));
+        request.SoFar = new StreamStatus
+        {
+            Stream = node.Link.Id,
+            Name = node.Link.Definition.Name,
+            Node = node.Link.Self,
+            Role = core.Role,
+            Term = core.Term,
+            VotedFor = core.VotedFor,
+            Leader = core.Leader,
+            LeaderSince = core.Leader.IsNone ? null : node.Link.Status.Leader?.Date,
+            CommitIndex = core.CommitIndex,
+            CommitTerm = core.TermAt(core.CommitIndex) ?? Term.Zero,
+            Generation = core.Generation,
+            AppliedIndex = core.AppliedIndex,
+            LastEntry = core.LastEntry,
+            DurableIndex = core.DurableIndex,
+            SnapshotIndex = core.Snapshot?.Last.Index ?? LogIndex.Zero,
+            Membership = core.Membership,
+            Incarnation = core.Incarnation,
+            Identity = core.Identity,
+            IsLeaderLeaseValid = core.IsLeaderLeaseValid,
+            IsReadOnly = node.Link.Status.IsReadOnly,
+            HasLostJournal = core.HasLostJournal,
+            Peers = [.. peers],
+            Health = state,
+            HealthReason = why,
+            FailureReason = state == StreamHealth.Failed ? why : null,
+            IsReady = health.Serves(state) && !node.Link.Gate.IsShuttingDown && (core.Role != Role.Leader || core.IsReady),
+            LastPeerActivity = node.Link.Status.LastPeerActivity,
+            TimerLag = timerLag.Worst(node.Now),
+            Queues = new QueueSizes
+            {
+                OpenRequests = node.Link.Gate.OpenRequests,
+                WaitingForLeader = proposals.Leaderless,
+                Forwarded = proposals.Forwarded.Count,
+                Waiters = proposals.InLog,
+                ApplyQueue = core.CountEntries(core.AppliedIndex, core.CommitIndex),
+                JournalWrites = writes.Count,
+                JournalBytes = writes.Bytes,
+                JournalWriteTime = writes.AverageTime,
+                Reads = reads.Count,
+            },
+        };
+        request.SoFar = features.Complete(request.SoFar);
+        if (applying.HasEnded)
+        {
+            request.TimeOut();
+        }
+        else
+        {
+            children.StateMachine.Tell(new CompleteStatus(request));
+        }
+    }
+}
