@@ -9,7 +9,7 @@ using RaftActors.Configuration;
 using RaftActors.Hosting.Health;
 using RaftActors.Hosting.Logs;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.Subscriptions;
+using RaftActors.Internal.Readers;
 
 namespace RaftActors.Hosting;
 

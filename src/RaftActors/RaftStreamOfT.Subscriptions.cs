@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using RaftActors.Features.Commands;
 using RaftActors.Internal.Codecs;
-using RaftActors.Internal.Subscriptions;
+using RaftActors.Internal.Readers;
 
 namespace RaftActors;
 

@@ -1,6 +1,6 @@
 using Akka.Actor;
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.Streams;
+using RaftActors.Internal.Versions;
 
 namespace RaftActors;
 

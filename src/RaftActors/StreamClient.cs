@@ -3,8 +3,8 @@ using Akka.Actor;
 using RaftActors.Configuration;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Codecs;
+using RaftActors.Internal.Readers;
 using RaftActors.Internal.Sessions;
-using RaftActors.Internal.Subscriptions;
 
 namespace RaftActors;
 

@@ -2,8 +2,8 @@ using System.Collections.Concurrent;
 using Akka.Actor;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Codecs;
+using RaftActors.Internal.Readers;
 using RaftActors.Internal.Sessions;
-using RaftActors.Internal.Subscriptions;
 
 namespace RaftActors.Hosting.Catalog;
 

@@ -2,7 +2,7 @@ using Akka.Actor;
 using Akka.Event;
 using Microsoft.Extensions.DependencyInjection;
 using RaftActors.Internal.Codecs;
-using RaftActors.Internal.Subscriptions;
+using RaftActors.Internal.Readers;
 
 namespace RaftActors.Hosting.Leaders;
 

@@ -3,6 +3,7 @@ using RaftActors.Features.Readers;
 using RaftActors.Internal.Codecs;
 using RaftActors.Internal.TypedMachines;
 using RaftActors.Internal.Values;
+using RaftActors.Internal.Versions;
 using RaftActors.TestKit.Local;
 
 namespace RaftActors.TestKit;

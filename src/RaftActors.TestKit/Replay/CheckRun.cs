@@ -1,5 +1,6 @@
 using RaftActors.Features.Commands;
 using RaftActors.Internal.Codecs;
+using RaftActors.Internal.TypedMachines;
 using RaftActors.Internal.Values;
 
 namespace RaftActors.TestKit.Replay;

@@ -1,6 +1,6 @@
 using RaftActors.Features.Tables;
+using RaftActors.Internal.Readers;
 using RaftActors.Internal.Snapshots;
-using RaftActors.Internal.Subscriptions;
 
 namespace RaftActors.Tests.Formats;
 

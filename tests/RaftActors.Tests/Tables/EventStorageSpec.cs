@@ -1,7 +1,7 @@
 using RaftActors.Features.Commands;
 using RaftActors.Features.Readers;
 using RaftActors.Features.Tables;
-using RaftActors.Internal.Subscriptions;
+using RaftActors.Internal.Readers;
 
 namespace RaftActors.Tests.Tables;
 

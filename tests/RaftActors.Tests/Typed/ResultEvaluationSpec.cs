@@ -1,7 +1,7 @@
 using System.Collections.Frozen;
 using System.Collections.Immutable;
 using System.Runtime.Serialization;
-using RaftActors.Internal.Codecs;
+using RaftActors.Internal.TypedMachines;
 using RaftActors.Tests.Values;
 
 namespace RaftActors.Tests.Typed;

@@ -1,6 +1,6 @@
 using Akka.Actor;
 using Akka.Actor.Dsl;
-using RaftActors.Internal.Subscriptions;
+using RaftActors.Internal.Readers;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Support;
 

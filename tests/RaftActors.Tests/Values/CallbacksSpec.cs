@@ -1,5 +1,5 @@
 using System.Runtime.Serialization;
-using RaftActors.Internal.Codecs;
+using RaftActors.Internal.TypedMachines;
 
 namespace RaftActors.Tests.Values;
 

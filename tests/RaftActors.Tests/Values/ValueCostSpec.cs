@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using RaftActors.Internal.Codecs;
+using RaftActors.Internal.TypedMachines;
 using RaftActors.Internal.Values;
 using RaftActors.Tests.Shared;
 using Xunit.Abstractions;

@@ -6,8 +6,8 @@ using RaftActors.Features.Versions;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.MemberState;
 using RaftActors.Internal.NodeServices;
+using RaftActors.Internal.Readers;
 using RaftActors.Internal.Snapshots;
-using RaftActors.Internal.Subscriptions;
 using RaftActors.Internal.Timing;
 using RaftActors.Persistence;
 

@@ -70,39 +70,6 @@ internal static class KeyedCommand
     /// <summary>The last word of an outline with namesakes.</summary>
     public static string PlacesIn(ReadOnlySpan<byte> command) => $"={ValueDigest.WithFullNames(command):x}";
 
-    /// <summary>The reply to a command whose key is in use.</summary>
-    public static byte[] Answer(IdempotencyTable.Record first, ReadOnlyMemory<byte> command, IdempotencyTable keys, MachineCodec codec)
-    {
-        bool isSameContent = first.Command == DigestOf(command.Span);
-        if (isSameContent && (first.Outline is null || first.Outline == OutlineOf(command.Span, keys)))
-        {
-            return first.Reply;
-        }
-
-        try
-        {
-            if (command.Span is [ValueFormat.Kind, ..] && new EarlierForms(codec, command, first.Outline).Include(first.Command))
-            {
-                return first.Reply;
-            }
-        }
-        catch (InvalidDataException)
-        {
-            // The first command could be read, so this is another one.
-        }
-        catch (Exception e) when (e is not OutOfMemoryException)
-        {
-            // Told that its key was reused, a caller would take a new one and have the command applied twice.
-            return ObjectCodec.EncodeRefusal(
-                RefusalCode.VersionNotEffective,
-                $"the idempotency key '{first.Key}' is in use, and this build of the application cannot compare the two commands. "
-                + $"Do not take a new key for the same request. {e.Message}");
-        }
-
-        return ObjectCodec.EncodeRefusal(
-            RefusalCode.IdempotencyKeyReused, $"the idempotency key '{first.Key}' was already used with another command");
-    }
-
     private static bool HasNamesakes(ReadOnlySpan<char> outline) => outline.Count('/') > 1
         && outline.ToString().Split(' ').Where(name => TypeNames.IsOwnType(name))
             .CountBy(name => Encoding.UTF8.GetString(ValueDigest.SimpleName(Encoding.UTF8.GetBytes(name)))).Any(same => same.Value > 1);

@@ -8,6 +8,7 @@ using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Log;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.StateMachine;
+using RaftActors.Internal.Versions;
 using RaftActors.Internal.Wire;
 
 namespace RaftActors.Internal.Compaction;

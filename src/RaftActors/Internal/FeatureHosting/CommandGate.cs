@@ -1,10 +1,10 @@
 using RaftActors.Features.Commands;
 using RaftActors.Features.Versions;
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.Codecs;
 using RaftActors.Internal.StateMachine;
 using RaftActors.Internal.TypedMachines;
 using RaftActors.Internal.Values;
+using RaftActors.Internal.Versions;
 
 namespace RaftActors.Internal.FeatureHosting;
 

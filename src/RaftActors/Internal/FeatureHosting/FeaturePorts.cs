@@ -2,9 +2,9 @@ using Akka.Actor;
 using RaftActors.Internal.Compaction;
 using RaftActors.Internal.Health;
 using RaftActors.Internal.Peers;
+using RaftActors.Internal.Readers;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.StateMachine;
-using RaftActors.Internal.Subscriptions;
 
 namespace RaftActors.Internal.FeatureHosting;
 

@@ -13,9 +13,9 @@ using RaftActors.Internal.Journaling;
 using RaftActors.Internal.Log;
 using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Peers;
+using RaftActors.Internal.Readers;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.StateMachine;
-using RaftActors.Internal.Subscriptions;
 
 namespace RaftActors.Internal.Node;
 

@@ -1,5 +1,5 @@
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.Subscriptions;
+using RaftActors.Internal.Readers;
 
 namespace RaftActors.Internal.Node;
 

@@ -5,7 +5,7 @@ using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.FeatureHosting;
 using RaftActors.Internal.Journaling;
 using RaftActors.Internal.Peers;
-using RaftActors.Internal.Subscriptions;
+using RaftActors.Internal.Readers;
 
 namespace RaftActors.Internal.Node;
 

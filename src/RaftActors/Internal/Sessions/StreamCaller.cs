@@ -8,6 +8,7 @@ using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.MemberState;
 using RaftActors.Internal.Retries;
+using RaftActors.Internal.Versions;
 using RaftActors.Remoting;
 
 namespace RaftActors.Internal.Sessions;

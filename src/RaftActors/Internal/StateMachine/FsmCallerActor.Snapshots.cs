@@ -1,10 +1,10 @@
 using Akka.Actor;
 using RaftActors.Features.Tables;
 using RaftActors.Features.Versions;
-using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.TypedMachines;
+using RaftActors.Internal.Versions;
 using RaftActors.Persistence;
 
 namespace RaftActors.Internal.StateMachine;

@@ -12,6 +12,7 @@ using RaftActors.Internal.Node;
 using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Peers;
 using RaftActors.Internal.Sessions;
+using RaftActors.Internal.Versions;
 using RaftActors.Internal.Wire;
 using RaftActors.Remoting;
 using RaftActors.Storage;

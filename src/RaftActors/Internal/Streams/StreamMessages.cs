@@ -1,5 +1,4 @@
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.NodeServices;
 
 namespace RaftActors.Internal.Streams;
 
@@ -12,9 +11,6 @@ internal sealed record RemoveStream(StreamId Id, TaskCompletionSource Stopped)
     /// <summary>Which member, where one actor system runs several of the stream; none for the first of them.</summary>
     public NodeId Member { get; init; }
 }
-
-/// <summary>To the finalizer: an operator lifts the hold on the deployment that the nodes run now.</summary>
-internal sealed record FinalizeRequest(TimeSpan Timeout, TaskCompletionSource<RepairAnswer> Answer) : IFinalizerMessage;
 
 /// <summary>To a stream's actor: drain, hand over, stop.</summary>
 internal sealed record StopStream

@@ -2,6 +2,8 @@ using RaftActors.Features.Commands;
 using RaftActors.Features.Keys;
 using RaftActors.Features.Tables;
 using RaftActors.Internal.Codecs;
+using RaftActors.Internal.Values;
+using RaftActors.Internal.Versions;
 
 namespace RaftActors.Internal.TypedMachines;
 
@@ -19,7 +21,7 @@ internal static class EnvelopeRules
         NotApplied.Overloaded overloaded => ObjectCodec.EncodeOverload(overloaded.Reason),
         NotApplied.Invalid invalid => ObjectCodec.EncodeRefusal(RefusalCode.Invalid, invalid.Reason),
         KeyInUse used when codec is not null =>
-            KeyedCommand.Answer(used.First, CommandVersion.Unwrap(envelope.Command), tables.Get<IdempotencyTable>(), codec),
+            Answer(used.First, CommandVersion.Unwrap(envelope.Command), tables.Get<IdempotencyTable>(), codec),
         _ => [],
     };
 
@@ -32,5 +34,39 @@ internal static class EnvelopeRules
             ReadOnlySpan<byte> command = CommandVersion.Unwrap(envelope.Command).Span;
             keys.Add(new(tables.Time, KeyedCommand.DigestOf(command), envelope.Key, reply, KeyedCommand.OutlineOf(command, keys)));
         }
+    }
+
+    /// <summary>The reply to a command whose key is in use.</summary>
+    private static byte[] Answer(IdempotencyTable.Record first, ReadOnlyMemory<byte> command, IdempotencyTable keys, MachineCodec codec)
+    {
+        bool isSameContent = first.Command == KeyedCommand.DigestOf(command.Span);
+        if (isSameContent && (first.Outline is null || first.Outline == KeyedCommand.OutlineOf(command.Span, keys)))
+        {
+            return first.Reply;
+        }
+
+        try
+        {
+            if (command.Span is [ValueFormat.Kind, ..]
+                && new EarlierForms(codec.Command, codec.System, command, first.Outline).Include(first.Command))
+            {
+                return first.Reply;
+            }
+        }
+        catch (InvalidDataException)
+        {
+            // The first command could be read, so this is another one.
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // Told that its key was reused, a caller would take a new one and have the command applied twice.
+            return ObjectCodec.EncodeRefusal(
+                RefusalCode.VersionNotEffective,
+                $"the idempotency key '{first.Key}' is in use, and this build of the application cannot compare the two commands. "
+                + $"Do not take a new key for the same request. {e.Message}");
+        }
+
+        return ObjectCodec.EncodeRefusal(
+            RefusalCode.IdempotencyKeyReused, $"the idempotency key '{first.Key}' was already used with another command");
     }
 }

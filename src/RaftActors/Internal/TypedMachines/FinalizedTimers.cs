@@ -1,5 +1,5 @@
 using RaftActors.Features.Timers;
-using RaftActors.Internal.Codecs;
+using RaftActors.Internal.Versions;
 
 namespace RaftActors.Internal.TypedMachines;
 

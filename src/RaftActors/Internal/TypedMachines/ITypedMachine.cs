@@ -2,9 +2,9 @@ using System.Collections.Immutable;
 using RaftActors.Features.Tables;
 using RaftActors.Features.Timers;
 using RaftActors.Features.Versions;
-using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Stores;
 using RaftActors.Internal.Values;
+using RaftActors.Internal.Versions;
 
 namespace RaftActors.Internal.TypedMachines;
 

@@ -1,5 +1,4 @@
 using Akka.Actor;
-using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Threads;

@@ -9,6 +9,7 @@ using RaftActors.Features.Versions;
 using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Stores;
 using RaftActors.Internal.Values;
+using RaftActors.Internal.Versions;
 using RaftActors.Threads;
 
 namespace RaftActors.Internal.TypedMachines;

@@ -1,0 +1,28 @@
+using RaftActors.Features.Commands;
+using RaftActors.Internal.Codecs;
+using RaftActors.Internal.Values;
+
+namespace RaftActors.Internal.Readers;
+
+/// <summary>An entry that took effect and its events, as they are stored.</summary>
+internal readonly record struct AppliedEntry(LogIndex Index, ReadOnlyMemory<byte> Entry, byte[]? Events)
+{
+    /// <exception cref="RaftSerializationException">This application does not have its types.</exception>
+    public AppliedCommand<TCommand> Decode<TCommand>(ObjectCodec codec)
+    {
+        CommandEnvelope envelope = CommandEnvelope.Read(Entry);
+        try
+        {
+            TCommand command = (TCommand)codec.Decode(CommandVersion.Unwrap(envelope.Command), Declared<TCommand>.Shape, ValueUse.Request)!;
+            return new(Index, command, envelope.Time is { } time ? new DateTimeOffset(time, TimeSpan.Zero) : null)
+            {
+                Events = Events is null ? [] : codec.DecodeEvents(Events),
+            };
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            string type = TypeNames.Display(typeof(TCommand)) + (Events is null ? null : " with its events");
+            throw new RaftSerializationException($"Entry {Index} cannot be read as {type}. {e.Message}", e);
+        }
+    }
+}

@@ -1,0 +1,42 @@
+using RaftActors.Features.Machines;
+using RaftActors.Features.Readers;
+
+namespace RaftActors.Internal.Readers;
+
+/// <summary>Completes a page in the state machine's actor, which owns the events. Large events shorten the page.</summary>
+internal sealed record AttachEvents(PendingCommandPage Request, CommandPage Page) : MachineRequest
+{
+    public override void Run(AppliedState state)
+    {
+        try
+        {
+            EmittedEvents events = state.Tables!.Get<ReaderTable>().Events;
+
+            // They were dropped after the node had looked. It explains that on the next attempt.
+            Request.Answer(Request.After.Value < events.KnownAfter ? new PendingCommandPage.TryAgain() : Attach(events));
+            state.Publish();
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // The store has failed, or is being replaced.
+            Request.Answer(new PendingCommandPage.Failed(e.Message, MayPass: true));
+        }
+    }
+
+    private PendingCommandPage.Found Attach(EmittedEvents all)
+    {
+        Dictionary<long, byte[]> found = [];
+        (LogIndex last, long bytes) = (Page.Last, 0);
+        foreach ((long index, byte[] events) in all.After(Request.After.Value).TakeWhile(command => command.Index <= Page.Last.Value))
+        {
+            found[index] = events;
+            if ((bytes += events.Length) >= CommandPages.PageBytes)
+            {
+                last = new LogIndex(index);
+                break;
+            }
+        }
+
+        return new(Page with { Last = last, Events = found });
+    }
+}

@@ -1,0 +1,27 @@
+namespace RaftActors.Internal.Readers;
+
+/// <summary>Consecutive applied entries of a typed stream. The subscriber's thread picks out the commands.</summary>
+/// <param name="Batches">They hold the entries, and perhaps more at both ends.</param>
+/// <param name="First">The first entry.</param>
+/// <param name="Last">The last entry.</param>
+/// <param name="Ineffective">The entries among them that took no effect, ascending.</param>
+internal sealed record CommandPage(IReadOnlyList<EntryBatch> Batches, LogIndex First, LogIndex Last, List<long> Ineffective)
+{
+    /// <summary>The events by the index of their command; null if the stream has none, or they were not asked for.</summary>
+    public Dictionary<long, byte[]>? Events { get; init; }
+
+    /// <summary>Where the log continues, if the position before this page lies in a gap and so belongs to a lost history.</summary>
+    public LogIndex? GapEnd =>
+        Batches.FirstOrDefault(batch => First.Previous >= batch.FirstIndex && First.Previous < batch.FirstEntryIndex)?.FirstEntryIndex;
+
+    public IEnumerable<AppliedEntry> Commands() =>
+        Entries().Select(entry => new AppliedEntry(entry.Id.Index, entry.Data, Events?.GetValueOrDefault(entry.Id.Index.Value)));
+
+    /// <summary>The entries of the commands that took effect.</summary>
+    public IEnumerable<LogEntry> Entries() =>
+        from batch in Batches
+        from entry in batch
+        let index = entry.Id.Index
+        where entry.Kind == EntryKind.Normal && index >= First && index <= Last && Ineffective.BinarySearch(index.Value) < 0
+        select entry;
+}

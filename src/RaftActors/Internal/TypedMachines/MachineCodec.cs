@@ -1,0 +1,256 @@
+using System.Collections.Concurrent;
+using Akka.Actor;
+using RaftActors.Features.Commands;
+using RaftActors.Internal.Codecs;
+using RaftActors.Internal.Values;
+using RaftActors.Internal.Versions;
+
+namespace RaftActors.Internal.TypedMachines;
+
+/// <summary>The commands, replies and snapshots of one type of state machine. Thread-safe, except for <see cref="Form"/>.</summary>
+internal sealed class MachineCodec
+{
+    // A catalog starts many streams of one type.
+    private static readonly ConcurrentDictionary<(Type Machine, Type Command, Type Result), Lazy<BuildSchema>> Schemas = new();
+    private static readonly ConcurrentDictionary<(Type Machine, Type Command), Type[]> Declarations = new();
+
+    private readonly Lazy<BuildSchema> _schema;
+    private readonly ObjectCodec _codec;
+    private readonly Shape _result;
+    private readonly Shape _state;
+    private readonly Type? _withUnlistedCommands;
+    private readonly bool _areResultsPlain;
+
+    /// <exception cref="RaftSerializationException">One of the state machine's types cannot be stored.</exception>
+    public MachineCodec(ObjectCodec codec, Type machine, Type command, Type result)
+    {
+        bool isStreamed = machine.IsAssignableTo(typeof(IStreamedSnapshots));
+        Type? saved = isStreamed ? typeof(Stream) : ShapeAnalysis.ArgumentOf(machine, typeof(ISnapshotOf<>));
+        Type state = (isStreamed ? null : saved) ?? typeof(object);
+        ApplicationTypes.AddRoot(machine);
+        bool mayBeOld = ShapeAnalysis.ArgumentOf(machine, typeof(IStateMachine<>)) is null && !Handlers.IsTimed(machine);
+        Type[] declared = Declarations.GetOrAdd(
+            (machine, command), static key => [.. Handlers.ContractsOf(key.Machine), .. Handlers.EventsOf(key.Machine, key.Command)]);
+        codec.Values.Check([command, result, state, .. declared], mayBeOld);
+        Handlers.CheckComplete(machine);
+        _withUnlistedCommands = Handlers.HasUnlistedCommands(machine) ? machine : null;
+        _codec = codec;
+        Command = Shape.Of(command);
+        _result = Shape.Of(result);
+        _state = Shape.Of(state);
+        _areResultsPlain = ValueCodec.IsAlwaysPlain(result);
+        _schema = Schemas.GetOrAdd(
+            (machine, command, result),
+            new Lazy<BuildSchema>(() => new(machine, [command, result, .. declared], saved)));
+    }
+
+    public Shape Command { get; }
+
+    public ExtendedActorSystem System => _codec.System;
+
+    public BuildSchema Schema => _schema.Value;
+
+    /// <summary>How replies and snapshots are written during a deployment. Belongs to the state machine's actor.</summary>
+    public FinalizedForm? Form { get; set; }
+
+    /// <summary>Changes when a type or member of the commands or the state is added, removed or renamed, but not when it moves.</summary>
+    public ulong Contracts => ValueCodec.Fingerprint(Command.Type) + ValueCodec.Fingerprint(_state.Type);
+
+    /// <summary>False if one of Akka's serializers decides what belongs to the state.</summary>
+    public bool CanDigest => _codec.Values.CanDigest(_state.Type);
+
+    /// <summary>Null unless it is certain that the command has no handler, and would stop every member.</summary>
+    public string? WhyUnhandled(ReadOnlyMemory<byte> command)
+    {
+        if (_withUnlistedCommands is null || CommandVersion.Unwrap(command).Span is not ([ValueFormat.Kind, ..] and var value))
+        {
+            return null;
+        }
+
+        try
+        {
+            return Handlers.WhyUnhandled(_withUnlistedCommands, ValueFormat.ShapeOf(value, Command, out _).Type);
+        }
+        catch (Exception e) when (e is NewerVersionNeededException or InvalidDataException)
+        {
+            // A newer version may know the type. Members that do not will pause at the entry and say so.
+            return null;
+        }
+    }
+
+    public byte[] EncodeCommand(object command) => _codec.EncodeCommand(command, Command);
+
+    /// <summary>
+    /// During a deployment, an event is what the finalized build would emit: under its names, and without the members that it lacks.
+    /// Null if that build has no form for it. So all members have the same events, whichever build has applied the command.
+    /// </summary>
+    public byte[]? EncodeEvent(IRaftEvent emitted) => Finalized(_codec.Values.Encode(emitted, Shape.Any, ValueUse.Request));
+
+    /// <summary>The same for a stored event. One that this build cannot read stays as it is.</summary>
+    public byte[]? RewriteEvent(byte[] stored)
+    {
+        try
+        {
+            return Finalized(stored);
+        }
+        catch (Exception e) when (e is NewerVersionNeededException or InvalidDataException)
+        {
+            return stored;
+        }
+    }
+
+    public object DecodeCommand(ReadOnlyMemory<byte> command) => Decode(command, Command, ValueUse.Request);
+
+    public object DecodeQuery(ReadOnlyMemory<byte> query) => _codec.Decode(query, Shape.Any, ValueUse.Request)!;
+
+    public object DecodeState(ReadOnlyMemory<byte> state) => Decode(state, _state, ValueUse.State);
+
+    public byte[] EncodeResult(object? result, ReadOnlySpan<byte> command, Func<Exception, string?>? whyRejected = null) =>
+        _codec.EncodeReply(result, _result, command, "The command was applied, but its result cannot be returned.", Form, whyRejected);
+
+    /// <summary>
+    /// The last step of applying a command. Encoding can run the application's code, such as a lazy sequence, and that code can change the
+    /// state. So a result that nobody wants is left out only if it is plain data, and is otherwise encoded as on every other member.
+    /// </summary>
+    public byte[] Complete<TResult>(
+        TResult result, ReadOnlySpan<byte> command, bool isWanted, Func<Exception, string?>? whyRejected = null) =>
+        !isWanted && (_areResultsPlain || _codec.Values.IsPlainReply(result, command)) ? [] : EncodeResult(result, command, whyRejected);
+
+    public byte[] EncodeAnswer(object? answer, ReadOnlySpan<byte> query) =>
+        _codec.EncodeReply(answer, Shape.Any, query, "The answer to the query cannot be returned.", Form);
+
+    /// <summary>A snapshot that has been read back and compared.</summary>
+    public byte[] EncodeState(object state, bool exact)
+    {
+        byte[] bytes = EncodeState(state, exact, out Action? readBack);
+        readBack?.Invoke();
+        return bytes;
+    }
+
+    /// <summary>Does only the part of <see cref="EncodeState(object, bool)"/> during which the state must not change.</summary>
+    /// <exception cref="RaftSerializationException">Here or later: it cannot be encoded, or does not read back equal.</exception>
+    /// <exception cref="NotFinalizedException">Here or later: the finalized build, or this one, could not load it without loss.</exception>
+    public SavedState SaveState(object state, bool exact)
+    {
+        if (exact && _codec.Values.Capture(state, _state) is { } captured)
+        {
+            FinalizedForm? form = Form;
+            return new(captured.IsLarge(), (write, cancellation) => Write(captured, form, write, cancellation));
+        }
+
+        byte[] bytes = EncodeState(state, exact, out Action? readBack);
+        return new(CapturedState.IsLarge(bytes.Length), (write, _) =>
+        {
+            readBack?.Invoke();
+            write(bytes);
+        });
+    }
+
+    /// <inheritdoc cref="FinalizedRequests.Rewrite"/>
+    public byte[]? Rewrite(ReadOnlyMemory<byte> request, FinalizedForm? form, bool isExact = true, bool isTimer = false) =>
+        FinalizedRequests.Rewrite(request, Command, form, System, isExact, isTimer);
+
+    /// <inheritdoc cref="ObjectCodec.ToLegacy"/>
+    public byte[]? ToLegacy(ReadOnlyMemory<byte> command) => _codec.ToLegacy(command, Command);
+
+    /// <inheritdoc cref="ValueCodec.Digest(Func{object}, Shape)"/>
+    public ulong? Digest(Func<object> save) => _codec.Values.Digest(save, _state);
+
+    /// <summary>Does only the part of <see cref="Digest"/> during which the state must not change. The result does the rest.</summary>
+    public Func<CancellationToken, ulong?> BeginDigest(Func<object> save, out bool isLarge)
+    {
+        // The digest tells what the state keeps from what Save makes, by capturing two calls. One will do if Save makes nothing.
+        long allocated = GC.GetAllocatedBytesForCurrentThread();
+        object saved = save();
+        bool makesNothing = GC.GetAllocatedBytesForCurrentThread() == allocated && ReferenceEquals(saved, save());
+        CapturedState? earlier = _codec.Values.Capture(saved, _state, withValues: makesNothing), state = earlier;
+        if (earlier is { HasMadeParts: false } && makesNothing)
+        {
+            earlier = null;
+        }
+        else if (earlier is not null)
+        {
+            state = _codec.Values.Capture(save(), _state);
+        }
+
+        if (state is not null)
+        {
+            isLarge = state.IsLarge();
+            return cancellation => state.Digest(earlier, cancellation);
+        }
+
+        isLarge = false;
+        ulong? digest = Digest(save);
+        return _ => digest;
+    }
+
+    private static void ThrowIfDeferred(string? lack)
+    {
+        if (lack is not null)
+        {
+            throw NotFinalizedException.OfSnapshot(lack);
+        }
+    }
+
+    private byte[]? Finalized(byte[] emitted)
+    {
+        if (Form is null || emitted is not [ValueFormat.Kind, ..])
+        {
+            return emitted;
+        }
+
+        // From the bytes, so that a lazy sequence in the event runs once on every member.
+        Translation translation = new(Form, ValueUse.Request);
+        byte[] translated = translation.Write(_codec.Decode(emitted, Shape.Any, ValueUse.Request)!, Shape.Any, System);
+        return translation.Lack is null ? translated : null;
+    }
+
+    private byte[] EncodeState(object state, bool exact, out Action? readBack)
+    {
+        _ = state ?? throw new RaftSerializationException("Save() returned null.");
+        byte[] own = _codec.Values.EncodeState(state, _state, exact, out readBack);
+        if (Form is null || own is not [ValueFormat.Kind, ..])
+        {
+            return own;
+        }
+
+        Translation translation = new(Form, ValueUse.State);
+        byte[] translated = translation.Write(state, _state, System);
+        ThrowIfDeferred(translation.Lack);
+        if (!translation.IsChanged)
+        {
+            return own;
+        }
+
+        readBack += () => ThrowIfDeferred(translation.Loss(translated, own, _state, System));
+        return translated;
+    }
+
+    private void Write(CapturedState state, FinalizedForm? form, Action<ReadOnlyMemory<byte>> write, CancellationToken cancellation)
+    {
+        Translation? translation = form is null ? null : new(form, ValueUse.State);
+        if (translation is not null)
+        {
+            state.Survey(translation, cancellation);
+            ThrowIfDeferred(translation.Lack);
+        }
+
+        if (translation is not { IsChanged: true })
+        {
+            state.WriteTo(write, cancellation);
+            return;
+        }
+
+        byte[] own = state.Encode(), translated = state.Translate(translation);
+        ThrowIfDeferred(translation.Loss(translated, own, _state, System));
+        write(translated);
+    }
+
+    private object Decode(ReadOnlyMemory<byte> bytes, Shape declared, ValueUse use)
+    {
+        object? value = _codec.Decode(bytes, declared, use);
+        return declared.Type.IsInstanceOfType(value)
+            ? value
+            : throw new InvalidDataException($"Expected {declared.Type}, found {value?.GetType().ToString() ?? "null"}.");
+    }
+}

@@ -1,0 +1,85 @@
+using System.Collections.Concurrent;
+using RaftActors.Features.Commands;
+using RaftActors.Internal.Codecs;
+using RaftActors.Internal.Values;
+
+namespace RaftActors.Internal.Versions;
+
+/// <summary>
+/// The format in which a client sends. A node of release 0.2.0 would commit a command that it cannot read, so
+/// the current format is used only after a session grant has said that all members read it.
+/// </summary>
+internal sealed class ClientFormat(ObjectCodec codec, Type commands)
+{
+    private static readonly TimeSpan AskAgainAfter = TimeSpan.FromSeconds(10);
+    private static readonly ConcurrentDictionary<(Type Declared, Type Actual), BuildSchema> Schemas = new();
+
+    private readonly Shape _commands = Shape.Of(commands);
+    private volatile bool _isCurrent;
+    private TimeSpan _grantedAt;
+
+    public bool IsCommand(object message) => commands.IsInstanceOfType(message) || message is IdempotentCommand;
+
+    public byte[] EncodeCommand(object command) => codec.EncodeCommand(command, _commands);
+
+    public void Learn(ProposalCommitted grant, TimeSpan now) => (_isCurrent, _grantedAt) = (SessionGrant.AllowsCurrentFormat(grant), now);
+
+    /// <summary>True if the members may have been upgraded since the last grant, so that a new session should be opened.</summary>
+    public bool IsStale(TimeSpan now) => !_isCurrent && now - _grantedAt >= AskAgainAfter;
+
+    /// <summary>Converts a command to the old format where that is needed. Returns the refusal if that format cannot carry it.</summary>
+    public ProposalRefused? Adapt(ref ReadOnlyMemory<byte> command)
+    {
+        if (_isCurrent)
+        {
+            return null;
+        }
+
+        try
+        {
+            command = CommandEnvelope.IsPresent(command.Span)
+                    ? throw new RaftSerializationException("Idempotency keys need a release after RaftActors 0.2.0 on all members.")
+                : CommandVersion.Of(command.Span) is > 0 and int version
+                    ? throw new RaftSerializationException($"The command requires state machine version {version} on all members.")
+                : codec.ToLegacy(command, _commands) ?? command;
+            return null;
+        }
+        catch (Exception e)
+        {
+            // Serializers run the application's constructors and properties, which may throw anything.
+            return new ProposalRefused(RefusalCode.VersionNotEffective, e.Message);
+        }
+    }
+
+    /// <summary>A request under the names of the finalized build; null if it has them, or cannot be written with them.</summary>
+    public byte[]? FinalizedFormOf(ReadOnlyMemory<byte> request, bool isQuery, ReadOnlyMemory<byte> schema)
+    {
+        try
+        {
+            Shape declared = isQuery ? Shape.Any : _commands;
+            Type actual = ValueFormat.ShapeOf(FinalizedRequests.ValueIn(request).Span, declared, out _).Type;
+            BuildSchema own = Schemas.GetOrAdd(
+                (declared.Type, actual), static key => new(key.Actual, [key.Declared, key.Actual], null) { IsOfClient = true });
+            return FinalizedRequests.Rewrite(request, declared, own.FormUnder([.. schema.Span]), codec.System);
+        }
+        catch (Exception)
+        {
+            // The member's own answer is the better explanation.
+            return null;
+        }
+    }
+
+    /// <summary>A query in the old format, unless a grant has said that no member needs it, or that format would change it.</summary>
+    public byte[]? OldFormOf(ReadOnlyMemory<byte> query)
+    {
+        try
+        {
+            return _isCurrent ? null : codec.ToLegacy(query, Shape.Any);
+        }
+        catch (Exception)
+        {
+            // The member's own answer is the better explanation.
+            return null;
+        }
+    }
+}

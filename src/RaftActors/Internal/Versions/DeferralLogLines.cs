@@ -1,0 +1,10 @@
+using Akka.Event;
+
+namespace RaftActors.Internal.Versions;
+
+/// <summary>Log lines about what waits for the finalization of a deployment.</summary>
+internal static class DeferralLogLines
+{
+    public static void SnapshotDeferred(ILoggingAdapter log, StreamId stream, NodeId node, string reason) =>
+        log.Event(740).Info("Stream {Stream} node {Node}: {Reason}", stream, node, reason);
+}

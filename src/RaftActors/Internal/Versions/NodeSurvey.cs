@@ -1,0 +1,138 @@
+using RaftActors.Features.Deployments;
+using RaftActors.Features.Versions;
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.NodeServices;
+
+namespace RaftActors.Internal.Versions;
+
+/// <summary>Answers a poll for this node, from what its members have published.</summary>
+internal sealed class NodeSurvey(RaftStreams streams, NodeEnvironment environment) : INodeSurvey
+{
+    /// <summary>A tenant without a leader for this many election timeouts has lost its quorum. It follows when it has one again.</summary>
+    private const int LeaderlessTimeouts = 15;
+
+    private const int MaxReason = 200;
+
+    public IEnumerable<NodeMember> Members =>
+        from link in Declared
+        let build = BuildOf(link)
+        select new NodeMember(link.Id, link.Self, link.Settings.ToFeatureOptions())
+        {
+            Membership = build is { Health: not StreamHealth.Removed } ? build.Membership : StreamMembership.Empty,
+            Unconfirmed = build?.Unconfirmed ?? [],
+            AwaitsDecision = build is { AwaitsDecision: true },
+        };
+
+    private IEnumerable<StreamLink> Declared =>
+        streams.Links.Where(link => link.Definition.Catalog is null).OrderBy(link => (link.Id, link.Self));
+
+    public StreamLink? Find(NodeMember member) =>
+        streams.Links.FirstOrDefault(link => link.Id == member.Stream && link.Self == member.Self);
+
+    public NodeReport Take()
+    {
+        StreamLink[] declared = [.. Declared];
+        string? absent = environment.Catalogs.Keys.Select(catalog => catalog.Name).Except(declared.Select(link => link.Definition.Name))
+            .Min(StringComparer.Ordinal);
+        string trouble = streams.IsShuttingDown ? "is shutting down" : absent is null ? "" : $"has not started catalog {absent}";
+        return new NodeReport(
+            streams.NodeId,
+            environment.Settings.HoldsFinalization,
+            LogRules.CurrentFormat,
+            trouble,
+            environment.Builds.Latest,
+            [.. declared.Select(Survey)]);
+    }
+
+    private static (string Trouble, bool HasStopped) TroubleOf(StreamLink link, MemberBuild? build)
+    {
+        string? failure = build is null ? link.Gate.WhyFinished
+            : build.Failure is { } reason ? $"has stopped: {reason}"
+            : build.Health == StreamHealth.Failed ? "has failed"
+            : null;
+        string? trouble = failure ?? build switch
+        {
+            null => "is starting",
+            _ when link.Gate.IsShuttingDown => "is stopping",
+            { Serves: true } => null,
+            { Health: StreamHealth.NoLeader } => "has no leader",
+            _ => "has not applied its log yet",
+        };
+        return trouble is null
+            ? ("", false)
+            : ($"stream {link.Definition.Label} {trouble[..Math.Min(trouble.Length, MaxReason)].TrimEnd('.')}", failure is not null);
+    }
+
+    /// <summary>Null while the member has no running node.</summary>
+    private MemberBuild? BuildOf(StreamLink link) => link.Gate.Node is null ? null : environment.Builds.Find(link);
+
+    private MemberSurvey Survey(StreamLink link)
+    {
+        MemberBuild? build = BuildOf(link);
+        (string trouble, bool hasStopped) = TroubleOf(link, build);
+        MemberSurvey survey = new(link.Id, link.Self, link.Definition.Label) { Trouble = trouble, HasStopped = hasStopped };
+        if (build is null)
+        {
+            return survey with { Required = [link.Self] };
+        }
+
+        if (build.Membership.Find(link.Self) is { Kind: MemberKind.LogOnly } || build.Health == StreamHealth.Removed)
+        {
+            // It applies nothing, so what it runs does not matter.
+            return survey with { Trouble = "", HasStopped = false };
+        }
+
+        LocalCatalog? catalog = link.Definition.IsCatalog ? environment.Catalogs.Named(link.Definition.Label) : null;
+        ILookup<bool, NodeId> isOptional = build.Membership.Members.Concat(build.Membership.Outgoing).DistinctBy(m => m.Id)
+            .ToLookup(m => m.Kind == MemberKind.LogOnly || catalog?.IsDrained(m.Id) == true, m => m.Id);
+        survey = survey with
+        {
+            Key = build.Key,
+            Class = build.Class,
+            IsLearner = build.Membership.Find(link.Self) is { Kind: MemberKind.Learner },
+            Version = build.Build.Version,
+            SchemaHash = build.Build.SchemaHash,
+            Gap = build.Gap,
+            IsCurrent = build.Serves,
+            Required = [.. isOptional[false]],
+            Optional = [.. isOptional[true]],
+        };
+        return catalog is null ? survey : WithTenants(survey, catalog);
+    }
+
+    private MemberSurvey WithTenants(MemberSurvey survey, LocalCatalog catalog)
+    {
+        if (survey.Trouble.Length == 0 && catalog.WhyNotReady() is { } why)
+        {
+            survey = survey with { Trouble = $"catalog {survey.Label} is not ready: {why}" };
+        }
+
+        foreach (StreamLink link in streams.Links.Where(l => l.Definition.Catalog == survey.Label && !l.Gate.IsStopping).OrderBy(l => l.Id))
+        {
+            MemberBuild? build = BuildOf(link);
+            if (build is { Failure: null } && HasNothingToProve(link, build))
+            {
+                continue;
+            }
+
+            if (build?.Gap > survey.Gap)
+            {
+                survey = survey with { Gap = build.Gap };
+            }
+
+            (string trouble, bool hasStopped) = TroubleOf(link, build);
+            if (trouble.Length > 0 && (survey.Trouble.Length == 0 || (hasStopped && !survey.HasStopped)))
+            {
+                survey = survey with { Trouble = trouble, HasStopped = hasStopped };
+            }
+        }
+
+        return survey;
+    }
+
+    /// <summary>The replica has no log to replay, is about to be deleted or replaced by the catalog, or has lost its quorum.</summary>
+    private bool HasNothingToProve(StreamLink link, MemberBuild build) =>
+        build.IsBlank || build.Health is StreamHealth.Removed or StreamHealth.Failed
+        || (build.Health == StreamHealth.NoLeader
+            && environment.Clock.Now - build.Since > link.Settings.ElectionTimeoutMax * LeaderlessTimeouts);
+}
