@@ -83,7 +83,7 @@ internal sealed class SqliteStore : IStateStore
 
     public byte[]? Get(ReadOnlySpan<byte> key) => Call(key, static (_, open, k) => open.Records.Get(k));
 
-    public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => Call(new Spans(key, value), static (store, open, record) =>
+    public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => Call(new SpanArguments(key, value), static (store, open, record) =>
     {
         store.CheckBetweenCommands(open);
         open.Records.Put(record.First, record.Second);
@@ -98,7 +98,7 @@ internal sealed class SqliteStore : IStateStore
     });
 
     public IReadOnlyList<KeyValuePair<byte[], byte[]>> Scan(ReadOnlySpan<byte> from, ReadOnlySpan<byte> before, int limit) =>
-        Call(new Spans(from, before, limit), static (_, open, range) => open.Records.Scan(range.First, range.Second, range.Limit));
+        Call(new SpanArguments(from, before, limit), static (_, open, range) => open.Records.Scan(range.First, range.Second, range.Limit));
 
     public async Task ExportAsync(Stream destination, CancellationToken cancellationToken)
     {
@@ -192,14 +192,5 @@ internal sealed class SqliteStore : IStateStore
                 throw _failure.Record(e);
             }
         }
-    }
-
-    private readonly ref struct Spans(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second, int limit = 0)
-    {
-        public ReadOnlySpan<byte> First { get; } = first;
-
-        public ReadOnlySpan<byte> Second { get; } = second;
-
-        public int Limit { get; } = limit;
     }
 }

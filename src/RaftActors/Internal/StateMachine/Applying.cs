@@ -1,5 +1,4 @@
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.StateMachine;
 
 namespace RaftActors.Internal.StateMachine;
 

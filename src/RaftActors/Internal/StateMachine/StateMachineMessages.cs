@@ -45,3 +45,6 @@ internal sealed record UserMessageReceived(NodeId From, ReadOnlyMemory<byte> Dat
 
 /// <summary>To the state machine's actor: the observer is to hear this, in order with everything else.</summary>
 internal sealed record TellObserver(Action<IStreamObserver> Call);
+
+/// <summary>To the state machine's actor itself: a sync that ran beside it has failed.</summary>
+internal sealed record StoreSyncFailed;

@@ -11,6 +11,7 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
 {
     private IStateStore? _engine;
     private StoreFolder? _folder;
+    private bool _isForeign;
 
     // Also set where a sync ends, beside the actor.
     private volatile Exception? _failure;
@@ -23,15 +24,84 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
 
     public ulong Digest => Engine.Digest;
 
-    /// <summary>Null if nothing was ever committed.</summary>
-    public StorePosition? Position => Get(PositionKey) is { } bytes ? Call(bytes, static (_, b) => StorePosition.Decode(b)) : null;
+    public string Description => $"the state store in {_folder!.Store}";
 
     private static ReadOnlySpan<byte> PositionKey => [RecordKeys.Position];
 
     private IStateStore Engine => _engine ?? throw new InvalidOperationException("The state store is not open.");
 
-    /// <summary>The member's folder, which <see cref="Close"/> releases.</summary>
-    public StoreFolder UseFolder(string path) => _folder = new StoreFolder(path);
+    /// <summary>Locks the member's folder until <see cref="Close"/>, and opens its store if that belongs to this journal.</summary>
+    /// <returns>Null if the store cannot be used. It is then left as it is until there is a replacement.</returns>
+    public StorePosition? TryOpen(string folder, RaftCore journal, out string? whyNot)
+    {
+        _folder = new StoreFolder(folder);
+        _folder.Lock();
+        whyNot = _folder.WhyUnusable;
+        if (whyNot is not null || !Directory.Exists(_folder.Store) || !Directory.EnumerateFileSystemEntries(_folder.Store).Any())
+        {
+            whyNot ??= "it is missing";
+            return null;
+        }
+
+        Open(_folder.Store);
+        StorePosition? found = Get(PositionKey) is { } bytes ? Call(bytes, static (_, b) => StorePosition.Decode(b)) : null;
+        whyNot = found is null && Digest != 0 ? "it holds data, but no applied index" : found?.WhyForeign(journal);
+        _isForeign = whyNot is not null;
+        LogIndex snapshot = journal.Snapshot?.Last.Index ?? LogIndex.Zero;
+        if (!_isForeign && found?.Applied.Index >= snapshot)
+        {
+            return found;
+        }
+
+        Dispose();
+        whyNot ??= found is null ? "it is empty" : $"it ends at entry {found.Value.Applied.Index}, before snapshot {snapshot}";
+        return null;
+    }
+
+    /// <summary>Replaces the member's store with an export, or with an empty one. A store of another history is set aside.</summary>
+    public async Task ReplaceAsync(StorePosition position, Stream? export, Action<string> onSetAside, CancellationToken cancellation)
+    {
+        Dispose();
+        if (_isForeign)
+        {
+            onSetAside(_folder!.SetAside());
+            _isForeign = false;
+        }
+
+        _folder!.Clear();
+        Open(_folder.Store);
+        if (export is not null)
+        {
+            await ImportAsync(export, cancellation).ConfigureAwait(true);
+        }
+
+        BeginBatch();
+        CommitBatch(position);
+        await SyncAsync().ConfigureAwait(true);
+        _folder.MarkUsable();
+    }
+
+    /// <summary>True if that failure is damage, and the next start will therefore not use the store.</summary>
+    public bool TryMarkDamaged(Exception? failure)
+    {
+        if (failure is not StoreFailedException { IsDamage: true, InnerException: { } damage })
+        {
+            return false;
+        }
+
+        try
+        {
+            _folder!.MarkUnusable($"it is damaged: {damage.Message}");
+            return true;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
+    }
+
+    /// <inheritdoc cref="StoreFolder.MeasureStore"/>
+    public long Measure() => _folder!.MeasureStore();
 
     /// <summary>Closes the engine, and lets others into the folder.</summary>
     public void Close()
@@ -111,12 +181,12 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
     public byte[]? Get(ReadOnlySpan<byte> key) => Call(key, static (engine, k) => engine.Get(k));
 
     public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
-        Call(new Spans(key, value), static (engine, record) => engine.Put(record.First, record.Second));
+        Call(new SpanArguments(key, value), static (engine, record) => engine.Put(record.First, record.Second));
 
     public void Delete(ReadOnlySpan<byte> key) => Call(key, static (engine, k) => engine.Delete(k));
 
     public IReadOnlyList<KeyValuePair<byte[], byte[]>> Scan(ReadOnlySpan<byte> from, ReadOnlySpan<byte> before, int limit) =>
-        Call(new Spans(from, before, limit), static (engine, range) => engine.Scan(range.First, range.Second, range.Limit));
+        Call(new SpanArguments(from, before, limit), static (engine, range) => engine.Scan(range.First, range.Second, range.Limit));
 
     public Exception Damaged(InvalidDataException cause) => new StoreFailedException(_failure ??= cause);
 
@@ -160,14 +230,5 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
         {
             throw new StoreFailedException(_failure ??= engine.Failure ?? e);
         }
-    }
-
-    private readonly ref struct Spans(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second, int limit = 0)
-    {
-        public ReadOnlySpan<byte> First { get; } = first;
-
-        public ReadOnlySpan<byte> Second { get; } = second;
-
-        public int Limit { get; } = limit;
     }
 }

@@ -27,6 +27,9 @@ internal readonly record struct StorePosition(StreamIdentity Identity, ulong Inc
                 new Term(BinaryPrimitives.ReadInt64LittleEndian(bytes[16..])),
                 new LogIndex(BinaryPrimitives.ReadInt64LittleEndian(bytes[24..]))));
 
+    /// <summary>The same store at another entry. It keeps the first identity that it is given.</summary>
+    public StorePosition At(EntryId applied, StreamIdentity identity) => new(Identity.IsGiven ? Identity : identity, Incarnation, applied);
+
     public void Write(Span<byte> to)
     {
         BinaryPrimitives.WriteUInt32LittleEndian(to, Version);

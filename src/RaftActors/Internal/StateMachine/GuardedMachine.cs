@@ -1,0 +1,157 @@
+using Akka.Actor;
+using Akka.Event;
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Stores;
+using RaftActors.Internal.TypedMachines;
+using RaftActors.Internal.Values;
+
+namespace RaftActors.Internal.StateMachine;
+
+/// <summary>
+/// The application's state machine, from its creation to its last call. After a failure nothing is applied and clients that wait are told
+/// so, but the node continues to vote and to keep the log.
+/// </summary>
+internal sealed class GuardedMachine(CallerContext context, ObserverCalls observer, CallbackWatch callbacks)
+{
+    private readonly CancellationTokenSource _ending = new();
+    private IStateMachine? _machine;
+
+    /// <summary>Raised once, before the node learns of the failure.</summary>
+    public event Action? Failed;
+
+    /// <summary>If it could not be created, the node never starts, and nothing but the shutdown follows.</summary>
+    public IStateMachine Instance => _machine!;
+
+    /// <summary>Null for a byte state machine.</summary>
+    public ITypedMachine? Typed => _machine as ITypedMachine;
+
+    /// <summary>Null for a state in memory.</summary>
+    public MemberStore? Store { get; private set; }
+
+    public ObserverCalls Observer { get; } = observer;
+
+    public LeadershipCalls Leadership { get; } = new(context.NodeId, observer, context.Link.Status.Leading, context.Events);
+
+    /// <summary>The last entry whose effects the state holds.</summary>
+    public LogIndex Applied { get; set; }
+
+    public Exception? Failure { get; private set; }
+
+    public bool HasFailed => Failure is not null;
+
+    /// <summary>Cancelled at the shutdown.</summary>
+    public CancellationToken Ending => _ending.Token;
+
+    public void Create()
+    {
+        _machine = context.Link.Definition.StateMachine()
+            ?? throw new InvalidOperationException("StreamDefinition.StateMachine returned null.");
+        Store = Typed?.Store;
+    }
+
+    public void ChangeRole(RoleNotice notice) => Leadership.Change(notice, call => Call(call, "a callback of the state machine failed"));
+
+    /// <summary>Makes a callback unless the state machine has failed. An exception fails it for the given reason.</summary>
+    public void Call(Action<IStateMachine> call, string reason)
+    {
+        if (HasFailed)
+        {
+            return;
+        }
+
+        try
+        {
+            call(Instance);
+        }
+        catch (Exception e)
+        {
+            Fail(reason, e);
+        }
+    }
+
+    public string Explain(Exception cause) =>
+        callbacks.HasBlocked || CallbackWatch.ComesFromWaiting(cause) ? $"{CallbackWatch.Mistake} ({cause.Message})" : cause.Message;
+
+    /// <summary>Decides what an exception means for this member, and stops. <see cref="ApplyFailed"/> explains the arguments.</summary>
+    public void Fail(string reason, Exception cause, ApplyRun? suspects = null, bool isExact = false)
+    {
+        if ((cause as StoreFailedException ?? Store?.Failure) is { } ofStore)
+        {
+            // No entry is to blame, so none may be skipped for it.
+            Stop(StreamHealth.Failed, $"{reason}: {ofStore.Message}", ofStore, null, isExact);
+        }
+        else if (cause is NewerVersionNeededException)
+        {
+            string what = suspects is not null ? $"entry {suspects.From}" : Store is null ? "the snapshot" : "the state on disk";
+            Stop(StreamHealth.NeedsUpgrade, $"{what} needs a newer version of the application: {cause.Message}", cause, suspects, isExact);
+        }
+        else
+        {
+            Stop(StreamHealth.Failed, $"{reason}: {Explain(cause)}", cause, suspects, isExact);
+        }
+    }
+
+    public void Stop(StreamHealth health, string why, Exception cause, ApplyRun? suspects = null, bool isExact = false)
+    {
+        if (HasFailed)
+        {
+            return;
+        }
+
+        Failure = cause;
+        LastCall(machine => machine.OnError(cause));
+        Leadership.End(why, LastCall);
+        Observer.Call(o => o.OnException(cause));
+        Failed?.Invoke();
+        context.Node.Tell(new ApplyFailed(why, cause, Applied, isExact)
+        {
+            Health = health,
+            Suspects = suspects,
+            IsStoreDiscarded = Store?.TryMarkDamaged(cause) == true,
+        });
+    }
+
+    public void Shutdown(string reason, Exception? failure)
+    {
+        if (_ending.IsCancellationRequested)
+        {
+            return;
+        }
+
+        _ending.Cancel();
+        if (failure is not null)
+        {
+            Observer.Call(o => o.OnException(failure));
+        }
+
+        Leadership.End(reason, LastCall);
+        LastCall(static machine => machine.OnShutdown(), LogLines.ShutdownFailed);
+        LastCall(_ => CloseStore(), LogLines.ShutdownFailed);
+    }
+
+    private void CloseStore()
+    {
+        Store?.TryMarkDamaged(Store.Failure);
+        Store?.Close();
+    }
+
+    private void LastCall(Action<IStateMachine> call) => LastCall(call, LogLines.ErrorCallbackFailed);
+
+    private void LastCall(Action<IStateMachine> call, Action<ILoggingAdapter, Exception, StreamId, NodeId> logFailure)
+    {
+        if (_machine is not { } machine)
+        {
+            return;
+        }
+
+        try
+        {
+            call(machine);
+        }
+        catch (Exception e)
+        {
+            logFailure(context.Log, e, context.Id, context.NodeId);
+        }
+    }
+}

@@ -1,0 +1,128 @@
+using Akka.Actor;
+using RaftActors.Features;
+using RaftActors.Features.Comparison;
+using RaftActors.Features.Machines;
+using RaftActors.Features.Skips;
+using RaftActors.Features.Versions;
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.TypedMachines;
+using RaftActors.Internal.Values;
+
+namespace RaftActors.Internal.StateMachine;
+
+/// <summary>
+/// The one seam to the replicated features: they see each applied run through <see cref="AppliedState"/>, and call the state machine
+/// through <see cref="IMachine"/>.
+/// </summary>
+internal sealed class MachineFeatures(CallerContext context, GuardedMachine machine, Func<EntryRun, bool, TrialResult> tryEntry) : IMachine
+{
+    // This much of a first hash may be the JIT compiler's and the analysis of types, which do not recur.
+    private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(1);
+
+    private readonly List<IFeatureInput> _reports = [];
+    private uint? _build;
+
+    public event Action? RulesAdopted;
+
+    /// <summary>Exists whenever the state machine does.</summary>
+    public AppliedState State { get; private set; } = null!;
+
+    public LogRules Rules => State.Rules.Value;
+
+    bool IMachine.HasFailed => machine.HasFailed;
+
+    LogIndex IMachine.AppliedIndex => machine.Applied;
+
+    public void Start() =>
+        State = new(this, MachineDescription.Of(machine.Instance), context.Link.Settings.ToFeatureOptions(), machine.Typed?.Tables);
+
+    /// <summary>Tells the node what has changed in the tables.</summary>
+    public void Publish()
+    {
+        State.Publish();
+        Report();
+    }
+
+    /// <summary>Carries out the features' effects. What they post goes to the node in one message.</summary>
+    public void Report()
+    {
+        while (State?.TakeEffect() is { } effect)
+        {
+            if (effect is FeatureEffect.WriteLog line)
+            {
+                FeatureLogLines.Write(context.Log, line, context.Id, context.NodeId);
+            }
+            else
+            {
+                _reports.Add(((FeatureEffect.Post)effect).Input);
+            }
+        }
+
+        if (_reports.Count > 0)
+        {
+            context.Node.Tell(new MachineReports([.. _reports]));
+            _reports.Clear();
+        }
+    }
+
+    void IMachine.OnVersionRaised(int previous, int current, EntryId entry)
+    {
+        machine.Store?.BeginVersionRaise(entry, State.Tables!.Time);
+        bool isRaised = false;
+        try
+        {
+            machine.Instance.OnVersionRaised(previous, current);
+            isRaised = true;
+        }
+        finally
+        {
+            machine.Store?.EndCommand(isRaised);
+        }
+    }
+
+    void IMachine.Adopt(LogRules rules)
+    {
+        machine.Typed?.Adopt(rules);
+        RulesAdopted?.Invoke();
+    }
+
+    Exception IMachine.NeedsUpgrade(string reason) => new NewerVersionNeededException(reason);
+
+    void IMachine.Stop(StopCause cause, string reason) => machine.Stop(
+        cause == StopCause.Diverged ? StreamHealth.Diverged : StreamHealth.CatchingUp, reason, new RaftActorsException(reason));
+
+    HashReport? IMachine.Hash()
+    {
+        bool isFirst = _build is null;
+        uint build = _build ??= StateDigest.BuildOf(machine.Instance, State.Traits.Version);
+        (LogIndex index, TimeSpan begin) = (machine.Applied, context.Clock.Now);
+        Task<ulong> hash = StateDigest.OfAsync(machine.Instance, machine.Ending).AsTask();
+        if (hash.IsCompletedSuccessfully)
+        {
+            TimeSpan cost = context.Clock.Now - begin - (isFirst ? WarmUp : TimeSpan.Zero);
+            return new HashReport(index, hash.Result, build, cost > TimeSpan.Zero ? cost : TimeSpan.Zero);
+        }
+
+        ITypedMachine typed = machine.Typed!;
+        int loads = typed.Loads;
+        _ = hash.ContinueWith(
+            done =>
+            {
+                HashReport? report = done.IsCompletedSuccessfully ? new(index, done.Result, build, context.Clock.Now - begin) : null;
+                Exception? failure = done.Exception?.InnerException;
+                if (!machine.Ending.IsCancellationRequested)
+                {
+                    context.Self.Tell(new HashCompleted(report, failure, IsOfCurrentState: () => typed.Loads == loads), ActorRefs.NoSender);
+                }
+            },
+            CancellationToken.None,
+            TaskContinuationOptions.ExecuteSynchronously,
+            TaskScheduler.Default);
+        return null;
+    }
+
+    List<byte[]> IMachine.CollectTimers(long now, out string? whyWithheld) =>
+        machine.Typed!.CollectTimers(now, context.Link.Settings.MaxBatchEntries, context.Link.Settings.MaxBatchBytes, out whyWithheld);
+
+    TrialResult IMachine.Try(EntryRun entry, bool wasBegun) => tryEntry(entry, wasBegun);
+}

@@ -1,0 +1,201 @@
+using Akka.Actor;
+using RaftActors.Features.Tables;
+using RaftActors.Features.Versions;
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Log;
+using RaftActors.Internal.Snapshots;
+using RaftActors.Internal.TypedMachines;
+using RaftActors.Internal.Versions;
+using RaftActors.Persistence;
+
+namespace RaftActors.Internal.StateMachine;
+
+/// <summary>Saves and loads the state. A snapshot is captured between two batches, and written while further ones are applied.</summary>
+internal sealed class MachineSnapshots(
+    CallerContext context, GuardedMachine machine, MachineFeatures features, AppliedSessions sessions, StoredState stored)
+{
+    // Also set where a snapshot is checked, beside the actor.
+    private volatile bool _isDeferred;
+
+    public ISnapshotReport Capture(CaptureSnapshot capture)
+    {
+        try
+        {
+            return machine.HasFailed ? new SnapshotNotTaken("the state machine has failed", machine.Failure, Never: true)
+                : !machine.Instance.SupportsSnapshots
+                    ? new SnapshotNotTaken("the state machine does not support snapshots", null, Never: true)
+                : machine.Store is null ? CaptureMemory(capture)
+                : CaptureStore(capture);
+        }
+        catch (NotFinalizedException e)
+        {
+            Defer(e);
+            return new SnapshotNotTaken(e.Message, e, Never: false);
+        }
+        catch (Exception e)
+        {
+            // Saving changes nothing, so the state machine is as good as before.
+            return new SnapshotNotTaken($"the state machine could not save its state: {e.Message}", e, Never: false);
+        }
+    }
+
+    /// <summary>New rules may allow a snapshot that had to wait for the finalization.</summary>
+    public void RetryDeferred()
+    {
+        if (_isDeferred)
+        {
+            _isDeferred = false;
+            context.Node.Tell(new SnapshotRetry());
+        }
+    }
+
+    /// <summary>Nothing else is taken from the mailbox before this has ended. It continues in the actor after each wait.</summary>
+    public async Task RestoreAsync(RestoreSnapshot restore)
+    {
+        if (machine.HasFailed)
+        {
+            return;
+        }
+
+        long bytes = 0;
+        try
+        {
+            if (restore.Index == LogIndex.Zero)
+            {
+                await stored.ReplaceAsync(null, null).ConfigureAwait(true);
+            }
+            else
+            {
+                bytes = await LoadAsync(restore.Storage.Value, restore.Index).ConfigureAwait(true);
+            }
+        }
+        catch (Exception e)
+        {
+            string what = restore.Index == LogIndex.Zero ? "creating the state store" : $"loading the snapshot of index {restore.Index}";
+            machine.Fail($"{what} failed", e);
+            return;
+        }
+
+        machine.Applied = restore.Index;
+        context.Node.Tell(new StateRestored(restore.Index, bytes));
+        machine.Call(m => (m as ILogForwarder)?.OnBeginBehind(restore.Index), "the application cannot continue after a snapshot");
+    }
+
+    private ISnapshotReport CaptureMemory(CaptureSnapshot capture)
+    {
+        LogIndex index = machine.Applied;
+        if (machine.Instance is ILogForwarder forwarder)
+        {
+            index = LogIndex.Min(forwarder.SnapshotUpTo(index), index);
+            if (WhyNotUpTo(index, capture.Newest) is { } why)
+            {
+                return new SnapshotNotTaken(why, null, Never: false);
+            }
+        }
+
+        CheckRollback();
+        SnapshotWriteStream content = capture.Open(index);
+        SnapshotContent.DeferPrefix(content, sessions.Table, features.Rules, features.State.Tables?.Capture());
+        Task written = machine.Instance.SaveSnapshotAsync(content, machine.Ending);
+        return new SnapshotCaptured(index, content, machine.Typed is null ? written : WatchAsync(written));
+    }
+
+    /// <summary>The synced store stands for the snapshot. Its content is copied only if somebody else needs it.</summary>
+    private ISnapshotReport CaptureStore(CaptureSnapshot capture)
+    {
+        if (stored.LacksSchema)
+        {
+            // A stream with a snapshot no longer counts as new, so its commands would not wait for the schema.
+            return new SnapshotNotTaken("the stream is still being founded", null, Never: false);
+        }
+
+        if (!capture.IsExport)
+        {
+            return new SnapshotCaptured(machine.Applied, null, stored.SyncAsync()) { StoreBytes = machine.Store!.Measure() };
+        }
+
+        SnapshotWriteStream content = capture.Open(machine.Applied);
+        SnapshotContent.WriteStorePrefix(content, features.Rules);
+        Task exported = machine.Store!.ExportAsync(content, machine.Ending);
+        return new SnapshotCaptured(machine.Applied, content, Task.WhenAll(exported, stored.SyncAsync()));
+    }
+
+    /// <summary>A snapshot replaces the log, so the previous build must be able to load it while that build may come back.</summary>
+    private void CheckRollback()
+    {
+        machine.Typed?.CheckSnapshot();
+
+        // Where the application writes the bytes, only its version can tell that their format may have changed.
+        int version = features.State.Traits.Version;
+        if (version > features.Rules.Version && machine.Instance is not (ILogForwarder or ITypedMachine { HasOpaqueState: false }))
+        {
+            throw NotFinalizedException.OfSnapshot(
+                $"has version {features.Rules.Version}, and may not read a snapshot of version {version}");
+        }
+    }
+
+    private async Task WatchAsync(Task written)
+    {
+        try
+        {
+            await written.ConfigureAwait(false);
+        }
+        catch (NotFinalizedException e)
+        {
+            Defer(e);
+            throw;
+        }
+    }
+
+    private void Defer(NotFinalizedException why)
+    {
+        if (!_isDeferred)
+        {
+            _isDeferred = true;
+            DeferralLogLines.SnapshotDeferred(context.Log, context.Id, context.NodeId, why.Message);
+        }
+    }
+
+    /// <summary>The sessions and rules are saved as they are now, which is right for an earlier index only if they are unchanged.</summary>
+    private string? WhyNotUpTo(LogIndex index, LogIndex newest) =>
+        index <= newest ? $"the application needs the log from entry {newest.Next} on"
+        : sessions.UnchangedSince is var changed && index < changed
+            ? $"client sessions have changed up to entry {changed}, and the application needs the log from entry {index.Next} on"
+        : features.State.Rules.VersionSince is var rose && index < rose
+            ? $"the version rose at entry {rose}, and the application needs the log from entry {index.Next} on"
+        : null;
+
+    private async Task<long> LoadAsync(SnapshotStorage storage, LogIndex index)
+    {
+        StoredSnapshotHeader header = await storage.LoadHeaderAsync(index).ConfigureAwait(true);
+        RateLimitedLog progress = RateLimitedLog.ForProgress(context.Clock.Now);
+        SnapshotReadStream source = new(storage, header, position =>
+        {
+            if (progress.MayWrite(context.Clock.Now, out _))
+            {
+                StoreLogLines.Loading(context.Log, context.Id, context.NodeId, index, position >> 20, header.TotalSize >> 20);
+            }
+        });
+        LogRules rules = LogRules.None;
+        List<SnapshotSection> tables = [];
+        SessionTable saved = await SnapshotContent.ReadPrefixAsync(source, found => rules = found, tables).ConfigureAwait(true);
+        features.State.Rules.Restore(rules, index);
+        features.Report();
+        if (SnapshotContent.IsOfStore(tables) != (machine.Store is not null))
+        {
+            throw stored.WrongKindOfState();
+        }
+
+        if (machine.Store is not null)
+        {
+            await stored.ReplaceAsync(header.Info, source).ConfigureAwait(true);
+            return header.TotalSize;
+        }
+
+        await machine.Instance.LoadSnapshotAsync(source, machine.Ending).ConfigureAwait(true);
+        sessions.Restore(saved, index);
+        features.State.Tables?.Load(tables, index);
+        features.Publish();
+        return header.TotalSize;
+    }
+}

@@ -1,0 +1,105 @@
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.Codecs;
+
+namespace RaftActors.Internal.StateMachine;
+
+/// <summary>Holds reads until their index is applied. Every query reaches the state machine in <see cref="Run"/>.</summary>
+internal sealed class QueryRunner(CallerContext context, GuardedMachine machine, StoredState stored)
+{
+    private readonly List<RunReads> _held = [];
+
+    public void Submit(RunReads reads)
+    {
+        if (MayRun(reads))
+        {
+            Run(reads.Reads);
+            return;
+        }
+
+        if (stored.LacksSchema)
+        {
+            // A member that nobody has added yet may wait for the schema for ever.
+            _held.RemoveAll(static held => Array.TrueForAll(held.Reads, static read => read.IsAnswered));
+        }
+
+        _held.Add(reads);
+    }
+
+    /// <summary>More is applied, or the state machine has failed.</summary>
+    public void RunHeld()
+    {
+        for (int i = 0; i < _held.Count;)
+        {
+            if (MayRun(_held[i]))
+            {
+                Run(_held[i].Reads);
+                _held.RemoveAt(i);
+            }
+            else
+            {
+                i++;
+            }
+        }
+    }
+
+    public void AbandonHeld()
+    {
+        foreach (PendingRead read in _held.SelectMany(static held => held.Reads))
+        {
+            read.Abandon("the stream has stopped", RefusalCode.Stopping);
+        }
+    }
+
+    /// <summary>Looking at a stream never stops it: a hash that throws is reported as 0.</summary>
+    public ulong HashFor(PendingStatus request)
+    {
+        try
+        {
+            return request.WantsDigest && machine.Typed is { CanDigest: true } typed
+                && typed.DigestAsync(machine.Ending) is { IsCompletedSuccessfully: true } digest
+                ? digest.Result
+                : machine.Instance.StateHash();
+        }
+        catch (Exception e)
+        {
+            request.HashFailure = e;
+            return 0;
+        }
+    }
+
+    private bool MayRun(RunReads reads) => machine.HasFailed || (machine.Applied >= reads.Index && !AwaitsSchema(reads));
+
+    /// <summary>A new stream has a leader before it has a schema, and the application's queries would find no tables.</summary>
+    private bool AwaitsSchema(RunReads reads) => stored.LacksSchema
+        && Array.Exists(reads.Reads, static read => !read.IsBarrier && !read.Request.Span.SequenceEqual(ObjectCodec.SchemaQuery.Span));
+
+    private void Run(PendingRead[] reads)
+    {
+        foreach (PendingRead read in reads)
+        {
+            if (read.IsAnswered)
+            {
+                continue;
+            }
+
+            if (machine.HasFailed)
+            {
+                read.Abandon("the state machine has failed", RefusalCode.StateMachineFailed);
+                continue;
+            }
+
+            try
+            {
+                read.AnswerForLater(new ReadCompleted(read.IsBarrier ? default : machine.Instance.Query(read.Request), machine.Applied));
+            }
+            catch (Exception e)
+            {
+                // A query changes nothing, so its failure concerns only its client.
+                read.AnswerForLater(
+                    new ReadFailed($"the query failed: {machine.Explain(e)}", machine.Leadership.Now.Leader, CanRetry: false));
+            }
+        }
+
+        ClientAnswers.Deliver(reads, context.Link.Gate.Clients);
+    }
+}

@@ -1,0 +1,148 @@
+using Akka.Actor;
+using RaftActors.Features.Tables;
+using RaftActors.Features.Versions;
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Snapshots;
+using RaftActors.Internal.Stores;
+
+namespace RaftActors.Internal.StateMachine;
+
+/// <summary>
+/// The runtime's part of a state on disk. Each batch is one transaction, which also holds the applied index, the rules, the sessions and
+/// the tables. For a state in memory, the calls around a batch do nothing.
+/// </summary>
+internal sealed class StoredState(CallerContext context, GuardedMachine machine, MachineFeatures features, AppliedSessions sessions)
+{
+    private SessionRecords? _sessionRecords;
+    private StorePosition _position;
+    private LogRules? _storedRules;
+
+    /// <summary>A state on disk gets its schema with version 1.</summary>
+    public bool LacksSchema => machine.Store is not null && features.Rules.Version == 0;
+
+    private static ReadOnlySpan<byte> RulesKey => [RecordKeys.Rules];
+
+    public void Open(OpenStore open)
+    {
+        MemberStore store = machine.Store!;
+        _position = new StorePosition(open.Journal.Identity, open.Journal.Incarnation, EntryId.Zero);
+        string? why;
+        try
+        {
+            if (store.TryOpen(open.Folder, open.Journal, out why) is { } found)
+            {
+                LoadRecords(found.At(found.Applied, open.Journal.Identity));
+            }
+        }
+        catch (Exception e) when (e is InvalidDataException or StoreFailedException { IsDamage: true })
+        {
+            why = $"it is damaged: {(e as StoreFailedException)?.InnerException?.Message ?? e.Message}";
+        }
+        catch (Exception e)
+        {
+            machine.Fail($"{store.Description} cannot be opened", e);
+            return;
+        }
+
+        context.Node.Tell(why is null ? new StateRestored(machine.Applied) : new StoreUnusable($"{store.Description}: {why}"));
+    }
+
+    /// <summary>Replaces the state with the content of a snapshot, or with an empty one.</summary>
+    public async Task ReplaceAsync(SnapshotInfo? snapshot, Stream? content)
+    {
+        StorePosition position = _position.At(snapshot?.Last ?? EntryId.Zero, snapshot?.Membership.Identity ?? default);
+        await machine.Store!.ReplaceAsync(position, content, OnSetAside, machine.Ending).ConfigureAwait(true);
+        LoadRecords(position);
+
+        void OnSetAside(string path) => StoreLogLines.ForeignStoreKept(context.Log, context.Id, context.NodeId, path);
+    }
+
+    public void BeginBatch()
+    {
+        try
+        {
+            (machine.HasFailed ? null : machine.Store)?.BeginBatch();
+        }
+        catch (StoreFailedException e)
+        {
+            machine.Fail("nothing more can be applied", e);
+        }
+    }
+
+    public void OnApplied(EntryBatch batch)
+    {
+        if (machine.Store is not null)
+        {
+            _position = _position.At(new EntryId(batch.Term, machine.Applied), batch.Identity);
+        }
+    }
+
+    /// <summary>
+    /// Clients need not wait for this: if the transaction is lost, the log is applied again. After a failure it stays open and is never
+    /// committed, so that further entries can be tried on the same state.
+    /// </summary>
+    public void CommitBatch()
+    {
+        if (machine.Store is null || machine.HasFailed)
+        {
+            return;
+        }
+
+        try
+        {
+            if (!ReferenceEquals(features.Rules, _storedRules))
+            {
+                machine.Store.Put(RulesKey, (_storedRules = features.Rules).Encode());
+            }
+
+            _sessionRecords!.Flush(sessions.Table);
+            features.State.Tables!.Flush();
+            machine.Store.CommitBatch(_position);
+        }
+        catch (StoreFailedException e)
+        {
+            machine.Fail($"committing the entries up to {machine.Applied} failed", e);
+        }
+    }
+
+    /// <summary>A failure is recorded at once: an idle member might otherwise restart first, and trust the store again.</summary>
+    public async Task SyncAsync()
+    {
+        try
+        {
+            await machine.Store!.SyncAsync().ConfigureAwait(false);
+        }
+        catch (StoreFailedException)
+        {
+            context.Self.Tell(new StoreSyncFailed());
+            throw;
+        }
+    }
+
+    /// <summary>For failures outside of a batch: in a query, or in the engine's background work.</summary>
+    public void Check()
+    {
+        if (!machine.HasFailed && machine.Store?.Failure is { } failure)
+        {
+            machine.Fail("nothing more can be applied", failure);
+        }
+    }
+
+    public NotSupportedException WrongKindOfState() => new(
+        $"it is of a state {(machine.Store is null ? "on disk" : "in memory")}, and this state machine keeps its state "
+        + $"{(machine.Store is null ? "in memory" : "on disk")}. "
+        + "A stream cannot change that: roll back, and copy its data into a new stream");
+
+    private void LoadRecords(StorePosition position)
+    {
+        _storedRules = machine.Store!.Get(RulesKey) is not { } bytes
+            ? LogRules.None
+            : LogRules.Decode(bytes) ?? throw new InvalidDataException("its version record is damaged");
+        features.State.Rules.Restore(_storedRules, position.Applied.Index);
+        _sessionRecords = new SessionRecords(machine.Store);
+        sessions.Restore(_sessionRecords.Load(), position.Applied.Index);
+        features.State.Tables!.Open(machine.Store, position.Applied.Index);
+        features.Publish();
+        (_position, machine.Applied) = (position, position.Applied.Index);
+    }
+}
