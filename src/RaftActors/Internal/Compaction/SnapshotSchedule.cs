@@ -17,7 +17,7 @@ namespace RaftActors.Internal.Compaction;
 /// When a snapshot is taken, and which older ones may go. The state machine's actor writes its state, the snapshot actor completes the
 /// snapshot, and the journal records the log's new beginning; each reports here.
 /// </summary>
-internal sealed partial class SnapshotSchedule(
+internal sealed class SnapshotSchedule(
     INode node,
     Applying applying,
     MachineView machine,
@@ -27,13 +27,11 @@ internal sealed partial class SnapshotSchedule(
     RaftRandomness randomness,
     ILogHolder holder)
 {
-    private const int LongLogEntries = 100_000;
-    private const long LongLogBytes = 64 << 20;
-
     private static readonly object IntervalKey = new();
     private static readonly object RetryKey = new();
 
     private readonly List<PendingSnapshot> _requests = [];
+    private readonly SnapshotThresholds _thresholds = new(node, applying, machine, randomness);
 
     // What the state machine was told to load and has not: its blocks are read while it loads.
     private readonly Queue<LogIndex> _loading = new();
@@ -41,17 +39,15 @@ internal sealed partial class SnapshotSchedule(
     private LogIndex _recorded;
     private LogIndex _keptFrom;
     private LogIndex _underWay;
-    private long _stateBytes;
-    private long _appliedBytes;
     private TimeSpan _notBefore;
     private TimeSpan _begunAt;
     private SnapshotCaptured? _captured;
-    private double _draw;
-    private (StreamMembership? Among, double Value) _rank;
     private bool _isTaking;
     private bool _isUnsupported;
     private bool _isRewriting;
-    private bool _hasWarned;
+
+    // Null for a state in memory.
+    private StoreExport? _export;
 
     /// <summary>The newest snapshot is damaged: the log has to stay until there is another one.</summary>
     public bool IsNewestUnusable { get; private set; }
@@ -65,20 +61,20 @@ internal sealed partial class SnapshotSchedule(
     {
         _previous = _recorded = snapshot;
         ExtendTransfers();
-        _stateBytes = bytes;
-        _export = machine.Traits.IsOnDisk ? new StoreExport(node) : null;
+        _thresholds.StateBytes = bytes;
+        _export = machine.Traits.IsOnDisk ? new StoreExport(node, applying) : null;
         IsNewestUnusable = isNewestUnusable;
-        _draw = Draw();
+        _thresholds.Restart();
         if (Settings.SnapshotInterval > TimeSpan.Zero)
         {
-            node.Timers.StartPeriodicTimer(IntervalKey, SnapshotDue.Instance, Settings.SnapshotInterval);
+            node.Timers.StartPeriodicTimer(IntervalKey, new SnapshotDue(), Settings.SnapshotInterval);
         }
 
         if (mayHaveUnfinished)
         {
             _isTaking = true;
             snapshots.Tell(new DeleteUnfinishedSnapshots(Newest, IsOnDisk: _export is not null));
-            WatchExport();
+            _export?.Watch();
         }
     }
 
@@ -95,7 +91,11 @@ internal sealed partial class SnapshotSchedule(
         }
         else if (_export is not null && request.ContentAfter is { } after && applied > LogIndex.Zero)
         {
-            TakeExport(request, after);
+            if (_isTaking || !_export.TryShare(request, after))
+            {
+                _export.Enqueue(request);
+                ContinueExports();
+            }
         }
         else if (applied == Newest && !_isTaking)
         {
@@ -105,6 +105,19 @@ internal sealed partial class SnapshotSchedule(
         {
             _requests.Add(request);
             Begin();
+        }
+    }
+
+    /// <summary>The core wants a peer to get the newest snapshot.</summary>
+    public void Send(Effect.SendSnapshot send)
+    {
+        if (_export?.TrySend(send) != false)
+        {
+            snapshots.Tell(send);
+        }
+        else
+        {
+            ContinueExports();
         }
     }
 
@@ -134,15 +147,8 @@ internal sealed partial class SnapshotSchedule(
     public void TakeWhenDue()
     {
         long since = node.Core.CountEntries(Newest, node.Core.AppliedIndex);
-        if (!machine.Traits.SupportsSnapshots)
-        {
-            WarnOfLongLog(since);
-        }
-
-        long stateBytes = _export is null ? _stateBytes : 0;
-        bool isDue = (IsNewestUnusable && since > 0)
-            || SnapshotThresholds.IsDue(Settings, since, applying.AppliedBytes - _appliedBytes, stateBytes, _draw, Rank());
-        if (isDue && since > 0 && node.Now >= _notBefore && _export is not { IsNew: true })
+        _thresholds.WarnOfLongLog(since);
+        if (since > 0 && (IsNewestUnusable || _thresholds.IsDue(since)) && node.Now >= _notBefore && _export is not { IsNew: true })
         {
             Begin();
         }
@@ -222,7 +228,7 @@ internal sealed partial class SnapshotSchedule(
     public void OnRestored(StateRestored restored)
     {
         LogIndex index = restored.Index;
-        (_stateBytes, _appliedBytes) = (restored.Bytes, applying.AppliedBytes);
+        _thresholds.OnRestored(restored.Bytes);
         node.Publish(new StreamSnapshotInstalled(node.Link.Id, node.Link.Self, index));
         stateMachine.Tell(new TellObserver(o => o.OnSnapshotInstalled(index)));
         LogLines.SnapshotInstalled(node.Log, node.Link.Id, node.Link.Self, index);
@@ -247,11 +253,7 @@ internal sealed partial class SnapshotSchedule(
         _isTaking = false;
         _captured = null;
         _underWay = LogIndex.Zero;
-        if (_isExporting)
-        {
-            EndExport(answer);
-        }
-
+        _export?.OnEnded(answer, node.Now - _begunAt);
         foreach (PendingSnapshot request in _requests)
         {
             request.Answer(answer);
@@ -275,29 +277,32 @@ internal sealed partial class SnapshotSchedule(
         TakeWhenDue();
     }
 
-    private void WarnOfLongLog(long entries)
+    /// <summary>Begins what had to wait for the previous snapshot.</summary>
+    private void ContinueExports()
     {
-        if (!_hasWarned && (entries >= LongLogEntries || applying.AppliedBytes >= LongLogBytes))
+        if (!_isTaking && _export?.ServeWaiting() == true)
         {
-            _hasWarned = true;
-            string remedy = machine.Traits.IsTyped
-                ? "Implement ISnapshotOf<TState>, whose Save returns the state and whose Load replaces it"
-                : "Implement SupportsSnapshots, SaveSnapshotAsync and LoadSnapshotAsync";
-            StoreLogLines.NoSnapshots(node.Log, node.Link.Id, node.Link.Self, entries, remedy);
+            Begin(isRewriting: node.Core.AppliedIndex == Newest, isExport: true);
         }
     }
 
-    /// <summary>This member's position among the members, from 0 to below 1.</summary>
-    private double Rank()
+    private void OnExportDue()
     {
-        StreamMembership membership = node.Core.Membership;
-        if (!ReferenceEquals(membership, _rank.Among))
+        _export!.ShowProgress();
+        ContinueExports();
+        TakeWhenDue();
+        if (_isTaking || _export.InUse is not null || (node.Core.AppliedIndex < Newest && applying.Failure is null))
         {
-            int before = membership.Members.Count(member => member.Id.Value < node.Link.Self.Value);
-            _rank = (membership, before / (double)Math.Max(before + 1, membership.Members.Length));
+            _export.Watch();
         }
-
-        return _rank.Value;
+        else if (applying.Failure is null)
+        {
+            // After a failure, the next start may need the copy. No snapshot begins meanwhile, because it might have the same index.
+            _isTaking = true;
+            LogIndex? kept = holder.NeedsBaseSnapshot ? node.Core.LogBase.Index : null;
+            _export.ForgetBelow(kept == Newest ? Newest : Newest.Next);
+            snapshots.Tell(new DeleteExports(Newest.Next, kept));
+        }
     }
 
     private void ExtendTransfers()
@@ -307,9 +312,6 @@ internal sealed partial class SnapshotSchedule(
             snapshots.Tell(extension);
         }
     }
-
-    /// <summary>From 0 to below 1: members should not all save at the same time.</summary>
-    private double Draw() => Settings.SnapshotSpread == 0 ? 0 : (randomness.Next() >> 11) / (double)(1L << 53);
 
     private void Begin(bool isRewriting = false, bool isExport = false)
     {
@@ -322,7 +324,8 @@ internal sealed partial class SnapshotSchedule(
         _begunAt = node.Now;
         holder.Prepare();
         int blockBytes = Settings.SnapshotBlockBytes;
-        (_isRewriting, _isExporting) = (isRewriting, isExport);
+        _isRewriting = isRewriting;
+        _export?.OnBegun(isExport);
         LogIndex covered = isRewriting ? Newest.Previous : Newest;
         stateMachine.Tell(
             new CaptureSnapshot(covered, index => new SnapshotWriteStream(storage.Value, index, blockBytes)) { IsExport = isExport });
@@ -337,30 +340,25 @@ internal sealed partial class SnapshotSchedule(
             return;
         }
 
-        bool isOutdated = captured.Index < Newest || (captured.Index == Newest && !(_isRewriting && (IsNewestUnusable || _isExporting)));
+        bool mayRewrite = _isRewriting && (IsNewestUnusable || _export is { IsWriting: true });
+        bool isOutdated = captured.Index < Newest || (captured.Index == Newest && !mayRewrite);
         if (isOutdated || node.Core.DescribeSnapshot(captured.Index) is not { } info)
         {
             End(new SnapshotFailed("the leader's snapshot came first"));
             return;
         }
 
-        _appliedBytes = applying.AppliedBytes;
-        _draw = Draw();
-        _exporting = _isExporting ? captured : null;
-        if (captured.StoreBytes > 0)
-        {
-            _export!.Bytes = captured.StoreBytes;
-        }
-
+        _thresholds.Restart();
+        _export?.OnCaptured(captured);
         snapshots.Tell(new FinishSnapshot(info, captured.Content, captured.Written));
     }
 
     private void OnDisk(SnapshotOnDisk onDisk)
     {
         applying.SnapshotMismatch = null;
-        if (_isExporting)
+        if (_export is { IsWriting: true })
         {
-            _export!.Bytes = onDisk.Bytes;
+            _export.Bytes = onDisk.Bytes;
         }
 
         if (_isRewriting && onDisk.Info.Last.Index == Newest)
@@ -373,7 +371,7 @@ internal sealed partial class SnapshotSchedule(
 
         _previous = Newest;
         _underWay = onDisk.Info.Last.Index;
-        _stateBytes = onDisk.Bytes;
+        _thresholds.StateBytes = onDisk.Bytes;
         holder.Compact(new RaftInput.SnapshotTaken(onDisk.Info) { Bytes = _export?.Bytes ?? onDisk.Bytes });
         if (node.Core.Snapshot?.Last != onDisk.Info.Last)
         {
@@ -401,7 +399,7 @@ internal sealed partial class SnapshotSchedule(
         }
 
         // Nothing need be applied any more that would lead to the next attempt.
-        node.Timers.StartSingleTimer(RetryKey, SnapshotRetry.Instance, wait);
+        node.Timers.StartSingleTimer(RetryKey, new SnapshotRetry(), wait);
         if (notTaken.Cause is { } cause and not NotFinalizedException)
         {
             LogLines.SnapshotNotTaken(node.Log, cause, node.Link.Id, node.Link.Self, notTaken.Reason);
@@ -421,7 +419,7 @@ internal sealed partial class SnapshotSchedule(
             // The snapshot is the leader's. After a rebuild, the own ones before it are no fallback.
             _previous = LogIndex.Zero;
             _export?.OnStored(index);
-            WatchExport();
+            _export?.Watch();
         }
 
         _recorded = index;
@@ -433,7 +431,7 @@ internal sealed partial class SnapshotSchedule(
         }
 
         holder.OnCompacted(compaction.Base.Index);
-        long bytes = _stateBytes;
+        long bytes = _thresholds.StateBytes;
         LogLines.SnapshotTaken(node.Log, node.Link.Id, node.Link.Self, compaction, bytes);
         node.Publish(new StreamSnapshotTaken(node.Link.Id, node.Link.Self, index, bytes));
         RaftMeter.SnapshotTaken(node.Link, node.Now - _begunAt, bytes);

@@ -1,11 +1,37 @@
 using RaftActors.Configuration;
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.StateMachine;
 
 namespace RaftActors.Internal.Compaction;
 
 /// <summary>Decides whether enough has been applied for the next snapshot.</summary>
-internal static class SnapshotThresholds
+internal sealed class SnapshotThresholds(INode node, Applying applying, MachineView machine, RaftRandomness randomness)
 {
     private const double LogToState = 0.6;
+    private const int LongLogEntries = 100_000;
+    private const long LongLogBytes = 64 << 20;
+
+    private long _appliedBytes;
+    private double _draw;
+    private (StreamMembership? Among, double Value) _rank;
+    private bool _hasWarned;
+
+    /// <summary>The size of the newest snapshot.</summary>
+    public long StateBytes { get; set; }
+
+    /// <summary>Counts from here, up to thresholds with a new random spread: members should not all save at the same time.</summary>
+    public void Restart()
+    {
+        _appliedBytes = applying.AppliedBytes;
+        _draw = node.Link.Settings.SnapshotSpread == 0 ? 0 : (randomness.Next() >> 11) / (double)(1L << 53);
+    }
+
+    public void OnRestored(long stateBytes) => (StateBytes, _appliedBytes) = (stateBytes, applying.AppliedBytes);
+
+    /// <param name="entries">Applied since the newest snapshot.</param>
+    public bool IsDue(long entries) =>
+        IsDue(node.Link.Settings, entries, applying.AppliedBytes - _appliedBytes, machine.Traits.IsOnDisk ? 0 : StateBytes, _draw, Rank());
 
     /// <param name="settings">The stream's.</param>
     /// <param name="entries">Applied since the newest snapshot.</param>
@@ -32,6 +58,31 @@ internal static class SnapshotThresholds
         long entryLimit = (long)Math.Ceiling(settings.SnapshotEveryEntries * part);
         long byteLimit = (long)Math.Ceiling(BytesBetween(settings, stateBytes) * part);
         return (entryLimit > 0 && entries >= entryLimit) || (byteLimit > 0 && bytes >= byteLimit);
+    }
+
+    public void WarnOfLongLog(long entries)
+    {
+        if (!machine.Traits.SupportsSnapshots && !_hasWarned && (entries >= LongLogEntries || applying.AppliedBytes >= LongLogBytes))
+        {
+            _hasWarned = true;
+            string remedy = machine.Traits.IsTyped
+                ? "Implement ISnapshotOf<TState>, whose Save returns the state and whose Load replaces it"
+                : "Implement SupportsSnapshots, SaveSnapshotAsync and LoadSnapshotAsync";
+            StoreLogLines.NoSnapshots(node.Log, node.Link.Id, node.Link.Self, entries, remedy);
+        }
+    }
+
+    /// <summary>This member's position among the members, from 0 to below 1.</summary>
+    private double Rank()
+    {
+        StreamMembership membership = node.Core.Membership;
+        if (!ReferenceEquals(membership, _rank.Among))
+        {
+            int before = membership.Members.Count(member => member.Id.Value < node.Link.Self.Value);
+            _rank = (membership, before / (double)Math.Max(before + 1, membership.Members.Length));
+        }
+
+        return _rank.Value;
     }
 
     /// <summary>A small state is cheap to save, and a journal many times its size is long to read at a start.</summary>

@@ -1,6 +1,7 @@
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Snapshots;
+using RaftActors.Internal.StateMachine;
 
 namespace RaftActors.Internal.Compaction;
 
@@ -8,10 +9,14 @@ namespace RaftActors.Internal.Compaction;
 /// The copy of a state on disk in the snapshot store. Such a state's periodic snapshots have no content, because the synced store stands
 /// for them. A copy is written when a member or a backup needs one, or is received from the leader, and is deleted when nobody uses it.
 /// </summary>
-internal sealed class StoreExport(INode node)
+internal sealed class StoreExport(INode node, Applying applying)
 {
+    private static readonly object TimerKey = new();
+
+    private readonly List<PendingSnapshot> _requests = [];
     private readonly Dictionary<NodeId, Effect.SendSnapshot> _waiting = [];
     private readonly List<(LogIndex Index, Task Done)> _leases = [];
+    private SnapshotCaptured? _captured;
     private TimeSpan _usedUntil;
     private TimeSpan _newUntil;
     private TimeSpan _notBefore;
@@ -22,13 +27,11 @@ internal sealed class StoreExport(INode node)
     /// <summary>The size of the last copy that this member has written, or of a large store at its last sync.</summary>
     public long Bytes { get; set; }
 
-    /// <summary>How long a copy is kept after its last use: several times what a reader waits before it asks again.</summary>
-    public TimeSpan Grace => node.Link.Settings.SnapshotRetryInterval * 5;
+    /// <summary>The snapshot that is being taken is a copy.</summary>
+    public bool IsWriting { get; private set; }
 
     /// <summary>The core sends only its newest snapshot, so no other should follow the copy until the transfers have begun.</summary>
     public bool IsNew => node.Now < _newUntil;
-
-    public bool MayBegin => node.Now >= _notBefore;
 
     /// <summary>The oldest copy that somebody may still read; null if there is none.</summary>
     public LogIndex? InUse
@@ -42,20 +45,28 @@ internal sealed class StoreExport(INode node)
         }
     }
 
-    public bool HasWaitingPeers => _waiting.Count > 0 && node.Core.Peers.Any(IsWaiting);
+    /// <summary>How long a copy is kept after its last use: several times what a reader waits before it asks again.</summary>
+    private TimeSpan Grace => node.Link.Settings.SnapshotRetryInterval * 5;
+
+    private LogIndex Newest => node.Core.Snapshot?.Last.Index ?? LogIndex.Zero;
 
     public void Use() => _usedUntil = node.Now + Grace;
 
-    public void Lease(Task? done)
+    /// <summary>Answers with the present copy, if that is recent enough.</summary>
+    public bool TryShare(PendingSnapshot request, LogIndex after)
     {
-        Use();
-        if (done is not null)
+        bool isRecent = Index > after && Index == Newest;
+        if (isRecent)
         {
-            _leases.Add((Index, done));
+            Answer(request, new SnapshotCompleted(Index));
         }
+
+        return isRecent;
     }
 
-    /// <summary>True if the snapshot has content. Otherwise the peer waits for <see cref="ResumePeers"/>.</summary>
+    public void Enqueue(PendingSnapshot request) => _requests.Add(request);
+
+    /// <summary>True if the snapshot has content. Otherwise the peer waits for the next copy.</summary>
     public bool TrySend(Effect.SendSnapshot send)
     {
         _waiting.Remove(send.Peer);
@@ -71,30 +82,99 @@ internal sealed class StoreExport(INode node)
 
     public void OnStored(LogIndex index) => Index = index;
 
-    public void OnWritten(LogIndex index)
+    /// <summary>Answers the requests and peers that wait, if that needs no new copy.</summary>
+    /// <returns>True if a new copy is to be written now.</returns>
+    public bool ServeWaiting()
     {
-        (Index, _newUntil) = (index, node.Now + Grace);
-        Use();
+        _requests.RemoveAll(static request => request.IsAnswered);
+        if (_requests.Count == 0 && !node.Core.Peers.Any(IsWaiting))
+        {
+            return false;
+        }
+
+        Watch();
+        if (applying.Failure is not null || (Index == Newest && Newest == node.Core.AppliedIndex && Newest > LogIndex.Zero))
+        {
+            AnswerAll(applying.Failure is { } failure ? new SnapshotFailed(failure) : new SnapshotCompleted(Newest));
+            return false;
+        }
+
+        // Members ask again and again after a failure. A backup is repeated by an operator, who may just have freed the disk.
+        return (node.Now >= _notBefore || _requests.Exists(static r => r.UsedUntil is not null)) && node.Core.AppliedIndex >= Newest;
     }
 
-    /// <summary>An attempt may have filled the disk, or pinned the store for long. Such attempts get a tenth of the time.</summary>
-    public void OnFailed(TimeSpan took) => _notBefore = node.Now + node.Link.Settings.SnapshotRetryInterval + (took * 10);
+    public void OnBegun(bool isCopy) => IsWriting = isCopy;
+
+    public void OnCaptured(SnapshotCaptured captured)
+    {
+        _captured = IsWriting ? captured : null;
+        Bytes = captured.StoreBytes > 0 ? captured.StoreBytes : Bytes;
+    }
+
+    public void OnEnded(SnapshotAnswer answer, TimeSpan took)
+    {
+        if (!IsWriting)
+        {
+            return;
+        }
+
+        (IsWriting, _captured) = (false, null);
+        if (answer is SnapshotCompleted completed)
+        {
+            (Index, _newUntil) = (completed.Index, node.Now + Grace);
+            Use();
+        }
+        else
+        {
+            // An attempt may have filled the disk, or pinned the store for long. Such attempts get a tenth of the time.
+            _notBefore = node.Now + node.Link.Settings.SnapshotRetryInterval + (took * 10);
+        }
+
+        AnswerAll(answer);
+    }
 
     public void ForgetBelow(LogIndex index) => Index = Index < index ? LogIndex.Zero : Index;
 
-    /// <summary>The core offers each waiting peer its newest snapshot again.</summary>
-    public void ResumePeers()
+    public void Watch()
     {
-        NodeId[] peers = [.. node.Core.Peers.Where(IsWaiting).Select(static peer => peer.Id)];
-        _waiting.Clear();
-        foreach (NodeId peer in peers)
+        if (!node.Timers.IsTimerActive(TimerKey))
         {
-            node.Step(new RaftInput.SnapshotSendFailed(peer));
+            node.Timers.StartSingleTimer(TimerKey, new ExportDue(), Grace / 2);
         }
     }
 
-    public void ShowProgress(SnapshotCaptured captured) =>
-        StoreLogLines.Exporting(node.Log, node.Link.Id, node.Link.Self, captured.Index, captured.Content!.Length >> 20);
+    public void ShowProgress()
+    {
+        if (_captured is { Written.IsCompleted: false, Content: { } content })
+        {
+            StoreLogLines.Exporting(node.Log, node.Link.Id, node.Link.Self, _captured.Index, content.Length >> 20);
+            _requests.ForEach(request => request.OnCopied?.Invoke(content.Length));
+        }
+    }
+
+    private void AnswerAll(SnapshotAnswer answer)
+    {
+        _requests.ForEach(request => Answer(request, answer));
+        _requests.Clear();
+        if (answer is SnapshotCompleted)
+        {
+            // The core then offers each waiting peer its newest snapshot again.
+            NodeId[] peers = [.. node.Core.Peers.Where(IsWaiting).Select(static peer => peer.Id)];
+            _waiting.Clear();
+            Array.ForEach(peers, peer => node.Step(new RaftInput.SnapshotSendFailed(peer)));
+        }
+    }
+
+    private void Answer(PendingSnapshot request, SnapshotAnswer answer)
+    {
+        Use();
+        if (answer is SnapshotCompleted && request.UsedUntil is { } done)
+        {
+            _leases.Add((Index, done));
+        }
+
+        request.Answer(answer);
+    }
 
     private bool IsWaiting(PeerStatus peer) => peer.State == PeerState.InstallingSnapshot && _waiting.ContainsKey(peer.Id);
 
