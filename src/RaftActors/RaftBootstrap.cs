@@ -68,7 +68,8 @@ public static class RaftBootstrap
         // The streams of this actor system may come long after this.
         system.ActorOf(DispatcherKeeper.Props(NodeEnvironment.Consensus));
         system.ActorOf(DispatcherKeeper.Props(NodeEnvironment.UserCode));
-        IActorRef actor = system.ActorOf(BootstrapActor.Props(options, membership, stream, databases, done, cancellationToken));
+        Props props = Props.Create(() => new BootstrapActor(options, membership, stream, databases, done, cancellationToken));
+        IActorRef actor = system.ActorOf(props.WithDispatcher(NodeEnvironment.UserCode));
         try
         {
             if (await Task.WhenAny(done.Task, system.WhenTerminated).WaitAsync(cancellationToken).ConfigureAwait(false) != done.Task)

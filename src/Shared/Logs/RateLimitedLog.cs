@@ -8,8 +8,8 @@ internal sealed class RateLimitedLog(TimeSpan interval)
     private TimeSpan? _last;
     private long _suppressed;
 
-    /// <summary>For the progress of work that starts now: a line every few seconds, and none for short work.</summary>
-    public static RateLimitedLog ForProgress(TimeSpan now) => new(TimeSpan.FromSeconds(5)) { _last = now };
+    /// <summary>For the progress of work: a line every few seconds. Given its start, short work gets none.</summary>
+    public static RateLimitedLog ForProgress(TimeSpan? start) => new(TimeSpan.FromSeconds(5)) { _last = start };
 
     /// <summary>True when a line may be written now; <paramref name="suppressed"/> tells how many were not since the last one.</summary>
     public bool MayWrite(TimeSpan now, out long suppressed)

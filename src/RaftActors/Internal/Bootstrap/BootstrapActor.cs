@@ -15,41 +15,21 @@ namespace RaftActors.Internal.Bootstrap;
 /// Prepares a member's storage through the same journal actor and the same snapshot format that a running stream uses. The snapshot first, the journal last: a storage without the event in the
 /// journal is not prepared.
 /// </summary>
-internal sealed class BootstrapActor : UntypedActor
+internal sealed class BootstrapActor(
+    BootstrapOptions options,
+    StreamMembership membership,
+    StreamSettings stream,
+    StreamDatabases databases,
+    TaskCompletionSource done,
+    CancellationToken cancellation) : UntypedActor
 {
     private static readonly Term First = new(1);
+    private static readonly JournalMark LastWrite = JournalMark.Zero.Next;
 
-    private readonly BootstrapOptions _options;
-    private readonly StreamMembership _membership;
-    private readonly StreamSettings _stream;
-    private readonly StreamDatabases _databases;
-    private readonly TaskCompletionSource _done;
-    private readonly CancellationToken _cancellation;
-    private readonly JournalMark _last;
     private IActorRef _journal = ActorRefs.Nobody;
     private bool _isEmpty = true;
 
-    public BootstrapActor(BootstrapOptions options, StreamMembership membership, StreamSettings stream, StreamDatabases databases, TaskCompletionSource done, CancellationToken cancellation)
-    {
-        _options = options;
-        _membership = membership;
-        _stream = stream;
-        _databases = databases;
-        _done = done;
-        _cancellation = cancellation;
-        _last = JournalMark.Zero.Next;
-    }
-
-    private EntryId Last => new(First, _options.LastLogIndex);
-
-    public static Props Props(
-        BootstrapOptions options,
-        StreamMembership membership,
-        StreamSettings stream,
-        StreamDatabases databases,
-        TaskCompletionSource done,
-        CancellationToken cancellation) =>
-        Akka.Actor.Props.Create(() => new BootstrapActor(options, membership, stream, databases, done, cancellation)).WithDispatcher(NodeEnvironment.UserCode);
+    private EntryId Last => new(First, options.LastLogIndex);
 
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(cause =>
     {
@@ -58,7 +38,8 @@ internal sealed class BootstrapActor : UntypedActor
     });
 
     protected override void PreStart() => _journal = Context.Watch(Context.ActorOf(
-        Akka.Actor.Props.Create(() => new LogActor(_options.Id, _options.NodeId, _databases.JournalPlugin, _databases.SnapshotPlugin, _stream, new ReplayTurns()))
+        Props.Create(() => new LogActor(
+                options.Id, options.NodeId, databases.JournalPlugin, databases.SnapshotPlugin, stream, new ReplayTurns()))
             .WithDispatcher(NodeEnvironment.Consensus),
         NodeSupervision.Journal));
 
@@ -74,11 +55,11 @@ internal sealed class BootstrapActor : UntypedActor
             case RecoveryFinished when !_isEmpty:
                 Fail("its journal is not empty", null);
                 break;
-            case RecoveryFinished when _options.LastLogIndex == LogIndex.Zero:
+            case RecoveryFinished when options.LastLogIndex == LogIndex.Zero:
                 Write();
                 break;
             case RecoveryFinished:
-                _ = SaveAsync().PipeTo(Self, success: () => SnapshotSaved.Instance, failure: e => new Status.Failure(e));
+                _ = SaveAsync().PipeTo(Self, success: () => new SnapshotSaved(), failure: e => new Status.Failure(e));
                 break;
             case SnapshotSaved:
                 Write();
@@ -86,8 +67,8 @@ internal sealed class BootstrapActor : UntypedActor
             case Status.Failure failure:
                 Fail(failure.Cause.Message, failure.Cause);
                 break;
-            case RaftInput.Durable durable when durable.Mark >= _last:
-                _done.TrySetResult();
+            case RaftInput.Durable durable when durable.Mark >= LastWrite:
+                done.TrySetResult();
                 break;
             case JournalFailed failed:
                 Fail(failed.Reason, failed.Cause);
@@ -100,30 +81,32 @@ internal sealed class BootstrapActor : UntypedActor
 
     private void Write()
     {
-        if (_options.LastLogIndex > LogIndex.Zero)
+        if (options.LastLogIndex > LogIndex.Zero)
         {
-            _journal.Tell(new Effect.Persist(_last, new LogCompacted(new SnapshotInfo(Last, _membership), Last, Last, new TermState(First, NodeId.None))));
+            LogCompacted compacted = new(new SnapshotInfo(Last, membership), Last, Last, new TermState(First, NodeId.None));
+            _journal.Tell(new Effect.Persist(LastWrite, compacted));
             return;
         }
 
         // The membership as the first entry: the log says who belongs to the stream, whatever the member is started with. Every member that is prepared gets the same bytes.
-        ProposedEntry entry = new(EntryKind.Membership, MembershipCodec.Encode(_membership));
+        ProposedEntry entry = new(EntryKind.Membership, MembershipCodec.Encode(membership));
         _journal.Tell(new Effect.Persist(JournalMark.Zero, new TermState(First, NodeId.None)));
-        _journal.Tell(new Effect.Persist(_last, new EntriesAppended(EntryBatch.Create(First, LogIndex.Zero.Next, [entry]))));
+        _journal.Tell(new Effect.Persist(LastWrite, new EntriesAppended(EntryBatch.Create(First, LogIndex.Zero.Next, [entry]))));
     }
 
     private async Task SaveAsync()
     {
-        string? states = StoreFolder.RootOf(Context.System, new RaftSettings(Context.System.Settings.Config), _databases.SnapshotPlugin);
-        IActorRef store = Akka.Persistence.Persistence.Instance.Apply(Context.System).SnapshotStoreFor(_databases.SnapshotPlugin);
-        SnapshotStorage storage = new(store, $"{PersistenceIds.Of(_options.Id, _options.NodeId)}-snapshots", _stream.SnapshotTimeout);
+        string? states = StoreFolder.RootOf(Context.System, new RaftSettings(Context.System.Settings.Config), databases.SnapshotPlugin);
+        IActorRef store = Akka.Persistence.Persistence.Instance.Apply(Context.System).SnapshotStoreFor(databases.SnapshotPlugin);
+        SnapshotStorage storage = new(store, SnapshotStorage.IdOf(PersistenceIds.Of(options.Id, options.NodeId)), stream.SnapshotTimeout);
         if (await storage.NewestBelowAsync(SnapshotStorage.Highest).ConfigureAwait(false) is var present && present > LogIndex.Zero)
         {
             throw new SnapshotUnusableException($"its snapshot store is not empty: it holds part of a snapshot of index {present}");
         }
 
-        SnapshotWriteStream content = new(storage, _options.LastLogIndex, _stream.SnapshotBlockBytes);
-        IStateMachine machine = _options.StateMachine!() ?? throw new InvalidOperationException("BootstrapOptions.StateMachine returned null.");
+        SnapshotWriteStream content = new(storage, options.LastLogIndex, stream.SnapshotBlockBytes);
+        IStateMachine machine = options.StateMachine!()
+            ?? throw new InvalidOperationException("BootstrapOptions.StateMachine returned null.");
         try
         {
             if (!machine.SupportsSnapshots)
@@ -135,16 +118,16 @@ internal sealed class BootstrapActor : UntypedActor
             {
                 string folder = states is null
                     ? throw new NotSupportedException("the state machine keeps its state on disk. Set raft-actors.state-directory")
-                    : Path.Combine(StoreFolder.PathOf(states, _options.Id, _options.NodeId), "bootstrap");
-                await StoreBootstrap.SaveAsync(machine, folder, Last, content, _cancellation).ConfigureAwait(false);
+                    : Path.Combine(StoreFolder.PathOf(states, options.Id, options.NodeId), "bootstrap");
+                await StoreBootstrap.SaveAsync(machine, folder, Last, content, cancellation).ConfigureAwait(false);
             }
             else
             {
                 SnapshotContent.WritePrefix(content, new SessionTable());
-                await machine.SaveSnapshotAsync(content, _cancellation).ConfigureAwait(false);
+                await machine.SaveSnapshotAsync(content, cancellation).ConfigureAwait(false);
             }
 
-            await content.CompleteAsync(new SnapshotInfo(Last, _membership)).ConfigureAwait(false);
+            await content.CompleteAsync(new SnapshotInfo(Last, membership)).ConfigureAwait(false);
         }
         catch (Exception)
         {
@@ -158,10 +141,8 @@ internal sealed class BootstrapActor : UntypedActor
         }
     }
 
-    private void Fail(string reason, Exception? cause) => _done.TrySetException(new BootstrapException(_options.Id, _options.NodeId, reason, cause));
+    private void Fail(string reason, Exception? cause) =>
+        done.TrySetException(new BootstrapException(options.Id, options.NodeId, reason, cause));
 
-    private sealed record SnapshotSaved
-    {
-        public static SnapshotSaved Instance { get; } = new();
-    }
+    private sealed record SnapshotSaved;
 }

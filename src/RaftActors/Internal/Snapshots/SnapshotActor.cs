@@ -18,7 +18,7 @@ namespace RaftActors.Internal.Snapshots;
 /// Everything about snapshots that takes time: completes those of this member, finds the one to start from, and sends and receives blocks.
 /// The core decides what counts; nothing here does. Never blocks: each access to the store is a task whose outcome comes back as a message.
 /// </summary>
-internal sealed class SnapshotActor : UntypedActor, IWithTimers
+internal sealed class SnapshotActor(StreamContext member, RaftClock clock, Lazy<SnapshotStorage> storage) : UntypedActor, IWithTimers
 {
     private const int MaxTries = 5;
 
@@ -28,31 +28,15 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
     /// </summary>
     private const int ExtensionTimeouts = 3;
 
-    private readonly StreamContext _member;
-    private readonly Lazy<SnapshotStorage> _storage;
-    private readonly RaftClock _clock;
-    private readonly StreamSettings _settings;
-    private readonly ILoggingAdapter _log;
-    private readonly OutgoingSnapshots _outgoing;
+    private readonly ILoggingAdapter _log = StreamLog.Of(Context, member.Definition);
+    private readonly OutgoingSnapshots _outgoing = new(member.Settings.MaxSnapshotTransfers, member.Settings.SnapshotBytesPerSecond);
     private readonly Dictionary<NodeId, (TimeSpan First, TimeSpan Last)> _extensionFailures = [];
     private SnapshotExtension? _extension;
     private IncomingSnapshot? _incoming;
     private SnapshotFetch? _fetch;
     private bool _deleting;
 
-    public SnapshotActor(StreamContext member, RaftClock clock, Lazy<SnapshotStorage> storage)
-    {
-        _clock = clock;
-        _member = member;
-        _log = StreamLog.Of(Context, member.Definition);
-        _storage = storage;
-        _settings = member.Settings;
-        _outgoing = new OutgoingSnapshots(_settings.MaxSnapshotTransfers, _settings.SnapshotBytesPerSecond);
-    }
-
     public ITimerScheduler Timers { get; set; } = null!;
-
-    private TimeSpan Now => _clock.Now;
 
     private bool IsStoreBusy => _incoming is { Busy: true } || _deleting;
 
@@ -62,7 +46,7 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
     protected override void PostRestart(Exception reason)
     {
         base.PostRestart(reason);
-        Context.Parent.Tell(SnapshotsRestarted.Instance);
+        Context.Parent.Tell(new SnapshotsRestarted());
     }
 
     protected override void PostStop()
@@ -77,13 +61,14 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
         switch (message)
         {
             case FinishSnapshot finish:
-                Finish(finish);
+                _ = FinishAsync(finish).PipeTo(Context.Parent, Self);
                 break;
             case FindSnapshot find:
-                _ = SnapshotSearch.RunAsync(_storage, find.Compaction).PipeTo(Context.Parent, Self);
+                _ = SnapshotSearch.RunAsync(storage, find.Compaction).PipeTo(Context.Parent, Self);
                 break;
             case DeleteUnfinishedSnapshots delete:
-                DeleteUnfinished(delete);
+                _deleting = true;
+                _ = DeleteUnfinishedAsync(delete).PipeTo(Self);
                 break;
             case SnapshotsDeleted deleted:
                 _deleting = false;
@@ -116,8 +101,16 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
                 }
 
                 break;
+            case TransferRead read when _outgoing.Find(read.Peer) != read.Transfer:
+                // That transfer has ended or was restarted.
+                break;
+            case NotRead read:
+                OnUnreadable(read.Peer, read.Transfer, read.Error);
+                break;
             case HeaderRead read:
-                OnHeader(read);
+                // The next block is read while the peer stores one.
+                read.Transfer.Source = new SnapshotSource(storage.Value, read.Header, window: 2);
+                SendNext(read.Peer, read.Transfer);
                 break;
             case SendNow now:
                 ReadBlock(now.Peer);
@@ -136,11 +129,11 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
                 break;
             case FetchSnapshot request:
                 _fetch?.Dispose();
-                _fetch = new SnapshotFetch(request, _member, _clock, _log, Self);
-                _ = _fetch.RunAsync(_storage).PipeTo(Context.Parent, Self);
+                _fetch = new SnapshotFetch(request, member, clock, _log, Self);
+                _ = _fetch.RunAsync(storage).PipeTo(Context.Parent, Self);
                 break;
             case SendBlockMessage request:
-                Timers.StartSingleTimer(nameof(RepeatRequest), new RepeatRequest(), _settings.SnapshotRetryInterval);
+                Timers.StartSingleTimer(nameof(RepeatRequest), new RepeatRequest(), member.Settings.SnapshotRetryInterval);
                 Context.Parent.Tell(request);
                 break;
             case RepeatRequest:
@@ -158,51 +151,40 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
         }
     }
 
-    private void Finish(FinishSnapshot finish)
+    private async Task<object> FinishAsync(FinishSnapshot finish)
     {
-        async Task<object> CompleteAsync()
+        try
         {
-            try
-            {
-                await finish.Written.ConfigureAwait(false);
-                long bytes = finish.Content is null ? 0 : (await finish.Content.CompleteAsync(finish.Info).ConfigureAwait(false)).TotalSize;
-                return new SnapshotOnDisk(finish.Info, bytes);
-            }
-            catch (Exception e)
-            {
-                // User code and plugins throw what they like; whatever it is, there is no snapshot, and its blocks may be what fills the disk.
-                await DiscardAsync(finish.Content?.Sink).ConfigureAwait(false);
-                return new SnapshotNotTaken(StorageTrouble.Say(e), e, Never: false);
-            }
+            await finish.Written.ConfigureAwait(false);
+            long bytes = finish.Content is null ? 0 : (await finish.Content.CompleteAsync(finish.Info).ConfigureAwait(false)).TotalSize;
+            return new SnapshotOnDisk(finish.Info, bytes);
         }
-
-        _ = CompleteAsync().PipeTo(Context.Parent, Self);
+        catch (Exception e)
+        {
+            // User code and plugins throw what they like; whatever it is, there is no snapshot, and its blocks may be what fills the disk.
+            await DiscardAsync(finish.Content?.Sink).ConfigureAwait(false);
+            return new SnapshotNotTaken(StorageTrouble.Say(e), e, Never: false);
+        }
     }
 
-    private void DeleteUnfinished(DeleteUnfinishedSnapshots request)
+    private async Task<SnapshotsDeleted> DeleteUnfinishedAsync(DeleteUnfinishedSnapshots request)
     {
-        _deleting = true;
-        async Task<SnapshotsDeleted> DeleteAsync()
+        try
         {
-            try
+            await storage.Value.DeleteUnfinishedAsync(request.Newest, alsoFinished: request.IsOnDisk).ConfigureAwait(false);
+            if (request.IsOnDisk && request.Newest > LogIndex.Zero
+                && await storage.Value.ExistsAsync(request.Newest).ConfigureAwait(false))
             {
-                await _storage.Value.DeleteUnfinishedAsync(request.Newest, alsoFinished: request.IsOnDisk).ConfigureAwait(false);
-                if (request.IsOnDisk && request.Newest > LogIndex.Zero
-                    && await _storage.Value.ExistsAsync(request.Newest).ConfigureAwait(false))
-                {
-                    return new SnapshotsDeleted(request.Newest);
-                }
+                return new SnapshotsDeleted(request.Newest);
             }
-            catch (Exception e)
-            {
-                // They only take up room; the next start tries again.
-                LogLines.PruneFailed(_log, _member.Id, _member.Self, e.Message);
-            }
-
-            return new SnapshotsDeleted();
+        }
+        catch (Exception e)
+        {
+            // They only take up room; the next start tries again.
+            LogLines.PruneFailed(_log, member.Id, member.Self, e.Message);
         }
 
-        _ = DeleteAsync().PipeTo(Self);
+        return new SnapshotsDeleted();
     }
 
     private async Task DiscardAsync(SnapshotSink? sink)
@@ -213,34 +195,28 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
         }
         catch (Exception e)
         {
-            LogLines.PruneFailed(_log, _member.Id, _member.Self, e.Message);
+            LogLines.PruneFailed(_log, member.Id, member.Self, e.Message);
         }
     }
 
-    private Task PruneAsync(LogIndex below, LogIndex? except)
+    private async Task PruneAsync(LogIndex below, LogIndex? except)
     {
         // A peer may be in the middle of an older one; if it restarted with each snapshot, a slow peer would never end.
         below = LogIndex.Min(below, _outgoing.Oldest ?? below);
-
-        async Task DeleteAsync()
+        try
         {
-            try
+            // This first, even if it deletes nothing: it waits for running backups.
+            await storage.Value.DeleteBelowAsync(LogIndex.Min(below, except ?? below)).ConfigureAwait(false);
+            if (except < below)
             {
-                // This first, even if it deletes nothing: it waits for running backups.
-                await _storage.Value.DeleteBelowAsync(LogIndex.Min(below, except ?? below)).ConfigureAwait(false);
-                if (except < below)
-                {
-                    await _storage.Value.DeleteBetweenAsync(except.Value, below).ConfigureAwait(false);
-                }
-            }
-            catch (SnapshotUnusableException e)
-            {
-                // They only take up room; the next compaction tries again.
-                LogLines.PruneFailed(_log, _member.Id, _member.Self, e.Message);
+                await storage.Value.DeleteBetweenAsync(except.Value, below).ConfigureAwait(false);
             }
         }
-
-        return DeleteAsync();
+        catch (SnapshotUnusableException e)
+        {
+            // They only take up room; the next compaction tries again.
+            LogLines.PruneFailed(_log, member.Id, member.Self, e.Message);
+        }
     }
 
     private void Begin(Effect.SendSnapshot send)
@@ -251,49 +227,25 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
             return;
         }
 
-        LogLines.SendingSnapshot(_log, _member.Id, _member.Self, send.Peer, send.Snapshot);
+        LogLines.SendingSnapshot(_log, member.Id, member.Self, send.Peer, send.Snapshot);
         SnapshotExtension? extension = _extension;
         if (_extensionFailures.TryGetValue(send.Peer, out var failed)
-            && failed.Last - failed.First >= _settings.ClientTimeout * ExtensionTimeouts)
+            && failed.Last - failed.First >= member.Settings.ClientTimeout * ExtensionTimeouts)
         {
             extension?.LogOmission(_log, send.Peer);
             extension = null;
         }
 
-        async Task<HeaderRead> ReadAsync()
+        Read(send.Peer, transfer, async () =>
         {
-            try
-            {
-                StoredSnapshotHeader header = await _storage.Value.LoadHeaderAsync(send.Snapshot.Last.Index).ConfigureAwait(false);
-                header = extension is null ? header : await extension.Extend(header, transfer.Ended).ConfigureAwait(false);
-                return new HeaderRead(send.Peer, transfer, header, null);
-            }
-            catch (Exception e)
-            {
-                return new HeaderRead(send.Peer, transfer, null, e);
-            }
-        }
-
-        _ = ReadAsync().PipeTo(Self);
+            StoredSnapshotHeader header = await storage.Value.LoadHeaderAsync(send.Snapshot.Last.Index).ConfigureAwait(false);
+            header = extension is null ? header : await extension.Extend(header, transfer.Ended).ConfigureAwait(false);
+            return new HeaderRead(send.Peer, transfer, header);
+        });
     }
 
-    private void OnHeader(HeaderRead read)
-    {
-        if (_outgoing.Find(read.Peer) != read.Transfer)
-        {
-            return;
-        }
-
-        if (read.Header is not { } header)
-        {
-            OnUnreadable(read.Peer, read.Transfer, read.Error!);
-            return;
-        }
-
-        // The next block is read while the peer stores one.
-        read.Transfer.Source = new SnapshotSource(_storage.Value, header, window: 2);
-        SendNext(read.Peer, read.Transfer);
-    }
+    private void Read(NodeId peer, OutgoingSnapshot transfer, Func<Task<TransferRead>> read) =>
+        _ = read().PipeTo(Self, failure: error => new NotRead(peer, transfer, error));
 
     private void OnAcknowledged(Effect.SnapshotAcknowledged acknowledged)
     {
@@ -322,7 +274,7 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
     private void SendNext(NodeId peer, OutgoingSnapshot transfer)
     {
         transfer.Reading = true;
-        TimeSpan now = Now;
+        TimeSpan now = clock.Now;
         TimeSpan start = _outgoing.Reserve(now, transfer.Header!.Blocks[transfer.BlockAtOffset()]);
         if (start > now)
         {
@@ -336,52 +288,27 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
 
     private void ReadBlock(NodeId peer)
     {
-        if (_outgoing.Find(peer) is not { } transfer || transfer.Source is not { } source)
+        if (_outgoing.Find(peer) is { Source: { } source } transfer)
         {
-            return;
+            int number = transfer.BlockAtOffset();
+            Read(peer, transfer, async () => new BlockRead(peer, transfer, number, await source.ReadAsync(number).ConfigureAwait(false)));
         }
-
-        int number = transfer.BlockAtOffset();
-        async Task<BlockRead> ReadAsync()
-        {
-            try
-            {
-                return new BlockRead(peer, transfer, number, await source.ReadAsync(number).ConfigureAwait(false), null);
-            }
-            catch (Exception e)
-            {
-                return new BlockRead(peer, transfer, number, null, e);
-            }
-        }
-
-        _ = ReadAsync().PipeTo(Self);
     }
 
     private void OnBlock(BlockRead read)
     {
-        if (_outgoing.Find(read.Peer) != read.Transfer)
-        {
-            return;
-        }
-
-        if (read.Block is not { } block)
-        {
-            OnUnreadable(read.Peer, read.Transfer, read.Error!);
-            return;
-        }
-
         // A peer that got a part from another leader, in other blocks, goes on in the middle of one.
-        StoredSnapshotHeader header = read.Transfer.Header!;
+        (StoredSnapshotHeader header, StoredSnapshotBlock block) = (read.Transfer.Header!, read.Block);
         long begins = header.Blocks.Take(read.Number).Sum(b => (long)b);
         int skip = (int)Math.Clamp(read.Transfer.Offset - begins, 0, block.Data.Length - 1);
         ReadOnlyMemory<byte> data = block.Data[skip..];
         uint checksum = skip == 0 ? block.Checksum : Crc32C.Compute(data.Span);
         read.Transfer.Reading = false;
         Context.Parent.Tell(new RaftInput.SnapshotBlockRead(read.Peer, header.Info, header.Id, begins + skip, header.TotalSize, data, checksum));
-        Timers.StartSingleTimer((read.Peer, "answer"), new BlockUnanswered(read.Peer), _settings.SnapshotRetryInterval);
-        if (read.Transfer.IsProgressDue(Now))
+        Timers.StartSingleTimer((read.Peer, "answer"), new BlockUnanswered(read.Peer), member.Settings.SnapshotRetryInterval);
+        if (read.Transfer.IsProgressDue(clock.Now))
         {
-            StoreLogLines.Sending(_log, _member.Id, _member.Self, read.Peer, begins >> 20, header.TotalSize >> 20);
+            StoreLogLines.Sending(_log, member.Id, member.Self, read.Peer, begins >> 20, header.TotalSize >> 20);
         }
 
         if (read.Number == header.Blocks.Count - 1)
@@ -408,7 +335,7 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
 
     private void Fail(NodeId peer, string reason)
     {
-        LogLines.SnapshotNotSent(_log, _member.Id, _member.Self, peer, reason);
+        LogLines.SnapshotNotSent(_log, member.Id, member.Self, peer, reason);
         End(peer);
         Context.Parent.Tell(new RaftInput.SnapshotSendFailed(peer));
     }
@@ -417,7 +344,7 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
     {
         if (error is SnapshotExtensionException)
         {
-            _extensionFailures[peer] = (_extensionFailures.TryGetValue(peer, out var failed) ? failed.First : Now, Now);
+            _extensionFailures[peer] = (_extensionFailures.TryGetValue(peer, out var failed) ? failed.First : clock.Now, clock.Now);
             Fail(peer, error.Message);
             return;
         }
@@ -480,7 +407,7 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
         {
             try
             {
-                SnapshotSink sink = incoming.Sink ??= new SnapshotSink(_storage.Value, block.Snapshot.Last.Index);
+                SnapshotSink sink = incoming.Sink ??= new SnapshotSink(storage.Value, block.Snapshot.Last.Index);
                 await sink.AppendAsync(block.Data).ConfigureAwait(false);
                 if (block.IsLast)
                 {
@@ -517,29 +444,24 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
         if (stored.Error is { } error)
         {
             // From the beginning: what is on disk is not known.
-            LogLines.SnapshotNotReceived(_log, _member.Id, _member.Self, stored.Store.From, error);
+            LogLines.SnapshotNotReceived(_log, member.Id, member.Self, stored.Store.From, error);
             _incoming = null;
             Context.Parent.Tell(new RaftInput.SnapshotBlockStored(stored.Store.From, block, Accepted: false, 0));
             return;
         }
 
         incoming.Received += block.Data.Length;
-        if (block.IsLast)
-        {
-            incoming.Complete = true;
-            Context.Parent.Tell(new RaftInput.SnapshotReceived(stored.Store.From, block));
-        }
-        else
-        {
-            Context.Parent.Tell(new RaftInput.SnapshotBlockStored(stored.Store.From, block, Accepted: true, incoming.Received));
-        }
+        incoming.Complete = block.IsLast;
+        Context.Parent.Tell(incoming.Complete
+            ? new RaftInput.SnapshotReceived(stored.Store.From, block)
+            : new RaftInput.SnapshotBlockStored(stored.Store.From, block, Accepted: true, incoming.Received));
     }
 
     private void OnBlockMessage(NodeId from, ReplicaMessage message)
     {
         if (message is StateBlockWanted wanted)
         {
-            _ = SnapshotFetch.ServeAsync(_storage, wanted).PipeTo(Context.Parent, Self, answer => new SendBlockMessage(from, answer));
+            _ = SnapshotFetch.ServeAsync(storage, wanted).PipeTo(Context.Parent, Self, answer => new SendBlockMessage(from, answer));
         }
         else if (message is StateBlock block && !IsStoreBusy)
         {
@@ -548,11 +470,16 @@ internal sealed class SnapshotActor : UntypedActor, IWithTimers
         }
     }
 
-    private sealed record HeaderRead(NodeId Peer, OutgoingSnapshot Transfer, StoredSnapshotHeader? Header, Exception? Error);
+    private abstract record TransferRead(NodeId Peer, OutgoingSnapshot Transfer);
+
+    private sealed record HeaderRead(NodeId Peer, OutgoingSnapshot Transfer, StoredSnapshotHeader Header) : TransferRead(Peer, Transfer);
+
+    private sealed record BlockRead(NodeId Peer, OutgoingSnapshot Transfer, int Number, StoredSnapshotBlock Block)
+        : TransferRead(Peer, Transfer);
+
+    private sealed record NotRead(NodeId Peer, OutgoingSnapshot Transfer, Exception Error) : TransferRead(Peer, Transfer);
 
     private sealed record SendNow(NodeId Peer);
-
-    private sealed record BlockRead(NodeId Peer, OutgoingSnapshot Transfer, int Number, StoredSnapshotBlock? Block, Exception? Error);
 
     private sealed record BlockUnanswered(NodeId Peer);
 

@@ -17,8 +17,6 @@ internal static class SnapshotContent
     /// <summary>The size of the version or kind together with the length.</summary>
     public const int HeadSize = 8;
 
-    private const int SectionSize = HeadSize;
-
     /// <summary>Writes what comes before the state machine's bytes.</summary>
     public static void WritePrefix(Stream to, SessionTable sessions, LogRules? rules = null, List<SnapshotSection>? further = null)
     {
@@ -103,7 +101,7 @@ internal static class SnapshotContent
         EncodedSection[] sections = [.. all.Where(section => section.Length > 0)];
 
         // Sections beyond 2 GiB could not be loaded, so the sum is meant to throw for them.
-        yield return Head(1, sections.Sum(section => checked(SectionSize + (int)section.Length)));
+        yield return Head(1, sections.Sum(section => checked(HeadSize + (int)section.Length)));
         foreach (EncodedSection section in sections)
         {
             yield return Head(section.Kind, section.Length);
@@ -133,29 +131,29 @@ internal static class SnapshotContent
         SessionTable sessions = new();
         while (!part.IsEmpty)
         {
-            int length = part.Length < SectionSize ? -1 : BinaryPrimitives.ReadInt32LittleEndian(part[4..]);
-            if (length < 0 || length > part.Length - SectionSize)
+            int length = part.Length < HeadSize ? -1 : BinaryPrimitives.ReadInt32LittleEndian(part[4..]);
+            if (length < 0 || length > part.Length - HeadSize)
             {
                 throw new SnapshotUnusableException("the runtime's part of the snapshot is damaged");
             }
 
             if (part[0] == SnapshotSection.Sessions)
             {
-                sessions = SessionTable.TryDecode(part.Slice(SectionSize, length), out SessionTable? table, out string? error)
+                sessions = SessionTable.TryDecode(part.Slice(HeadSize, length), out SessionTable? table, out string? error)
                     ? table
                     : throw new SnapshotUnusableException($"the snapshot holds {error}");
             }
             else if (part[0] == SnapshotSection.Rules)
             {
-                onRules?.Invoke(LogRules.Decode(part.Slice(SectionSize, length))
+                onRules?.Invoke(LogRules.Decode(part.Slice(HeadSize, length))
                     ?? throw new SnapshotUnusableException("the snapshot's version section is damaged"));
             }
             else
             {
-                further?.Add(new(part[0], all.Slice(all.Length - part.Length + SectionSize, length)));
+                further?.Add(new(part[0], all.Slice(all.Length - part.Length + HeadSize, length)));
             }
 
-            part = part[(SectionSize + length)..];
+            part = part[(HeadSize + length)..];
         }
 
         return sessions;

@@ -19,7 +19,7 @@ internal sealed class SnapshotFetch(FetchSnapshot request, StreamContext member,
     : IDisposable
 {
     private readonly CancellationTokenSource _cancelled = new();
-    private readonly RateLimitedLog _progress = new(TimeSpan.FromSeconds(5));
+    private readonly RateLimitedLog _progress = RateLimitedLog.ForProgress(null);
     private volatile Wanted? _wanted;
 
     private LogIndex Index => request.Snapshot.Last.Index;

@@ -85,25 +85,16 @@ internal sealed record StopTransfers
 }
 
 /// <summary>From a restarted snapshot actor: what it was doing is lost.</summary>
-internal sealed record SnapshotsRestarted : ISnapshotReport
-{
-    public static SnapshotsRestarted Instance { get; } = new();
-}
+internal sealed record SnapshotsRestarted : ISnapshotReport;
 
 /// <summary>To a node itself: after a snapshot that was not taken, the wait is over.</summary>
-internal sealed record SnapshotRetry : ISnapshotReport
-{
-    public static SnapshotRetry Instance { get; } = new();
-}
+internal sealed record SnapshotRetry : ISnapshotReport;
 
 /// <summary>To a node itself: time to look at the copy of its state on disk.</summary>
 internal sealed record ExportDue : ISnapshotReport;
 
 /// <summary>To a node itself: the snapshot interval is over.</summary>
-internal sealed record SnapshotDue : ISnapshotReport
-{
-    public static SnapshotDue Instance { get; } = new();
-}
+internal sealed record SnapshotDue : ISnapshotReport;
 
 /// <summary>To a starting node itself: what the snapshot store says about an earlier divergence, or why it says nothing.</summary>
 internal sealed record VerdictLoaded(StoredVerdict? Verdict, Exception? Failure) : ISnapshotReport;

@@ -207,8 +207,7 @@ internal sealed class SnapshotStorage(
     /// <summary>Replaces the stored verdict; null only deletes it.</summary>
     public async Task StoreVerdictAsync(StoredVerdict? verdict)
     {
-        SnapshotMetadata place = new(VerdictId, VerdictNumber, DateTime.MinValue);
-        await DeleteAsync(new DeleteSnapshot(place), "the verdict").ConfigureAwait(false);
+        await DeleteOneAsync((VerdictId, VerdictNumber), "the verdict").ConfigureAwait(false);
         if (verdict?.Encode() is { } bytes)
         {
             await SaveAsync((VerdictId, VerdictNumber), new StoredSnapshotBlock(bytes, Crc32C.Compute(bytes))).ConfigureAwait(false);
@@ -284,8 +283,8 @@ internal sealed class SnapshotStorage(
         };
     }
 
-    private Task DeleteOneAsync((string Id, long Number) place) =>
-        DeleteAsync(new DeleteSnapshot(new SnapshotMetadata(place.Id, place.Number, DateTime.MinValue)), "an unfinished snapshot");
+    private Task DeleteOneAsync((string Id, long Number) place, string what = "an unfinished snapshot") =>
+        DeleteAsync(new DeleteSnapshot(new SnapshotMetadata(place.Id, place.Number, DateTime.MinValue)), what);
 
     private async Task DeleteAsync(object request, string what)
     {
@@ -305,21 +304,17 @@ internal sealed class SnapshotStorage(
         }
     }
 
-    private Task<object> LoadAsync(LogIndex snapshot, int block, string what)
+    private async Task<object> LoadAsync(LogIndex snapshot, int block, string what)
     {
         (string id, long number) = _numbers.PlaceOf(snapshot, block);
-        return LoadAsync(id, number, what);
-    }
-
-    private async Task<object> LoadAsync(string id, long number, string what) =>
-        await AskAsync(new LoadSnapshot(id, new(number, DateTime.MaxValue, number, null), number)).ConfigureAwait(false) switch
+        return await AskAsync(new LoadSnapshot(id, new(number, DateTime.MaxValue, number, null), number)).ConfigureAwait(false) switch
         {
-            LoadSnapshotResult { Snapshot: { } other } when other.Metadata.SequenceNr != number => throw new SnapshotUnusableException($"{what} is not in the snapshot store"),
-            LoadSnapshotResult { Snapshot.Snapshot: UnreadableEvent unreadable } => throw new SnapshotUnusableException($"{what} is {unreadable.Error}"),
-            LoadSnapshotResult { Snapshot: { } found } => found.Snapshot,
+            LoadSnapshotResult { Snapshot: { } found } when found.Metadata.SequenceNr == number =>
+                found.Snapshot is UnreadableEvent bad ? throw new SnapshotUnusableException($"{what} is {bad.Error}") : found.Snapshot,
             LoadSnapshotFailed failed => throw new SnapshotUnusableException($"{what} cannot be read: {failed.Cause.Message}", failed.Cause),
             _ => throw new SnapshotUnusableException($"{what} is not in the snapshot store"),
         };
+    }
 
     private async Task<object> AskAsync(object request)
     {
