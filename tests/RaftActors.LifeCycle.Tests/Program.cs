@@ -1,16 +1,13 @@
 using System.CommandLine;
 using System.Diagnostics;
 using RaftActors.LifeCycle.Tests.Driver;
-using RaftActors.LifeCycle.Tests.Virtual;
+using RaftActors.Tests.Shared.Virtual;
 
 namespace RaftActors.LifeCycle.Tests;
 
 /// <summary>Runs lives of a service, one after the other, and prints a line for each. See docs/TESTING.md.</summary>
 internal static class Program
 {
-    // Not Console.Out, which keeps what the tool writes.
-    private static readonly StreamWriter Out = new(Console.OpenStandardOutput()) { AutoFlush = true };
-
     public static int Main(string[] args)
     {
         Option<int> seed = new("--seed") { Description = "The first seed.", DefaultValueFactory = _ => 1 };
@@ -24,7 +21,6 @@ internal static class Program
             Plan[] all = parsed.GetValue(plans) is { Length: > 0 } texts
                 ? [.. texts.Select(Plan.Parse)]
                 : [.. Enumerable.Range(parsed.GetValue(seed), parsed.GetValue(seeds)).Select(Plan.Draw)];
-            Tool.CaptureConsole();
 
             // Creating an actor system blocks a thread until its actors have run.
             ThreadPool.SetMinThreads(16, 16);
@@ -40,7 +36,7 @@ internal static class Program
         {
             long began = Stopwatch.GetTimestamp();
             Life.Outcome outcome = await Life.RunAsync(plan);
-            await Out.WriteLineAsync(
+            await Console.Out.WriteLineAsync(
                 $"{(outcome.Violation is null ? "passed" : "FAILED")} {plan} ({outcome.Commands} commands, "
                 + $"{outcome.Duration.TotalSeconds:0} s of virtual time in {Stopwatch.GetElapsedTime(began).TotalSeconds:0.0} s)");
             if (outcome.Violation is null)
@@ -54,12 +50,12 @@ internal static class Program
             {
                 (Plan shortest, outcome) = await ShrinkAsync(plan, outcome);
                 await ReportAsync(shortest, outcome, folder);
-                await Out.WriteLineAsync($"Repeat it with: ./build.sh simulate --life --plan=\"{shortest}\"");
+                await Console.Out.WriteLineAsync($"Repeat it with: ./build.sh simulate --life --plan=\"{shortest}\"");
                 break;
             }
         }
 
-        await Out.WriteLineAsync($"{passed} of {plans.Length} lives passed.");
+        await Console.Out.WriteLineAsync($"{passed} of {plans.Length} lives passed.");
         return passed == plans.Length ? 0 : 1;
     }
 
@@ -67,7 +63,7 @@ internal static class Program
     {
         string path = Path.Combine(Directory.CreateDirectory(folder).FullName, $"life-{plan.Seed}-{plan.Steps.Length}.txt");
         await File.WriteAllLinesAsync(path, [$"{plan}", .. outcome.Trace, outcome.Violation!.Message]);
-        await Out.WriteLineAsync($"  {outcome.Violation.Message}\n  The trace is in {path}");
+        await Console.Out.WriteLineAsync($"  {outcome.Violation.Message}\n  The trace is in {path}");
     }
 
     private static async Task<(Plan, Life.Outcome)> ShrinkAsync(Plan plan, Life.Outcome outcome)
@@ -76,7 +72,7 @@ internal static class Program
         {
             if (await Life.RunAsync(simpler) is var again && again.Violation?.Rule == outcome.Violation!.Rule)
             {
-                await Out.WriteLineAsync($"  also fails: {simpler}");
+                await Console.Out.WriteLineAsync($"  also fails: {simpler}");
                 return await ShrinkAsync(simpler, again);
             }
         }

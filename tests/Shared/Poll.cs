@@ -1,15 +1,22 @@
-using System.Diagnostics;
 using System.Runtime.CompilerServices;
 
 namespace RaftActors.Tests.Shared;
 
-/// <summary>Waits in real time for a condition that another thread or process brings about and does not signal.</summary>
+/// <summary>Waits for a condition that another thread or process brings about and does not signal.</summary>
 internal static class Poll
 {
     /// <summary>The time limit of every wait that is expected to succeed. Only a failing test waits this long.</summary>
     public static readonly TimeSpan Limit = TimeSpan.FromSeconds(90);
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(10);
+    private static readonly AsyncLocal<TimeProvider> Clock = new();
+
+    /// <summary>The clock of the running test: real time, unless its collection sets another.</summary>
+    public static TimeProvider Time
+    {
+        get => Clock.Value ?? TimeProvider.System;
+        set => Clock.Value = value;
+    }
 
     public static Task UntilAsync(
         Func<bool> condition, TimeSpan? timeout = null, [CallerArgumentExpression(nameof(condition))] string what = "") =>
@@ -26,11 +33,11 @@ internal static class Poll
         TimeSpan? timeout = null,
         [CallerArgumentExpression(nameof(condition))] string what = "")
     {
-        long started = Stopwatch.GetTimestamp();
+        long started = Time.GetTimestamp();
         while (true)
         {
             // Taken before the read, so that a pause of the process is always followed by one more attempt.
-            bool isLast = Stopwatch.GetElapsedTime(started) > (timeout ?? Limit);
+            bool isLast = Time.GetElapsedTime(started) > (timeout ?? Limit);
             T value = await read().ConfigureAwait(false);
             if (condition(value))
             {
@@ -43,24 +50,24 @@ internal static class Poll
                 throw new TimeoutException($"Not true within {timeout ?? Limit}: {what}\nLast value: {last}");
             }
 
-            await Task.Delay(Interval).ConfigureAwait(false);
+            await Task.Delay(Interval, Time).ConfigureAwait(false);
         }
     }
 
     /// <summary>Repeats a call while it fails with a transient exception. After <see cref="Limit"/> that exception escapes.</summary>
     public static async Task<T> RetryAsync<T>(Func<Task<T>> call, Func<Exception, bool> isTransient)
     {
-        long started = Stopwatch.GetTimestamp();
+        long started = Time.GetTimestamp();
         while (true)
         {
-            bool isLast = Stopwatch.GetElapsedTime(started) > Limit;
+            bool isLast = Time.GetElapsedTime(started) > Limit;
             try
             {
                 return await call().ConfigureAwait(false);
             }
             catch (Exception e) when (!isLast && isTransient(e))
             {
-                await Task.Delay(Interval).ConfigureAwait(false);
+                await Task.Delay(Interval, Time).ConfigureAwait(false);
             }
         }
     }

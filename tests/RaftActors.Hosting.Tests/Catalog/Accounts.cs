@@ -23,6 +23,16 @@ internal static class Accounts
         return cluster;
     }
 
+    public static async Task<VirtualHosts> StartVirtualAsync(int nodes, Action<RaftCatalogOptions>? configure = null)
+    {
+        VirtualHosts cluster = new(nodes, builder => builder.Services.AddRaftCatalog<Account, Deposit>("accounts", configure))
+        {
+            Timeouts = HostCluster.QuickElections,
+        };
+        await cluster.StartAllAsync();
+        return cluster;
+    }
+
     public static RaftCatalog<Deposit> Catalog(this HostCluster cluster, int node) =>
         cluster[node].GetRequiredService<RaftCatalog<Deposit>>();
 
@@ -73,7 +83,13 @@ internal static class Accounts
 
     public static async Task<(int Code, string Output)> ToolAsync(this HostCluster cluster, string arguments)
     {
-        ProcessResult result = await Tool.RunAsync($"{arguments} --node {cluster.Address(1)} --system {HostCluster.SystemName}".Split(' '));
+        string[] words = $"{arguments} --node {cluster.Address(1)} --system {HostCluster.SystemName}".Split(' ');
+        if (cluster is VirtualHosts hosts)
+        {
+            return await hosts.RunToolAsync(words);
+        }
+
+        ProcessResult result = await Tool.RunAsync(words);
         return (result.Code, result.Text);
     }
 }

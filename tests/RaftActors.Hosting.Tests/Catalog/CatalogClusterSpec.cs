@@ -7,12 +7,13 @@ namespace RaftActors.Hosting.Tests.Catalog;
 
 /// <summary>Catalogs on several nodes, which stop, return, lose their disks and are drained.</summary>
 [Trait("Tier", "Full")]
+[Collection(VirtualTime.Name)]
 public sealed class CatalogClusterSpec
 {
     [Fact]
     public async Task Node_that_was_away_must_catch_up_with_deleted_new_and_recreated_streams()
     {
-        await using HostCluster cluster = await Accounts.StartAsync(3);
+        await using VirtualHosts cluster = await Accounts.StartVirtualAsync(3);
         await cluster.ReadyAsync();
         await cluster.FillAsync(3);
         await cluster.SettledAsync();
@@ -35,7 +36,7 @@ public sealed class CatalogClusterSpec
     [Fact]
     public async Task Stream_that_cannot_start_yet_must_leave_its_node_ready()
     {
-        await using HostCluster cluster = await Accounts.StartAsync(3);
+        await using VirtualHosts cluster = await Accounts.StartVirtualAsync(3);
         await cluster.ReadyAsync();
         await cluster.StopAsync(3);
 
@@ -53,7 +54,7 @@ public sealed class CatalogClusterSpec
     public async Task Streams_must_be_spread_and_routed_to_and_their_services_must_follow_a_drain()
     {
         RecordedService.Runs runs = new();
-        await using HostCluster cluster = new(5, builder => builder.Services
+        await using VirtualHosts cluster = new(5, builder => builder.Services
             .AddRaftCatalog<Account, Deposit>("accounts").AddRaftLeaderService<RecordedService>("accounts").AddSingleton(runs))
         {
             Timeouts = HostCluster.QuickElections,
@@ -93,7 +94,7 @@ public sealed class CatalogClusterSpec
     [Fact]
     public async Task Node_that_lost_its_disk_must_get_its_replicas_back()
     {
-        await using HostCluster cluster = await Accounts.StartAsync(3, options => options.Timeout = Poll.Limit);
+        await using VirtualHosts cluster = await Accounts.StartVirtualAsync(3, options => options.Timeout = Poll.Limit);
         await cluster.ReadyAsync();
         await cluster.FillAsync(3);
         await cluster.SettledAsync();
@@ -109,7 +110,7 @@ public sealed class CatalogClusterSpec
     [Fact]
     public async Task Stream_whose_only_disk_is_lost_must_not_be_founded_again()
     {
-        await using HostCluster cluster = await Accounts.StartAsync(3, options => options.Replicas = 1);
+        await using VirtualHosts cluster = await Accounts.StartVirtualAsync(3, options => options.Replicas = 1);
         await cluster.ReadyAsync();
         await (await cluster.Catalog(1).CreateAsync("ann", [new NodeId(3)])).ProposeAsync(new Deposit(1));
 
@@ -126,7 +127,7 @@ public sealed class CatalogClusterSpec
     [Fact]
     public async Task Node_that_is_added_to_all_streams_must_get_only_its_share()
     {
-        await using HostCluster cluster = await Accounts.StartAsync(3);
+        await using VirtualHosts cluster = await Accounts.StartVirtualAsync(3);
         await cluster.FillAsync(8);
         await cluster.StartAsync(4);
         Assert.Equal(HealthStatus.Unhealthy, (await cluster.ReadinessAsync(4)).Status);
@@ -149,8 +150,8 @@ public sealed class CatalogClusterSpec
     [Fact]
     public async Task Drain_must_wait_for_a_new_node_that_has_not_registered_yet()
     {
-        await using HostCluster cluster =
-            await Accounts.StartAsync(2, options => (options.Replicas, options.Timeout) = (1, Poll.Limit));
+        await using VirtualHosts cluster =
+            await Accounts.StartVirtualAsync(2, options => (options.Replicas, options.Timeout) = (1, Poll.Limit));
         await cluster.ReadyAsync();
         await cluster.Catalog(1).CreateAsync("stays", [new NodeId(1)]);
         CatalogStream<Deposit> moves = await cluster.Catalog(1).CreateAsync("moves", [new NodeId(2)]);
@@ -163,13 +164,13 @@ public sealed class CatalogClusterSpec
         await cluster.StartAsync(3);
 
         Assert.Equal(new NodeId(3), await firstTarget);
-        await drain.WaitAsync(Poll.Limit);
+        await drain.WaitAsync(Poll.Limit, Poll.Time);
     }
 
-    private static async Task ReplaceDiskOfNode3Async(HostCluster cluster)
+    private static async Task ReplaceDiskOfNode3Async(VirtualHosts cluster)
     {
         await cluster.StopAsync(3);
-        Directory.Delete(cluster.DataOf(3), recursive: true);
+        cluster.LoseDisk(3);
 
         // So quickly that the catalog may not notice the absence.
         await cluster.StartAsync(3, join: true);

@@ -7,6 +7,7 @@ namespace RaftActors.Hosting.Tests.Catalog;
 
 /// <summary>A deployment on four nodes whose catalog keeps three replicas.</summary>
 [Trait("Tier", "Full")]
+[Collection(VirtualTime.Name)]
 public sealed class CatalogDeploymentSpec
 {
     private const string Held = "finalize = manual on node 4: run 'raftactors finalize'";
@@ -16,7 +17,7 @@ public sealed class CatalogDeploymentSpec
     [Fact]
     public async Task Tenants_must_keep_their_version_until_all_nodes_are_deployed_and_the_operator_finalizes()
     {
-        await using HostCluster cluster = new(4, builder =>
+        await using VirtualHosts cluster = new(4, builder =>
         {
             int node = int.Parse(builder.Configuration["Raft:NodeId"]!, CultureInfo.InvariantCulture);
             builder.Configuration["Raft:Finalize"] = node == 4 ? "Manual" : "Automatic";

@@ -3,6 +3,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Hosting.Tests.Catalog;
 
 /// <summary>A node's first command to a stream of a catalog has no session to wait for, and is still applied once.</summary>
+[Collection(VirtualTime.Name)]
 public sealed class FirstCommandSpec
 {
     [Theory]
@@ -10,7 +11,7 @@ public sealed class FirstCommandSpec
     [InlineData("idempotency-key-retention = 5s", 1)]
     public async Task First_command_must_open_no_session_unless_keys_are_forgotten_soon(string? settings, int sessions)
     {
-        await using HostCluster cluster = await Accounts.StartAsync(1, options => options.Settings = settings);
+        await using VirtualHosts cluster = await Accounts.StartVirtualAsync(1, options => options.Settings = settings);
         int accounts = 0;
 
         // Keys are used from when the catalog has recorded that no node is of an earlier release.
@@ -25,7 +26,8 @@ public sealed class FirstCommandSpec
     [Fact]
     public async Task First_command_must_succeed_when_the_application_has_used_up_the_keys()
     {
-        await using HostCluster cluster = await Accounts.StartAsync(1, options => options.Settings = "max-idempotency-bytes = 1KiB");
+        await using VirtualHosts cluster =
+            await Accounts.StartVirtualAsync(1, options => options.Settings = "max-idempotency-bytes = 1KiB");
         CatalogStream<Deposit> account = await cluster.Catalog(1).CreateAsync("ann");
         int keys = 0;
         await Poll.UntilAsync(async () =>
@@ -38,16 +40,17 @@ public sealed class FirstCommandSpec
     [Trait("Tier", "Full")]
     public async Task First_commands_must_be_applied_once_when_a_node_stops_under_them()
     {
-        await using HostCluster cluster = await Accounts.StartAsync(4);
+        await using VirtualHosts cluster = await Accounts.StartVirtualAsync(4);
         await cluster.ReadyAsync();
         string[] names = [.. Enumerable.Range(1, 12).Select(n => $"a{n}")];
         await Task.WhenAll(names.Select(name => cluster.Catalog(1).CreateAsync(name)));
         CatalogStream<Deposit>[] streams = await Task.WhenAll(
             from node in Enumerable.Range(1, 3) from name in names select cluster.OpenAsync(node, name));
 
+        Task<long>[] commands = [.. streams.Select(stream => stream.ProposeAsync(new Deposit(1)))];
         Task stop = cluster.StopAsync(4);
-        await Task.WhenAll(streams.Select(stream => stream.ProposeAsync(new Deposit(1))));
-        await stop;
+        Assert.Contains(commands.Where((_, i) => streams[i].Nodes.Contains(new NodeId(4))), command => !command.IsCompleted);
+        await Task.WhenAll([stop, .. commands]);
 
         await Assert.AllAsync(names, async name => Assert.Equal(3, await cluster.BalanceAsync(1, name)));
     }

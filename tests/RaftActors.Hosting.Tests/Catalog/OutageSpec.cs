@@ -1,18 +1,18 @@
 using RaftActors.Hosting.Tests.Membership;
 using RaftActors.Tests.Shared;
-using RaftActors.Tests.Shared.Processes;
 
 namespace RaftActors.Hosting.Tests.Catalog;
 
 /// <summary>Draining a node while another one is dead.</summary>
 [Trait("Tier", "Full")]
+[Collection(VirtualTime.Name)]
 public sealed class OutageSpec
 {
     [Fact]
     public async Task Drain_with_two_of_five_nodes_dead_must_name_the_streams_without_a_quorum_and_finish_after_their_recovery()
     {
-        await using HostCluster cluster =
-            await Accounts.StartAsync(5, options => options.Settings = "snapshot-reserved-entries = 0, snapshot-reserved-bytes = 0");
+        await using VirtualHosts cluster =
+            await Accounts.StartVirtualAsync(5, options => options.Settings = "snapshot-reserved-entries = 0, snapshot-reserved-bytes = 0");
         await cluster.ReadyAsync();
         await cluster.FillAsync(5);
         await Poll.UntilAsync(() => cluster.Running.All(node => cluster.Replicas(node).Length == 3));
@@ -35,12 +35,13 @@ public sealed class OutageSpec
         Assert.Contains($"raftactors {recover}", output);
 
         string words = $"lose data in {stuck.Length} stream{(stuck.Length == 1 ? "" : "s")}";
-        (await Tool.RunAsync([.. recover.Split(' '), "--confirm", words])).MustBe(0);
+        (code, output) = await cluster.RunToolAsync([.. recover.Split(' '), "--confirm", words]);
+        Assert.True(code == 0, output);
         (code, output) = await cluster.ToolAsync($"nodes drain --id {dead[0]}");
         Assert.True(code == 0, output);
 
         Assert.Equal(cluster.Running, held.Nodes.Select(node => (int)node.Value));
-        await cluster.Catalog(1).DrainAsync(dead[1]).WaitAsync(Poll.Limit);
+        await cluster.Catalog(1).DrainAsync(dead[1]).WaitAsync(Poll.Limit, Poll.Time);
         await cluster.SettledAsync();
         long[] balances = await Task.WhenAll(Enumerable.Range(1, 5).Select(n => cluster.BalanceAsync(1, $"a{n}")));
         Assert.Equal([1L, 2, 3, 4, 5], balances);

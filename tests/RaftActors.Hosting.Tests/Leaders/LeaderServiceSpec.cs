@@ -1,9 +1,11 @@
 using Microsoft.Extensions.DependencyInjection;
 using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Virtual;
 
 namespace RaftActors.Hosting.Tests.Leaders;
 
 /// <summary>Services that run only where a stream is led.</summary>
+[Collection(VirtualTime.Name)]
 public sealed class LeaderServiceSpec
 {
     [Fact]
@@ -12,7 +14,7 @@ public sealed class LeaderServiceSpec
     {
         RecordedService.Runs runs = new();
         Warehouse warehouse = new();
-        await using HostCluster cluster = new(
+        await using VirtualHosts cluster = new(
             3,
             builder =>
             {
@@ -27,7 +29,9 @@ public sealed class LeaderServiceSpec
 
         RecordedService first = await runs.OnlyAsync();
         await first.Leader.Typed<Add>().WriteAsync(new Add(7));
-        await Poll.UntilAsync(() => warehouse.Stored.Total == 7);
+
+        // The exporter of the manual has a timer of its own.
+        await EventLoop.Instance.InRealTimeAsync(() => Poll.UntilAsync(() => warehouse.Stored.Total == 7));
         await first.Leader.Stream.StepDownAsync();
         RecordedService second = await runs.OnlyAsync(after: first.Leader.Term);
         await Poll.UntilAsync(() => first.IsDisposed);
@@ -35,7 +39,7 @@ public sealed class LeaderServiceSpec
         await cluster.StopAsync(second.Node);
         Assert.True(second.IsDisposed);
         RecordedService third = await runs.OnlyAsync(after: second.Leader.Term);
-        await Poll.UntilAsync(() => warehouse.Stored.Token >= third.Leader.Term.Value);
+        await EventLoop.Instance.InRealTimeAsync(() => Poll.UntilAsync(() => warehouse.Stored.Token >= third.Leader.Term.Value));
 
         await cluster.StopAsync([.. cluster.Running.Where(node => node != third.Node)]);
         await Poll.UntilAsync(() => runs.Active.Length == 0);
@@ -48,13 +52,13 @@ public sealed class LeaderServiceSpec
     public async Task Service_of_an_idle_stream_must_be_cancelled_when_the_followers_are_gone()
     {
         RecordedService.Runs runs = new();
-        await using HostCluster cluster = Cluster<Counter>(runs, nodes: 3);
+        await using VirtualHosts cluster = Cluster<Counter>(runs, nodes: 3);
         await cluster.StartAllAsync();
         RecordedService run = await runs.OnlyAsync();
 
         // Idle for twice quiesce-after, so the leader has no timers of its own.
         await Poll.UntilAsync(async () =>
-            DateTimeOffset.UtcNow - (await run.Leader.Stream.GetStatusAsync()).LeaderSince > TimeSpan.FromSeconds(2));
+            Poll.Time.GetUtcNow() - (await run.Leader.Stream.GetStatusAsync()).LeaderSince > TimeSpan.FromSeconds(2));
         await cluster.StopAsync([.. cluster.Running.Where(node => node != run.Node)]);
 
         await Poll.UntilAsync(() => runs.Active.Length == 0);
@@ -68,7 +72,7 @@ public sealed class LeaderServiceSpec
         {
             Work = _ => Interlocked.Increment(ref calls) == 1 ? throw new IOException("the export failed") : Task.CompletedTask,
         };
-        await using HostCluster cluster = Cluster<Counter>(runs);
+        await using VirtualHosts cluster = Cluster<Counter>(runs);
         await cluster.StartAllAsync();
 
         await Poll.UntilAsync(() => runs.All.Count(run => run.IsDisposed) == 2);
@@ -83,7 +87,7 @@ public sealed class LeaderServiceSpec
     {
         TaskCompletionSource mayEnd = new(TaskCreationOptions.RunContinuationsAsynchronously);
         RecordedService.Runs runs = new() { Work = _ => mayEnd.Task };
-        await using HostCluster cluster = Cluster<Counter>(runs);
+        await using VirtualHosts cluster = Cluster<Counter>(runs);
         await cluster.StartAllAsync();
         RecordedService first = await runs.OnlyAsync();
 
@@ -102,7 +106,7 @@ public sealed class LeaderServiceSpec
     public async Task Service_must_be_cancelled_when_the_state_machine_fails()
     {
         RecordedService.Runs runs = new();
-        await using HostCluster cluster = Cluster<Failing>(runs);
+        await using VirtualHosts cluster = Cluster<Failing>(runs);
         await cluster.StartAllAsync();
         RecordedService run = await runs.OnlyAsync();
 
@@ -114,7 +118,7 @@ public sealed class LeaderServiceSpec
     [Fact]
     public async Task Misspelt_stream_name_must_be_logged()
     {
-        await using HostCluster cluster = new(
+        await using VirtualHosts cluster = new(
             1, builder => builder.Services.AddRaftLeaderService<Exporter>("countr"), akka => akka.WithRaftStream<Counter>("counter"));
         await cluster.StartAllAsync();
 
@@ -122,7 +126,7 @@ public sealed class LeaderServiceSpec
     }
 
     // Registered twice, which must not run it twice.
-    private static HostCluster Cluster<TMachine>(RecordedService.Runs runs, int nodes = 1)
+    private static VirtualHosts Cluster<TMachine>(RecordedService.Runs runs, int nodes = 1)
         where TMachine : class => new(
             nodes,
             builder => builder.Services.AddSingleton(runs)

@@ -5,6 +5,7 @@ using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests.Readers;
 
+[Collection(VirtualTime.Name)]
 public sealed class DurableReaderSpec
 {
     private const string NoReserve = "raft-actors.stream-defaults { snapshot-reserved-entries = 0, snapshot-reserved-bytes = 0 }";
@@ -15,7 +16,7 @@ public sealed class DurableReaderSpec
     [Fact]
     public async Task Reader_must_retry_in_order_report_its_lag_and_continue_on_the_next_leader_after_a_compaction()
     {
-        await using HostCluster cluster = await StartAsync<Outbox>(3);
+        await using VirtualHosts cluster = await StartAsync<Outbox>(3);
         RaftStream leader = await Elections.LeaderAsync([.. cluster.Running.Select(node => cluster.Notes(node).Stream)]);
         int first = (int)leader.NodeId.Value, next = (first % 3) + 1;
         await WriteAsync(cluster, next, 2);
@@ -45,7 +46,7 @@ public sealed class DurableReaderSpec
     [Fact]
     public async Task Reader_of_a_catalog_must_read_each_stream_on_its_own()
     {
-        await using HostCluster cluster = new(1, builder => builder.Services.AddSingleton(_broker)
+        await using VirtualHosts cluster = new(1, builder => builder.Services.AddSingleton(_broker)
             .AddRaftCatalog<Notes, Note>("books").AddRaftReader<Outbox>("books", _reader).AddRaftReader<Outbox>("books", _reader));
         await cluster.StartAllAsync();
 
@@ -64,7 +65,7 @@ public sealed class DurableReaderSpec
     [Fact]
     public async Task Reader_that_has_lost_commands_must_stop_until_somebody_decides()
     {
-        await using HostCluster cluster = await StartAsync<Outbox>(1, "raft-actors.stream-defaults.snapshot-reserved-for-readers = 1KiB");
+        await using VirtualHosts cluster = await StartAsync<Outbox>(1, "raft-actors.stream-defaults.snapshot-reserved-for-readers = 1KiB");
         await LoseCommandsAsync(cluster);
 
         await cluster.WarnedAsync("has lost commands, and does not continue by itself");
@@ -77,7 +78,8 @@ public sealed class DurableReaderSpec
     [Fact]
     public async Task Reader_that_recovers_must_continue_where_it_says()
     {
-        await using HostCluster cluster = await StartAsync<Skipping>(1, "raft-actors.stream-defaults.snapshot-reserved-for-readers = 1KiB");
+        await using VirtualHosts cluster =
+            await StartAsync<Skipping>(1, "raft-actors.stream-defaults.snapshot-reserved-for-readers = 1KiB");
         await LoseCommandsAsync(cluster);
 
         await Poll.UntilAsync(() => _broker.Received.Any(r => r.Number == 52));
@@ -94,7 +96,7 @@ public sealed class DurableReaderSpec
         Assert.Throws<ArgumentException>(() => services.AddRaftReader<Outbox>("notes", string.Empty));
     }
 
-    private static async Task WriteAsync(HostCluster cluster, int node, int count)
+    private static async Task WriteAsync(VirtualHosts cluster, int node, int count)
     {
         for (int i = 0; i < count; i++)
         {
@@ -102,10 +104,10 @@ public sealed class DurableReaderSpec
         }
     }
 
-    private async Task<HostCluster> StartAsync<THandler>(int nodes, string settings = "")
+    private async Task<VirtualHosts> StartAsync<THandler>(int nodes, string settings = "")
         where THandler : class
     {
-        HostCluster cluster = new(
+        VirtualHosts cluster = new(
             nodes,
             builder => builder.Services.AddSingleton(_broker).AddRaftReader<THandler>("notes", _reader),
             akka => akka.WithRaftStream<Notes>("notes"))
@@ -115,7 +117,7 @@ public sealed class DurableReaderSpec
         return cluster;
     }
 
-    private async Task LoseCommandsAsync(HostCluster cluster)
+    private async Task LoseCommandsAsync(VirtualHosts cluster)
     {
         _broker.IsAway = true;
         await WriteAsync(cluster, 1, 1);

@@ -7,12 +7,13 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Hosting.Tests.Readers;
 
 /// <summary>Waiting and subscribing on nodes without a replica.</summary>
+[Collection(VirtualTime.Name)]
 public sealed class RemoteReadingSpec
 {
     [Fact]
     public async Task Node_without_a_replica_must_wait_and_subscribe_through_a_move_until_the_stream_is_deleted()
     {
-        await using HostCluster cluster = new(3, builder => builder.Services.AddRaftCatalog<Notes, Note>("books", o => o.Replicas = 1))
+        await using VirtualHosts cluster = new(3, builder => builder.Services.AddRaftCatalog<Notes, Note>("books", o => o.Replicas = 1))
         {
             Timeouts = HostCluster.QuickElections,
         };
@@ -44,7 +45,7 @@ public sealed class RemoteReadingSpec
     [Fact]
     public async Task Client_must_wait_without_polling_learn_of_a_compaction_and_end_with_its_host()
     {
-        await using HostCluster cluster = new(1, streams: akka => akka.WithRaftStream<Notes>("notes"))
+        await using VirtualHosts cluster = new(1, streams: akka => akka.WithRaftStream<Notes>("notes"))
         {
             Settings = "raft-actors.stream-defaults { snapshot-reserved-entries = 0, snapshot-reserved-bytes = 0 }",
         };
@@ -63,7 +64,7 @@ public sealed class RemoteReadingSpec
         int queries = 0;
         Task<int> waiting = client.WaitForAsync(new NoteCount(), count => Interlocked.Increment(ref queries) > 0 && count > 0);
         await Poll.UntilAsync(() => Volatile.Read(ref queries) > 0);
-        await Task.Delay(500);
+        await Task.Delay(TimeSpan.FromMilliseconds(500), Poll.Time);
         Assert.InRange(queries, 1, 2);
 
         await cluster.Notes(1).ProposeAsync(new Note("a"));
@@ -92,7 +93,7 @@ public sealed class RemoteReadingSpec
     [Fact]
     public async Task Subscription_and_wait_must_end_with_their_client()
     {
-        await using HostCluster cluster = new(1, streams: akka => akka.WithRaftStream<Notes>("notes"));
+        await using VirtualHosts cluster = new(1, streams: akka => akka.WithRaftStream<Notes>("notes"));
         await cluster.StartAllAsync();
         await cluster.ElectAsync();
         ActorSystem system = cluster.System(1);

@@ -1,7 +1,7 @@
 using Dapper;
-using RaftActors.LifeCycle.Tests.Virtual;
 using RaftActors.Sqlite;
 using RaftActors.TestKit.Local;
+using RaftActors.Tests.Shared.Virtual;
 
 namespace RaftActors.LifeCycle.Tests.Application;
 

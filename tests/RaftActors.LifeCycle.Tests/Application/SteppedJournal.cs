@@ -1,6 +1,6 @@
-using RaftActors.LifeCycle.Tests.Virtual;
 using RaftActors.Sqlite;
 using RaftActors.TestKit.Local;
+using RaftActors.Tests.Shared.Virtual;
 
 namespace RaftActors.LifeCycle.Tests.Application;
 

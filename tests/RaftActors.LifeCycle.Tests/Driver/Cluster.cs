@@ -2,8 +2,8 @@ using System.Text.Json.Nodes;
 using Microsoft.Extensions.Hosting;
 using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.LifeCycle.Tests.Model;
-using RaftActors.LifeCycle.Tests.Virtual;
 using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Virtual;
 
 namespace RaftActors.LifeCycle.Tests.Driver;
 
@@ -26,7 +26,7 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
 
     public Random Random { get; } = new(plan.Seed);
 
-    public Network Network { get; } = new();
+    public MemoryNetwork Network { get; } = new();
 
     public FencedResource Resource { get; } = new();
 

@@ -1,5 +1,5 @@
 using RaftActors.LifeCycle.Tests.Model;
-using RaftActors.LifeCycle.Tests.Virtual;
+using RaftActors.Tests.Shared.Virtual;
 
 namespace RaftActors.LifeCycle.Tests.Driver;
 

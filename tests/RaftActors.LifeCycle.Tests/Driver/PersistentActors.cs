@@ -6,6 +6,7 @@ using Akka.Streams.Dsl;
 using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.LifeCycle.Tests.Model;
 using RaftActors.Persistence;
+using RaftActors.Tests.Shared.Virtual;
 using static RaftActors.LifeCycle.Tests.Model.ViolationException;
 
 namespace RaftActors.LifeCycle.Tests.Driver;
@@ -95,7 +96,7 @@ internal sealed class PersistentActors(Cluster cluster)
     private sealed class Incarnation
     {
         private readonly ServiceNode _node;
-        private readonly Virtual.Machine _machine;
+        private readonly Machine _machine;
         private readonly ActorSystem _system;
         private readonly IActorRef _actor;
         private readonly Task _stopped;
@@ -117,7 +118,7 @@ internal sealed class PersistentActors(Cluster cluster)
             Task<T> answer = _actor.Ask<T>(message);
 
             // A node's first recovery waits minutes for a majority, so its caller has to give up. A write must end by itself.
-            Task limit = Task.Delay(_hasRecovered ? Timeout.InfiniteTimeSpan : Cluster.Patience / 3, Virtual.EventLoop.Instance);
+            Task limit = Task.Delay(_hasRecovered ? Timeout.InfiniteTimeSpan : Cluster.Patience / 3, EventLoop.Instance);
             if (await Task.WhenAny(answer, _stopped, limit) == limit)
             {
                 _system.Stop(_actor);

@@ -2,27 +2,18 @@ using System.Text;
 using System.Text.RegularExpressions;
 using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.LifeCycle.Tests.Model;
-using RaftActors.LifeCycle.Tests.Virtual;
+using RaftActors.Tests.Shared.Virtual;
 
 namespace RaftActors.LifeCycle.Tests.Driver;
 
 /// <summary>Runs the real <c>raftactors</c> program in this process, on a machine of its own.</summary>
 internal sealed partial class Tool(Cluster cluster)
 {
-    private static readonly AsyncLocal<StringBuilder?> Output = new();
-
     /// <summary>A fault is under way or has just ended, so a command may fail. It must succeed when it is repeated.</summary>
     public bool MayFail { get; set; }
 
     /// <summary>The next command is killed while it runs.</summary>
     public bool KillsNext { get; set; }
-
-    /// <summary>From now on, what the tool writes is kept with its run.</summary>
-    public static void CaptureConsole()
-    {
-        Console.SetOut(new Capture());
-        Console.SetError(new Capture());
-    }
 
     /// <summary>Runs a command once. For <c>restore</c>, <paramref name="offline"/> is the node whose disk and settings it gets.</summary>
     public async Task<Result> RunAsync(string[] words, ServiceNode? offline = null)
@@ -32,11 +23,8 @@ internal sealed partial class Tool(Cluster cluster)
         StringBuilder output = new();
         TimeSpan began = EventLoop.Instance.Now;
         cluster.Trace.Note($"  raftactors {string.Join(' ', words)}");
-        Task<int> run = Task.Run(() =>
-        {
-            Output.Value = output;
-            return Node.Program.Main(offline is null ? [.. arguments, "--system", AppHost.SystemName] : arguments);
-        });
+        Task<int> run = ConsoleCapture.RunAsync(
+            () => Node.Program.Main(offline is null ? [.. arguments, "--system", AppHost.SystemName] : arguments), output);
         if (KillsNext)
         {
             KillsNext = false;
@@ -82,20 +70,4 @@ internal sealed partial class Tool(Cluster cluster)
     private static partial Regex Confirmation();
 
     internal sealed record Result(int ExitCode, string Output, TimeSpan Duration);
-
-    private sealed class Capture : TextWriter
-    {
-        public override Encoding Encoding => Encoding.UTF8;
-
-        public override void Write(char value)
-        {
-            if (Output.Value is { } output)
-            {
-                lock (output)
-                {
-                    output.Append(value);
-                }
-            }
-        }
-    }
 }

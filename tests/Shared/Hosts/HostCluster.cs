@@ -53,7 +53,7 @@ internal class HostCluster(int founders, Action<IHostApplicationBuilder>? servic
         });
 
     /// <summary>Starts a host that the caller configures, such as a client. Only its log and its timeouts are given.</summary>
-    public async Task<IServiceProvider> StartHostAsync(
+    public virtual async Task<IServiceProvider> StartHostAsync(
         int node, Action<IHostApplicationBuilder>? prepare, Action<AkkaConfigurationBuilder, IConfiguration> configure)
     {
         IHost host = Build(builder =>

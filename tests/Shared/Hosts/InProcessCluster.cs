@@ -120,7 +120,7 @@ internal class InProcessCluster(int founders) : IAsyncDisposable
     public Task ElectAsync() => ElectAsync(Running.Select(System));
 
     /// <summary>Stops these nodes together, if they run.</summary>
-    public Task StopAsync(params int[] nodes) =>
+    public virtual Task StopAsync(params int[] nodes) =>
         Task.WhenAll(nodes.Select(node => _running.TryRemove(node, out var running) ? running.Stop() : Task.CompletedTask));
 
     public Task StopAllAsync() => StopAsync([.. _running.Keys]);

@@ -31,7 +31,12 @@ internal sealed class TestLogFramework(IMessageSink diagnostics) : XunitTestFram
             IMessageBus messageBus, ITestCollection testCollection, IEnumerable<IXunitTestCase> testCases, CancellationTokenSource stop)
         {
             using Bus bus = new(messageBus, TestLog.Begin());
-            return await base.RunTestCollectionAsync(bus, testCollection, testCases, stop);
+            Type? definition = testCollection.CollectionDefinition?.ToRuntimeType();
+            return definition?.IsAssignableTo(typeof(ITestCollectionHost)) == true
+                ? await ((ITestCollectionHost)Activator.CreateInstance(definition)!).RunAsync(RunTestsAsync)
+                : await RunTestsAsync();
+
+            Task<RunSummary> RunTestsAsync() => base.RunTestCollectionAsync(bus, testCollection, testCases, stop);
         }
     }
 

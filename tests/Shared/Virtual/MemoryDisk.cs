@@ -1,6 +1,6 @@
 using RaftActors.TestKit.Local;
 
-namespace RaftActors.LifeCycle.Tests.Virtual;
+namespace RaftActors.Tests.Shared.Virtual;
 
 /// <summary>A node's journal and snapshots, as bytes by persistence id and sequence number. Used on the event loop only.</summary>
 internal sealed class MemoryDisk

@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
 
-namespace RaftActors.LifeCycle.Tests.Virtual;
+namespace RaftActors.Tests.Shared.Virtual;
 
 /// <summary>Who listens where, and who has been dialled. Thread-safe.</summary>
-internal sealed class Network
+internal sealed class MemoryNetwork
 {
     private int _lastPort = 50_000;
 

@@ -4,7 +4,7 @@ using Akka.Dispatch;
 using Akka.Event;
 using RaftActors.Internal.Timing;
 
-namespace RaftActors.LifeCycle.Tests.Virtual;
+namespace RaftActors.Tests.Shared.Virtual;
 
 /// <summary>An actor system's scheduler on the clock of the <see cref="EventLoop"/>.</summary>
 internal sealed class LoopScheduler(Config config, ILoggingAdapter log)

@@ -2,7 +2,7 @@ using Akka.Actor;
 using Akka.Remote.Transport;
 using Google.Protobuf;
 
-namespace RaftActors.LifeCycle.Tests.Virtual;
+namespace RaftActors.Tests.Shared.Virtual;
 
 /// <summary>One end of a connection. As with TCP, a partition delays what is sent, and neither drops nor reorders it.</summary>
 internal sealed class MemoryConnection : AssociationHandle

@@ -1,7 +1,7 @@
 using Akka.Configuration;
 using Akka.Dispatch;
 
-namespace RaftActors.LifeCycle.Tests.Virtual;
+namespace RaftActors.Tests.Shared.Virtual;
 
 /// <summary>Runs a dispatcher's actors on the <see cref="EventLoop"/>.</summary>
 internal sealed class LoopDispatcher : MessageDispatcherConfigurator

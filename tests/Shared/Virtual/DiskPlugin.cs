@@ -3,7 +3,7 @@ using Akka.Configuration;
 using Akka.Persistence;
 using Akka.Serialization;
 
-namespace RaftActors.LifeCycle.Tests.Virtual;
+namespace RaftActors.Tests.Shared.Virtual;
 
 /// <summary>A journal and a snapshot store on a <see cref="MemoryDisk"/>. Every request takes two milliseconds, in order.</summary>
 internal sealed class DiskPlugin : UntypedActor

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Text.Json;
 using Akka.Actor;
 
-namespace RaftActors.LifeCycle.Tests.Virtual;
+namespace RaftActors.Tests.Shared.Virtual;
 
 /// <summary>
 /// What one process, a node or the tool, has of the world: a disk and a network interface. Akka creates transports and plugins from class
@@ -10,7 +10,7 @@ namespace RaftActors.LifeCycle.Tests.Virtual;
 /// </summary>
 internal sealed class Machine
 {
-    private const string Key = "life-cycle.machine";
+    private const string Key = "virtual.machine";
 
     private static readonly ConcurrentDictionary<int, Machine> All = new();
     private static int _count;
@@ -26,13 +26,13 @@ internal sealed class Machine
     private readonly int _number = Interlocked.Increment(ref _count);
     private volatile bool _isKilled;
 
-    public Machine(Network network, MemoryDisk disk)
+    public Machine(MemoryNetwork network, MemoryDisk disk)
     {
         (Network, Disk, States) = (network, disk, disk.States);
         All[_number] = this;
     }
 
-    public Network Network { get; }
+    public MemoryNetwork Network { get; }
 
     public MemoryDisk Disk { get; }
 
@@ -56,10 +56,10 @@ internal sealed class Machine
         akka.log-dead-letters = off
         akka.remote.dot-netty.tcp.transport-class = "{{NameOf<MemoryTransport>()}}"
         akka.remote.retry-gate-closed-for = 2ms
-        raft-actors.journal { plugin = life-cycle.journal, snapshot-plugin = life-cycle.snapshots }
+        raft-actors.journal { plugin = virtual.journal, snapshot-plugin = virtual.snapshots }
         raft-actors.state-directory = {{JsonSerializer.Serialize(States)}}
-        life-cycle.journal { class = "{{NameOf<DiskPlugin>()}}", plugin-dispatcher = akka.actor.default-dispatcher }
-        life-cycle.snapshots { class = "{{NameOf<DiskPlugin>()}}", plugin-dispatcher = akka.actor.default-dispatcher }
+        virtual.journal { class = "{{NameOf<DiskPlugin>()}}", plugin-dispatcher = akka.actor.default-dispatcher }
+        virtual.snapshots { class = "{{NameOf<DiskPlugin>()}}", plugin-dispatcher = akka.actor.default-dispatcher }
         {{string.Join('\n', Dispatchers.Select(d => $"{d}.type = \"{NameOf<LoopDispatcher>()}\""))}}
         """;
 

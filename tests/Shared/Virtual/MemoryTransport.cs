@@ -3,7 +3,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Remote.Transport;
 
-namespace RaftActors.LifeCycle.Tests.Virtual;
+namespace RaftActors.Tests.Shared.Virtual;
 
 /// <summary>Takes the place of TCP below Akka.Remote and the product's transport adapter. It opens no socket.</summary>
 internal sealed class MemoryTransport : Akka.Remote.Transport.Transport

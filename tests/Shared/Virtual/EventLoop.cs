@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using Akka.Dispatch;
 
-namespace RaftActors.LifeCycle.Tests.Virtual;
+namespace RaftActors.Tests.Shared.Virtual;
 
 /// <summary>
 /// The thread that runs all actors and the test's own code, and the clock of the whole process. Hosts and the tool also use tasks, so the
@@ -66,12 +66,19 @@ internal sealed class EventLoop : TimeProvider
         }
     }
 
+    /// <inheritdoc cref="InRealTimeAsync{T}"/>
+    public Task InRealTimeAsync(Func<Task> work) => InRealTimeAsync(async () =>
+    {
+        await work();
+        return true;
+    });
+
     /// <summary>All continuations of <paramref name="main"/> run on the calling thread, so the test's state needs no locks.</summary>
     public T Run<T>(Func<Task<T>> main)
     {
         Task<T>? task = null;
         _context.Post(_ => task = main(), null);
-        ThreadPool.GetMaxThreads(out int workers, out _);
+        int workers = IdleWorkers();
         long stepped = Stopwatch.GetTimestamp();
         while (task is not { IsCompleted: true })
         {
@@ -82,6 +89,7 @@ internal sealed class EventLoop : TimeProvider
             }
 
             ThreadPool.GetAvailableThreads(out int available, out _);
+            workers = Math.Max(workers, available);
             TimeSpan waited = Stopwatch.GetElapsedTime(stepped);
             if (!_ready.IsEmpty)
             {
@@ -101,6 +109,14 @@ internal sealed class EventLoop : TimeProvider
 
         return task.GetAwaiter().GetResult();
     }
+
+    // A test runner blocks some threads of the pool for the whole run. They must not count as work.
+    private static int IdleWorkers() => Enumerable.Range(0, 20).Max(sample =>
+    {
+        Thread.Sleep(5);
+        ThreadPool.GetAvailableThreads(out int available, out _);
+        return available;
+    });
 
     private void Advance(long maxMilliseconds)
     {

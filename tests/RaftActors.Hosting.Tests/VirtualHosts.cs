@@ -1,0 +1,61 @@
+extern alias Node;
+
+using System.Collections.Concurrent;
+using System.Text;
+using Akka.Hosting;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Hosting;
+using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Virtual;
+
+namespace RaftActors.Hosting.Tests;
+
+/// <summary>A <see cref="HostCluster"/> with its network and disks in memory, for the collection <see cref="VirtualTime"/>.</summary>
+internal sealed class VirtualHosts(
+    int founders, Action<IHostApplicationBuilder>? services = null, Action<AkkaConfigurationBuilder>? streams = null)
+    : HostCluster(founders, services, streams)
+{
+    private readonly MemoryNetwork _network = new();
+    private readonly ConcurrentDictionary<int, MemoryDisk> _disks = new();
+    private readonly ConcurrentQueue<Machine> _machines = new();
+
+    // Starting and disposing an actor system block until its actors have run, so neither can happen on the loop.
+    public override Task<IServiceProvider> StartHostAsync(
+        int node, Action<IHostApplicationBuilder>? prepare, Action<AkkaConfigurationBuilder, IConfiguration> configure) =>
+        Task.Run(() => base.StartHostAsync(
+            node, prepare, (akka, settings) => configure(akka.AddHocon(NewMachine(node).Hocon, HoconAddMode.Prepend), settings)));
+
+    public override Task StopAsync(params int[] nodes) => Task.Run(() => base.StopAsync(nodes));
+
+    /// <summary>The node has an empty disk at its next start.</summary>
+    public void LoseDisk(int node) => Assert.True(_disks.TryRemove(node, out _));
+
+    /// <summary>Runs the <c>raftactors</c> program on a machine of its own.</summary>
+    public async Task<(int Code, string Output)> RunToolAsync(params string[] arguments)
+    {
+        int tool = NewOutsider();
+        string config = Folder.File($"{tool}.conf");
+        File.WriteAllText(config, NewMachine(tool).Hocon);
+        StringBuilder output = new();
+        int code = await ConsoleCapture.RunAsync(() => Node::RaftActors.Node.Program.Main([.. arguments, "--config", config]), output)
+            .WaitAsync(TimeSpan.FromMinutes(5), Poll.Time);
+        return (code, output.ToString());
+    }
+
+    public override async ValueTask DisposeAsync()
+    {
+        await base.DisposeAsync();
+        foreach (Machine machine in _machines)
+        {
+            machine.Forget();
+        }
+    }
+
+    private Machine NewMachine(int node)
+    {
+        Assert.True(Poll.Time is EventLoop, $"Put the test's class into the collection {nameof(VirtualTime)}.");
+        Machine machine = new(_network, _disks.GetOrAdd(node, _ => new MemoryDisk { States = Folder.File(Path.GetRandomFileName()) }));
+        _machines.Enqueue(machine);
+        return machine;
+    }
+}
