@@ -15,6 +15,8 @@ public sealed class ReleasedJobsSpec : IDisposable
     private static readonly JsonSerializerOptions Web = new(JsonSerializerDefaults.Web) { Converters = { new JsonStringEnumConverter() } };
 
     private readonly ReleasedFolders _released = new("bfc5b92-jobs.tar.gz");
+    private readonly string _dayAfterWriting =
+        ShiftedScheduler.StartingAt(new DateTimeOffset(2026, 12, 27, 0, 0, 0, TimeSpan.Zero), "RaftActors.Hosting.Tests");
 
     public void Dispose() => _released.Dispose();
 
@@ -27,7 +29,7 @@ public sealed class ReleasedJobsSpec : IDisposable
             Data = Path.Combine(_released.Path, "data"),
             Timeouts = HostCluster.ProductDefaults,
             Settings = $$"""
-                akka.scheduler.implementation = "{{typeof(NextDayScheduler).AssemblyQualifiedName}}"
+                {{_dayAfterWriting}}
                 raft-actors.stream-defaults { idempotency-key-retention = 23d, stop-timeout = 200ms }
                 """,
         };
@@ -60,7 +62,7 @@ public sealed class ReleasedJobsSpec : IDisposable
     [Fact]
     public async Task Backup_must_restore_to_four_nodes_with_three_replicas_of_each_queue()
     {
-        await using HostCluster cluster = new(4, AddQueues) { Timeouts = HostCluster.QuickElections };
+        await using HostCluster cluster = new(4, AddQueues) { Timeouts = HostCluster.QuickElections, Settings = _dayAfterWriting };
         string[] file = [Path.Combine(_released.Path, "jobs.backup")];
 
         var written = await Task.WhenAll(Enumerable.Range(1, 4).Select(node => CatalogBackupSpec.RestoreAsync(cluster, node, 4, file)));

@@ -3,22 +3,30 @@ using Akka.Configuration;
 using Akka.Dispatch;
 using Akka.Event;
 
-namespace RaftActors.Hosting.Tests.Jobs;
+namespace RaftActors.Tests.Shared;
 
-/// <summary>Akka's scheduler with a date that starts on the day after the jobs were written: their keys and timers depend on it.</summary>
-public sealed class NextDayScheduler(Config config, ILoggingAdapter log) : SchedulerBase(config, log), IDisposable
+/// <summary>Akka's scheduler with another date, so that the keys and timers of released data do not age.</summary>
+public sealed class ShiftedScheduler(Config config, ILoggingAdapter log) : SchedulerBase(config, log), IDisposable
 {
-    private static readonly TimeSpan Offset = new DateTimeOffset(2026, 12, 27, 0, 0, 0, TimeSpan.Zero) - DateTimeOffset.UtcNow;
+    private const string Key = "shifted-scheduler.ticks";
 
+    private readonly TimeSpan _offset = TimeSpan.FromTicks(config.GetLong(Key));
     private readonly HashedWheelTimerScheduler _real = new(config, log);
 
     public override TimeSpan MonotonicClock => _real.MonotonicClock;
 
     public override TimeSpan HighResMonotonicClock => _real.HighResMonotonicClock;
 
-    protected override DateTimeOffset TimeNow => DateTimeOffset.UtcNow + Offset;
+    protected override DateTimeOffset TimeNow => DateTimeOffset.UtcNow + _offset;
 
     private IScheduler Real => _real;
+
+    /// <summary>HOCON for all nodes of a cluster, whose clocks then agree.</summary>
+    /// <param name="assembly">The one in their process that has this class.</param>
+    public static string StartingAt(DateTimeOffset date, string assembly) => $"""
+        akka.scheduler.implementation = "{typeof(ShiftedScheduler).FullName}, {assembly}"
+        {Key} = {(date - DateTimeOffset.UtcNow).Ticks}
+        """;
 
     public void Dispose() => _real.Dispose();
 
