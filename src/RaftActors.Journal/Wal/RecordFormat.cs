@@ -53,7 +53,6 @@ internal enum RecordFlags : byte
 internal static class RecordFormat
 {
     public const int Alignment = 8;
-    public const int Prefix = 24;
     public const int EventHeader = 64;
     public const int NameHeader = 32;
     public const int StateLength = 48;

@@ -34,9 +34,6 @@ internal sealed partial class RaftLog
         : _baseMark <= _confirmed ? Base.Index
         : LogIndex.Zero;
 
-    /// <summary>How many batches are in memory.</summary>
-    public int BatchCount => _slots.Count;
-
     /// <summary>The term of the entry at <paramref name="index"/>, the base included; term 0 in front of the very first entry.</summary>
     public Term TermAt(LogIndex index)
     {

@@ -1,5 +1,3 @@
-using RaftActors.Protocol;
-
 namespace RaftActors.TestKit.Local;
 
 /// <summary>One stream of chance. Scheduling, network and journals each have their own, so that one more frame does not change the order of everything else.</summary>

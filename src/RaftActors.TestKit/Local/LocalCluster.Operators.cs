@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using RaftActors.Features.Rebuilds;
 using RaftActors.Internal.Streams;
 using RaftActors.TestKit.Local;
 

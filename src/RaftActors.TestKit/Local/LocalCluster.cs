@@ -158,7 +158,6 @@ public sealed partial class LocalCluster : IDisposable
     {
         Note(member.Id, "start");
         Mirror.Recorder?.Add(TraceKind.Started, member.Id, NodeId.None, string.Empty);
-        member.Starts++;
         member.Role = Role.Follower;
         member.Failure = null;
         member.LastApplied = LogIndex.Zero;

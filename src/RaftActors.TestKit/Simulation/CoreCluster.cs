@@ -1,5 +1,4 @@
 using System.ComponentModel;
-using RaftActors.Protocol;
 using RaftActors.TestKit.Simulation.Features;
 
 namespace RaftActors.TestKit.Simulation;

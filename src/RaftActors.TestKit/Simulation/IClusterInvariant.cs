@@ -1,5 +1,4 @@
 using System.ComponentModel;
-using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
 

@@ -1,5 +1,3 @@
-using RaftActors.Protocol;
-
 namespace RaftActors.TestKit.Simulation;
 
 // What keeps a running member from serving or from feeding its followers.

@@ -1,5 +1,3 @@
-using RaftActors.Protocol;
-
 namespace RaftActors.TestKit.Simulation;
 
 // A state machine that may be slow, and reads of what the core no longer has in memory.

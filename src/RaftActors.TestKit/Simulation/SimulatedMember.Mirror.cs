@@ -1,5 +1,3 @@
-using RaftActors.Protocol;
-
 namespace RaftActors.TestKit.Simulation;
 
 // A member that somebody else runs: the invariants look at the image of it here.

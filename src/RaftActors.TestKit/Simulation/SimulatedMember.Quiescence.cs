@@ -1,5 +1,3 @@
-using RaftActors.Protocol;
-
 namespace RaftActors.TestKit.Simulation;
 
 // The heartbeats between nodes: for a quiesced member, and in some profiles for an active one too.

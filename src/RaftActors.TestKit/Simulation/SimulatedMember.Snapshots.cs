@@ -1,5 +1,3 @@
-using RaftActors.Protocol;
-
 namespace RaftActors.TestKit.Simulation;
 
 // Snapshots: taken while the member goes on, on a disk of their own that a crash does not lose, sent in small blocks that may be lost.

@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.ComponentModel;
 using RaftActors.Features;
-using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
 

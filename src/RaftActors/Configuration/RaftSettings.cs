@@ -6,7 +6,6 @@ using System.Text;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using RaftActors.Dispatch;
-using RaftActors.Remoting;
 
 namespace RaftActors.Configuration;
 

@@ -33,10 +33,6 @@ public sealed class ClientMessageSerializer : SerializerWithStringManifest
     {
     }
 
-    /// <summary>The types it is for.</summary>
-    internal static Type[] Types { get; } =
-        [typeof(Propose), typeof(CancelProposal), typeof(ClientTrace), typeof(SessionRequest), typeof(Query), typeof(ProposalAnswer), typeof(ReadAnswer)];
-
     /// <inheritdoc/>
     public override int Identifier => Id;
 

@@ -1,5 +1,3 @@
-using RaftActors.Protocol;
-
 namespace RaftActors.TestKit.Linearizability;
 
 /// <summary>How a search ended.</summary>

@@ -18,8 +18,6 @@ internal sealed class LocalMember(NodeId id, LocalJournalStore store)
 
     public Term Term { get; set; }
 
-    public int Starts { get; set; }
-
     /// <summary>How often it came back at another address.</summary>
     public int Moves { get; set; }
 

@@ -18,8 +18,6 @@ internal sealed class LocalNetwork(LocalCluster cluster, ClusterRandom random, L
 
     public void Cut(NodeId from, NodeId to) => _cut.Add((from, to));
 
-    public void Mend(NodeId from, NodeId to) => _cut.Remove((from, to));
-
     public void Add(MessageDrop drop) => _drops.Add(drop);
 
     public void Remove(MessageDrop drop) => _drops.Remove(drop);

@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.ComponentModel;
-using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Simulation;
 

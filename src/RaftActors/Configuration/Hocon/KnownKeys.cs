@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Reflection;
-using Akka.Actor;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using Akka.Remote;

@@ -1,5 +1,3 @@
-using RaftActors.Internal.Dispatch;
-
 namespace RaftActors.Internal.Dispatch;
 
 /// <summary>To a node itself, behind the requests that wait in its mailbox: what has gathered becomes a batch.</summary>

@@ -1,4 +1,3 @@
-using Akka.Actor;
 using RaftActors.Internal.Clients;
 
 namespace RaftActors.Internal.Node;

@@ -2,7 +2,6 @@ using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Peers;
-using RaftActors.Remoting;
 
 namespace RaftActors.Internal.Node;
 

@@ -246,7 +246,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         _drain.ShutDownIfAsked();
         Link.Gate.Open(Self, _peers.Channels.Actors);
         _peers.Missing.Start();
-        Context.Parent.Tell(NodeStarted.Instance);
+        Context.Parent.Tell(new NodeStarted());
     }
 
     private void OnRunning(object message)
@@ -437,7 +437,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
 
     private void EndDrained()
     {
-        Context.Parent.Tell(NodeDrained.Instance);
+        Context.Parent.Tell(new NodeDrained());
         End("the stream has been stopped", RefusalCode.Stopping, null);
     }
 
@@ -464,6 +464,6 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
 
         // The state machine gets its last calls in order, before it is stopped with everything else.
         _children.StateMachine.Tell(new ShutdownStateMachine(reason, cause));
-        Timers.StartSingleTimer(EndTimedOut.Instance, EndTimedOut.Instance, LastCalls);
+        Timers.StartSingleTimer(nameof(EndTimedOut), new EndTimedOut(), LastCalls);
     }
 }

@@ -1,5 +1,4 @@
 using RaftActors.Internal.Dispatch;
-using RaftActors.Remoting;
 
 namespace RaftActors.Internal.Node;
 
@@ -10,10 +9,7 @@ internal sealed record BeginShutdown
 }
 
 /// <summary>To a node: answer what is open, step down, end.</summary>
-internal sealed record StopNode
-{
-    public static StopNode Instance { get; } = new();
-}
+internal sealed record StopNode;
 
 /// <summary>To a node itself, behind the requests that clients have made upon their answers.</summary>
 internal sealed record CommitsTellable : IBehindClients
@@ -28,10 +24,7 @@ internal sealed record SweepRequests
 }
 
 /// <summary>To a node itself: ending has taken too long.</summary>
-internal sealed record EndTimedOut
-{
-    public static EndTimedOut Instance { get; } = new();
-}
+internal sealed record EndTimedOut;
 
 /// <summary>To a node itself: the log should be told the time.</summary>
 internal sealed record ClockDue

@@ -1,10 +1,7 @@
 namespace RaftActors.Internal.Node;
 
 /// <summary>From the node: recovered, taking part.</summary>
-internal sealed record NodeStarted
-{
-    public static NodeStarted Instance { get; } = new();
-}
+internal sealed record NodeStarted;
 
 /// <summary>From the node: it stops for good, because going on could break a promise.</summary>
 internal sealed record NodeFailed(string Reason, Exception? Cause);
@@ -13,10 +10,7 @@ internal sealed record NodeFailed(string Reason, Exception? Cause);
 internal sealed record NodeRestarts;
 
 /// <summary>From the node: as asked, it has drained and ends.</summary>
-internal sealed record NodeDrained
-{
-    public static NodeDrained Instance { get; } = new();
-}
+internal sealed record NodeDrained;
 
 /// <summary>From the node: the state machine is in its error state; consensus goes on.</summary>
 internal sealed record StateMachineFailed(string Reason, Exception Cause, bool IsAtEntry);

@@ -1,4 +1,3 @@
-using Akka.Actor;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.StateMachine;
 

@@ -2,7 +2,6 @@ using System.Diagnostics;
 using Akka.Actor;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.Peers;
 using RaftActors.Internal.Wire;
 
 namespace RaftActors.Internal.Peers;

@@ -1,7 +1,6 @@
 using System.Collections.Frozen;
 using Akka.Actor;
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.Peers;
 using RaftActors.Remoting;
 
 namespace RaftActors.Internal.Peers;

@@ -298,7 +298,7 @@ internal sealed class RaftSupervisor : UntypedActor
 
             // Starting a failed stream again is how an operator brings it back.
             present.Replacement = add;
-            present.Link.Gate.Stream.Tell(StopStream.Instance);
+            present.Link.Gate.Stream.Tell(new StopStream());
             return;
         }
 
@@ -338,7 +338,7 @@ internal sealed class RaftSupervisor : UntypedActor
         // The stop waits for a state machine that is still loading its snapshot. Whoever waits for the start need not.
         entry.Report(new StreamStartException(remove.Id, "it was stopped"));
         entry.WaitForStop(remove.Stopped);
-        entry.Link.Gate.Stream.Tell(StopStream.Instance);
+        entry.Link.Gate.Stream.Tell(new StopStream());
     }
 
     private void Removed(IActorRef actor)

@@ -116,7 +116,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
                 (_hasRun, _isNodeStarting) = (true, false);
                 _failure = null;
                 _startedAt = Now;
-                Context.Parent.Tell(new StreamUp(_link.Id, null));
+                Context.Parent.Tell(new StreamUp(null));
                 Context.System.EventStream.Publish(new StreamStarted(_link.Id, _link.Self));
                 break;
             case NodeFailed failed:
@@ -255,7 +255,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
             Context.Parent.Tell(new RestartNeeded(reason));
         }
 
-        Context.Parent.Tell(new StreamUp(_link.Id, new StreamStartException(_link.Definition, reason, cause)));
+        Context.Parent.Tell(new StreamUp(new StreamStartException(_link.Definition, reason, cause)));
         Context.System.EventStream.Publish(new StreamFailed(_link.Id, _link.Self, reason, cause) { BeginsAnew = _retries });
     }
 
@@ -270,7 +270,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
         }
         else
         {
-            _node.Tell(StopNode.Instance);
+            _node.Tell(new StopNode());
         }
     }
 
@@ -300,7 +300,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
         if (_restartsOnPurpose)
         {
             _restartsOnPurpose = false;
-            Timers.StartSingleTimer(RestartKey, RestartNode.Instance, _link.Settings.RestartBackoffMin);
+            Timers.StartSingleTimer(RestartKey, new RestartNode(), _link.Settings.RestartBackoffMin);
             return;
         }
 
@@ -312,7 +312,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
             LogLines.NodeCrashed(_log, _link.Id, _link.Self, _wait);
         }
 
-        Timers.StartSingleTimer(RestartKey, RestartNode.Instance, _wait);
+        Timers.StartSingleTimer(RestartKey, new RestartNode(), _wait);
     }
 
     private TimeSpan Longer(TimeSpan backoff) => backoff == TimeSpan.Zero

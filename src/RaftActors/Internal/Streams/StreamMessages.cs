@@ -13,13 +13,10 @@ internal sealed record RemoveStream(StreamId Id, TaskCompletionSource Stopped)
 }
 
 /// <summary>To a stream's actor: drain, hand over, stop.</summary>
-internal sealed record StopStream
-{
-    public static StopStream Instance { get; } = new();
-}
+internal sealed record StopStream;
 
 /// <summary>From a stream's actor to the supervisor: it takes part now, or never will.</summary>
-internal sealed record StreamUp(StreamId Id, RaftActorsException? Failure);
+internal sealed record StreamUp(RaftActorsException? Failure);
 
 /// <summary>From a stream's actor to the supervisor: only a restart cures this failure.</summary>
 internal sealed record RestartNeeded(string Reason);
@@ -28,7 +25,4 @@ internal sealed record RestartNeeded(string Reason);
 internal sealed record RebuildDue;
 
 /// <summary>To the stream's actor itself: the wait after a crash is over.</summary>
-internal sealed record RestartNode
-{
-    public static RestartNode Instance { get; } = new();
-}
+internal sealed record RestartNode;
