@@ -51,22 +51,7 @@ internal sealed partial class RaftLog
     public LogIndex FirstWithin(LogIndex last, long maxBytes)
     {
         long least = EndAt(last) - maxBytes;
-        long low = Base.Index.Value;
-        long high = last.Value;
-        while (low < high)
-        {
-            long middle = low + ((high - low) / 2);
-            if (EndAt(new LogIndex(middle)) >= least)
-            {
-                high = middle;
-            }
-            else
-            {
-                low = middle + 1;
-            }
-        }
-
-        return new LogIndex(low);
+        return new(Bisect(Base.Index.Value, last.Value, (Log: this, least), static (at, i) => at.Log.EndAt(new LogIndex(i)) >= at.least));
     }
 
     /// <summary>
@@ -199,25 +184,8 @@ internal sealed partial class RaftLog
 
     private LogIndex FirstOf(int run) => run == 0 ? Base.Index.Next : _stored[run - 1].Last.Next;
 
-    private int RunOf(LogIndex index)
-    {
-        int low = 0;
-        int high = _stored.Count - 1;
-        while (low < high)
-        {
-            int middle = low + ((high - low) / 2);
-            if (_stored[middle].Last >= index)
-            {
-                high = middle;
-            }
-            else
-            {
-                low = middle + 1;
-            }
-        }
-
-        return low;
-    }
+    private int RunOf(LogIndex index) =>
+        (int)Bisect(0, _stored.Count - 1, (_stored, index), static (at, i) => at._stored[(int)i].Last >= at.index);
 
     private LogIndex? FirstStoredOf(Term term)
     {

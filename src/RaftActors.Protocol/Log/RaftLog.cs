@@ -336,14 +336,16 @@ internal sealed partial class RaftLog
         return low;
     }
 
-    private int FirstSlotWhere<T>(Func<EntryBatch, T, bool> reached, T wanted)
+    private int FirstSlotWhere<T>(Func<EntryBatch, T, bool> reached, T wanted) =>
+        (int)Bisect(0, _slots.Count, (_slots, reached, wanted), static (at, i) => at.reached(at._slots[(int)i].Batch, at.wanted));
+
+    /// <summary>The first position in the range that has reached what is wanted; <paramref name="high"/> if none before it has.</summary>
+    private static long Bisect<TState>(long low, long high, TState state, Func<TState, long, bool> reached)
     {
-        int low = 0;
-        int high = _slots.Count;
         while (low < high)
         {
-            int middle = low + ((high - low) / 2);
-            if (reached(_slots[middle].Batch, wanted))
+            long middle = low + ((high - low) / 2);
+            if (reached(state, middle))
             {
                 high = middle;
             }
