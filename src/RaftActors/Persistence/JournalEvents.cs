@@ -11,7 +11,9 @@ public abstract class JournaledEvent
     }
 
     /// <summary>The batch that the event holds; null when it holds none.</summary>
-    internal virtual EntryBatch? Batch => null;
+    internal EntryBatch? Batch => (Content as EntriesAppended)?.Batch ?? (Content as RecoveryForced)?.Batch;
+
+    internal abstract RaftEvent Content { get; }
 
     internal static JournaledEvent For(RaftEvent raftEvent) => raftEvent switch
     {
@@ -33,6 +35,8 @@ public sealed class JournaledTermState : JournaledEvent
     /// <summary>Term and vote.</summary>
     public TermState State { get; }
 
+    internal override RaftEvent Content => State;
+
     /// <inheritdoc/>
     public override string ToString() => State.ToString();
 }
@@ -46,7 +50,7 @@ public sealed class JournaledEntries : JournaledEvent
     /// <summary>The batch.</summary>
     public EntriesAppended Entries { get; }
 
-    internal override EntryBatch? Batch => Entries.Batch;
+    internal override RaftEvent Content => Entries;
 
     /// <inheritdoc/>
     public override string ToString() => $"Entries {Entries.Batch}";
@@ -61,7 +65,7 @@ public sealed class JournaledRecovery : JournaledEvent
     /// <summary>A <see cref="RecoveryForced"/> or a <see cref="MemberFenced"/>.</summary>
     public RaftEvent Event { get; }
 
-    internal override EntryBatch? Batch => (Event as RecoveryForced)?.Batch;
+    internal override RaftEvent Content => Event;
 
     /// <inheritdoc/>
     public override string ToString() => Event.ToString();
@@ -75,6 +79,8 @@ public sealed class JournaledIncarnation : JournaledEvent
 
     /// <summary>An <see cref="IncarnationTaken"/> or a <see cref="MemberMet"/>.</summary>
     public RaftEvent Event { get; }
+
+    internal override RaftEvent Content => Event;
 
     /// <inheritdoc/>
     public override string ToString() => Event.ToString();

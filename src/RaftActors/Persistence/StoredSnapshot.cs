@@ -59,6 +59,8 @@ public sealed class JournaledCompaction : JournaledEvent
     /// <summary>The event.</summary>
     public LogCompacted Compaction { get; }
 
+    internal override RaftEvent Content => Compaction;
+
     /// <inheritdoc/>
     public override string ToString() => Compaction.ToString();
 }

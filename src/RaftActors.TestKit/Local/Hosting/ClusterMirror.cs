@@ -51,16 +51,7 @@ internal sealed class ClusterMirror
 
     public void Durable(NodeId member, object payload)
     {
-        RaftEvent? fact = payload switch
-        {
-            JournaledEntries entries => entries.Entries,
-            JournaledTermState state => state.State,
-            JournaledIncarnation incarnation => incarnation.Event,
-            JournaledCompaction compaction => compaction.Compaction,
-            JournaledRecovery recovery => recovery.Event,
-            _ => null,
-        };
-        if (fact is not null && !_detached)
+        if (payload is JournaledEvent { Content: var fact } && !_detached)
         {
             Of(member).MirrorDurable(fact);
         }

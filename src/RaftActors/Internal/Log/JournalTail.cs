@@ -84,7 +84,12 @@ internal sealed class JournalTail(string persistenceId, long highest, int maxWri
 
         foreach (JournaledEvent written in _events)
         {
-            Follow(written, FirstSequenceNr++);
+            index.Follow(written.Content, FirstSequenceNr++);
+            if (written.Content is LogCompacted compaction)
+            {
+                actors.Node.Tell(new CompactionOnDisk(compaction), actors.Log);
+                DeletePrefix();
+            }
         }
 
         _events.Clear();
@@ -134,24 +139,6 @@ internal sealed class JournalTail(string persistenceId, long highest, int maxWri
     }
 
     private static int SizeOf(Effect.Persist write) => write.Event is EntriesAppended entries ? entries.Batch.Encoded.Length : 0;
-
-    private void Follow(JournaledEvent written, long sequenceNr)
-    {
-        switch (written)
-        {
-            case JournaledEntries entries:
-                index.Follow(entries.Entries, sequenceNr);
-                break;
-            case JournaledRecovery recovery:
-                index.Follow(recovery.Event, sequenceNr);
-                break;
-            case JournaledCompaction compaction:
-                index.Follow(compaction.Compaction, sequenceNr);
-                actors.Node.Tell(new CompactionOnDisk(compaction.Compaction), actors.Log);
-                DeletePrefix();
-                break;
-        }
-    }
 
     /// <param name="Node">Is told what is durable, and what has failed.</param>
     /// <param name="Log">The member's <see cref="LogActor"/>.</param>

@@ -104,11 +104,7 @@ internal sealed partial class LogActor
 
     private RaftEvent EventOf(IPersistentRepresentation stored) => stored.Payload switch
     {
-        JournaledEntries entries => entries.Entries,
-        JournaledTermState state => state.State,
-        JournaledIncarnation incarnation => incarnation.Event,
-        JournaledCompaction compaction => compaction.Compaction,
-        JournaledRecovery recovery => recovery.Event,
+        JournaledEvent journaled => journaled.Content,
         UnreadableEvent unreadable => throw new JournalCorruptException(PersistenceId, stored.SequenceNr, unreadable.Error),
         var other => throw new JournalCorruptException(
             PersistenceId, stored.SequenceNr, $"it holds a {other?.GetType().Name}, which is not a RaftActors event"),
