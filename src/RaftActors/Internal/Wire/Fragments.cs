@@ -42,7 +42,7 @@ internal static class Fragments
 /// <summary>Puts the fragments of one peer together, within bounds. A gap drops the message: its sender repeats it.</summary>
 internal sealed class FragmentAssembler(int maxMessage, int maxUnfinished)
 {
-    private readonly LinkedList<Unfinished> _unfinished = [];
+    private readonly OrderedDictionary<ulong, Unfinished> _unfinished = [];
 
     /// <summary>Messages given up because a fragment was missing or there were too many.</summary>
     public long Dropped { get; private set; }
@@ -68,33 +68,30 @@ internal sealed class FragmentAssembler(int maxMessage, int maxUnfinished)
         }
 
         error = null;
-        LinkedListNode<Unfinished>? node = Find(id);
         if (offset == 0)
         {
-            if (node is not null)
+            Drop(id);
+            if (_unfinished.Count >= maxUnfinished)
             {
-                Drop(node);
+                Drop(_unfinished.GetAt(0).Key);
             }
 
-            node = Begin(id, (int)total);
+            _unfinished.Add(id, new Unfinished(GC.AllocateUninitializedArray<byte>((int)total)));
         }
-        else if (node is null || node.Value.Received != offset || node.Value.Bytes.Length != total)
+
+        if (!_unfinished.TryGetValue(id, out Unfinished? message) || message.Received != offset || message.Bytes.Length != total)
         {
             // A gap or a repetition: without acknowledgements there is nothing to ask for again.
-            if (node is not null)
-            {
-                Drop(node);
-            }
-
+            Drop(id);
             return true;
         }
 
-        part.CopyTo(node.Value.Bytes.AsSpan((int)offset));
-        node.Value.Received += part.Length;
-        if (node.Value.Received == node.Value.Bytes.Length)
+        part.CopyTo(message.Bytes.AsSpan((int)offset));
+        message.Received += part.Length;
+        if (message.Received == message.Bytes.Length)
         {
-            _unfinished.Remove(node);
-            whole = new PeerFrame(node.Value.Bytes);
+            _unfinished.Remove(id);
+            whole = new PeerFrame(message.Bytes);
         }
 
         return true;
@@ -107,39 +104,10 @@ internal sealed class FragmentAssembler(int maxMessage, int maxUnfinished)
         _unfinished.Clear();
     }
 
-    private LinkedListNode<Unfinished> Begin(ulong id, int total)
+    private void Drop(ulong id) => Dropped += _unfinished.Remove(id) ? 1 : 0;
+
+    private sealed class Unfinished(byte[] bytes)
     {
-        if (_unfinished.Count >= maxUnfinished)
-        {
-            Drop(_unfinished.First!);
-        }
-
-        return _unfinished.AddLast(new Unfinished(id, GC.AllocateUninitializedArray<byte>(total)));
-    }
-
-    private LinkedListNode<Unfinished>? Find(ulong id)
-    {
-        for (LinkedListNode<Unfinished>? node = _unfinished.First; node is not null; node = node.Next)
-        {
-            if (node.Value.Id == id)
-            {
-                return node;
-            }
-        }
-
-        return null;
-    }
-
-    private void Drop(LinkedListNode<Unfinished> node)
-    {
-        _unfinished.Remove(node);
-        Dropped++;
-    }
-
-    private sealed class Unfinished(ulong id, byte[] bytes)
-    {
-        public ulong Id { get; } = id;
-
         public byte[] Bytes { get; } = bytes;
 
         public int Received { get; set; }

@@ -67,28 +67,16 @@ internal static class PeerBody
                 return TryDecodeVote(header, body.Span, out message, out error);
             case PeerFrameType.RequestVoteReply:
                 return TryDecodeVoteReply(header, body.Span, out message, out error);
+            case PeerFrameType.TimeoutNow when !HasLength(body.Span, 0, out error):
+            case PeerFrameType.ReadIndexRequest or PeerFrameType.ReadIndexReply when !HasLength(body.Span, 8, out error):
+                return false;
             case PeerFrameType.TimeoutNow:
-                if (!HasLength(body.Span, 0, out error))
-                {
-                    return false;
-                }
-
                 message = new TimeoutNow(header.Term);
                 return true;
             case PeerFrameType.ReadIndexRequest:
-                if (!HasLength(body.Span, 8, out error))
-                {
-                    return false;
-                }
-
                 message = new ReadIndexRequest(header.Term, BinaryPrimitives.ReadUInt64LittleEndian(body.Span));
                 return true;
             case PeerFrameType.ReadIndexReply:
-                if (!HasLength(body.Span, 8, out error))
-                {
-                    return false;
-                }
-
                 message = new ReadIndexReply(header.Term, BinaryPrimitives.ReadUInt64LittleEndian(body.Span), header.Accepted, header.Index);
                 return true;
             case PeerFrameType.SnapshotBlock:
@@ -220,14 +208,7 @@ internal static class PeerBody
         int at = AppendSize;
         for (int i = 0; i < batches.Length; i++)
         {
-            if (span.Length - at < 4)
-            {
-                error = $"batch {i} runs over the end";
-                return false;
-            }
-
-            uint length = BinaryPrimitives.ReadUInt32LittleEndian(span[at..]);
-            if (length > (uint)(span.Length - at - 4))
+            if (!BinaryPrimitives.TryReadUInt32LittleEndian(span[at..], out uint length) || length > (uint)(span.Length - at - 4))
             {
                 error = $"batch {i} runs over the end";
                 return false;

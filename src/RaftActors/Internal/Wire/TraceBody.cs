@@ -58,9 +58,7 @@ internal static class TraceBody
         body = body[sizeof(uint)..];
         for (int i = 0; i < writes.Length; i++)
         {
-            ActivityTraceId trace = ActivityTraceId.CreateFromBytes(body.Slice(sizeof(ulong), TraceIdSize));
-            ActivitySpanId span = ActivitySpanId.CreateFromBytes(body.Slice(sizeof(ulong) + TraceIdSize, SpanIdSize));
-            ActivityContext context = new(trace, span, ActivityTraceFlags.Recorded, traceState: null, isRemote: true);
+            ActivityContext context = ClientMessageSerializer.ReadSpan(body[sizeof(ulong)..]);
             writes[i] = new TracedWrite(BinaryPrimitives.ReadUInt64LittleEndian(body), context);
             body = body[WriteSize..];
         }
