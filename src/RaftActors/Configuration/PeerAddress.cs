@@ -30,11 +30,7 @@ internal static class PeerAddress
             address = Address.Parse(text);
             return address.HasGlobalScope;
         }
-        catch (UriFormatException)
-        {
-            return false;
-        }
-        catch (ArgumentException)
+        catch (Exception e) when (e is UriFormatException or ArgumentException)
         {
             return false;
         }

@@ -26,6 +26,14 @@ internal sealed class SettingsReader(Config config, string section)
     public RaftConfigurationException Bad(string key, string allowed, Exception? cause = null) =>
         new($"{section}.{key}", Raw(key), allowed, cause);
 
+    public void Require(string key, bool isValid, string allowed)
+    {
+        if (!isValid)
+        {
+            throw Bad(key, allowed);
+        }
+    }
+
     public TimeSpan Duration(string key)
     {
         const string Allowed = "must be a duration above 0 and below 24 days, such as 150ms or 2s";

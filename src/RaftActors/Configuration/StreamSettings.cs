@@ -429,65 +429,29 @@ public sealed record StreamSettings
 
     private void Check(SettingsReader read)
     {
-        if (CompressionLevel > MaxCompressionLevel)
-        {
-            throw read.Bad("compression-level", $"must be from 1 to {MaxCompressionLevel}");
-        }
-
-        if (ElectionTimeoutMax < ElectionTimeoutMin)
-        {
-            throw read.Bad("election-timeout-max", $"must not be below election-timeout-min ({ElectionTimeoutMin.TotalMilliseconds:0}ms)");
-        }
-
-        if (HeartbeatInterval * 3 > ElectionTimeoutMin)
-        {
-            throw read.Bad("heartbeat-interval", $"must be at most a third of election-timeout-min ({ElectionTimeoutMin.TotalMilliseconds:0}ms), or one lost heartbeat starts an election");
-        }
-
-        if (VoteRetryInterval > ElectionTimeoutMax)
-        {
-            throw read.Bad("vote-retry-interval", $"must not be above election-timeout-max ({ElectionTimeoutMax.TotalMilliseconds:0}ms), or vote requests are never retried");
-        }
-
-        if (SnapshotRetryInterval > SnapshotTimeout)
-        {
-            throw read.Bad("snapshot-retry-interval", $"must not be above snapshot-timeout ({SnapshotTimeout.TotalMilliseconds:0}ms)");
-        }
-
-        if (SnapshotBytesPerSecond != 0 && SnapshotBytesPerSecond < SnapshotBlockBytes)
-        {
-            throw read.Bad("snapshot-bytes-per-second", $"must be 0 (no limit) or at least snapshot-block-bytes ({SnapshotBlockBytes})");
-        }
-
-        if (SessionTimeout < ElectionTimeoutMax * 2)
-        {
-            throw read.Bad("session-timeout", $"must be at least twice election-timeout-max ({ElectionTimeoutMax.TotalMilliseconds:0}ms), or an election ends the sessions");
-        }
-
-        if (MaxSessionResults > Protocol.SessionLimits.MostResults)
-        {
-            throw read.Bad("max-session-results", $"must be at most {Protocol.SessionLimits.MostResults}");
-        }
-
-        if (RestartBackoffMax < RestartBackoffMin)
-        {
-            throw read.Bad("restart-backoff-max", $"must not be below restart-backoff-min ({RestartBackoffMin.TotalMilliseconds:0}ms)");
-        }
-
-        if (UserMessageQueueBytes < MaxUserMessageSize + 1024L)
-        {
-            throw read.Bad("user-message-queue-bytes", $"must be at least 1024 bytes above max-user-message-size ({MaxUserMessageSize}), or the largest message can never be sent");
-        }
-
-        if (MaxInFlightBytes < MaxAppendBytes)
-        {
-            throw read.Bad("max-in-flight-bytes", $"must not be below max-append-bytes ({MaxAppendBytes})");
-        }
-
-        if (MaxUncommittedBytes < MaxEntrySize)
-        {
-            throw read.Bad("max-uncommitted-bytes", $"must not be below max-entry-size ({MaxEntrySize}), or the largest entry can never be accepted");
-        }
+        read.Require("compression-level", CompressionLevel <= MaxCompressionLevel, $"must be from 1 to {MaxCompressionLevel}");
+        read.Require("election-timeout-max", ElectionTimeoutMax >= ElectionTimeoutMin,
+            $"must not be below election-timeout-min ({ElectionTimeoutMin.TotalMilliseconds:0}ms)");
+        read.Require("heartbeat-interval", HeartbeatInterval * 3 <= ElectionTimeoutMin,
+            $"must be at most a third of election-timeout-min ({ElectionTimeoutMin.TotalMilliseconds:0}ms), "
+            + "or one lost heartbeat starts an election");
+        read.Require("vote-retry-interval", VoteRetryInterval <= ElectionTimeoutMax,
+            $"must not be above election-timeout-max ({ElectionTimeoutMax.TotalMilliseconds:0}ms), or vote requests are never retried");
+        read.Require("snapshot-retry-interval", SnapshotRetryInterval <= SnapshotTimeout,
+            $"must not be above snapshot-timeout ({SnapshotTimeout.TotalMilliseconds:0}ms)");
+        read.Require("snapshot-bytes-per-second", SnapshotBytesPerSecond == 0 || SnapshotBytesPerSecond >= SnapshotBlockBytes,
+            $"must be 0 (no limit) or at least snapshot-block-bytes ({SnapshotBlockBytes})");
+        read.Require("session-timeout", SessionTimeout >= ElectionTimeoutMax * 2,
+            $"must be at least twice election-timeout-max ({ElectionTimeoutMax.TotalMilliseconds:0}ms), or an election ends the sessions");
+        read.Require("max-session-results", MaxSessionResults <= Protocol.SessionLimits.MostResults,
+            $"must be at most {Protocol.SessionLimits.MostResults}");
+        read.Require("restart-backoff-max", RestartBackoffMax >= RestartBackoffMin,
+            $"must not be below restart-backoff-min ({RestartBackoffMin.TotalMilliseconds:0}ms)");
+        read.Require("user-message-queue-bytes", UserMessageQueueBytes >= MaxUserMessageSize + 1024L,
+            $"must be at least 1024 bytes above max-user-message-size ({MaxUserMessageSize}), or the largest message can never be sent");
+        read.Require("max-in-flight-bytes", MaxInFlightBytes >= MaxAppendBytes, $"must not be below max-append-bytes ({MaxAppendBytes})");
+        read.Require("max-uncommitted-bytes", MaxUncommittedBytes >= MaxEntrySize,
+            $"must not be below max-entry-size ({MaxEntrySize}), or the largest entry can never be accepted");
     }
 
     internal FeatureOptions ToFeatureOptions() => new()
