@@ -168,16 +168,7 @@ public sealed partial class LocalCluster
         }
     }
 
-    private static ulong Digest(ReadOnlySpan<byte> data)
-    {
-        ulong hash = 14695981039346656037;
-        foreach (byte b in data)
-        {
-            hash = (hash ^ b) * 1099511628211;
-        }
-
-        return hash | 1;
-    }
+    private static ulong Digest(ReadOnlySpan<byte> data) => Features.Fnv.Hash(data) | 1;
 
     private void Acknowledge(NodeId member, ProposalCommitted committed, Predicate<AppliedEntry> isSame)
     {

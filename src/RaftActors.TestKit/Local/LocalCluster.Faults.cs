@@ -100,16 +100,7 @@ public sealed partial class LocalCluster
 
     /// <summary>Starts a member that has crashed, with the journal that it left. A member that runs is crashed first.</summary>
     /// <param name="member">The member.</param>
-    public void Restart(NodeId member)
-    {
-        LocalMember restarted = MemberOf(member);
-        if (restarted.IsRunning)
-        {
-            Crash(member);
-        }
-
-        Start(restarted);
-    }
+    public void Restart(NodeId member) => Start(WithoutProcess(member));
 
     /// <summary>
     /// Pauses the member's process, like a long garbage collection or a suspended machine: no actor or timer runs, and incoming messages

@@ -260,31 +260,16 @@ public sealed class CoreCluster
     }
 
     /// <summary>An operator asks for a membership change.</summary>
-    public OperatorRequest Change(SimulatedMember at, MembershipChange change)
-    {
-        OperatorRequest request = new(++_ticket);
-        Requests.Add(request);
-        at.Submit(request, new RaftInput.ChangeMembership(request.Ticket, change));
-        return request;
-    }
+    public OperatorRequest Change(SimulatedMember at, MembershipChange change) =>
+        Ask(at, ticket => new RaftInput.ChangeMembership(ticket, change));
 
     /// <summary>An operator asks for another leader.</summary>
-    public OperatorRequest Transfer(SimulatedMember at, NodeId target)
-    {
-        OperatorRequest request = new(++_ticket);
-        Requests.Add(request);
-        at.Submit(request, new RaftInput.TransferLeadership(request.Ticket, target, SimulationProfile.ElectionTimeoutMax));
-        return request;
-    }
+    public OperatorRequest Transfer(SimulatedMember at, NodeId target) =>
+        Ask(at, ticket => new RaftInput.TransferLeadership(ticket, target, SimulationProfile.ElectionTimeoutMax));
 
     /// <summary>The balancer asks for another leader.</summary>
-    internal void Balance(SimulatedMember at, NodeId target)
-    {
-        OperatorRequest request = new(++_ticket);
-        Requests.Add(request);
-        RaftInput.TransferLeadership transfer = new(request.Ticket, target, SimulationProfile.ElectionTimeoutMin) { IsOptional = true };
-        at.Submit(request, transfer);
-    }
+    internal void Balance(SimulatedMember at, NodeId target) =>
+        Ask(at, ticket => new RaftInput.TransferLeadership(ticket, target, SimulationProfile.ElectionTimeoutMin) { IsOptional = true });
 
     /// <summary>An operator forces a recovery on a survivor, and has asked all of them for their log positions.</summary>
     public OperatorRequest ForceRecovery(SimulatedMember at, IReadOnlyCollection<SimulatedMember> survivors) =>
@@ -293,12 +278,9 @@ public sealed class CoreCluster
     /// <summary>The same; without a new epoch it is a recovery among survivors of release 0.3.0.</summary>
     internal OperatorRequest ForceRecovery(SimulatedMember at, IReadOnlyCollection<SimulatedMember> survivors, bool beginsEpoch)
     {
-        OperatorRequest request = new(++_ticket);
-        Requests.Add(request);
         RaftInput.ForceRecovery input = new(
-            request.Ticket, [.. survivors.Select(m => m.Id)], [.. survivors.Where(m => m != at && m.IsUp).Select(m => m.Report())]);
-        at.Submit(request, beginsEpoch ? input with { Date = Date } : input);
-        return request;
+            0, [.. survivors.Select(m => m.Id)], [.. survivors.Where(m => m != at && m.IsUp).Select(m => m.Report())]);
+        return Ask(at, ticket => input with { Ticket = ticket, Date = beginsEpoch ? Date : null });
     }
 
     /// <summary>Null unless the members run the replicated features.</summary>
@@ -325,13 +307,8 @@ public sealed class CoreCluster
     }
 
     /// <summary>An operator wants a peer of the leader to get no entries for a while.</summary>
-    public OperatorRequest PauseReplication(SimulatedMember at, NodeId peer, TimeSpan duration)
-    {
-        OperatorRequest request = new(++_ticket);
-        Requests.Add(request);
-        at.Submit(request, new RaftInput.PauseReplication(request.Ticket, peer, duration));
-        return request;
-    }
+    public OperatorRequest PauseReplication(SimulatedMember at, NodeId peer, TimeSpan duration) =>
+        Ask(at, ticket => new RaftInput.PauseReplication(ticket, peer, duration));
 
     /// <summary>Tells the invariants that the run has ended.</summary>
     public void End()
@@ -413,6 +390,14 @@ public sealed class CoreCluster
     internal void BeginToAct(SimulatedMember member) => Acting = member;
 
     internal void NobodyActs() => Acting = null;
+
+    private OperatorRequest Ask(SimulatedMember at, Func<long, RaftInput> inputWithTicket)
+    {
+        OperatorRequest request = new(++_ticket);
+        Requests.Add(request);
+        at.Submit(request, inputWithTicket(request.Ticket));
+        return request;
+    }
 
     private void Record(string what) => Recorder?.Add(TraceKind.Fault, NodeId.None, NodeId.None, what);
 

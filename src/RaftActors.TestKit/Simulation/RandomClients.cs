@@ -15,7 +15,7 @@ public sealed class RandomClients(CoreCluster cluster, SimulationSchedule schedu
     public int Count { get; private set; }
 
     /// <summary>Begins to submit.</summary>
-    public void Begin() => Next();
+    public void Begin() => cluster.Time.Repeat(Delay, () => _stopped, Turn);
 
     /// <summary>Submits nothing any more.</summary>
     public void Stop() => _stopped = true;
@@ -26,21 +26,16 @@ public sealed class RandomClients(CoreCluster cluster, SimulationSchedule schedu
             ? _pauses.Between(cluster.Profile.QuiesceAfter, (2 * cluster.Profile.QuiesceAfter) + (2 * SimulationProfile.ElectionTimeoutMax))
             : TimeSpan.Zero;
 
-    private void Next() => cluster.Time.In(_times.Between(TimeSpan.Zero, 2 * cluster.Profile.SubmitEvery) + Pause(), () =>
-    {
-        if (_stopped)
-        {
-            return;
-        }
+    private TimeSpan Delay() => _times.Between(TimeSpan.Zero, 2 * cluster.Profile.SubmitEvery) + Pause();
 
+    private void Turn()
+    {
         Count++;
         if (!schedule.WithoutRequests.Contains(Count))
         {
             Submit(_requests.Fork((ulong)Count));
         }
-
-        Next();
-    });
+    }
 
     private void Submit(SimulationRandom random)
     {

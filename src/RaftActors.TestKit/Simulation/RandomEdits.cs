@@ -12,25 +12,20 @@ internal sealed class RandomEdits(CoreCluster cluster, SimulationSchedule schedu
     {
         if (cluster.Profile.Edits)
         {
-            Next();
+            cluster.Time.Repeat(Delay, () => cluster.Time.Now >= schedule.HostileTime, Turn);
         }
     }
 
-    private void Next() => cluster.Time.In(_random.Between(TimeSpan.FromMilliseconds(50), TimeSpan.FromMilliseconds(900)), () =>
-    {
-        if (cluster.Time.Now >= schedule.HostileTime)
-        {
-            return;
-        }
+    private TimeSpan Delay() => _random.Between(TimeSpan.FromMilliseconds(50), TimeSpan.FromMilliseconds(900));
 
+    private void Turn()
+    {
         SimulatedMember[] founded = [.. cluster.Members.Where(m => m.IsUp && m.HasExactFounding && !m.Journal.IsRotten)];
         if (founded.Length > 0)
         {
             Strike(_random.Pick(founded), _random.Pick(founded));
         }
-
-        Next();
-    });
+    }
 
     private void Strike(SimulatedMember member, SimulatedMember other)
     {

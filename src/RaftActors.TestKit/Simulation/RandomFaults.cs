@@ -23,28 +23,23 @@ public sealed class RandomFaults(CoreCluster cluster, SimulationSchedule schedul
     {
         if (cluster.Profile.FaultEvery > TimeSpan.Zero)
         {
-            Next();
+            cluster.Time.Repeat(Delay, () => _stopped, Turn);
         }
     }
 
     /// <summary>Does nothing any more.</summary>
     public void Stop() => _stopped = true;
 
-    private void Next() => cluster.Time.In(_times.Between(TimeSpan.Zero, 2 * cluster.Profile.FaultEvery), () =>
-    {
-        if (_stopped)
-        {
-            return;
-        }
+    private TimeSpan Delay() => _times.Between(TimeSpan.Zero, 2 * cluster.Profile.FaultEvery);
 
+    private void Turn()
+    {
         Count++;
         if (!schedule.WithoutFaults.Contains(Count))
         {
             Strike(_faults.Fork((ulong)Count));
         }
-
-        Next();
-    });
+    }
 
     private void Strike(SimulationRandom random)
     {

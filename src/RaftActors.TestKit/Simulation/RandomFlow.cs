@@ -14,20 +14,17 @@ public sealed class RandomFlow(CoreCluster cluster, SimulationSchedule schedule)
     {
         if (cluster.Profile.FlowFaultEvery > TimeSpan.Zero)
         {
-            Next();
+            cluster.Time.Repeat(Delay, () => _stopped, Turn);
         }
     }
 
     /// <summary>Does nothing any more.</summary>
     public void Stop() => _stopped = true;
 
-    private void Next() => cluster.Time.In(_random.Between(TimeSpan.Zero, 2 * cluster.Profile.FlowFaultEvery), () =>
-    {
-        if (_stopped)
-        {
-            return;
-        }
+    private TimeSpan Delay() => _random.Between(TimeSpan.Zero, 2 * cluster.Profile.FlowFaultEvery);
 
+    private void Turn()
+    {
         SimulatedMember member = _random.Pick(cluster.Members);
         if (_random.Chance(0.6))
         {
@@ -37,7 +34,5 @@ public sealed class RandomFlow(CoreCluster cluster, SimulationSchedule schedule)
         {
             cluster.PauseReplication(leader, member.Id, TimeSpan.FromMilliseconds(_random.Pick([0, 20, 150, 800])));
         }
-
-        Next();
-    });
+    }
 }

@@ -25,25 +25,21 @@ public sealed class RandomSessions(CoreCluster cluster, SimulationSchedule sched
 
         if (_clients.Count > 0)
         {
-            Next();
+            cluster.Time.Repeat(Delay, () => _stopped, Turn);
         }
     }
 
     /// <summary>Submits nothing any more.</summary>
     public void Stop() => _stopped = true;
 
-    private void Next() => cluster.Time.In(_times.Between(TimeSpan.Zero, 2 * cluster.Profile.SubmitEvery), () =>
-    {
-        if (_stopped)
-        {
-            return;
-        }
+    private TimeSpan Delay() => _times.Between(TimeSpan.Zero, 2 * cluster.Profile.SubmitEvery);
 
+    private void Turn()
+    {
         // A source of its own for each action: leaving one out does not change the others.
         SimulationRandom random = _actions.Fork((ulong)++_count);
         Act(random.Pick(_clients), random);
-        Next();
-    });
+    }
 
     private void Act(Client client, SimulationRandom random)
     {

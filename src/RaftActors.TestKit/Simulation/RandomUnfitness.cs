@@ -12,26 +12,21 @@ internal sealed class RandomUnfitness(CoreCluster cluster, SimulationSchedule sc
     {
         if (cluster.Profile.Unfitness)
         {
-            Next();
+            // A paused member takes its input late, which must not be after the faults have ended.
+            cluster.Time.Repeat(Delay, () => cluster.Time.Now >= schedule.HostileTime, Turn);
         }
     }
 
-    private void Next() => cluster.Time.In(_random.Between(TimeSpan.FromMilliseconds(50), TimeSpan.FromMilliseconds(700)), () =>
-    {
-        // A paused member takes its input late, which must not be after the faults have ended.
-        if (cluster.Time.Now >= schedule.HostileTime)
-        {
-            return;
-        }
+    private TimeSpan Delay() => _random.Between(TimeSpan.FromMilliseconds(50), TimeSpan.FromMilliseconds(700));
 
+    private void Turn()
+    {
         SimulatedMember member = (_random.Chance(0.5) ? cluster.Leader : null) ?? _random.Pick(cluster.Members);
         if (member is { IsUp: true, IsPaused: false })
         {
             Strike(member);
         }
-
-        Next();
-    });
+    }
 
     private void Strike(SimulatedMember member)
     {

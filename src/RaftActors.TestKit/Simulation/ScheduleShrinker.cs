@@ -101,19 +101,24 @@ public sealed class ScheduleShrinker
         }
     }
 
-    /// <summary>Leaves out halves, then quarters, then single ones.</summary>
     private void Thin(
         Func<SimulationResult, int> count,
         Func<SimulationSchedule, ImmutableHashSet<int>> without,
         Func<SimulationSchedule, ImmutableHashSet<int>, SimulationSchedule> leaveOut)
     {
         List<int> kept = [.. Enumerable.Range(1, count(_best)).Where(n => !without(_best.Schedule).Contains(n))];
+        Thin(kept, some => Try(leaveOut(_best.Schedule, without(_best.Schedule).Union(some))), () => Runs < _budget);
+    }
+
+    /// <summary>Leaves out halves, then quarters, then single ones.</summary>
+    internal static void Thin(List<int> kept, Func<List<int>, bool> failsWithout, Func<bool> hasBudget)
+    {
         for (int size = kept.Count; size >= 1; size /= 2)
         {
-            for (int i = 0; i < kept.Count && Runs < _budget;)
+            for (int i = 0; i < kept.Count && hasBudget();)
             {
                 List<int> some = kept.GetRange(i, Math.Min(size, kept.Count - i));
-                if (Try(leaveOut(_best.Schedule, without(_best.Schedule).Union(some))))
+                if (failsWithout(some))
                 {
                     kept.RemoveRange(i, some.Count);
                 }

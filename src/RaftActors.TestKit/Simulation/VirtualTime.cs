@@ -18,6 +18,16 @@ public sealed class VirtualTime
     /// <summary>Arranges something.</summary>
     public void In(TimeSpan delay, Action action) => _agenda.Enqueue(action, (Now + delay, ++_order));
 
+    /// <summary>Arranges something again and again, each time after a new delay, until <paramref name="isOver"/>.</summary>
+    internal void Repeat(Func<TimeSpan> delay, Func<bool> isOver, Action action) => In(delay(), () =>
+    {
+        if (!isOver())
+        {
+            action();
+            Repeat(delay, isOver, action);
+        }
+    });
+
     /// <summary>Lets everything happen that is due until <paramref name="end"/>, or until <paramref name="enough"/>.</summary>
     /// <returns>Whether <paramref name="enough"/> became true.</returns>
     public bool RunUntil(TimeSpan end, Func<bool> enough)

@@ -39,22 +39,8 @@ public sealed class ActorFailureReport
         }
 
         List<int> kept = [.. Enumerable.Range(1, best.Faults)];
-        for (int size = kept.Count; size >= 1 && budget > 0; size /= 2)
-        {
-            for (int i = 0; i < kept.Count && budget > 0;)
-            {
-                List<int> some = kept.GetRange(i, Math.Min(size, kept.Count - i));
-                if (Try(best.Schedule with { WithoutFaults = best.Schedule.WithoutFaults.Union(some) }))
-                {
-                    kept.RemoveRange(i, some.Count);
-                }
-                else
-                {
-                    i += size;
-                }
-            }
-        }
-
+        ScheduleShrinker.Thin(
+            kept, some => Try(best.Schedule with { WithoutFaults = best.Schedule.WithoutFaults.Union(some) }), () => budget > 0);
         return new ActorFailureReport(failed, best);
 
         bool Try(ActorSchedule schedule)

@@ -41,8 +41,12 @@ internal sealed class RandomFeatures(CoreCluster cluster, SimulationSchedule sch
         TimeSpan error = TimeSpan.FromHours(cluster.Profile.Voters > 1 ? _random.Pick([0, 1, 1, -1]) : 0);
         cluster.Time.In(_random.Between(TimeSpan.Zero, schedule.HostileTime), () => world.DateErrors[victim.Id] = error);
         cluster.Time.In(_random.Between(TimeSpan.Zero, schedule.HostileTime), CauseTrouble);
-        NextCommand();
-        NextOperation();
+        cluster.Time.Repeat(
+            () => _random.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(25)),
+            () => !IsHostile,
+            () => Propose(Running(_random.Pick([.. cluster.Members.Where(m => m.IsLeader).DefaultIfEmpty()]))));
+        cluster.Time.Repeat(
+            () => _random.Between(TimeSpan.Zero, 2 * OperatorPause), () => _isRepaired, () => Operate(_random.Pick(cluster.Members)));
     }
 
     /// <summary>Waits until the operator has repaired everything and every timer has fired. Null if that happens.</summary>
@@ -61,15 +65,6 @@ internal sealed class RandomFeatures(CoreCluster cluster, SimulationSchedule sch
         && cluster.Members.All(member => member.AppliedIndex == raft.CommitIndex && member.Core?.Leader == raft.Leader
             && member.Replica is { Failure: null, IsBusy: false, IsDisputed: false, Application: { HasTimers: false } application }
             && application.Digest == leader.Application.Digest && application.State.Rules.Value.Version == (_deploys ? 2 : 1));
-
-    private void NextCommand() => cluster.Time.In(_random.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(25)), () =>
-    {
-        if (IsHostile)
-        {
-            Propose(Running(_random.Pick([.. cluster.Members.Where(m => m.IsLeader).DefaultIfEmpty()])));
-            NextCommand();
-        }
-    });
 
     private void Propose(SimulatedReplica? leader)
     {
@@ -141,15 +136,6 @@ internal sealed class RandomFeatures(CoreCluster cluster, SimulationSchedule sch
             Leader?.Propose(new SimulatedCommand(SimulatedOperation.Fail, cluster.NextValue(), Argument: immune).Encode());
         }
     }
-
-    private void NextOperation() => cluster.Time.In(_random.Between(TimeSpan.Zero, 2 * OperatorPause), () =>
-    {
-        if (!_isRepaired)
-        {
-            Operate(_random.Pick(cluster.Members));
-            NextOperation();
-        }
-    });
 
     private void Operate(SimulatedMember member)
     {
