@@ -1,5 +1,6 @@
 using RaftActors.Features.Machines;
 using RaftActors.Features.Messaging;
+using RaftActors.Features.Readers;
 using RaftActors.Features.Versions;
 
 namespace RaftActors.Features;
@@ -34,6 +35,9 @@ internal sealed class FeatureContext : EffectQueue
     public OwnBuild Build { get; }
 
     public RuleEntries Rules { get; }
+
+    /// <summary>The named readers, shared with whatever compacts the log. By default, no position counts as lost.</summary>
+    public HeldPositions Readers { get; init; } = new(static _ => true);
 
     public ReplicaPeers Peers { get; }
 

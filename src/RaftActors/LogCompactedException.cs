@@ -1,3 +1,5 @@
+using RaftActors.Features.Readers;
+
 namespace RaftActors;
 
 /// <summary>
@@ -12,7 +14,7 @@ public sealed class LogCompactedException : RaftActorsException
     /// <param name="position">The subscription's position.</param>
     /// <param name="earliest">What this member has.</param>
     /// <param name="reader">The nearest named reader at or before the position, or else the lowest; null if the stream has none.</param>
-    internal LogCompactedException(LogIndex position, LogIndex earliest, (string Name, LogIndex Position)? reader = null)
+    internal LogCompactedException(LogIndex position, LogIndex earliest, ReaderPosition? reader = null)
         : base($"The subscription needs the commands after index {position}, but this member has only those after {earliest}. "
             + Explain(position, reader)) =>
         (Position, Earliest) = (position, earliest);
@@ -37,7 +39,7 @@ public sealed class LogCompactedException : RaftActorsException
         position,
         next);
 
-    private static string Explain(LogIndex position, (string Name, LogIndex Position)? reader) => reader switch
+    private static string Explain(LogIndex position, ReaderPosition? reader) => reader switch
     {
         null => $"{Remedy} HoldLogAsync keeps the log for a slow reader.",
         var (name, held) when held > position => $"The lowest position that is held is {held}, by reader '{name}'. {Remedy}",

@@ -1,12 +1,11 @@
 using RaftActors.Features;
-using RaftActors.Features.Readers;
 using RaftActors.Features.Rebuilds;
 using RaftActors.Features.Skips;
-using RaftActors.Internal.FeatureHosting;
+using RaftActors.Internal.Clients;
 
 namespace RaftActors;
 
-// Repairs of state machines that have stopped or diverged, and other requests that ask all members.
+// Repairs of state machines that have stopped or diverged.
 public sealed partial class RaftStream
 {
     private static readonly TimeSpan LongestRebuild = TimeSpan.FromDays(1);
@@ -27,17 +26,6 @@ public sealed partial class RaftStream
     /// <summary>Skips an entry and the later ones that fail like it. Without the words that it answers with, it only shows them.</summary>
     internal Task<RepairAnswer> SkipAllAsync(LogIndex index, string confirmation) =>
         RepairAsync(new SkipRequest(index, confirmation), _link.Settings.ClientTimeout + (2 * _link.Settings.ElectionTimeoutMax), default);
-
-    /// <summary>Returns whether all members had to be asked.</summary>
-    /// <exception cref="LogCompactedException">A member lacks the commands after the position.</exception>
-    internal async Task<bool> CheckHoldAsync(string reader, LogIndex position, LogIndex recorded, CancellationToken cancellationToken)
-    {
-        // Silence is no objection, but then the position has to be checked again when it is recorded.
-        PendingFeatureRequest<HoldAnswer> check =
-            new(new HoldRequest(reader, position, recorded), static (answer, _) => answer as HoldAnswer ?? new HoldAnswer(IsNew: true));
-        HoldAnswer found = await AskAsync(check, _link.Settings.ElectionTimeoutMin, cancellationToken).ConfigureAwait(false);
-        return found.Lacking.IsNone ? found.IsNew : throw new LogCompactedException(reader, position, found.Lacking, found.Earliest);
-    }
 
     /// <summary>A copy that was ended by a timeout would start from the beginning, and a large one would never finish.</summary>
     private async Task<RepairAnswer> RebuildStoreAsync(TimeSpan wait, CancellationToken cancellationToken)

@@ -362,7 +362,7 @@ public sealed partial class RaftStream : IStreamOperator
         AskAsync(new PendingMembershipChange(change), timeout ?? _link.Settings.CatchUpTimeout * 2, cancellationToken);
 
     /// <summary>Has a request answered by the stream's actors, within this time.</summary>
-    private Task<TAnswer> AskAsync<TAnswer>(PendingRequest<TAnswer> request, TimeSpan limit, CancellationToken cancellationToken)
+    internal Task<TAnswer> AskAsync<TAnswer>(PendingRequest<TAnswer> request, TimeSpan limit, CancellationToken cancellationToken)
     {
         request.Deadline = _clock.Now + limit;
         _link.Gate.Submit(request);

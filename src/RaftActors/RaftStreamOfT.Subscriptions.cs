@@ -59,7 +59,7 @@ public partial class RaftStream<TCommand, TResult>
         byte[] data = _codec.EncodeQuery(query);
         RaftStream stream = await _stream.WaitAsync(cancellationToken).ConfigureAwait(false);
         ReadAnswer answer = await stream.QueryAsync(data, ReadConsistency.Linearizable, cancellationToken).ConfigureAwait(false);
-        return (TypedAnswers.AnswerOf<TAnswer>(_codec, answer), ((ReadCompleted)answer).AppliedIndex);
+        return TypedAnswers.WithIndex<TAnswer>(_codec, answer);
     }
 
     /// <inheritdoc cref="QueryWithIndexAsync{TAnswer}(object, CancellationToken)"/>
@@ -100,7 +100,7 @@ public partial class RaftStream<TCommand, TResult>
     public Task HoldLogAsync(string reader, LogIndex after, CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(after.Value, nameof(after));
-        return RecordReaderAsync(reader, after.Value, Term.Zero, cancellationToken);
+        return RecordReaderAsync(reader, after.Value, cancellationToken);
     }
 
     /// <summary>Forgets a reader of <see cref="HoldLogAsync"/>, if there is one. The next snapshot compacts the log as usual.</summary>
@@ -108,24 +108,12 @@ public partial class RaftStream<TCommand, TResult>
     /// <param name="cancellationToken">Stops waiting.</param>
     /// <exception cref="ProposalFailedException">It may not have been recorded. It is safe to repeat.</exception>
     public Task ReleaseLogAsync(string reader, CancellationToken cancellationToken = default) =>
-        RecordReaderAsync(reader, CommandEnvelope.Released, Term.Zero, cancellationToken);
+        RecordReaderAsync(reader, CommandEnvelope.Released, cancellationToken);
 
-    /// <summary>Holds or releases the log. With a term, the position of a former leader cannot overwrite that of its successor.</summary>
-    internal async Task RecordReaderAsync(string reader, long position, Term term, CancellationToken cancellationToken)
+    private async Task RecordReaderAsync(string reader, long position, CancellationToken cancellationToken)
     {
         CommandEnvelope.CheckKey(reader, "A reader's name", nameof(reader));
-        byte[] data = CommandEnvelope.Wrap(EnvelopeKind.Reader, position, reader, []);
         RaftStream stream = await _stream.WaitAsync(cancellationToken).ConfigureAwait(false);
-        await Subscription.RefuseIfLostAsync(stream, new LogIndex(position), cancellationToken).ConfigureAwait(false);
-        bool isNew = position != CommandEnvelope.Released
-            && await stream.CheckHoldAsync(reader, new LogIndex(position), LogIndex.Zero, cancellationToken).ConfigureAwait(false);
-        ProposeOptions options = new() { ExpectedTerm = term };
-        ProposalAnswer answer = await stream.ProposeAsync(data, options, cancellationToken).ConfigureAwait(false);
-        TypedAnswers.ResultOf<object?>(_codec, answer);
-        if (isNew && answer is ProposalCommitted recorded)
-        {
-            // A member may have compacted its log just before it learned of the reader.
-            await stream.CheckHoldAsync(reader, new LogIndex(position), recorded.Index, cancellationToken).ConfigureAwait(false);
-        }
+        await new NamedReader(stream, _codec, reader).HoldAsync(new LogIndex(position), cancellationToken).ConfigureAwait(false);
     }
 }

@@ -225,7 +225,7 @@ public sealed partial class RaftStreams : IExtension
 
     /// <summary>
     /// The first step of a shutdown, for a host whose open requests still need the streams. All members here, also those that start later,
-    /// keep serving but are not ready, move their leaderships away and end their subscriptions. It cannot be undone.
+    /// keep serving but are not ready, and transfer their leaderships. Subscriptions end after stop-timeout. It cannot be undone.
     /// </summary>
     internal void BeginShutdown()
     {

@@ -13,7 +13,7 @@ internal sealed class HoldChecks(FeatureContext member) : Feature
     // A restarted node must not take a late answer to its predecessor.
     private long _round = member.Now.Ticks;
 
-    public ReaderState Readers { get; private set; } = ReaderState.Empty;
+    public ReaderState Readers => member.Readers.State;
 
     public override void Handle(IFeatureInput input)
     {
@@ -23,7 +23,7 @@ internal sealed class HoldChecks(FeatureContext member) : Feature
                 AnswerWaiting();
                 break;
             case ReaderState readers:
-                Readers = readers;
+                member.Readers.Learn(readers);
                 break;
             case HoldRequest request:
                 Take(request);

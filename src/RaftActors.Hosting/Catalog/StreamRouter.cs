@@ -87,18 +87,9 @@ internal sealed class StreamRouter(CatalogLink catalog, Type commands)
     }
 
     // Without a client the stream is deleted, which the watch's first call reports.
-    private RemoteWatch WatchOf(uint id, string name)
-    {
-        lock (_gate)
-        {
-            return ClientOf(id, name) is not { } client ? Create()
-                : client.Watch is { IsOver: false } open ? open
-                : client.Watch = Create();
-        }
+    private RemoteWatch WatchOf(uint id, string name) => ClientOf(id, name)?.Watch ?? NewWatch(id, name);
 
-        RemoteWatch Create() =>
-            new(_codec, Defaults.Timeout, (call, token) => SendAsync(id, name, call, token), WatchLimit.Of(catalog.System).Next());
-    }
+    private RemoteWatch NewWatch(uint id, string name) => new(_codec, Defaults.Timeout, (call, token) => SendAsync(id, name, call, token));
 
     private Client? ClientOf(uint id, string name) => _clients.TryGetValue(id, out Client? known) ? known : Add(id, name);
 
@@ -120,7 +111,7 @@ internal sealed class StreamRouter(CatalogLink catalog, Type commands)
                 WhyGone = () => IsDeleted(id) ? WasDeleted(id, name) : null,
             };
             caller.Start();
-            return _clients[id] = new Client(caller) { Members = members };
+            return _clients[id] = new Client(caller, NewWatch(id, name)) { Members = members };
         }
     }
 
@@ -134,12 +125,8 @@ internal sealed class StreamRouter(CatalogLink catalog, Type commands)
         return [.. (up.Length > stream.Nodes.Length / 2 ? up : stream.Holders).Select(node => catalog.MemberOf(state.Nodes[node]).Address)];
     }
 
-    private sealed class Client(StreamCaller caller)
+    private sealed record Client(StreamCaller Caller, RemoteWatch Watch)
     {
         public required string[] Members { get; set; }
-
-        public StreamCaller Caller => caller;
-
-        public RemoteWatch? Watch { get; set; }
     }
 }

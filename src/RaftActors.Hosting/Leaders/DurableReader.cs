@@ -30,7 +30,7 @@ internal sealed class DurableReader<TCommand>([ServiceKey] LeaderServiceKey key,
 
     private RaftStream Stream => _leader.Stream;
 
-    private RaftStream<TCommand> Typed => field ??= _leader.Typed<TCommand>();
+    private NamedReader Stored => new(Stream, _codec, Name, _leader.Term);
 
     /// <summary>Everything up to this index is handled.</summary>
     private LogIndex Position
@@ -59,21 +59,16 @@ internal sealed class DurableReader<TCommand>([ServiceKey] LeaderServiceKey key,
 
     private async Task<LogIndex> FindPositionAsync(CancellationToken cancellation)
     {
-        // Services start in the middle of a batch, before the node has heard of the positions in it.
-        if (await Stream.ReadBarrierAsync(ReadConsistency.Stale, cancellation).ConfigureAwait(false) is ReadFailed failed)
+        if (await Stored.FindAsync(cancellation).ConfigureAwait(false) is { } stored)
         {
-            throw new QueryFailedException(failed);
+            return stored;
         }
 
-        PendingReaderPosition request = new(Name);
-        Stream.Link.Gate.Hand(request);
-        long stored = await request.Task.WaitAsync(cancellation).ConfigureAwait(false)
-            ?? throw new RaftActorsException($"The position of reader '{Name}' cannot be read: the member is stopping.");
-        for (LogIndex position = new(Math.Max(stored, 0)); ;)
+        for (LogIndex position = LogIndex.Zero; ;)
         {
             try
             {
-                await (stored < 0 ? HoldAsync(position, cancellation) : Task.CompletedTask).ConfigureAwait(false);
+                await Stored.HoldAsync(position, cancellation).ConfigureAwait(false);
                 return position;
             }
             catch (LogCompactedException e)
@@ -141,7 +136,7 @@ internal sealed class DurableReader<TCommand>([ServiceKey] LeaderServiceKey key,
         LogIndex next = default;
         await CallAsync(async handler => next = await handler.RecoverAsync(gap, _leader, cancellation).ConfigureAwait(false))
             .ConfigureAwait(false);
-        await HoldAsync(next, cancellation).ConfigureAwait(false);
+        await Stored.HoldAsync(next, cancellation).ConfigureAwait(false);
         LeaderLogLines.ReaderContinuesAfterGap(_log, Name, _leader, gap.Position, next);
         Position = _saved = next;
     }
@@ -175,17 +170,14 @@ internal sealed class DurableReader<TCommand>([ServiceKey] LeaderServiceKey key,
 
         try
         {
-            await HoldAsync(Position, cancellation).ConfigureAwait(false);
+            await Stored.SaveAsync(Position, cancellation).ConfigureAwait(false);
             (_saved, _needsSave) = (Position, false);
         }
-        catch (Exception e) when (e is ProposalFailedException or LogCompactedException)
+        catch (ProposalFailedException)
         {
             // The stream may be read-only or overloaded. Starting again from the stored position would only repeat commands.
         }
 
         _nextSave = Stream.Clock.Now + SaveInterval;
     }
-
-    private Task HoldAsync(LogIndex position, CancellationToken cancellation) =>
-        Typed.RecordReaderAsync(Name, position.Value, _leader.Term, cancellation);
 }

@@ -44,7 +44,8 @@ public sealed partial class LocalCluster
     {
         ObjectCodec codec = CodecOf(member);
         ITypedMachine machine = MemberOf(member).StateMachine as ITypedMachine ?? throw Error($"member {member} has no typed state machine");
-        return [.. machine.Tables.Get<ReaderTable>().Events.After(0).SelectMany(command => codec.DecodeEvents(command.Events))];
+        EmittedEvents events = machine.Tables.Get<ReaderTable>().Events;
+        return [.. events.After(0).SelectMany(command => Internal.Readers.AppliedEntry.DecodeEvents(command.Events, codec))];
     }
 
     /// <summary>Proposes a command at a member; the answer arrives as time advances.</summary>

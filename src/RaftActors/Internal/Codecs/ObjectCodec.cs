@@ -1,7 +1,6 @@
 using System.Text;
 using Akka.Actor;
 using RaftActors.Features.Commands;
-using RaftActors.Features.Readers;
 using RaftActors.Internal.Values;
 
 namespace RaftActors.Internal.Codecs;
@@ -124,10 +123,6 @@ internal sealed class ObjectCodec(ExtendedActorSystem system)
             throw new RaftSerializationException(message, e) { IsApplied = true };
         }
     }
-
-    /// <summary>The events of one command.</summary>
-    public IRaftEvent[] DecodeEvents(byte[] events) =>
-        [.. EmittedEvents.Split(events).Select(one => (IRaftEvent)Decode(one, Shape.Any, ValueUse.Request)!)];
 
     /// <inheritdoc cref="ValueCodec.Decode"/>
     public object? Decode(ReadOnlyMemory<byte> bytes, Shape declared, ValueUse use) => Values.Decode(bytes, declared, use);

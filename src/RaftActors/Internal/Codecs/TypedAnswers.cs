@@ -10,4 +10,7 @@ internal static class TypedAnswers
     public static TAnswer AnswerOf<TAnswer>(ObjectCodec codec, ReadAnswer answer) => answer is ReadCompleted completed
         ? codec.DecodeReply<TAnswer>(completed.Result)
         : throw new QueryFailedException((ReadFailed)answer);
+
+    public static (TAnswer Answer, LogIndex Index) WithIndex<TAnswer>(ObjectCodec codec, ReadAnswer answer) =>
+        (AnswerOf<TAnswer>(codec, answer), ((ReadCompleted)answer).AppliedIndex);
 }

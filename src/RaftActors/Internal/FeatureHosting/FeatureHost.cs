@@ -63,7 +63,10 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
         string? catalog = stream.IsCatalog ? stream.Name : stream.Catalog;
         Build? tenants = stream.IsCatalog ? environment.Catalogs.Named(catalog)?.Build : null;
         OwnBuild build = new(machine.Traits, environment.Builds, catalog, isTenant: stream.Catalog is not null, tenants);
-        FeatureContext member = new(node.Core, node.Link.Settings.ToFeatureOptions(), machine.Traits, build, _rules, Conditions);
+        FeatureContext member = new(node.Core, node.Link.Settings.ToFeatureOptions(), machine.Traits, build, _rules, Conditions)
+        {
+            Readers = ports.Held.Positions,
+        };
         _core = new FeatureCore(member);
         _publisher = new BuildPublisher(node, ports.Self, member, ports.Health, environment.Builds);
         _beforeStart.ForEach(Step);
@@ -73,11 +76,6 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
 
     public void Step(IFeatureInput input)
     {
-        if (input is ReaderState readers)
-        {
-            ports.Held.Positions.Learn(readers);
-        }
-
         Core.Step(Conditions, input);
         RunEffects();
     }

@@ -1,4 +1,5 @@
 using RaftActors.Features.Commands;
+using RaftActors.Features.Readers;
 using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Values;
 
@@ -7,6 +8,9 @@ namespace RaftActors.Internal.Readers;
 /// <summary>An entry that took effect and its events, as they are stored.</summary>
 internal readonly record struct AppliedEntry(LogIndex Index, ReadOnlyMemory<byte> Entry, byte[]? Events)
 {
+    public static IRaftEvent[] DecodeEvents(byte[] events, ObjectCodec codec) =>
+        [.. EmittedEvents.Split(events).Select(one => (IRaftEvent)codec.Decode(one, Shape.Any, ValueUse.Request)!)];
+
     /// <exception cref="RaftSerializationException">This application does not have its types.</exception>
     public AppliedCommand<TCommand> Decode<TCommand>(ObjectCodec codec)
     {
@@ -16,7 +20,7 @@ internal readonly record struct AppliedEntry(LogIndex Index, ReadOnlyMemory<byte
             TCommand command = (TCommand)codec.Decode(CommandVersion.Unwrap(envelope.Command), Declared<TCommand>.Shape, ValueUse.Request)!;
             return new(Index, command, envelope.Time is { } time ? new DateTimeOffset(time, TimeSpan.Zero) : null)
             {
-                Events = Events is null ? [] : codec.DecodeEvents(Events),
+                Events = Events is null ? [] : DecodeEvents(Events, codec),
             };
         }
         catch (Exception e) when (e is not OutOfMemoryException)

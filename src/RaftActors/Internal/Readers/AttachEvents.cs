@@ -11,10 +11,13 @@ internal sealed record AttachEvents(PendingCommandPage Request, CommandPage Page
         try
         {
             EmittedEvents events = state.Tables!.Get<ReaderTable>().Events;
-
-            // They were dropped after the node had looked. It explains that on the next attempt.
-            Request.Answer(Request.After.Value < events.KnownAfter ? new PendingCommandPage.TryAgain() : Attach(events));
-            state.Publish();
+            bool areDropped = Request.After.Value < events.KnownAfter;
+            Request.Answer(areDropped ? new PendingCommandPage.TryAgain() : Attach(events));
+            if (areDropped)
+            {
+                // That happened after the node had looked. Once it knows, it explains it on the next attempt.
+                state.Publish();
+            }
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

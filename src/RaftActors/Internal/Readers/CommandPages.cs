@@ -25,7 +25,6 @@ internal sealed class CommandPages(
     private readonly List<PendingCommandPage> _reading = [];
     private readonly List<PendingCommandPage> _attaching = [];
     private readonly SplitPage _split = new();
-    private int _pruneAt;
 
     private ReaderState Readers => held.Positions.State;
 
@@ -101,6 +100,18 @@ internal sealed class CommandPages(
         requests.Clear();
     }
 
+    // An idle stream is never reviewed. Pruning a list only when it is full, and leaving it half empty, takes constant time on average.
+    private static void Keep(List<PendingCommandPage> requests, PendingCommandPage request)
+    {
+        if (requests.Count == requests.Capacity)
+        {
+            requests.RemoveAll(static earlier => earlier.IsAnswered);
+            requests.Capacity = 2 * (requests.Count + 1);
+        }
+
+        requests.Add(request);
+    }
+
     // Unlike a subscriber on this node, a client can turn to another member, so it does not wait here for a recovery.
     private void Take(PendingRead read, PageQuery query)
     {
@@ -149,7 +160,6 @@ internal sealed class CommandPages(
         }
     }
 
-    // An idle stream never serves cancelled requests. They are pruned whenever the list has doubled, which takes constant time on average.
     private void Wait(PendingCommandPage request)
     {
         if (node.Link.Gate.IsShuttingDown)
@@ -159,13 +169,7 @@ internal sealed class CommandPages(
             return;
         }
 
-        if (_waiting.Count >= _pruneAt)
-        {
-            _waiting.RemoveAll(static cancelled => cancelled.IsAnswered);
-            _pruneAt = 2 * _waiting.Count;
-        }
-
-        _waiting.Add(request);
+        Keep(_waiting, request);
     }
 
     private bool TryServe(PendingCommandPage request)
@@ -192,20 +196,40 @@ internal sealed class CommandPages(
             return false;
         }
 
-        if (request.Content == PageContent.CommandsAndEvents && !TryRouteToEvents(request))
+        if (request.Content != PageContent.CommandsAndEvents || Readers.EventsAfter is not { } eventsAfter)
         {
-            return true;
+            Read(request);
+        }
+        else if (applying.HasEnded)
+        {
+            request.Answer(new PendingCommandPage.Failed("the state machine's actor has ended", MayPass: true));
+        }
+        else if (request.After.Value < eventsAfter)
+        {
+            _ = held.RefuseAsync(request);
+        }
+        else
+        {
+            Keep(_attaching, request);
+            request.EventSource = stateMachine;
+            Read(request);
         }
 
-        if (first <= core.LogBase.Index)
+        return true;
+    }
+
+    private void Read(PendingCommandPage request)
+    {
+        RaftCore core = node.Core;
+        if (request.After < core.LogBase.Index)
         {
             held.Take(request);
-            return true;
+            return;
         }
 
         List<EntryBatch> batches = [];
         long bytes = 0;
-        for (LogIndex next = first;
+        for (LogIndex next = request.After.Next;
             next <= core.AppliedIndex && bytes < PageBytes && batches.Count < MaxBatchesFromMemory && core.BatchAt(next) is { } batch;
             next = batch.LastIndex.Next)
         {
@@ -221,38 +245,6 @@ internal sealed class CommandPages(
         {
             ReadJournal(request, LogIndex.Min(core.AppliedIndex, core.DurableIndex));
         }
-
-        return true;
-    }
-
-    /// <summary>False if the events are not to be had; the request is then answered.</summary>
-    private bool TryRouteToEvents(PendingCommandPage request)
-    {
-        if (Readers.EventsAfter is not { } eventsAfter)
-        {
-            return true;
-        }
-
-        if (applying.HasEnded)
-        {
-            request.Answer(new PendingCommandPage.Failed("the state machine's actor has ended", MayPass: true));
-            return false;
-        }
-
-        if (request.After.Value < eventsAfter)
-        {
-            held.Refuse(request);
-            return false;
-        }
-
-        if (_attaching.Count == _attaching.Capacity)
-        {
-            _attaching.RemoveAll(static earlier => earlier.IsAnswered);
-        }
-
-        _attaching.Add(request);
-        request.EventSource = stateMachine;
-        return true;
     }
 
     private void ReadJournal(PendingCommandPage request, LogIndex last)

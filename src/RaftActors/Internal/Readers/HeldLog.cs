@@ -97,17 +97,12 @@ internal sealed class HeldLog(
     }
 
     /// <summary>The lowest index after which this member can deliver every command.</summary>
-    public Task<LogIndex> EarliestAsync() => EarliestAsync(Received, Base, KnownAfter, EventsAfter);
+    public Task<LogIndex> EarliestAsync() => EarliestAsync(EventsAfter);
 
-    /// <summary>The answer for a position that this member no longer has.</summary>
-    public PendingCommandPage.Compacted Compacted(LogIndex position)
-    {
-        (string Name, LogIndex Position)[] all = [.. Positions.Current.Select(r => (r.Name, r.Position))];
-        return new(LogIndex.Max(LogIndex.Max(Base, KnownAfter), EventsAfter))
-        {
-            Reader = all.Length == 0 ? null : all.LastOrDefault(r => r.Position <= position, all[0]),
-        };
-    }
+    /// <summary>The answer for a position that this member's log no longer has.</summary>
+    public PendingCommandPage.Compacted Compacted(LogIndex position) => new(
+        LogIndex.Max(LogIndex.Max(Base, KnownAfter), EventsAfter),
+        Positions.Current is [var lowest, ..] all ? all.LastOrDefault(r => r.Position <= position, lowest) : null);
 
     public void Take(PendingReaders request)
     {
@@ -122,31 +117,20 @@ internal sealed class HeldLog(
     }
 
     /// <summary>Answers a position whose events are gone.</summary>
-    public void Refuse(PendingCommandPage request)
-    {
-        PendingCommandPage.Compacted compacted = Compacted(request.After);
-        _ = EarliestAsync().ContinueWith(
-            found => request.Answer(found.IsCompletedSuccessfully ? compacted with { Earliest = found.Result } : compacted),
-            CancellationToken.None,
-            TaskContinuationOptions.ExecuteSynchronously,
-            TaskScheduler.Default);
-    }
+    public async Task RefuseAsync(PendingCommandPage request) => request.Answer(await RefusalAsync(request.After).ConfigureAwait(false));
 
     /// <summary>Serves a position before the log.</summary>
-    public void Take(PendingCommandPage request) => _ = ServeAsync(request, Received, Base, EventsAfter, Compacted(request.After));
-
-    private static async Task<LogIndex> EarliestAsync(Task<HeldCommands?> received, LogIndex logBase, LogIndex knownAfter, LogIndex events) =>
-        LogIndex.Max(events, knownAfter > logBase ? knownAfter : (await received.ConfigureAwait(false))?.After ?? logBase);
+    public void Take(PendingCommandPage request) => _ = ServeAsync(request, Received, Base, RefusalAsync(request.After));
 
     private static async Task ServeAsync(
-        PendingCommandPage request, Task<HeldCommands?> received, LogIndex logBase, LogIndex events, PendingCommandPage.Compacted compacted)
+        PendingCommandPage request, Task<HeldCommands?> received, LogIndex logBase, Task<PendingCommandPage.Compacted> refusal)
     {
         try
         {
             HeldCommands? held = await received.ConfigureAwait(false);
             if (held is null || request.After < held.After)
             {
-                request.Answer(held is null ? compacted : compacted with { Earliest = LogIndex.Max(held.After, events) });
+                request.Answer(await refusal.ConfigureAwait(false));
                 return;
             }
 
@@ -162,14 +146,26 @@ internal sealed class HeldLog(
         }
     }
 
+    // The node's state may be read only before the first await, here and below.
+    private async Task<LogIndex> EarliestAsync(LogIndex events)
+    {
+        LogIndex logBase = Base;
+        return LogIndex.Max(events, KnownAfter > logBase ? KnownAfter : (await Received.ConfigureAwait(false))?.After ?? logBase);
+    }
+
+    private async Task<PendingCommandPage.Compacted> RefusalAsync(LogIndex position)
+    {
+        (PendingCommandPage.Compacted ofLog, Task<LogIndex> earliest) = (Compacted(position), EarliestAsync());
+        await ((Task)earliest).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return earliest.IsCompletedSuccessfully ? ofLog with { Earliest = await earliest.ConfigureAwait(false) } : ofLog;
+    }
+
     private async Task AnswerAsync(PendingReaders request, LogIndex[] positions, LogIndex[] leased, LogIndex logBase)
     {
         try
         {
             // Events do not count: a snapshot has those that its readers need, even if this member has dropped them since.
-            LogIndex earliest = positions.Length + leased.Length == 0
-                ? default
-                : await EarliestAsync(Received, logBase, KnownAfter, LogIndex.Zero).ConfigureAwait(false);
+            LogIndex earliest = positions.Length + leased.Length == 0 ? default : await EarliestAsync(LogIndex.Zero).ConfigureAwait(false);
             request.Answer(new([.. positions.Where(p => p >= earliest)], Array.Exists(leased, p => p < earliest) ? logBase : default));
         }
         catch (Exception)

@@ -10,21 +10,12 @@ internal sealed class KnownClient(StreamCaller caller)
     private static readonly TimeSpan AnswerWithin = TimeSpan.FromSeconds(10);
     private static readonly ConditionalWeakTable<IActorRef, KnownClient> Known = [];
 
-    private readonly Lock _gate = new();
-    private Task? _stopped;
+    private RemoteWatch? _watch;
 
     public StreamCaller Caller => caller;
 
-    public RemoteWatch Watch
-    {
-        get
-        {
-            lock (_gate)
-            {
-                return field is { IsOver: false } ? field : field = CreateWatch();
-            }
-        }
-    }
+    public RemoteWatch Watch => LazyInitializer.EnsureInitialized(
+        ref _watch, () => new(caller.Codec, caller.Options.Timeout, caller.SendAsync, caller.Actor.WatchAsync(CancellationToken.None)));
 
     /// <exception cref="ArgumentException">It is not a running stream client of this process.</exception>
     public static async Task<KnownClient> OfAsync(IActorRef client, CancellationToken cancellation)
@@ -52,14 +43,5 @@ internal sealed class KnownClient(StreamCaller caller)
         return description?.Caller is { } found
             ? Known.GetValue(found.Actor, _ => new(found))
             : throw new ArgumentException($"{client.Path} is not a running stream client of this process.", nameof(client));
-    }
-
-    private RemoteWatch CreateWatch()
-    {
-        // Never disposed: it has no timer, and the watch holds its token.
-        CancellationTokenSource over = new();
-        _stopped ??= caller.Actor.WatchAsync(CancellationToken.None);
-        _ = _stopped.WaitAsync(WatchLimit.Of(caller.Codec.System).Next()).ContinueWith(_ => over.Cancel(), TaskScheduler.Default);
-        return new(caller.Codec, caller.Options.Timeout, caller.SendAsync, over.Token);
     }
 }

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using RaftActors.Features.Readers;
 using RaftActors.Internal.Clients;
 
 namespace RaftActors.Internal.Readers;
@@ -41,11 +42,8 @@ internal sealed class PendingCommandPage(LogIndex after, bool waits, PageContent
 
     public sealed record Found(CommandPage Page) : Outcome;
 
-    public sealed record Compacted(LogIndex Earliest) : Outcome
-    {
-        /// <summary>The named reader that the error should speak of.</summary>
-        public (string Name, LogIndex Position)? Reader { get; init; }
-    }
+    /// <summary>The reader is the one that the error should speak of.</summary>
+    public sealed record Compacted(LogIndex Earliest, ReaderPosition? Reader) : Outcome;
 
     public sealed record NotReached : Outcome;
 

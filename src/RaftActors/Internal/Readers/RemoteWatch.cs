@@ -10,57 +10,39 @@ namespace RaftActors.Internal.Readers;
 /// <param name="codec">The client's codec.</param>
 /// <param name="timeout">How long the engine tries one call.</param>
 /// <param name="send">Hands a call to the engine.</param>
-/// <param name="over">Ends all subscriptions and waits.</param>
+/// <param name="stopped">Ends all subscriptions and waits, as the <see cref="WatchLimit"/> does.</param>
 internal sealed class RemoteWatch(
-    ObjectCodec codec, TimeSpan timeout, Func<AwaitedCall<ReadAnswer>, CancellationToken, Task<ReadAnswer>> send, CancellationToken over)
+    ObjectCodec codec, TimeSpan timeout, Func<AwaitedCall<ReadAnswer>, CancellationToken, Task<ReadAnswer>> send, Task? stopped = null)
     : StreamWatch(codec, new RaftClock(codec.System.Scheduler, calendar: false))
 {
     private readonly Lock _gate = new();
+    private readonly CancellationToken _over = WatchLimit.Of(codec.System).Next(stopped);
+    private volatile RemoteWatch? _successor;
 
     // All waiters share one request for news. Each still repeats its own query when there is some.
     private (LogIndex After, Task<ReadAnswer> Answer)? _change;
 
-    public override bool IsOver => over.IsCancellationRequested;
+    public override bool IsOver => _over.IsCancellationRequested;
+
+    // A call that begins after the limit gets a limit of its own. A race only costs another request for news.
+    private RemoteWatch Current => (_successor ?? this) is { IsOver: false } open ? open : _successor = new(Codec, timeout, send, stopped);
 
     public Task<TAnswer> WaitForAsync<TAnswer>(IQuery<TAnswer> query, Func<TAnswer, bool> condition, CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(query);
         ArgumentNullException.ThrowIfNull(condition);
-        return WaitForAsync(Codec.EncodeQuery(query), condition, cancellation);
+        return Current.WaitForAsync(Codec.EncodeQuery(query), condition, cancellation);
     }
 
     public async Task<(TAnswer Answer, LogIndex Index)> QueryWithIndexAsync<TAnswer>(IQuery<TAnswer> query, CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(query);
-        ReadAnswer answer = await QueryAsync(Codec.EncodeQuery(query), cancellation).ConfigureAwait(false);
-        return (TypedAnswers.AnswerOf<TAnswer>(Codec, answer), ((ReadCompleted)answer).AppliedIndex);
+        ReadAnswer answer = await Current.QueryAsync(Codec.EncodeQuery(query), cancellation).ConfigureAwait(false);
+        return TypedAnswers.WithIndex<TAnswer>(Codec, answer);
     }
 
-    public async IAsyncEnumerable<AppliedCommand<TCommand>> SubscribeAsync<TCommand>(
-        LogIndex after, [EnumeratorCancellation] CancellationToken cancellation)
-    {
-        ArgumentOutOfRangeException.ThrowIfNegative(after.Value, nameof(after));
-
-        // Waiting for a position of another stream would silently drop the commands up to there.
-        if (after > LogIndex.Zero
-            && await RetryAsync(() => QueryAsync(ObjectCodec.SchemaQuery, cancellation), cancellation).ConfigureAwait(false) is { } end
-            && after > end.AppliedIndex)
-        {
-            throw Subscription.Ahead(after, end.AppliedIndex);
-        }
-
-        using MemoryStream page = new();
-        while (await ReadPageAsync(after, page, cancellation).ConfigureAwait(false) is { } last)
-        {
-            foreach (AppliedEntry entry in PageReply.Commands(page).TakeWhile(_ => !IsOver))
-            {
-                cancellation.ThrowIfCancellationRequested();
-                yield return entry.Decode<TCommand>(Codec);
-            }
-
-            after = last;
-        }
-    }
+    public IAsyncEnumerable<AppliedCommand<TCommand>> SubscribeAsync<TCommand>(LogIndex after, CancellationToken cancellation) =>
+        Current.FollowAsync<TCommand>(after, cancellation);
 
     protected override Task<ReadAnswer> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation) =>
         SendAsync(new AwaitedCall<ReadAnswer>(CallKind.Query, query) { Deadline = Clock.Now + timeout }, cancellation);
@@ -84,6 +66,33 @@ internal sealed class RemoteWatch(
             {
                 return;
             }
+        }
+    }
+
+    private async IAsyncEnumerable<AppliedCommand<TCommand>> FollowAsync<TCommand>(
+        LogIndex after, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegative(after.Value, nameof(after));
+
+        // Waiting for a position of another stream would silently drop the commands up to there. The schema is the only
+        // linearizable query that the runtime answers itself.
+        if (after > LogIndex.Zero
+            && await RetryAsync(() => QueryAsync(ObjectCodec.SchemaQuery, cancellation), cancellation).ConfigureAwait(false) is { } end
+            && after > end.AppliedIndex)
+        {
+            throw Subscription.Ahead(after, end.AppliedIndex);
+        }
+
+        using MemoryStream page = new();
+        while (await ReadPageAsync(after, page, cancellation).ConfigureAwait(false) is { } last)
+        {
+            foreach (AppliedEntry entry in PageReply.Commands(page).TakeWhile(_ => !IsOver))
+            {
+                cancellation.ThrowIfCancellationRequested();
+                yield return entry.Decode<TCommand>(Codec);
+            }
+
+            after = last;
         }
     }
 
@@ -151,7 +160,7 @@ internal sealed class RemoteWatch(
 
     private async Task<ReadAnswer> SendAsync(AwaitedCall<ReadAnswer> call, CancellationToken cancellation)
     {
-        CancellationTokenRegistration end = over.UnsafeRegister(
+        CancellationTokenRegistration end = _over.UnsafeRegister(
             static open => ((Call)open!).Abandon(RetryActor.ShuttingDown.Reason, RetryActor.ShuttingDown.Code), call);
         try
         {

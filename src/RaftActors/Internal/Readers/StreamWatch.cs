@@ -32,13 +32,13 @@ internal abstract class StreamWatch(ObjectCodec codec, RaftClock clock)
                 continue;
             }
 
-            TAnswer value = TypedAnswers.AnswerOf<TAnswer>(codec, answer);
+            (TAnswer value, LogIndex index) = TypedAnswers.WithIndex<TAnswer>(codec, answer);
             if (condition(value))
             {
                 return value;
             }
 
-            await ChangeAsync(((ReadCompleted)answer).AppliedIndex, cancellation).ConfigureAwait(false);
+            await ChangeAsync(index, cancellation).ConfigureAwait(false);
             await PauseAsync(asked + interval - clock.Now, cancellation).ConfigureAwait(false);
             interval = interval < MaxInterval / 2 ? interval * 2 : MaxInterval;
         }

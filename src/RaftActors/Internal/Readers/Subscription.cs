@@ -1,5 +1,4 @@
 using RaftActors.Features.Commands;
-using RaftActors.Internal.Clients;
 
 namespace RaftActors.Internal.Readers;
 
@@ -30,23 +29,27 @@ internal sealed class Subscription(RaftStream stream, LogIndex after, PageConten
         $"The stream ends at index {end}, so position {after} is from another stream, or from before a restore. Rebuild the reader."));
 
     /// <exception cref="LogCompactedException">The position lies in a gap of this member's log or held commands.</exception>
-    public static async Task RefuseIfLostAsync(RaftStream stream, LogIndex position, CancellationToken cancellationToken)
+    public async Task RefuseIfLostAsync(CancellationToken cancellationToken)
     {
-        CommittedEntryAnswer entry = await stream.ReadCommittedAsync(position, cancellationToken).ConfigureAwait(false);
+        CommittedEntryAnswer entry = await stream.ReadCommittedAsync(_position, cancellationToken).ConfigureAwait(false);
         if (entry is CommittedEntryNotYet)
         {
             await stream.ReadBarrierAsync(ReadConsistency.Linearizable, cancellationToken).ConfigureAwait(false);
-            entry = await stream.ReadCommittedAsync(position, cancellationToken).ConfigureAwait(false);
+            entry = await stream.ReadCommittedAsync(_position, cancellationToken).ConfigureAwait(false);
         }
 
-        if (entry is CommittedEntryUnavailable { GapEnd: { } next })
+        LogIndex? gapEnd = (entry as CommittedEntryUnavailable)?.GapEnd;
+        if (entry is CommittedEntryUnavailable { GapEnd: null, IsBeforeLog: true } && _position > LogIndex.Zero)
         {
-            throw LogCompactedException.Lost(position, next);
+            // A member that delivers nothing at the moment cannot tell, which is no reason to refuse.
+            using CancellationTokenSource limit = new(stream.Link.Settings.ElectionTimeoutMin, stream.Clock.Timers);
+            PendingCommandPage.Outcome held = await AskAsync(limit.Token).WaitAsync(cancellationToken).ConfigureAwait(false);
+            gapEnd = (held as PendingCommandPage.Found)?.Page.GapEnd;
         }
 
-        if (entry is CommittedEntryUnavailable { IsBeforeLog: true } && position > LogIndex.Zero)
+        if (gapEnd is { } next)
         {
-            await new Subscription(stream, position, PageContent.Commands).RefuseIfLostBeforeLogAsync(cancellationToken).ConfigureAwait(false);
+            throw LogCompactedException.Lost(_position, next);
         }
     }
 
@@ -56,12 +59,11 @@ internal sealed class Subscription(RaftStream stream, LogIndex after, PageConten
     /// <summary>Waits for applied entries; null when the subscription is over.</summary>
     public async Task<CommandPage?> NextPageAsync(CancellationToken cancellationToken)
     {
-        RequestGate gate = stream.Link.Gate;
         int failures = 0;
         while (true)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            string? finished = gate.WhyFinished;
+            string? finished = stream.Link.Gate.WhyFinished;
             if (IsOver)
             {
                 return null;
@@ -72,7 +74,7 @@ internal sealed class Subscription(RaftStream stream, LogIndex after, PageConten
                 throw new RaftActorsException($"The subscription to {stream} has failed after index {_position}: the stream {finished}.");
             }
 
-            switch (await AskAsync(gate, cancellationToken).ConfigureAwait(false))
+            switch (await AskAsync(cancellationToken).ConfigureAwait(false))
             {
                 case PendingCommandPage.Found { Page.GapEnd: { } next }:
                     throw LogCompactedException.Lost(_position, next);
@@ -92,23 +94,12 @@ internal sealed class Subscription(RaftStream stream, LogIndex after, PageConten
         }
     }
 
-    // A member that delivers nothing at the moment cannot tell, which is no reason to refuse.
-    private async Task RefuseIfLostBeforeLogAsync(CancellationToken cancellationToken)
-    {
-        using CancellationTokenSource limit = new(stream.Link.Settings.ElectionTimeoutMin, stream.Clock.Timers);
-        if (await AskAsync(stream.Link.Gate, limit.Token).WaitAsync(cancellationToken).ConfigureAwait(false)
-            is PendingCommandPage.Found { Page.GapEnd: { } next })
-        {
-            throw LogCompactedException.Lost(_position, next);
-        }
-    }
-
-    private async Task<PendingCommandPage.Outcome> AskAsync(RequestGate gate, CancellationToken cancellationToken)
+    private async Task<PendingCommandPage.Outcome> AskAsync(CancellationToken cancellationToken)
     {
         PendingCommandPage request = new(_position, waits: _isPositionChecked, content);
         CancellationTokenRegistration cancellation =
             cancellationToken.UnsafeRegister(static r => ((PendingCommandPage)r!).TimeOut(), request);
-        gate.Hand(request);
+        stream.Link.Gate.Hand(request);
         PendingCommandPage.Outcome outcome = await request.Task.ConfigureAwait(false);
         cancellation.Unregister();
         return outcome;

@@ -18,26 +18,32 @@ internal sealed class WatchLimit(ActorSystem system) : IExtension
     public void BeginShutdown(TimeSpan limit) => _limit.TrySetResult(limit);
 
     /// <summary>The end of a watch that begins now. It gets the time again if that is up, so that a caller's loop does not spin.</summary>
-    public CancellationToken Next()
+    public CancellationToken Next(Task? stopped)
     {
+        CancellationToken limit;
         lock (_gate)
         {
-            return _end is { IsCancellationRequested: false } open ? open : (_end = Start()).Value;
+            limit = _end is { IsCancellationRequested: false } open
+                ? open
+                : (_end = CancelledBy(Task.WhenAny(AfterLimitAsync(), system.WhenTerminated))).Value;
         }
+
+        return stopped is null ? limit : CancelledBy(stopped.WaitAsync(limit));
     }
 
-    private CancellationToken Start()
+    private static CancellationToken CancelledBy(Task task)
     {
         // Never disposed: it has no timer, and watches hold its token.
         CancellationTokenSource end = new();
-        _ = Task.WhenAny(AfterLimitAsync(), system.WhenTerminated).ContinueWith(_ => end.Cancel(), TaskScheduler.Default);
+        _ = task.ContinueWith(_ => end.Cancel(), TaskScheduler.Default);
         return end.Token;
+    }
 
-        async Task AfterLimitAsync()
-        {
-            TimeSpan limit = await _limit.Task.ConfigureAwait(false);
-            await Task.Delay(limit, new RaftClock(system.Scheduler, calendar: false).Timers, end.Token).ConfigureAwait(false);
-        }
+    private async Task AfterLimitAsync()
+    {
+        TimeSpan limit = await _limit.Task.ConfigureAwait(false);
+        await system.WhenTerminated.WaitAsync(limit, new RaftClock(system.Scheduler, calendar: false).Timers, CancellationToken.None)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private sealed class Provider : ExtensionIdProvider<WatchLimit>

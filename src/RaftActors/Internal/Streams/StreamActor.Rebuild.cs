@@ -1,6 +1,6 @@
 using RaftActors.Features.Rebuilds;
+using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.FeatureHosting;
 
 namespace RaftActors.Internal.Streams;
 

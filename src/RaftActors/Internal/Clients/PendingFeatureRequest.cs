@@ -1,9 +1,8 @@
 using RaftActors.Features;
-using RaftActors.Internal.Clients;
 
-namespace RaftActors.Internal.FeatureHosting;
+namespace RaftActors.Internal.Clients;
 
-/// <summary>What the <see cref="FeatureHost"/> needs of a client that waits for a feature.</summary>
+/// <summary>What the node needs of a client that waits for a feature.</summary>
 internal interface IPendingFeatureRequest
 {
     FeatureRequest Request { get; }
