@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using RaftActors.Hashing;
 
 namespace RaftActors.Features.Versions;
 

@@ -3,6 +3,7 @@ using Akka.Event;
 using Microsoft.Extensions.DependencyInjection;
 using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Readers;
+using RaftActors.Internal.Timing;
 
 namespace RaftActors.Hosting.Leaders;
 
@@ -112,7 +113,7 @@ internal sealed class DurableReader<TCommand>([ServiceKey] LeaderServiceKey key,
 
     private async Task HandleAsync(AppliedEntry entry, CancellationToken cancellation)
     {
-        for (TimeSpan backoff = MinBackoff; ; backoff = backoff < MaxBackoff / 2 ? backoff * 2 : MaxBackoff)
+        for (TimeSpan backoff = MinBackoff; ; backoff = Backoff.Doubled(backoff, MaxBackoff))
         {
             cancellation.ThrowIfCancellationRequested();
             try

@@ -3,6 +3,7 @@ using Akka.Event;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using RaftActors.Hosting.Catalog;
+using RaftActors.Internal.Timing;
 
 namespace RaftActors.Hosting.Leaders;
 
@@ -138,7 +139,7 @@ internal sealed class LeaderServiceHost(ActorSystem system, IServiceScopeFactory
             catch (Exception e)
             {
                 bool ranLong = system.Scheduler.MonotonicClock - began > MaxBackoff;
-                backoff = ranLong ? MinBackoff : TimeSpan.FromTicks(Math.Clamp(backoff.Ticks * 2, MinBackoff.Ticks, MaxBackoff.Ticks));
+                backoff = ranLong || backoff == TimeSpan.Zero ? MinBackoff : Backoff.Doubled(backoff, MaxBackoff);
                 LeaderLogLines.Failed(_log, e, key.Service.Name, leader, backoff);
             }
 

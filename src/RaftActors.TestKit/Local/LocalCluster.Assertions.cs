@@ -168,7 +168,7 @@ public sealed partial class LocalCluster
         }
     }
 
-    private static ulong Digest(ReadOnlySpan<byte> data) => Features.Fnv.Hash(data) | 1;
+    private static ulong Digest(ReadOnlySpan<byte> data) => Internal.Values.ValueDigest.OfBytes(data) | 1;
 
     private void Acknowledge(NodeId member, ProposalCommitted committed, Predicate<AppliedEntry> isSame)
     {

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using RaftActors.Hashing;
 using static RaftActors.Hashing.SplitMix64;
 
 namespace RaftActors.Internal.Values;
@@ -36,16 +37,7 @@ internal sealed class ValueDigest(Likeness likeness, bool hasFullNames = false, 
     }
 
     /// <summary>FNV-1a.</summary>
-    public static ulong OfBytes(ReadOnlySpan<byte> bytes)
-    {
-        ulong hash = 14695981039346656037;
-        foreach (byte b in bytes)
-        {
-            hash = (hash ^ b) * 1099511628211;
-        }
-
-        return Mix(hash);
-    }
+    public static ulong OfBytes(ReadOnlySpan<byte> bytes) => Mix(Fnv.Hash(bytes));
 
     /// <summary>Counts items that were taken out of the value which <see cref="Compute"/> will get (<see cref="ItemRuns"/>).</summary>
     /// <param name="position">Where they stood in that value.</param>

@@ -44,8 +44,10 @@ internal abstract class PendingRead(ReadOnlyMemory<byte> request, bool isBarrier
     /// <summary>What its client will be told.</summary>
     protected ReadAnswer? Later { get; private set; }
 
-    public override void Abandon(string reason, RefusalCode code) =>
-        Answer(new ReadFailed(reason, LastLeader, CanRetry: code is not RefusalCode.StreamFailed and not RefusalCode.StateMachineFailed));
+    public static ReadFailed Refusal(string reason, RefusalCode code, NodeId leader) =>
+        new(reason, leader, CanRetry: code is not (RefusalCode.StreamFailed or RefusalCode.StateMachineFailed));
+
+    public override void Abandon(string reason, RefusalCode code) => Answer(Refusal(reason, code, LastLeader));
 
     public override void TimeOut() =>
         Answer(new ReadFailed(LastReason ?? "the read could not be confirmed in time", LastLeader, CanRetry: true));

@@ -1,5 +1,6 @@
 using RaftActors.Configuration;
 using RaftActors.Internal.Codecs;
+using RaftActors.Internal.Timing;
 
 namespace RaftActors.Internal.Readers;
 
@@ -40,7 +41,7 @@ internal abstract class StreamWatch(ObjectCodec codec, RaftClock clock)
 
             await ChangeAsync(index, cancellation).ConfigureAwait(false);
             await PauseAsync(asked + interval - clock.Now, cancellation).ConfigureAwait(false);
-            interval = interval < MaxInterval / 2 ? interval * 2 : MaxInterval;
+            interval = Backoff.Doubled(interval, MaxInterval);
         }
 
         throw new QueryFailedException(new ReadFailed("this node is stopping", NodeId.None, CanRetry: true));

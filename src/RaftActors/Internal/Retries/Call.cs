@@ -97,14 +97,15 @@ internal class Call(CallKind kind, ReadOnlyMemory<byte> data = default) : Client
 
     /// <summary>For a call that no engine will finish. Only the engine knows what became of the attempts, if there were any.</summary>
     public override void Abandon(string reason, RefusalCode code) => Answer(
-        IsRead ? new ReadFailed(reason, NodeId.None, CanRetry: code is not (RefusalCode.StreamFailed or RefusalCode.StateMachineFailed))
+        IsRead ? PendingRead.Refusal(reason, code, NodeId.None)
         : TryWithdraw() ? new ProposalRefused(code, reason)
         : new OutcomeUnknown(reason));
 
     public override void TimeOut() => Abandon("the request timed out", RefusalCode.Cancelled);
 
-    public override void Overload(string reason) =>
-        Answer(IsRead ? new ReadFailed(reason, NodeId.None, CanRetry: true) : new Overloaded(reason));
+    public override void Overload(string reason) => Answer(OverloadAnswer(reason));
+
+    public object OverloadAnswer(string reason) => IsRead ? new ReadFailed(reason, NodeId.None, CanRetry: true) : new Overloaded(reason);
 
     protected virtual void Deliver(object answer)
     {

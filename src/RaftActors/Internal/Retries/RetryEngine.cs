@@ -1,4 +1,5 @@
 using Akka.Actor;
+using RaftActors.Internal.Timing;
 
 namespace RaftActors.Internal.Retries;
 
@@ -54,8 +55,7 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
         int open = _open.Count - (_opening is null ? 0 : 1);
         if (open >= policy.MaxOpen)
         {
-            string reason = $"{open} commands and queries are open on this client";
-            Outcomes.Enqueue((call, call.IsRead ? new ReadFailed(reason, NodeId.None, CanRetry: true) : new Overloaded(reason)));
+            Outcomes.Enqueue((call, call.OverloadAnswer($"{open} commands and queries are open on this client")));
             return;
         }
 
@@ -335,7 +335,7 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
         call.Silences = answer is null ? call.Silences + 1 : 0;
         if (now - call.SentAt > call.AttemptTimeout / 2 && (answer is not null || call.Silences >= (members?.All.Count ?? 1)))
         {
-            call.AttemptTimeout = Min(call.AttemptTimeout * 2, MaxAttemptTimeout);
+            call.AttemptTimeout = Backoff.Doubled(call.AttemptTimeout, MaxAttemptTimeout);
         }
 
         // Overloaded comes from the leader: another member could only send the call back there.
@@ -348,7 +348,7 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
 
         call.Hops = 0;
         _backoffs.Enqueue(call, Min(now + call.Backoff, call.Deadline));
-        call.Backoff = Min(call.Backoff * 2, policy.MaxBackoff);
+        call.Backoff = Backoff.Doubled(call.Backoff, policy.MaxBackoff);
     }
 
     /// <summary>Turns to another member. True if that one is worth asking at once.</summary>

@@ -5,6 +5,7 @@ using Akka.Remote;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.NodeServices;
+using RaftActors.Internal.Timing;
 using RaftActors.Internal.Wire;
 using RaftActors.Remoting;
 
@@ -197,7 +198,7 @@ internal sealed class ClientLinks : UntypedActor, IWithTimers
             if (now >= _askAt)
             {
                 _gateway.Tell(new Identify(Question), _owner.Self);
-                (_askAt, _retry) = (now + _retry, _retry * 2 < LongestRetry ? _retry * 2 : LongestRetry);
+                (_askAt, _retry) = (now + _retry, Backoff.Doubled(_retry, LongestRetry));
             }
         }
 

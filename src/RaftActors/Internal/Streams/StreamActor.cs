@@ -7,6 +7,7 @@ using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.Node;
 using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Sessions;
+using RaftActors.Internal.Timing;
 
 namespace RaftActors.Internal.Streams;
 
@@ -317,7 +318,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
 
     private TimeSpan Longer(TimeSpan backoff) => backoff == TimeSpan.Zero
         ? _link.Settings.RestartBackoffMin
-        : TimeSpan.FromTicks(Math.Min(backoff.Ticks * 2, _link.Settings.RestartBackoffMax.Ticks));
+        : Backoff.Doubled(backoff, _link.Settings.RestartBackoffMax);
 
     private void End()
     {

@@ -1,4 +1,4 @@
-namespace RaftActors.Features;
+namespace RaftActors.Hashing;
 
 /// <summary>FNV-1a with 64 bits. Its results are stored and compared between releases, so it must never change.</summary>
 internal static class Fnv
