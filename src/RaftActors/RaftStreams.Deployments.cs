@@ -9,6 +9,8 @@ public sealed partial class RaftStreams
 {
     internal static readonly TimeSpan FinalizeTimeout = TimeSpan.FromSeconds(30);
 
+    internal LocalBuilds Builds { get; }
+
     internal IEnumerable<StreamLink> Links => _members.Select(member => member.Value.Link);
 
     /// <summary>

@@ -13,6 +13,7 @@ using RaftActors.Internal.Log;
 using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Stores;
 using RaftActors.Internal.Streams;
+using RaftActors.Internal.Versions;
 using RaftActors.Remoting;
 
 namespace RaftActors;
@@ -76,6 +77,7 @@ public sealed partial class RaftStreams : IExtension
                 StateDirectory = StoreFolder.RootOf(system, Settings, _databases.SnapshotPlugin),
                 Journal = new(() => JournalAccesses.Of(system, Settings, _databases.JournalPlugin)),
             };
+            Builds = LocalBuilds.Of(system);
             Backups = new BackupRequests(system, this);
             Environment.AskSnapshotStore = Backups.Pins.Guard(Environment.AskSnapshotStore);
             Supervisor = system.ActorOf(RaftSupervisor.Props(this, Environment), "raft");
@@ -247,7 +249,7 @@ public sealed partial class RaftStreams : IExtension
     internal void Unregistered(StreamLink link)
     {
         _members.TryRemove((link.Id, link.Self), out _);
-        Environment.Builds.Forget(link);
+        Builds.Forget(link);
         if (!_streams.TryGetValue(link.Id, out RaftStream? first) || !ReferenceEquals(first.Link, link))
         {
             return;

@@ -59,7 +59,7 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
     public void Register(IStateMachine sample, Func<string?> whyNotReady, Func<string[], Task<AdminReply?>> answerOperator)
     {
         Build build = sample is ITypedMachine typed
-            ? new Build(sample.StateMachineVersion, LogRules.CurrentFormat, typed.Schema)
+            ? new Build(sample.StateMachineVersion, LogRules.CurrentFormat, typed.Finalized.Schema.Bytes)
             : new Build(sample.StateMachineVersion, 0, []);
         sample.OnShutdown();
         CatalogKey key = CatalogBackups.KeyOf(name, FirstId);

@@ -116,7 +116,7 @@ internal sealed class StreamRouter(CatalogLink catalog, Type commands)
     }
 
     // The catalog records the build of its streams once no node runs release 0.3.0.
-    private bool AreAllNodesUpgraded() => catalog.Streams.Environment.Builds.OfTenants(catalog.Name) is not null;
+    private bool AreAllNodesUpgraded() => catalog.Streams.Builds.OfTenants(catalog.Name) is not null;
 
     // This node is never away from itself, whatever the catalog's leader sees.
     private string[] AddressesOf(CatalogState state, Placement stream)

@@ -1,7 +1,6 @@
 using Akka.Actor;
 using Akka.Hosting;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using RaftActors.Internal.NodeServices;
 using RaftActors.Transport;
 
 namespace RaftActors.Hosting.Health;
@@ -40,7 +39,7 @@ internal static class RaftHealth
         string[] reasons = [.. troubled.Select(Describe), .. RaftTransport.GetCertificateWarnings(system)];
 
         // A stream whose actor has crashed has no status any more.
-        string[] faults = [.. streams.Liveness.Faults, .. OutdatedCatalogs(streams.Environment)];
+        string[] faults = [.. streams.Liveness.Faults, .. OutdatedCatalogs(streams)];
         bool cannotServe = troubled.Any(s => !s.IsReady && (!IsPlaced(s) || s.Health == StreamHealth.NeedsUpgrade));
         HealthStatus status = faults.Length > 0 || cannotServe ? HealthStatus.Unhealthy
             : reasons.Length > 0 ? HealthStatus.Degraded
@@ -51,8 +50,8 @@ internal static class RaftHealth
         return new HealthCheckResult(status, description, data: DataOf(all));
     }
 
-    private static IEnumerable<string> OutdatedCatalogs(NodeEnvironment node) =>
-        from catalog in node.Catalogs.All
+    private static IEnumerable<string> OutdatedCatalogs(RaftStreams node) =>
+        from catalog in node.Environment.Catalogs.All
         let finalized = node.Builds.OfTenants(catalog.Key.Name)?.Build.Version
         where finalized > catalog.Build.Version
         select $"catalog {catalog.Key.Name} has finalized state machine version {finalized}; this node has {catalog.Build.Version}";

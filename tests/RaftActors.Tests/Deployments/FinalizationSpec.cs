@@ -197,9 +197,9 @@ public sealed class FinalizationSpec
 
         // All nodes crash when stream 1 has committed the decision, and before the leader of stream 2 hears of it.
         _ = fleet[leader].RequestFinalization(TimeSpan.FromSeconds(5));
-        fleet.Local.RunUntil(() => fleet[leader].Environment.Builds.Find(fleet.Handle(1, leader).Link)!.Finalized!.Build.Version == 2);
+        fleet.Local.RunUntil(() => fleet[leader].Builds.Find(fleet.Handle(1, leader).Link)!.Finalized!.Build.Version == 2);
         fleet.Local.Isolate(other);
-        fleet.Local.RunUntil(() => fleet[leader].Environment.Builds.Latest.Number == 1);
+        fleet.Local.RunUntil(() => fleet[leader].Builds.Latest.Number == 1);
         fleet.Running.ToList().ForEach(fleet.Crash);
         fleet.Local.HealNetwork();
         fleet.Local.Network.Rewrite = (_, _, frame) => HeaderOf(frame).Stream.Value == 2 ? null : frame;
@@ -323,7 +323,7 @@ public sealed class FinalizationSpec
 
         void AssertRecorded(byte schema, bool isRollbackPossible) => Assert.All(fleet.Running, node => Assert.Equal(
             (schema, isRollbackPossible),
-            (fleet[node].Environment.Builds.OfTenants("tenants")!.Build.Schema.Single(), fleet.Status(Catalog, node).IsRollbackPossible)));
+            (fleet[node].Builds.OfTenants("tenants")!.Build.Schema.Single(), fleet.Status(Catalog, node).IsRollbackPossible)));
     }
 
     [Fact]

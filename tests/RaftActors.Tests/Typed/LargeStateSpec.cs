@@ -20,7 +20,8 @@ public sealed class LargeStateSpec
         (Stock stock, Stock restored) = (new(), new());
         IStateMachine machine = TypedStreams.StateMachineOf(system, () => stock)();
         IStateMachine other = TypedStreams.StateMachineOf(system, () => restored)();
-        ((ITypedMachine)machine).Adopt(LogRules.None with { Format = 1, Schema = ((ITypedMachine)machine).Schema });
+        ITypedMachine typed = (ITypedMachine)machine;
+        typed.Finalized.Adopt(LogRules.None with { Format = 1, Schema = typed.Finalized.Schema.Bytes }, typed.Tables);
         stock.Apply(new Restock(Shelves));
         using SlowStore store = new();
 

@@ -1,4 +1,5 @@
 using System.Text;
+using RaftActors.Features.Versions;
 using RaftActors.Internal.TypedMachines;
 using RaftActors.Internal.Values;
 using RaftActors.Internal.Versions;
@@ -60,7 +61,7 @@ public sealed class FinalizedFormSpec(Codecs codecs) : IClassFixture<Codecs>
     {
         MachineCodec codec = Deployed();
 
-        Assert.Null(codec.Rewrite(codecs.Encode<Old.IOrder>(new Old.Call("1", Fax: "2")), codec.Form));
+        Assert.Null(codec.Finalized.Rewrite(codecs.Encode<Old.IOrder>(new Old.Call("1", Fax: "2")), codec.Finalized.Form));
         Assert.Equal(new Old.Call("1", null), ReadByOld(new New.Call("1")));
         Assert.Contains("Call.Fax", Assert.Throws<NotFinalizedException>(() => codec.EncodeState(new New.Call("1"), exact: true)).Message);
     }
@@ -90,7 +91,7 @@ public sealed class FinalizedFormSpec(Codecs codecs) : IClassFixture<Codecs>
         MachineCodec codec = Deployed();
         string scope = $"{typeof(FinalizedFormSpec).FullName}.New{(sent.StartsWith("Clear", StringComparison.Ordinal) ? ".Cart" : "")}";
 
-        byte[] rewritten = codec.Rewrite(Codecs.Stored($"{scope}/{sent}"), codec.Form)!;
+        byte[] rewritten = codec.Finalized.Rewrite(Codecs.Stored($"{scope}/{sent}"), codec.Finalized.Form)!;
 
         Assert.EndsWith(written, Encoding.UTF8.GetString(rewritten));
         Assert.NotNull(codecs.Decode<Old.IOrder>(rewritten));
@@ -110,7 +111,7 @@ public sealed class FinalizedFormSpec(Codecs codecs) : IClassFixture<Codecs>
     {
         MachineCodec codec = Deployed();
         byte[] unlisted = codec.EncodeAnswer(new New.Unlisted(1), [ValueFormat.Kind]);
-        byte[] unrecorded = codec.Rewrite(codec.EncodeCommand(new New.Call("1")), codec.Schema.FormUnder([]))!;
+        byte[] unrecorded = codec.Finalized.Rewrite(codec.EncodeCommand(new New.Call("1")), codec.Finalized.Schema.FormUnder([]))!;
 
         Assert.EndsWith("""/Loose {"Before":1}""", Encoding.UTF8.GetString(unlisted));
         Assert.Equal(new Old.Call("1", null), codecs.Decode<Old.IOrder>(unrecorded));
@@ -119,7 +120,7 @@ public sealed class FinalizedFormSpec(Codecs codecs) : IClassFixture<Codecs>
     private MachineCodec Deployed()
     {
         MachineCodec codec = codecs.For<New.IOrder>();
-        codec.Form = codec.Schema.FormUnder(codecs.For<Old.IOrder>().Schema.Bytes);
+        codec.Finalized.Adopt(LogRules.None with { Format = 1, Schema = codecs.For<Old.IOrder>().Finalized.Schema.Bytes }, new());
         return codec;
     }
 
@@ -127,7 +128,7 @@ public sealed class FinalizedFormSpec(Codecs codecs) : IClassFixture<Codecs>
     {
         MachineCodec codec = Deployed();
         byte[] bytes = codec.EncodeCommand(command);
-        return codecs.Decode<Old.IOrder>(codec.Rewrite(bytes, codec.Form) ?? bytes);
+        return codecs.Decode<Old.IOrder>(codec.Finalized.Rewrite(bytes, codec.Finalized.Form) ?? bytes);
     }
 
     private void AssertRefused(New.IOrder command, string lack) =>

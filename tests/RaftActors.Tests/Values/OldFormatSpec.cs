@@ -83,13 +83,14 @@ public sealed class OldFormatSpec(Codecs codecs) : IClassFixture<Codecs>
         ];
         foreach (object value in changed)
         {
-            Assert.Contains("upgraded", Assert.Throws<RaftSerializationException>(() => codec.ToLegacy(codecs.Encode(value))).Message);
+            Assert.Contains(
+                "upgraded", Assert.Throws<RaftSerializationException>(() => codec.Finalized.ToLegacy(codecs.Encode(value))).Message);
             Assert.Throws<RaftSerializationException>(() => codec.EncodeState(value, exact: false));
         }
 
-        Assert.Equal(["a"], ((AddSeats)ReadAsReleased(codec.ToLegacy(codecs.Encode(new AddSeats(["a"])))!)).Seats);
+        Assert.Equal(["a"], ((AddSeats)ReadAsReleased(codec.Finalized.ToLegacy(codecs.Encode(new AddSeats(["a"]))).ToArray())).Seats);
         Box<List<decimal>> plain = new([1.5m]);
-        Assert.Equal(codecs.Actors.Serialization.Serialize(plain), codec.ToLegacy(codecs.Encode(plain))![7..]);
+        Assert.Equal(codecs.Actors.Serialization.Serialize(plain), codec.Finalized.ToLegacy(codecs.Encode(plain)).ToArray()[7..]);
     }
 
     [Fact]

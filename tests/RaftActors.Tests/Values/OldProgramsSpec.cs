@@ -37,7 +37,7 @@ public sealed class OldProgramsSpec(Codecs codecs) : IClassFixture<Codecs>
     {
         MachineCodec codec = new(codecs.Objects, typeof(Shop), typeof(IOldCommand), typeof(Receipt));
         Assert.Equal(3, ((Buy)codec.DecodeCommand(codecs.Released(new Buy([1, 2])))).Total);
-        Assert.Equal(codecs.Released(new Buy([1, 2])), codec.ToLegacy(codec.EncodeCommand(new Buy([1, 2]))));
+        Assert.Equal(codecs.Released(new Buy([1, 2])), codec.Finalized.ToLegacy(codec.EncodeCommand(new Buy([1, 2]))).ToArray());
         Till till = new() { Amounts = [5] };
         Assert.Equal(codecs.Released(till), codec.EncodeState(till, exact: false));
     }

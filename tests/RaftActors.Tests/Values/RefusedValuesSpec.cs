@@ -113,7 +113,7 @@ public sealed class RefusedValuesSpec(Codecs codecs) : IClassFixture<Codecs>
 
         byte[] command = objects.EncodeCommand(new Order("nails", 1), codec.Command);
         Assert.Equal("042923000005006F726465726E61696C73", Convert.ToHexString(command));
-        Assert.Equal([1, .. command[1..]], codec.ToLegacy(command)!);
+        Assert.Equal([1, .. command[1..]], codec.Finalized.ToLegacy(command).ToArray());
         Assert.Equal(typeof(int), objects.DecodeReply<Reflected>(codec.EncodeResult(new Reflected(typeof(int)), command)).Kind);
         Assert.Equal(new Order("nails", 1), codec.DecodeState(codec.EncodeState(new Order("nails", 1), exact: true)));
         Refused(() => codec.EncodeState(new Order("nails", 2), exact: true), "\"Pieces\":2");

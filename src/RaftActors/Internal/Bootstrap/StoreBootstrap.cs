@@ -24,7 +24,7 @@ internal static class StoreBootstrap
         ITypedMachine typed = (ITypedMachine)machine;
 
         // With the version in force, the stream does not create the schema a second time.
-        LogRules rules = new(MachineDescription.Of(machine).Version, LogRules.CurrentFormat, []) { Schema = typed.Schema };
+        LogRules rules = new(MachineDescription.Of(machine).Version, LogRules.CurrentFormat, []) { Schema = typed.Finalized.Schema.Bytes };
         MemberStore store = typed.Store!;
         try
         {

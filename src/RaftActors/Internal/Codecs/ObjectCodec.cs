@@ -127,6 +127,12 @@ internal sealed class ObjectCodec(ExtendedActorSystem system)
     /// <inheritdoc cref="ValueCodec.Decode"/>
     public object? Decode(ReadOnlyMemory<byte> bytes, Shape declared, ValueUse use) => Values.Decode(bytes, declared, use);
 
-    /// <inheritdoc cref="ValueCodec.ToLegacy"/>
-    public byte[]? ToLegacy(ReadOnlyMemory<byte> request, Shape declared) => Values.ToLegacy(request, declared);
+    /// <summary>Refuses null, and any other type than the declared one.</summary>
+    public object DecodeInstance(ReadOnlyMemory<byte> bytes, Shape declared, ValueUse use)
+    {
+        object? value = Decode(bytes, declared, use);
+        return declared.Type.IsInstanceOfType(value)
+            ? value
+            : throw new InvalidDataException($"Expected {declared.Type}, found {value?.GetType().ToString() ?? "null"}.");
+    }
 }

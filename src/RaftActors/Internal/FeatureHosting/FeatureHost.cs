@@ -12,6 +12,7 @@ using RaftActors.Internal.Log;
 using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.StateMachine;
+using RaftActors.Internal.Versions;
 
 namespace RaftActors.Internal.FeatureHosting;
 
@@ -59,16 +60,13 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
     /// <summary>The Raft core exists, and has not taken its first step.</summary>
     public void Start()
     {
-        StreamDefinition stream = node.Link.Definition;
-        string? catalog = stream.IsCatalog ? stream.Name : stream.Catalog;
-        Build? tenants = stream.IsCatalog ? environment.Catalogs.Named(catalog)?.Build : null;
-        OwnBuild build = new(machine.Traits, environment.Builds, catalog, isTenant: stream.Catalog is not null, tenants);
+        OwnBuild build = BuildPublisher.BuildOf(node.Link.Definition, machine.Traits, environment.Catalogs, ports.Builds);
         FeatureContext member = new(node.Core, node.Link.Settings.ToFeatureOptions(), machine.Traits, build, _rules, Conditions)
         {
             Readers = ports.Held.Positions,
         };
         _core = new FeatureCore(member);
-        _publisher = new BuildPublisher(node, ports.Self, member, ports.Health, environment.Builds);
+        _publisher = new BuildPublisher(node, ports.Self, member, () => ports.Health.Read().Health, ports.Health.Serves, ports.Builds);
         _beforeStart.ForEach(Step);
         _beforeStart.Clear();
         ports.Held.Positions.OnLoaded();
@@ -123,18 +121,8 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
     public ApplyRun? Admit(ApplyRun run) =>
         !Core.MayApply(run.ToEntryRun(), out LogIndex[]? skipped) ? null : skipped is null ? run : run with { Skipped = skipped };
 
-    public StreamStatus Complete(StreamStatus status)
-    {
-        bool isRollbackPossible = Core.Get<VersionRaising>().IsRollbackPossible;
-        return status with
-        {
-            StateMachineVersion = machine.Traits.Version,
-            EffectiveVersion = _rules.Applied.Version,
-            IsRollbackPossible = isRollbackPossible,
-            FinalizationWaitsFor = isRollbackPossible ? environment.Builds.WaitsFor : null,
-            VerifiedIndex = Core.Get<OwnVerdicts>().Verified,
-        };
-    }
+    public StreamStatus Complete(StreamStatus status) =>
+        _publisher!.Complete(status) with { VerifiedIndex = Core.Get<OwnVerdicts>().Verified };
 
     // An effect may lead to further inputs. Their effects queue up after those that are still waiting.
     private void RunEffects()
@@ -206,13 +194,10 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
         switch (effect)
         {
             case WantDecision:
-                // The finalizer reads what is published.
-                _publisher!.Publish();
-                environment.Builds.Finalizer.Tell(new ForFinalizer(new DecisionWanted()), ActorRefs.NoSender);
+                _publisher!.AskForDecision();
                 break;
             case TellFinalizer tell:
-                NodeMember via = new(node.Link.Id, node.Link.Self, node.Link.Settings.ToFeatureOptions());
-                environment.Builds.Finalizer.Tell(new ForFinalizer(new DeploymentReceived(via, tell.From, tell.Message)));
+                _publisher!.Forward(tell);
                 break;
             case StoreVerdict store:
                 _ = StoreAsync(store.Verdict)

@@ -5,6 +5,7 @@ using RaftActors.Internal.Peers;
 using RaftActors.Internal.Readers;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.StateMachine;
+using RaftActors.Internal.Versions;
 
 namespace RaftActors.Internal.FeatureHosting;
 
@@ -18,4 +19,5 @@ internal sealed record FeaturePorts(
     MemberHealth Health,
     SnapshotSchedule Snapshots,
     HeldLog Held,
+    LocalBuilds Builds,
     Lazy<SnapshotStorage> Storage);

@@ -16,6 +16,7 @@ using RaftActors.Internal.Peers;
 using RaftActors.Internal.Readers;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.StateMachine;
+using RaftActors.Internal.Versions;
 
 namespace RaftActors.Internal.Node;
 
@@ -79,7 +80,8 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         MachineView machine = new();
         HeldLog held = new(this, applying, machine, stateMachine, storage, clock);
         SnapshotSchedule snapshots = new(this, applying, machine, stateMachine, _children.Snapshots, storage, environment.Randomness, held);
-        FeaturePorts ports = new(Self, stateMachine, _children.Snapshots, channels, applying, _health, snapshots, held, storage);
+        LocalBuilds builds = LocalBuilds.Of(Context.System);
+        FeaturePorts ports = new(Self, stateMachine, _children.Snapshots, channels, applying, _health, snapshots, held, builds, storage);
         _features = new FeatureHost(this, environment, machine, ports);
         _storage = new NodeStorage(this, _children, writes, journalReads, snapshots, _features);
 

@@ -32,9 +32,6 @@ internal sealed record NodeEnvironment(
     /// <summary>Who is missed, by any stream.</summary>
     public MissingAddresses Missing { get; } = new(Settings.Remoting.LogInterval);
 
-    /// <summary>What the members run, and what is finalized.</summary>
-    public LocalBuilds Builds { get; } = new();
-
     public LocalCatalogs Catalogs { get; } = new();
 
     /// <summary>Sends and receives the node heartbeats.</summary>

@@ -1,5 +1,4 @@
 using Akka.Actor;
-using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.Retries;
@@ -28,7 +27,7 @@ internal sealed class RemoteAttempt(StreamCaller caller, Attempt attempt, in Bat
     /// <summary>The answer to its batch; null for silence.</summary>
     public void End(object? answer)
     {
-        if (IsRead ? answer is ReadFailed { CanRetry: false } : answer is ProposalRefused { Code: RefusalCode.VersionNotEffective })
+        if (MayBeUnreadable(answer))
         {
             _ = ContinueAsync(Task.FromResult(answer!));
         }
@@ -39,6 +38,11 @@ internal sealed class RemoteAttempt(StreamCaller caller, Attempt attempt, in Bat
     }
 
     public void SendAlone() => _ = ContinueAsync(AskAsync(_request.Data));
+
+    // An earlier build or release refuses a query that it cannot read like one that has thrown. Asking again is harmless in both cases.
+    private bool MayBeUnreadable(object? answer) => (_request.Kind, answer)
+        is (BatchedKind.Query, ReadFailed { CanRetry: false })
+        or (BatchedKind.Command, ProposalRefused { Code: RefusalCode.VersionNotEffective });
 
     private void Report(object? answer) => caller.Report(attempt, IsRead ? answer as ReadAnswer : answer as ProposalAnswer);
 
@@ -51,7 +55,10 @@ internal sealed class RemoteAttempt(StreamCaller caller, Attempt attempt, in Bat
 
             // Other forms are written by the application's serializers.
             await Scheduling.LeaveActorThread();
-            answer = await (IsRead ? QueryAgainAsync(answer) : ProposeAgainAsync(answer)).ConfigureAwait(false);
+            if (MayBeUnreadable(answer))
+            {
+                answer = await caller.Format.AskAgainAsync(_request.Data, answer, AskAsync, AskWithAsync).ConfigureAwait(false);
+            }
         }
         catch (Exception)
         {
@@ -60,43 +67,6 @@ internal sealed class RemoteAttempt(StreamCaller caller, Attempt attempt, in Bat
         }
 
         Report(answer);
-    }
-
-    // A member that runs an earlier build refuses names that it does not know. It tells its own, so this client keeps nothing that a
-    // deployment or a rollback could outdate.
-    private async Task<object> ProposeAgainAsync(object answer)
-    {
-        if (answer is not ProposalRefused { Code: RefusalCode.VersionNotEffective } refused || _request.Kind != BatchedKind.Command)
-        {
-            return answer;
-        }
-
-        return await SchemaAsync().ConfigureAwait(false) is not { } schema
-            ? new NotLeader(NodeId.None, null) { Reason = refused.Reason }
-            : caller.Format.FinalizedFormOf(_request.Data, isQuery: false, schema) is { } earlier
-                ? await AskAsync(earlier).ConfigureAwait(false)
-                : answer;
-    }
-
-    // An earlier build or release refuses a query that it cannot read like one that has thrown. Asking again is harmless in both cases.
-    private async Task<object> QueryAgainAsync(object answer)
-    {
-        if (answer is ReadFailed { CanRetry: false } && await SchemaAsync().ConfigureAwait(false) is { } schema
-            && caller.Format.FinalizedFormOf(_request.Data, isQuery: true, schema) is { } earlier)
-        {
-            answer = await AskAsync(earlier).ConfigureAwait(false);
-        }
-
-        return answer is ReadFailed { CanRetry: false } && caller.Format.OldFormOf(_request.Data) is { } old
-            ? await AskAsync(old).ConfigureAwait(false)
-            : answer;
-    }
-
-    /// <summary>Empty if the member has none to give; null if it may have one later.</summary>
-    private async Task<ReadOnlyMemory<byte>?> SchemaAsync()
-    {
-        object answer = await AskWithAsync(new Query(ObjectCodec.SchemaQuery, ReadConsistency.Stale)).ConfigureAwait(false);
-        return answer is ReadFailed { CanRetry: true } ? default(ReadOnlyMemory<byte>?) : (answer as ReadCompleted)?.Result ?? default;
     }
 
     private async Task<object> AskAsync(ReadOnlyMemory<byte> data)

@@ -41,7 +41,7 @@ internal static class MachineDescription
             IsComparable = StateDigest.IsAvailable(machine),
             IsTyped = typed is not null,
             IsTimed = typed is { IsTimed: true },
-            Schema = typed?.Schema ?? [],
+            Schema = typed?.Finalized.Schema.Bytes ?? [],
             Class = typed?.MachineType ?? machine.GetType(),
             Render = entry => Render(entry, typed),
         };

@@ -7,6 +7,7 @@ using RaftActors.Features.Versions;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.TypedMachines;
 using RaftActors.Internal.Values;
+using RaftActors.Internal.Versions;
 
 namespace RaftActors.Internal.StateMachine;
 
@@ -82,7 +83,7 @@ internal sealed class MachineFeatures(CallerContext context, GuardedMachine mach
 
     void IMachine.Adopt(LogRules rules)
     {
-        machine.Typed?.Adopt(rules);
+        machine.Typed?.Finalized.Adopt(rules, State.Tables!);
         RulesAdopted?.Invoke();
     }
 
@@ -122,7 +123,7 @@ internal sealed class MachineFeatures(CallerContext context, GuardedMachine mach
     }
 
     List<byte[]> IMachine.CollectTimers(long now, out string? whyWithheld) =>
-        machine.Typed!.CollectTimers(now, context.Link.Settings.MaxBatchEntries, context.Link.Settings.MaxBatchBytes, out whyWithheld);
+        FinalizedTimers.Collect(State.Tables!, machine.Typed!.Finalized, now, context.Link.Settings, out whyWithheld);
 
     TrialResult IMachine.Try(EntryRun entry, bool wasBegun) => tryEntry(entry, wasBegun);
 }

@@ -14,8 +14,7 @@ namespace RaftActors.Internal.StateMachine;
 internal sealed class MachineSnapshots(
     CallerContext context, GuardedMachine machine, MachineFeatures features, AppliedSessions sessions, StoredState stored)
 {
-    // Also set where a snapshot is checked, beside the actor.
-    private volatile bool _isDeferred;
+    private readonly SnapshotDeferral _deferral = new(context.Link, context.Log);
 
     public ISnapshotReport Capture(CaptureSnapshot capture)
     {
@@ -27,11 +26,6 @@ internal sealed class MachineSnapshots(
                 : machine.Store is null ? CaptureMemory(capture)
                 : CaptureStore(capture);
         }
-        catch (NotFinalizedException e)
-        {
-            Defer(e);
-            return new SnapshotNotTaken(e.Message, e, Never: false);
-        }
         catch (Exception e)
         {
             // Saving changes nothing, so the state machine is as good as before.
@@ -42,9 +36,8 @@ internal sealed class MachineSnapshots(
     /// <summary>New rules may allow a snapshot that had to wait for the finalization.</summary>
     public void RetryDeferred()
     {
-        if (_isDeferred)
+        if (_deferral.End())
         {
-            _isDeferred = false;
             context.Node.Tell(new SnapshotRetry());
         }
     }
@@ -93,11 +86,17 @@ internal sealed class MachineSnapshots(
             }
         }
 
-        CheckRollback();
+        FinalizedCodec? codec = machine.Typed?.Finalized;
+        bool isOpaque = machine.Instance is not (ILogForwarder or ITypedMachine { HasOpaqueState: false });
+        if (_deferral.Check(features.State, codec, isOpaque) is { } deferred)
+        {
+            return new SnapshotNotTaken(deferred.Message, deferred, Never: false);
+        }
+
         SnapshotWriteStream content = capture.Open(index);
         SnapshotContent.DeferPrefix(content, sessions.Table, features.Rules, features.State.Tables?.Capture());
         Task written = machine.Instance.SaveSnapshotAsync(content, machine.Ending);
-        return new SnapshotCaptured(index, content, machine.Typed is null ? written : WatchAsync(written));
+        return new SnapshotCaptured(index, content, codec is null ? written : _deferral.WatchAsync(written, codec.Form));
     }
 
     /// <summary>The synced store stands for the snapshot. Its content is copied only if somebody else needs it.</summary>
@@ -118,42 +117,6 @@ internal sealed class MachineSnapshots(
         SnapshotContent.WriteStorePrefix(content, features.Rules);
         Task exported = machine.Store!.ExportAsync(content, machine.Ending);
         return new SnapshotCaptured(machine.Applied, content, Task.WhenAll(exported, stored.SyncAsync()));
-    }
-
-    /// <summary>A snapshot replaces the log, so the previous build must be able to load it while that build may come back.</summary>
-    private void CheckRollback()
-    {
-        machine.Typed?.CheckSnapshot();
-
-        // Where the application writes the bytes, only its version can tell that their format may have changed.
-        int version = features.State.Traits.Version;
-        if (version > features.Rules.Version && machine.Instance is not (ILogForwarder or ITypedMachine { HasOpaqueState: false }))
-        {
-            throw NotFinalizedException.OfSnapshot(
-                $"has version {features.Rules.Version}, and may not read a snapshot of version {version}");
-        }
-    }
-
-    private async Task WatchAsync(Task written)
-    {
-        try
-        {
-            await written.ConfigureAwait(false);
-        }
-        catch (NotFinalizedException e)
-        {
-            Defer(e);
-            throw;
-        }
-    }
-
-    private void Defer(NotFinalizedException why)
-    {
-        if (!_isDeferred)
-        {
-            _isDeferred = true;
-            DeferralLogLines.SnapshotDeferred(context.Log, context.Id, context.NodeId, why.Message);
-        }
     }
 
     /// <summary>The sessions and rules are saved as they are now, which is right for an earlier index only if they are unchanged.</summary>

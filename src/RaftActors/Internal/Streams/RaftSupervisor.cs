@@ -57,7 +57,7 @@ internal sealed class RaftSupervisor : UntypedActor
     {
         Dependencies.Preload();
         Context.ActorOf(ClientGateway.Props(_streams, _environment), RequestBatch.Recipient);
-        _environment.Builds.Finalizer = Self;
+        _streams.Builds.Finalizer = Self;
         _environment.Heartbeats = Context.ActorOf(HeartbeatActor.Props(_environment), "heartbeats");
         TransportAdapter.Of(Context.System)?.Heartbeats = _environment.Heartbeats;
         if (_environment.Settings.BalanceLeaders)

@@ -4,6 +4,7 @@ using RaftActors.Features.Readers;
 using RaftActors.Features.Timers;
 using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Stores;
+using RaftActors.Internal.Versions;
 
 namespace RaftActors.Internal.TypedMachines;
 
@@ -159,7 +160,7 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
             }
             else
             {
-                FinalizedTimers.Schedule(timers, codec, key, due, command);
+                FinalizedTimers.Schedule(timers, codec.Finalized, key, due, command);
             }
         }
     }

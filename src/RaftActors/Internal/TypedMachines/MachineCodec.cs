@@ -7,14 +7,13 @@ using RaftActors.Internal.Versions;
 
 namespace RaftActors.Internal.TypedMachines;
 
-/// <summary>The commands, replies and snapshots of one type of state machine. Thread-safe, except for <see cref="Form"/>.</summary>
+/// <summary>The commands, replies and snapshots of one state machine. Thread-safe, except for <see cref="Finalized"/>.</summary>
 internal sealed class MachineCodec
 {
     // A catalog starts many streams of one type.
     private static readonly ConcurrentDictionary<(Type Machine, Type Command, Type Result), Lazy<BuildSchema>> Schemas = new();
     private static readonly ConcurrentDictionary<(Type Machine, Type Command), Type[]> Declarations = new();
 
-    private readonly Lazy<BuildSchema> _schema;
     private readonly ObjectCodec _codec;
     private readonly Shape _result;
     private readonly Shape _state;
@@ -39,19 +38,16 @@ internal sealed class MachineCodec
         _result = Shape.Of(result);
         _state = Shape.Of(state);
         _areResultsPlain = ValueCodec.IsAlwaysPlain(result);
-        _schema = Schemas.GetOrAdd(
-            (machine, command, result),
-            new Lazy<BuildSchema>(() => new(machine, [command, result, .. declared], saved)));
+        Lazy<BuildSchema> schema =
+            Schemas.GetOrAdd((machine, command, result), new Lazy<BuildSchema>(() => new(machine, [command, result, .. declared], saved)));
+        Finalized = new FinalizedCodec(codec, machine, Command, _state, schema);
     }
 
     public Shape Command { get; }
 
     public ExtendedActorSystem System => _codec.System;
 
-    public BuildSchema Schema => _schema.Value;
-
-    /// <summary>How replies and snapshots are written during a deployment. Belongs to the state machine's actor.</summary>
-    public FinalizedForm? Form { get; set; }
+    public FinalizedCodec Finalized { get; }
 
     /// <summary>Changes when a type or member of the commands or the state is added, removed or renamed, but not when it moves.</summary>
     public ulong Contracts => ValueCodec.Fingerprint(Command.Type) + ValueCodec.Fingerprint(_state.Type);
@@ -80,33 +76,18 @@ internal sealed class MachineCodec
 
     public byte[] EncodeCommand(object command) => _codec.EncodeCommand(command, Command);
 
-    /// <summary>
-    /// During a deployment, an event is what the finalized build would emit: under its names, and without the members that it lacks.
-    /// Null if that build has no form for it. So all members have the same events, whichever build has applied the command.
-    /// </summary>
-    public byte[]? EncodeEvent(IRaftEvent emitted) => Finalized(_codec.Values.Encode(emitted, Shape.Any, ValueUse.Request));
+    /// <inheritdoc cref="FinalizedCodec.TranslateEvent"/>
+    public byte[]? EncodeEvent(IRaftEvent emitted) => Finalized.TranslateEvent(_codec.Values.Encode(emitted, Shape.Any, ValueUse.Request));
 
-    /// <summary>The same for a stored event. One that this build cannot read stays as it is.</summary>
-    public byte[]? RewriteEvent(byte[] stored)
-    {
-        try
-        {
-            return Finalized(stored);
-        }
-        catch (Exception e) when (e is NewerVersionNeededException or InvalidDataException)
-        {
-            return stored;
-        }
-    }
-
-    public object DecodeCommand(ReadOnlyMemory<byte> command) => Decode(command, Command, ValueUse.Request);
+    public object DecodeCommand(ReadOnlyMemory<byte> command) => _codec.DecodeInstance(command, Command, ValueUse.Request);
 
     public object DecodeQuery(ReadOnlyMemory<byte> query) => _codec.Decode(query, Shape.Any, ValueUse.Request)!;
 
-    public object DecodeState(ReadOnlyMemory<byte> state) => Decode(state, _state, ValueUse.State);
+    public object DecodeState(ReadOnlyMemory<byte> state) => _codec.DecodeInstance(state, _state, ValueUse.State);
 
     public byte[] EncodeResult(object? result, ReadOnlySpan<byte> command, Func<Exception, string?>? whyRejected = null) =>
-        _codec.EncodeReply(result, _result, command, "The command was applied, but its result cannot be returned.", Form, whyRejected);
+        _codec.EncodeReply(
+            result, _result, command, "The command was applied, but its result cannot be returned.", Finalized.Form, whyRejected);
 
     /// <summary>
     /// The last step of applying a command. Encoding can run the application's code, such as a lazy sequence, and that code can change the
@@ -117,7 +98,7 @@ internal sealed class MachineCodec
         !isWanted && (_areResultsPlain || _codec.Values.IsPlainReply(result, command)) ? [] : EncodeResult(result, command, whyRejected);
 
     public byte[] EncodeAnswer(object? answer, ReadOnlySpan<byte> query) =>
-        _codec.EncodeReply(answer, Shape.Any, query, "The answer to the query cannot be returned.", Form);
+        _codec.EncodeReply(answer, Shape.Any, query, "The answer to the query cannot be returned.", Finalized.Form);
 
     /// <summary>A snapshot that has been read back and compared.</summary>
     public byte[] EncodeState(object state, bool exact)
@@ -134,8 +115,8 @@ internal sealed class MachineCodec
     {
         if (exact && _codec.Values.Capture(state, _state) is { } captured)
         {
-            FinalizedForm? form = Form;
-            return new(captured.IsLarge(), (write, cancellation) => Write(captured, form, write, cancellation));
+            FinalizedForm? form = Finalized.Form;
+            return new(captured.IsLarge(), (write, cancellation) => Finalized.Write(captured, form, write, cancellation));
         }
 
         byte[] bytes = EncodeState(state, exact, out Action? readBack);
@@ -145,13 +126,6 @@ internal sealed class MachineCodec
             write(bytes);
         });
     }
-
-    /// <inheritdoc cref="FinalizedRequests.Rewrite"/>
-    public byte[]? Rewrite(ReadOnlyMemory<byte> request, FinalizedForm? form, bool isExact = true, bool isTimer = false) =>
-        FinalizedRequests.Rewrite(request, Command, form, System, isExact, isTimer);
-
-    /// <inheritdoc cref="ObjectCodec.ToLegacy"/>
-    public byte[]? ToLegacy(ReadOnlyMemory<byte> command) => _codec.ToLegacy(command, Command);
 
     /// <inheritdoc cref="ValueCodec.Digest(Func{object}, Shape)"/>
     public ulong? Digest(Func<object> save) => _codec.Values.Digest(save, _state);
@@ -184,73 +158,10 @@ internal sealed class MachineCodec
         return _ => digest;
     }
 
-    private static void ThrowIfDeferred(string? lack)
-    {
-        if (lack is not null)
-        {
-            throw NotFinalizedException.OfSnapshot(lack);
-        }
-    }
-
-    private byte[]? Finalized(byte[] emitted)
-    {
-        if (Form is null || emitted is not [ValueFormat.Kind, ..])
-        {
-            return emitted;
-        }
-
-        // From the bytes, so that a lazy sequence in the event runs once on every member.
-        Translation translation = new(Form, ValueUse.Request);
-        byte[] translated = translation.Write(_codec.Decode(emitted, Shape.Any, ValueUse.Request)!, Shape.Any, System);
-        return translation.Lack is null ? translated : null;
-    }
-
     private byte[] EncodeState(object state, bool exact, out Action? readBack)
     {
         _ = state ?? throw new RaftSerializationException("Save() returned null.");
         byte[] own = _codec.Values.EncodeState(state, _state, exact, out readBack);
-        if (Form is null || own is not [ValueFormat.Kind, ..])
-        {
-            return own;
-        }
-
-        Translation translation = new(Form, ValueUse.State);
-        byte[] translated = translation.Write(state, _state, System);
-        ThrowIfDeferred(translation.Lack);
-        if (!translation.IsChanged)
-        {
-            return own;
-        }
-
-        readBack += () => ThrowIfDeferred(translation.Loss(translated, own, _state, System));
-        return translated;
-    }
-
-    private void Write(CapturedState state, FinalizedForm? form, Action<ReadOnlyMemory<byte>> write, CancellationToken cancellation)
-    {
-        Translation? translation = form is null ? null : new(form, ValueUse.State);
-        if (translation is not null)
-        {
-            state.Survey(translation, cancellation);
-            ThrowIfDeferred(translation.Lack);
-        }
-
-        if (translation is not { IsChanged: true })
-        {
-            state.WriteTo(write, cancellation);
-            return;
-        }
-
-        byte[] own = state.Encode(), translated = state.Translate(translation);
-        ThrowIfDeferred(translation.Loss(translated, own, _state, System));
-        write(translated);
-    }
-
-    private object Decode(ReadOnlyMemory<byte> bytes, Shape declared, ValueUse use)
-    {
-        object? value = _codec.Decode(bytes, declared, use);
-        return declared.Type.IsInstanceOfType(value)
-            ? value
-            : throw new InvalidDataException($"Expected {declared.Type}, found {value?.GetType().ToString() ?? "null"}.");
+        return Finalized.TranslateState(state, own, ref readBack);
     }
 }

@@ -1,11 +1,9 @@
-using System.Collections.Immutable;
 using System.Reflection;
 using Akka.Actor;
 using RaftActors.Features.Commands;
 using RaftActors.Features.Readers;
 using RaftActors.Features.Tables;
 using RaftActors.Features.Timers;
-using RaftActors.Features.Versions;
 using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Stores;
 using RaftActors.Internal.Values;
@@ -24,12 +22,8 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
     private readonly IStreamedSnapshots? _streamed = machine as IStreamedSnapshots;
     private readonly bool _hasHash = StateDigest.ImplementsStateHash(machine.GetType(), typeof(IStateMachine<TCommand, TResult>));
     private readonly bool _hasTimedHandlers = Handlers.IsTimed(machine.GetType());
-    private LogRules _rules = LogRules.None;
 
-    // Each attempt encodes the whole state, and what has entered the state rarely leaves it.
-    private volatile Tuple<FinalizedForm?, string>? _unsaved;
-
-    public ImmutableArray<byte> Schema => _codec.Schema.Bytes;
+    public FinalizedCodec Finalized => _codec.Finalized;
 
     public bool IsTimed => _hasTimedHandlers || Store is not null;
 
@@ -77,43 +71,6 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
 
     public void OnVersionRaised(int previous, int current) => machine.OnVersionRaised(previous, current);
 
-    public void Adopt(LogRules rules)
-    {
-        bool isFirstSchema = _rules.Schema.IsEmpty && !rules.Schema.IsEmpty;
-        (_rules, _codec.Form) = (rules, rules.Format > 0 ? FormUnder(rules.Schema) : null);
-
-        // A log of release 0.3.0 tells only now which build has applied the commands so far, and so which events they had.
-        if (isFirstSchema && _codec.Form is not null)
-        {
-            Tables.Get<ReaderTable>().Events.Rewrite(_codec.RewriteEvent);
-        }
-    }
-
-    public FinalizedForm? FormUnder(ImmutableArray<byte> finalized) => _codec.Schema.FormUnder(finalized);
-
-    public byte[]? Rewrite(ReadOnlyMemory<byte> command, FinalizedForm? form) => _codec.Rewrite(command, form);
-
-    public List<byte[]> CollectTimers(long now, int maxEntries, long maxBytes, out string? whyWithheld) =>
-        FinalizedTimers.Collect(Tables.Get<TimerTable>(), _codec, now, maxEntries, maxBytes, out whyWithheld);
-
-    public void CheckSnapshot()
-    {
-        if (_codec.Form is not { } form)
-        {
-            return;
-        }
-
-        if (_unsaved is ({ } under, var known) && under == form)
-        {
-            throw NotFinalizedException.OfSnapshot(known);
-        }
-
-        if ((form.StateLack ?? FinalizedTimers.Lack(Tables.Get<TimerTable>(), _codec)) is { } lack)
-        {
-            throw NotFinalizedException.OfSnapshot(lack);
-        }
-    }
-
     public void Skip(in CommittedEntry entry, byte[] reply)
     {
         Ineffective.Add(entry.Index);
@@ -138,15 +95,6 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
             tables + (digest(cancellation) ?? throw new NotSupportedException("The state cannot be digested. Implement StateHash()."));
     }
 
-    public ReadOnlyMemory<byte> ToLegacy(ReadOnlyMemory<byte> command)
-    {
-        ReadOnlyMemory<byte> data = CommandVersion.Unwrap(command);
-        return CommandEnvelope.IsPresent(data.Span) ? throw new NotSupportedException("0.2.0 has no idempotency keys or named readers.")
-            : _hasTimedHandlers && Handlers.IsTimed(MachineType, _codec.DecodeCommand(data).GetType())
-                ? throw new NotSupportedException("its handler uses the replicated time, which 0.2.0 does not have.")
-            : _codec.ToLegacy(data) ?? data;
-    }
-
     public string? WhyUnhandled(ReadOnlyMemory<byte> command) => _codec.WhyUnhandled(command);
 
     public string Render(ReadOnlyMemory<byte> command)
@@ -162,7 +110,7 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
         try
         {
             return query.Span.SequenceEqual(ObjectCodec.SchemaQuery.Span)
-                ? _rules.Schema.AsMemory()
+                ? Finalized.Rules.Schema.AsMemory()
                 : _codec.EncodeAnswer(machine.Query(_codec.DecodeQuery(query)), query.Span);
         }
         catch (CommandRejectedException e)
@@ -181,21 +129,15 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
             return;
         }
 
-        FinalizedForm? form = _codec.Form;
         try
         {
             // Before the first await, in turn with the commands.
-            SavedState state = _codec.SaveState(_snapshots!.SaveObject(), exact: _rules.Format > 0);
+            SavedState state = _codec.SaveState(_snapshots!.SaveObject(), exact: Finalized.Rules.Format > 0);
             await SnapshotBytes.WriteAsync(state, destination, _codec.System, cancellationToken).ConfigureAwait(false);
         }
         catch (RaftSerializationException e)
         {
             throw new SnapshotMismatchException(e.Message, e);
-        }
-        catch (NotFinalizedException e)
-        {
-            _unsaved = new(form, e.Lack);
-            throw;
         }
     }
 

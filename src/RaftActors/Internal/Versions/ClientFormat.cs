@@ -41,7 +41,7 @@ internal sealed class ClientFormat(ObjectCodec codec, Type commands)
                     ? throw new RaftSerializationException("Idempotency keys need a release after RaftActors 0.2.0 on all members.")
                 : CommandVersion.Of(command.Span) is > 0 and int version
                     ? throw new RaftSerializationException($"The command requires state machine version {version} on all members.")
-                : codec.ToLegacy(command, _commands) ?? command;
+                : codec.Values.ToLegacy(command, _commands) ?? command;
             return null;
         }
         catch (Exception e)
@@ -51,35 +51,49 @@ internal sealed class ClientFormat(ObjectCodec codec, Type commands)
         }
     }
 
-    /// <summary>A request under the names of the finalized build; null if it has them, or cannot be written with them.</summary>
-    public byte[]? FinalizedFormOf(ReadOnlyMemory<byte> request, bool isQuery, ReadOnlyMemory<byte> schema)
+    /// <summary>
+    /// Repeats a refused request under the names of the finalized build, and a query then in the format of release 0.2.0. The member tells
+    /// its names each time, so this client keeps nothing that a deployment or a rollback could outdate.
+    /// </summary>
+    public async Task<object> AskAgainAsync(
+        ReadOnlyMemory<byte> request, object answer, Func<ReadOnlyMemory<byte>, Task<object>> repeat, Func<Query, Task<object>> ask)
     {
-        try
+        object schema = await ask(new Query(ObjectCodec.SchemaQuery, ReadConsistency.Stale)).ConfigureAwait(false);
+        if (schema is not ReadFailed { CanRetry: true })
         {
-            Shape declared = isQuery ? Shape.Any : _commands;
-            Type actual = ValueFormat.ShapeOf(FinalizedRequests.ValueIn(request).Span, declared, out _).Type;
-            BuildSchema own = Schemas.GetOrAdd(
-                (declared.Type, actual), static key => new(key.Actual, [key.Declared, key.Actual], null) { IsOfClient = true });
-            return FinalizedRequests.Rewrite(request, declared, own.FormUnder([.. schema.Span]), codec.System);
+            Shape declared = answer is ReadFailed ? Shape.Any : _commands;
+            answer = await TryAsync(() => FinalizedFormOf(request, declared, schema as ReadCompleted)).ConfigureAwait(false);
         }
-        catch (Exception)
+        else if (answer is ProposalRefused refused)
         {
-            // The member's own answer is the better explanation.
-            return null;
+            // The member may have its names later.
+            return new NotLeader(NodeId.None, null) { Reason = refused.Reason };
+        }
+
+        return answer is ReadFailed { CanRetry: false } && !_isCurrent
+            ? await TryAsync(() => codec.Values.ToLegacy(request, Shape.Any)).ConfigureAwait(false)
+            : answer;
+
+        Task<object> TryAsync(Func<byte[]?> write)
+        {
+            try
+            {
+                return write() is { } form ? repeat(form) : Task.FromResult(answer);
+            }
+            catch (Exception)
+            {
+                // The request has no such form. The member's own answer is the better explanation.
+                return Task.FromResult(answer);
+            }
         }
     }
 
-    /// <summary>A query in the old format, unless a grant has said that no member needs it, or that format would change it.</summary>
-    public byte[]? OldFormOf(ReadOnlyMemory<byte> query)
+    /// <summary>Null if the request has that form already.</summary>
+    private byte[]? FinalizedFormOf(ReadOnlyMemory<byte> request, Shape declared, ReadCompleted? schema)
     {
-        try
-        {
-            return _isCurrent ? null : codec.ToLegacy(query, Shape.Any);
-        }
-        catch (Exception)
-        {
-            // The member's own answer is the better explanation.
-            return null;
-        }
+        Type actual = ValueFormat.ShapeOf(FinalizedRequests.ValueIn(request).Span, declared, out _).Type;
+        BuildSchema own = Schemas.GetOrAdd(
+            (declared.Type, actual), static key => new(key.Actual, [key.Declared, key.Actual], null) { IsOfClient = true });
+        return FinalizedRequests.Rewrite(request, declared, own.FormUnder(schema is null ? [] : [.. schema.Result.Span]), codec.System);
     }
 }

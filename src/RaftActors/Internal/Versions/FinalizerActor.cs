@@ -14,12 +14,13 @@ internal sealed class FinalizerActor : UntypedActor, IWithTimers
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly Dictionary<FeatureRequest, TaskCompletionSource<RepairAnswer>> _requests = [];
     private readonly NodeEnvironment _environment;
+    private readonly LocalBuilds _builds;
     private readonly NodeSurvey _survey;
     private readonly Finalizer _finalizer;
 
     public FinalizerActor(RaftStreams streams, NodeEnvironment environment)
     {
-        _environment = environment;
+        (_environment, _builds) = (environment, streams.Builds);
         _survey = new NodeSurvey(streams, environment);
 
         // Tests give all nodes the same seed.
@@ -77,13 +78,13 @@ internal sealed class FinalizerActor : UntypedActor, IWithTimers
                 Timers.Cancel(cancel.Timer);
                 break;
             case TellLeaders tell:
-                _environment.Builds.TellLeaders(tell.Due);
+                _builds.TellLeaders(tell.Due);
                 break;
             case LearnDecision learn:
-                _environment.Builds.Learn(learn.Committed);
+                _builds.Learn(learn.Committed);
                 break;
             case ShowObstacle obstacle:
-                _environment.Builds.WaitsFor = obstacle.WaitsFor;
+                _builds.WaitsFor = obstacle.WaitsFor;
                 break;
             case FeatureEffect.Answer answer:
                 _requests.Remove(answer.Request, out TaskCompletionSource<RepairAnswer>? waiting);

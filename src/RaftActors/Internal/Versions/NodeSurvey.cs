@@ -40,7 +40,7 @@ internal sealed class NodeSurvey(RaftStreams streams, NodeEnvironment environmen
             environment.Settings.HoldsFinalization,
             LogRules.CurrentFormat,
             trouble,
-            environment.Builds.Latest,
+            streams.Builds.Latest,
             [.. declared.Select(Survey)]);
     }
 
@@ -64,7 +64,7 @@ internal sealed class NodeSurvey(RaftStreams streams, NodeEnvironment environmen
     }
 
     /// <summary>Null while the member has no running node.</summary>
-    private MemberBuild? BuildOf(StreamLink link) => link.Gate.Node is null ? null : environment.Builds.Find(link);
+    private MemberBuild? BuildOf(StreamLink link) => link.Gate.Node is null ? null : streams.Builds.Find(link);
 
     private MemberSurvey Survey(StreamLink link)
     {

@@ -1,7 +1,8 @@
+using RaftActors.Configuration;
+using RaftActors.Features.Tables;
 using RaftActors.Features.Timers;
-using RaftActors.Internal.Versions;
 
-namespace RaftActors.Internal.TypedMachines;
+namespace RaftActors.Internal.Versions;
 
 /// <summary>
 /// The commands of timers during a deployment. They reach the disk in a snapshot or in the store of a state on disk, and in the log when
@@ -14,7 +15,7 @@ namespace RaftActors.Internal.TypedMachines;
 internal static class FinalizedTimers
 {
     /// <summary>Schedules the command under the finalized names if that loses nothing; otherwise as it is, with a fallback.</summary>
-    public static void Schedule(TimerTable timers, MachineCodec codec, string key, long due, byte[] command)
+    public static void Schedule(TimerTable timers, FinalizedCodec codec, string key, long due, byte[] command)
     {
         if (codec.Form is not { IsRecorded: true })
         {
@@ -32,7 +33,7 @@ internal static class FinalizedTimers
 
     /// <summary>Why the finalized build could not fire the timers of a snapshot; null if it could.</summary>
     /// <remarks>Without a recorded schema, nothing is known to be lacking.</remarks>
-    public static string? Lack(TimerTable timers, MachineCodec codec) => codec.Form is not { IsRecorded: true }
+    public static string? Lack(TimerTable timers, FinalizedCodec codec) => codec.Form is not { IsRecorded: true }
         ? null
         : timers.FindObjection(timer => TryRewrite(timer.Command, codec, isExact: true, out string? lack) == timer.Command
             ? null
@@ -42,11 +43,11 @@ internal static class FinalizedTimers
     /// The entries that fire due timers. A command loses the members that the finalized build lacks, as it would if that build led. One
     /// that it has no form for waits.
     /// </summary>
-    public static List<byte[]> Collect(
-        TimerTable timers, MachineCodec codec, long now, int maxEntries, long maxBytes, out string? whyWithheld) =>
-        timers.Collect(now, maxEntries, maxBytes, codec.Form, (timer, out why) => ToFire(timer, codec, out why), out whyWithheld);
+    public static List<byte[]> Collect(StreamTables tables, FinalizedCodec codec, long now, StreamSettings limits, out string? withheld) =>
+        tables.Get<TimerTable>().Collect(
+            now, limits.MaxBatchEntries, limits.MaxBatchBytes, codec.Form, (timer, out why) => ToFire(timer, codec, out why), out withheld);
 
-    private static byte[]? ToFire(PendingTimer timer, MachineCodec codec, out string? why)
+    private static byte[]? ToFire(PendingTimer timer, FinalizedCodec codec, out string? why)
     {
         why = null;
         byte[] command = timer.Command;
@@ -72,7 +73,7 @@ internal static class FinalizedTimers
         return readable;
     }
 
-    private static string? WhyUnreadable(byte[] command, MachineCodec codec)
+    private static string? WhyUnreadable(byte[] command, FinalizedCodec codec)
     {
         try
         {
@@ -86,7 +87,7 @@ internal static class FinalizedTimers
     }
 
     /// <summary>The same instance if it needs no change; null if the finalized build cannot read it.</summary>
-    private static byte[]? TryRewrite(byte[] command, MachineCodec codec, bool isExact, out string? lack)
+    private static byte[]? TryRewrite(byte[] command, FinalizedCodec codec, bool isExact, out string? lack)
     {
         lack = null;
         try

@@ -1,14 +1,18 @@
 using Akka.Actor;
 using RaftActors.Features;
+using RaftActors.Features.Deployments;
+using RaftActors.Features.Machines;
 using RaftActors.Features.Versions;
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.Health;
 using RaftActors.Internal.NodeServices;
 
-namespace RaftActors.Internal.FeatureHosting;
+namespace RaftActors.Internal.Versions;
 
-/// <summary>Keeps this member's <see cref="MemberBuild"/> up to date, so that the node answers a poll without asking its streams.</summary>
-internal sealed class BuildPublisher(INode node, IActorRef self, FeatureContext member, MemberHealth health, LocalBuilds builds)
+/// <summary>
+/// A member's link to the finalizer. It keeps the <see cref="MemberBuild"/> up to date, so that a poll need not ask any stream.
+/// </summary>
+internal sealed class BuildPublisher(
+    INode node, IActorRef self, FeatureContext member, Func<StreamHealth> health, Func<StreamHealth, bool> isServing, LocalBuilds builds)
 {
     private readonly VersionRaising _versions = member.Get<VersionRaising>();
     private MemberBuild? _published;
@@ -16,6 +20,13 @@ internal sealed class BuildPublisher(INode node, IActorRef self, FeatureContext 
     private LogRules _applied = LogRules.None;
     private int _revision = -1;
     private bool _hasNews;
+
+    public static OwnBuild BuildOf(StreamDefinition stream, MachineTraits machine, LocalCatalogs catalogs, LocalBuilds builds)
+    {
+        string? catalog = stream.IsCatalog ? stream.Name : stream.Catalog;
+        Build? tenants = stream.IsCatalog ? catalogs.Named(catalog)?.Build : null;
+        return new(machine, builds, catalog, isTenant: stream.Catalog is not null, tenants);
+    }
 
     /// <summary>Publishes what has changed. The result is what the features have to know about that, if anything.</summary>
     public IFeatureInput? Review()
@@ -34,8 +45,27 @@ internal sealed class BuildPublisher(INode node, IActorRef self, FeatureContext 
             : null;
     }
 
+    public void AskForDecision()
+    {
+        // The finalizer reads what is published.
+        Publish();
+        builds.Finalizer.Tell(new ForFinalizer(new DecisionWanted()), ActorRefs.NoSender);
+    }
+
+    public void Forward(TellFinalizer tell)
+    {
+        NodeMember via = new(node.Link.Id, node.Link.Self, node.Link.Settings.ToFeatureOptions());
+        builds.Finalizer.Tell(new ForFinalizer(new DeploymentReceived(via, tell.From, tell.Message)));
+    }
+
+    public StreamStatus Complete(StreamStatus status)
+    {
+        status = status with { StateMachineVersion = member.Machine.Version, EffectiveVersion = member.Rules.Applied.Version };
+        return _versions.IsRollbackPossible ? status with { IsRollbackPossible = true, FinalizationWaitsFor = builds.WaitsFor } : status;
+    }
+
     /// <summary>Costs a member that serves only a few comparisons.</summary>
-    public void Publish()
+    private void Publish()
     {
         bool isStale = _revision != _versions.Revision;
         if (!isStale && _published is { Serves: true } && member.Failure is null && (!_published.IsBlank || member.Rules.IsBlank))
@@ -43,8 +73,8 @@ internal sealed class BuildPublisher(INode node, IActorRef self, FeatureContext 
             return;
         }
 
-        StreamHealth now = health.Read().Health;
-        (bool serves, bool isBlank, bool awaitsDecision) = (health.Serves(now), member.Rules.IsBlank, _versions.AwaitsDecision);
+        StreamHealth now = health();
+        (bool serves, bool isBlank, bool awaitsDecision) = (isServing(now), member.Rules.IsBlank, _versions.AwaitsDecision);
         if (!isStale && _published is { } last
             && (last.Health, last.Serves, last.IsBlank, last.AwaitsDecision) == (now, serves, isBlank, awaitsDecision))
         {

@@ -4,10 +4,10 @@ using RaftActors.Features.Deployments;
 using RaftActors.Features.Versions;
 using RaftActors.Internal.MemberState;
 
-namespace RaftActors.Internal.NodeServices;
+namespace RaftActors.Internal.Versions;
 
 /// <summary>The builds of this node's members, and what the node knows to be finalized. Reading it wakes no stream. Thread-safe.</summary>
-internal sealed class LocalBuilds : IKnownBuilds
+internal sealed class LocalBuilds : IKnownBuilds, IExtension
 {
     private readonly ConcurrentDictionary<StreamContext, MemberBuild> _members = new();
     private readonly ConcurrentDictionary<string, FinalizedBuild> _tenants = new();
@@ -27,6 +27,8 @@ internal sealed class LocalBuilds : IKnownBuilds
         get => _waitsFor;
         set => _waitsFor = value;
     }
+
+    public static LocalBuilds Of(ActorSystem system) => system.WithExtension<LocalBuilds, Provider>();
 
     public FinalizedBuild? OfTenants(string? catalog) => catalog is null ? null : _tenants.GetValueOrDefault(catalog);
 
@@ -82,5 +84,10 @@ internal sealed class LocalBuilds : IKnownBuilds
         {
             leader.Node.Tell(due, ActorRefs.NoSender);
         }
+    }
+
+    private sealed class Provider : ExtensionIdProvider<LocalBuilds>
+    {
+        public override LocalBuilds CreateExtension(ExtendedActorSystem system) => new();
     }
 }

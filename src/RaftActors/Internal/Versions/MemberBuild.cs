@@ -1,9 +1,8 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using RaftActors.Features;
 using RaftActors.Features.Versions;
 
-namespace RaftActors.Internal.NodeServices;
+namespace RaftActors.Internal.Versions;
 
 /// <summary>What a member publishes for the decision to finalize. A catalog's own stream stands for the build of its tenants.</summary>
 /// <param name="Node">The member's actor.</param>
@@ -40,8 +39,3 @@ internal sealed record MemberBuild(IActorRef Node, Build Build, long Key, Stream
     /// <summary>On a leader, the members that may run release 0.2.0, which would log a poll as a bad frame.</summary>
     public ImmutableArray<NodeId> Unconfirmed { get; init; } = [];
 }
-
-/// <summary>For the node's finalizer, by way of the supervisor.</summary>
-internal interface IFinalizerMessage : Akka.Event.IDeadLetterSuppression;
-
-internal sealed record ForFinalizer(IFeatureInput Input) : IFinalizerMessage;

@@ -1,0 +1,133 @@
+using RaftActors.Features.Commands;
+using RaftActors.Features.Readers;
+using RaftActors.Features.Tables;
+using RaftActors.Features.Versions;
+using RaftActors.Internal.Codecs;
+using RaftActors.Internal.Values;
+
+namespace RaftActors.Internal.Versions;
+
+/// <summary>
+/// Writes the commands, events and state of one state machine so that the finalized build reads them. What depends on
+/// <see cref="Rules"/> or <see cref="Form"/> belongs to the state machine's actor; the rest is thread-safe.
+/// </summary>
+internal sealed class FinalizedCodec(ObjectCodec codec, Type machine, Shape commands, Shape stateShape, Lazy<BuildSchema> schema)
+{
+    private readonly bool _isTimed = Handlers.IsTimed(machine);
+
+    public BuildSchema Schema => schema.Value;
+
+    public LogRules Rules { get; private set; } = LogRules.None;
+
+    /// <summary>The form under the <see cref="Rules"/>.</summary>
+    public FinalizedForm? Form { get; private set; }
+
+    /// <summary>Null if this build can write as it likes.</summary>
+    public FinalizedForm? FormUnder(LogRules rules) => rules.Format > 0 ? Schema.FormUnder(rules.Schema) : null;
+
+    /// <summary>The rules that hold from now on. They change at the same index on all members.</summary>
+    public void Adopt(LogRules rules, StreamTables tables)
+    {
+        bool isFirstSchema = Rules.Schema.IsEmpty && !rules.Schema.IsEmpty;
+        (Rules, Form) = (rules, FormUnder(rules));
+
+        // A log of release 0.3.0 tells only now which build has applied the commands so far, and so which events they had.
+        if (isFirstSchema && Form is not null)
+        {
+            tables.Get<ReaderTable>().Events.Rewrite(TranslateStoredEvent);
+        }
+    }
+
+    /// <inheritdoc cref="FinalizedRequests.Rewrite"/>
+    public byte[]? Rewrite(ReadOnlyMemory<byte> request, FinalizedForm? form, bool isExact = true, bool isTimer = false) =>
+        FinalizedRequests.Rewrite(request, commands, form, codec.System, isExact, isTimer);
+
+    /// <summary>The command in the format of release 0.2.0; throws if that would change it.</summary>
+    public ReadOnlyMemory<byte> ToLegacy(ReadOnlyMemory<byte> command)
+    {
+        ReadOnlyMemory<byte> data = CommandVersion.Unwrap(command);
+        return CommandEnvelope.IsPresent(data.Span) ? throw new NotSupportedException("0.2.0 has no idempotency keys or named readers.")
+            : _isTimed && Handlers.IsTimed(machine, codec.DecodeInstance(data, commands, ValueUse.Request).GetType())
+                ? throw new NotSupportedException("its handler uses the replicated time, which 0.2.0 does not have.")
+            : codec.Values.ToLegacy(data, commands) ?? data;
+    }
+
+    /// <summary>
+    /// During a deployment, an event is what the finalized build would emit: under its names, and without the members that it lacks.
+    /// Null if that build has no form for it. So all members have the same events, whichever build has applied the command.
+    /// </summary>
+    public byte[]? TranslateEvent(byte[] emitted)
+    {
+        if (Form is null || emitted is not [ValueFormat.Kind, ..])
+        {
+            return emitted;
+        }
+
+        // From the bytes, so that a lazy sequence in the event runs once on every member.
+        Translation translation = new(Form, ValueUse.Request);
+        byte[] translated = translation.Write(codec.Decode(emitted, Shape.Any, ValueUse.Request)!, Shape.Any, codec.System);
+        return translation.Lack is null ? translated : null;
+    }
+
+    /// <summary>Takes the state as this build has encoded it, and adds the check of the result to the read-back.</summary>
+    public byte[] TranslateState(object state, byte[] own, ref Action? readBack)
+    {
+        if (Form is null || own is not [ValueFormat.Kind, ..])
+        {
+            return own;
+        }
+
+        Translation translation = new(Form, ValueUse.State);
+        byte[] translated = translation.Write(state, stateShape, codec.System);
+        ThrowIfDeferred(translation.Lack);
+        if (!translation.IsChanged)
+        {
+            return own;
+        }
+
+        readBack += () => ThrowIfDeferred(translation.Loss(translated, own, stateShape, codec.System));
+        return translated;
+    }
+
+    /// <summary>Encodes a state in the form that held when it was captured.</summary>
+    public void Write(CapturedState state, FinalizedForm? form, Action<ReadOnlyMemory<byte>> write, CancellationToken cancellation)
+    {
+        Translation? translation = form is null ? null : new(form, ValueUse.State);
+        if (translation is not null)
+        {
+            state.Survey(translation, cancellation);
+            ThrowIfDeferred(translation.Lack);
+        }
+
+        if (translation is not { IsChanged: true })
+        {
+            state.WriteTo(write, cancellation);
+            return;
+        }
+
+        byte[] own = state.Encode(), translated = state.Translate(translation);
+        ThrowIfDeferred(translation.Loss(translated, own, stateShape, codec.System));
+        write(translated);
+    }
+
+    private static void ThrowIfDeferred(string? lack)
+    {
+        if (lack is not null)
+        {
+            throw NotFinalizedException.OfSnapshot(lack);
+        }
+    }
+
+    // One that this build cannot read stays as it is.
+    private byte[]? TranslateStoredEvent(byte[] stored)
+    {
+        try
+        {
+            return TranslateEvent(stored);
+        }
+        catch (Exception e) when (e is NewerVersionNeededException or InvalidDataException)
+        {
+            return stored;
+        }
+    }
+}
