@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Text.Json;
 using RaftActors.Protocol;
 
 namespace RaftActors.Dcf;
@@ -71,10 +70,9 @@ public sealed partial class Dcf
 
         foreach (Member member in status.Membership.Members.Where(m => m.Id != NodeId))
         {
-            if (await AskAsync(stream, member, cancellationToken).ConfigureAwait(false) is { } answer && answer.GetProperty("role").GetString() == "leader" && answer.GetProperty("ready").GetBoolean())
+            if (await AskAsync(stream, member, cancellationToken).ConfigureAwait(false) is { IsLeader: true, IsReady: true } answer)
             {
-                JsonElement membership = answer.GetProperty("membership");
-                bool isThere = new[] { "voters", "outgoing", "learners", "loggers" }.Any(kind => membership.GetProperty(kind).EnumerateArray().Any(id => id.GetUInt32() == NodeId.Value));
+                bool isThere = answer.Membership.All.Contains(NodeId.Value);
                 return new DcfRemoval(!isThere, $"node {NodeId} belongs to it; remove it first (RemoveMemberAsync)");
             }
         }

@@ -1,4 +1,4 @@
-using System.Text.Json;
+using RaftActors.Administration;
 using RaftActors.Protocol;
 
 namespace RaftActors.Dcf;
@@ -76,7 +76,7 @@ public sealed partial class Dcf
     {
         StreamStatus status = await GetStream(stream).GetStatusAsync(cancellationToken).ConfigureAwait(false);
         return status.Membership.Find(new NodeId(nodeId)) is { } member && await AskAsync(stream, member, cancellationToken).ConfigureAwait(false) is { } answer
-            ? new LogIndex(answer.GetProperty("durable").GetInt64())
+            ? new LogIndex(answer.Durable)
             : null;
     }
 
@@ -88,7 +88,7 @@ public sealed partial class Dcf
     {
         StreamStatus status = await GetStream(stream).GetStatusAsync(cancellationToken).ConfigureAwait(false);
         return status.Membership.Find(status.Leader) is { } leader && await AskAsync(stream, leader, cancellationToken).ConfigureAwait(false) is { } answer
-            ? (new LogIndex(answer.GetProperty("last_index").GetInt64()), new LogIndex(answer.GetProperty("commit").GetInt64()))
+            ? (new LogIndex(answer.LastIndex), new LogIndex(answer.Commit))
             : null;
     }
 
@@ -117,8 +117,9 @@ public sealed partial class Dcf
     public async Task<LogIndex?> GetClusterMinAppliedIndexAsync(StreamId stream, CancellationToken cancellationToken = default)
     {
         StreamStatus status = await GetStream(stream).GetStatusAsync(cancellationToken).ConfigureAwait(false);
-        JsonElement?[] all = await Task.WhenAll(status.Membership.Members.Where(m => m.Kind != MemberKind.LogOnly).Select(m => AskAsync(stream, m, cancellationToken))).ConfigureAwait(false);
-        return all.Length > 0 && all.All(a => a is not null) ? new LogIndex(all.Min(a => a!.Value.GetProperty("applied").GetInt64())) : null;
+        MemberReport?[] all = await Task.WhenAll(status.Membership.Members.Where(m => m.Kind != MemberKind.LogOnly)
+            .Select(m => AskAsync(stream, m, cancellationToken))).ConfigureAwait(false);
+        return all.Length > 0 && all.All(a => a is not null) ? new LogIndex(all.Min(a => a!.Applied)) : null;
     }
 
     /// <summary>
@@ -141,27 +142,8 @@ public sealed partial class Dcf
     /// <param name="cancellationToken">Stops waiting.</param>
     public Task<CommittedEntryAnswer> ReadAsync(StreamId stream, LogIndex index, CancellationToken cancellationToken = default) => GetStream(stream).ReadCommittedAsync(index, cancellationToken);
 
-    private async Task<JsonElement?> AskAsync(StreamId stream, Member member, CancellationToken cancellationToken)
-    {
-        try
-        {
-            IReadOnlyList<string> lines = member.Id == NodeId
-                ? [await QueryStreamInfoAsync(stream, cancellationToken).ConfigureAwait(false)]
-                : await new RaftAdmin(System).GetStatusAsync(member.Address, System.Name, AskWait, cancellationToken).ConfigureAwait(false);
-            foreach (string line in lines)
-            {
-                using JsonDocument status = JsonDocument.Parse(line);
-                if (status.RootElement.GetProperty("stream_id").GetUInt32() == stream.Value && status.RootElement.GetProperty("node_id").GetUInt32() == member.Id.Value)
-                {
-                    return status.RootElement.Clone();
-                }
-            }
-        }
-        catch (NodeUnreachableException)
-        {
-            // It does not answer: that is the answer.
-        }
-
-        return null;
-    }
+    private async Task<MemberReport?> AskAsync(StreamId stream, Member member, CancellationToken cancellationToken) => member.Id == NodeId
+        ? MemberReport.Of(await GetStream(stream).GetStatusAsync(cancellationToken).ConfigureAwait(false))
+        : await new AdminChannel(System).FindMemberAsync(member.Address, System.Name, stream, member.Id, AskWait, cancellationToken)
+            .ConfigureAwait(false);
 }

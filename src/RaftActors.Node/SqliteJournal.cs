@@ -1,7 +1,7 @@
 using Akka.Configuration;
 using Microsoft.Data.Sqlite;
 using RaftActors.Databases;
-using RaftActors.Disk;
+using RaftActors.Internal.Databases;
 using RaftActors.Protocol;
 
 namespace RaftActors.Node;
@@ -35,7 +35,7 @@ internal static class SqliteJournal
             }
 
             file = Path.GetFullPath(file);
-            DiskSync.CreateFolder(Path.GetDirectoryName(file)!);
+            SqliteDatabase.CreateFolderOf(file);
             using SqliteConnection connection = new(builder.ConnectionString);
             connection.Open();
             if (ForeignJournal.Why(node, Writers(connection)) is { } foreign)

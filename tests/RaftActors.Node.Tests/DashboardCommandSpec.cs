@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.ServerSentEvents;
 using System.Net.Sockets;
 using System.Text.Json;
+using RaftActors.Administration;
 using RaftActors.Hosting.Dashboard;
 using RaftActors.Node.Watching;
 using RaftActors.Tests.Shared;

@@ -1,3 +1,4 @@
+using RaftActors.Administration;
 using RaftActors.Hosting.Dashboard;
 using Xunit;
 

@@ -1,3 +1,4 @@
+using RaftActors.Administration;
 using RaftActors.Hosting.Dashboard;
 using RaftActors.Node.Commands;
 using Xunit;
@@ -44,7 +45,7 @@ public sealed class OutageSpec
     }
 
     private static MemberReport Replica(uint node, params uint[] voters) =>
-        new() { StreamId = 1, Stream = "t/1", NodeId = node, Role = "follower", LastIndex = 7, Membership = new(voters, [], []) };
+        new() { StreamId = 1, Stream = "t/1", NodeId = node, Role = "follower", LastIndex = 7, Membership = new(voters, [], [], []) };
 
     private static Outage Of(uint[] down, params MemberReport[] running) => new(
         running.Select(r => (r.NodeId, (MemberReport[]?)[r])).Concat(down.Select(id => (id, (MemberReport[]?)null))).ToDictionary());

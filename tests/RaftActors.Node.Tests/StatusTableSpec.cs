@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using RaftActors.Administration;
 using RaftActors.Hosting.Dashboard;
 using RaftActors.Node.Watching;
 using Spectre.Console;

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using RaftActors.Administration;
 
 namespace RaftActors.Hosting.Dashboard;
 

@@ -1,3 +1,5 @@
+using RaftActors.Administration;
+
 namespace RaftActors.Hosting.Dashboard;
 
 /// <summary>What the page shows of one member of a stream.</summary>

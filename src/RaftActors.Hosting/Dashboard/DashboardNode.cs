@@ -1,3 +1,5 @@
+using RaftActors.Administration;
+
 namespace RaftActors.Hosting.Dashboard;
 
 /// <summary>A node that the page knows of, and what it has said.</summary>

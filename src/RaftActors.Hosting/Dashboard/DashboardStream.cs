@@ -1,3 +1,5 @@
+using RaftActors.Administration;
+
 namespace RaftActors.Hosting.Dashboard;
 
 /// <summary>What the page shows of one stream: the report of one node, and what is known about each member.</summary>
@@ -60,9 +62,8 @@ internal sealed class DashboardStream
     public int? ToleratedFailures { get; }
 
     // Members in these states do not serve clients, but they vote and store entries.
-    private static bool Votes(MemberReport report) => report.IsReady || MemberReport.Spell<StreamHealth>(report.Health)
-        is nameof(StreamHealth.Healthy) or nameof(StreamHealth.NoLeader) or nameof(StreamHealth.NeedsUpgrade)
-        or nameof(StreamHealth.Diverged);
+    private static bool Votes(MemberReport report) => report.IsReady
+        || report.KnownHealth is StreamHealth.Healthy or StreamHealth.NoLeader or StreamHealth.NeedsUpgrade or StreamHealth.Diverged;
 
     private IEnumerable<StreamProblem> FindProblems()
     {
@@ -94,7 +95,7 @@ internal sealed class DashboardStream
             return new DashboardMember(node, false, "AnotherHistory", null);
         }
 
-        string? health = report is null ? null : MemberReport.Spell<StreamHealth>(report.Health);
+        string? health = report?.KnownHealth?.ToString() ?? report?.Health;
         string? fault = (seen, report) switch
         {
             ({ State: "AnotherIncarnation" }, _) => "LostJournal",

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using RaftActors.Administration;
 
 namespace RaftActors.Hosting.Dashboard;
 
@@ -38,8 +39,8 @@ internal sealed class OtherMembers(ActorSystem system)
         try
         {
             IReadOnlyList<string> lines =
-                await MemberReport.FetchAsync(_admin, address, system.Name, Timeout, cancellationToken).ConfigureAwait(false);
-            node.Latest = new DashboardNode(null, address, [.. lines.Select(MemberReport.TryRead).OfType<MemberReport>()], Answers: true);
+                await _admin.Channel.ProbeAsync(address, system.Name, Timeout, cancellationToken).ConfigureAwait(false);
+            node.Latest = new DashboardNode(null, address, MemberReport.ReadAll(lines), Answers: true);
         }
         catch (NodeUnreachableException)
         {

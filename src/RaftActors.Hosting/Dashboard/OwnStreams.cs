@@ -1,4 +1,5 @@
 using Akka.Actor;
+using RaftActors.Administration;
 
 namespace RaftActors.Hosting.Dashboard;
 

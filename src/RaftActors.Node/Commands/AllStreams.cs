@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using RaftActors.Hosting;
 using RaftActors.Hosting.Catalog;
 using RaftActors.Node.Watching;
 using RaftActors.Protocol;
@@ -36,7 +35,7 @@ internal static class AllStreams
             await new CatalogAdmin(admin, node, system, wait).ListAsync(cancellationToken).ConfigureAwait(false);
         return
         [
-            .. status.Select(MemberReport.TryRead).OfType<MemberReport>().DistinctBy(r => r.StreamId)
+            .. MemberReport.ReadAll(status).DistinctBy(r => r.StreamId)
                 .Where(r => !catalogs.Any(catalog => r.StreamId >= catalog.First && r.StreamId <= catalog.Last)),
         ];
     }
@@ -55,10 +54,10 @@ internal static class AllStreams
             try
             {
                 IReadOnlyList<string> lines =
-                    await MemberReport.FetchAsync(admin, address, system, SurveyTimeout, cancellationToken).ConfigureAwait(false);
+                    await admin.Channel.ProbeAsync(address, system, SurveyTimeout, cancellationToken).ConfigureAwait(false);
 
                 // A successor may have taken over the address.
-                MemberReport[] streams = [.. lines.Select(MemberReport.TryRead).OfType<MemberReport>()];
+                MemberReport[] streams = MemberReport.ReadAll(lines);
                 return streams.Length == 0 || streams.Any(s => s.NodeId == id) ? streams : null;
             }
             catch (NodeUnreachableException e)
@@ -69,11 +68,12 @@ internal static class AllStreams
     }
 
     /// <summary>Prints one stream's answer as a line. Exit code 0 when it was done.</summary>
-    public static Task<int> PrintAsync(MemberReport stream, JsonObject answer)
+    public static Task<int> PrintAsync(MemberReport stream, string answer)
     {
-        answer.Insert(0, "stream_id", stream.StreamId);
-        answer.Insert(1, "stream", stream.Stream);
-        return AskingSystem.PrintAsync(answer.ToJsonString());
+        JsonObject line = JsonNode.Parse(answer)!.AsObject();
+        line.Insert(0, "stream_id", stream.StreamId);
+        line.Insert(1, "stream", stream.Stream);
+        return AskingSystem.PrintAsync(line.ToJsonString());
     }
 
     public static async Task<int> ChangeEachAsync(
@@ -90,8 +90,7 @@ internal static class AllStreams
         await Parallel.ForEachAsync(streams, options, async (stream, token) =>
         {
             IStreamOperator target = admin.OperatorAt(node, system, new StreamId(stream.StreamId), timeout);
-            JsonObject answer =
-                await ChangeAsync(target, ToolInternals.TimeOf(admin), timeout, request(stream), token).ConfigureAwait(false);
+            string answer = await ChangeAsync(target, admin.Channel.Time, timeout, request(stream), token).ConfigureAwait(false);
             if (await PrintAsync(stream, answer).ConfigureAwait(false) == ExitCode.Ok)
             {
                 Interlocked.Increment(ref done);
@@ -111,25 +110,24 @@ internal static class AllStreams
     }
 
     // Among many streams some are always electing or transferring leadership.
-    private static async Task<JsonObject> ChangeAsync(
+    private static async Task<string> ChangeAsync(
         IStreamOperator stream, TimeProvider time, TimeSpan timeout, OperatorOptions.Request request, CancellationToken cancellationToken)
     {
         long began = time.GetTimestamp();
         while (true)
         {
-            JsonObject answer;
+            string answer;
             try
             {
-                answer = JsonNode.Parse(await request(stream, timeout, cancellationToken).ConfigureAwait(false))!.AsObject();
+                answer = await request(stream, timeout, cancellationToken).ConfigureAwait(false);
             }
             catch (NodeUnreachableException e) when (!e.HasAnswered)
             {
-                answer = new JsonObject { ["outcome"] = "unknown", ["reason"] = e.Message };
+                answer = OperatorAnswerJson.Write(new MembershipOutcomeUnknown(e.Message));
             }
 
-            bool isFinal = (string?)answer["outcome"] is "done"
-                || (Enum.TryParse((string?)answer["refusal"], ignoreCase: true, out ChangeRefusal refusal)
-                    && refusal is ChangeRefusal.Invalid or ChangeRefusal.DidNotCatchUp or ChangeRefusal.Withdrawn);
+            bool isFinal = OperatorAnswer.Read(answer).AsMembership() is MembershipCommitted
+                or MembershipNotChanged { Refusal: ChangeRefusal.Invalid or ChangeRefusal.DidNotCatchUp or ChangeRefusal.Withdrawn };
             if (isFinal || time.GetElapsedTime(began) >= timeout)
             {
                 return answer;

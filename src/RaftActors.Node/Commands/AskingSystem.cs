@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Akka.Actor;
 using Akka.Configuration;
 using RaftActors.Configuration;
@@ -73,8 +72,7 @@ internal static class AskingSystem
     public static async Task<int> PrintAsync(string answer)
     {
         await Console.Out.WriteLineAsync(answer).ConfigureAwait(false);
-        using JsonDocument json = JsonDocument.Parse(answer);
-        return json.RootElement.GetProperty("outcome").GetString() == "done" ? ExitCode.Ok : ExitCode.Failure;
+        return OperatorAnswer.Read(answer).IsDone ? ExitCode.Ok : ExitCode.Failure;
     }
 
     /// <summary>Says why there is no answer. Exit code 7 when a node is silent, 1 when it refused.</summary>

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Runtime.InteropServices;
-using RaftActors.Hosting;
 using RaftActors.Protocol;
 
 namespace RaftActors.Node.Commands;
@@ -87,8 +86,8 @@ internal sealed class BackupCommand
                     ? [await StreamOption.ResolveAsync(name, admin, node, system, timeout, interrupted.Token).ConfigureAwait(false)]
                     : null;
                 using BackupOutput output = new("backing up", "waiting for the node to prepare a stream, or for the disk");
-                IReadOnlyList<StreamBackup> written = await ToolInternals
-                    .BackupAsync(admin, node, system, path, streams, timeout, output, output.ShowCopying, interrupted.Token)
+                IReadOnlyList<StreamBackup> written = await admin
+                    .DownloadBackupAsync(node, system, path, streams, timeout, output, output.ShowCopying, interrupted.Token)
                     .ConfigureAwait(false);
                 return await BackupOutput.PrintAsync(written).ConfigureAwait(false);
             }

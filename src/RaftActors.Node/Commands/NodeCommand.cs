@@ -6,7 +6,6 @@ using Akka.Actor;
 using Akka.Configuration;
 using RaftActors.Configuration;
 using RaftActors.Databases;
-using RaftActors.Hosting;
 using RaftActors.Protocol;
 using RaftActors.Remoting;
 using RaftActors.Transport;
@@ -195,7 +194,7 @@ internal static class NodeCommand
                 }
 
                 string reason = message.Reason.TrimEnd('.');
-                if (ToolInternals.IsAtEntry(message) && message.Cause is not OutOfMemoryException)
+                if (message.IsAtEntry && message.Cause is not OutOfMemoryException)
                 {
                     Console.Error.WriteLine(
                         $"raftactors: stream {message.Stream} failed: {reason}. The node stays up for 'raftactors skip'.");

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
-using RaftActors.Hosting;
 using RaftActors.Hosting.Catalog;
 using RaftActors.Protocol;
 
@@ -154,7 +153,7 @@ internal sealed class NodesCommand(RaftAdmin admin, string node, string system, 
 
     private async Task<int> DrainAsync(CatalogAdmin catalogs, (uint First, uint Last) ids, string name, CancellationToken token)
     {
-        TimeProvider time = ToolInternals.TimeOf(admin);
+        TimeProvider time = admin.Channel.Time;
         long surveyedAt = time.GetTimestamp();
         (uint Remaining, long At) progress = (uint.MaxValue, time.GetTimestamp());
         while (true)

@@ -1,4 +1,3 @@
-using System.Text.Json.Nodes;
 using RaftActors.Protocol;
 
 namespace RaftActors.Node.Commands;
@@ -48,7 +47,7 @@ internal sealed class NodesRecovery(RaftAdmin admin, string node, string system,
         await Parallel.ForEachAsync(streams, options, async (stream, cancel) =>
         {
             Dictionary<NodeId, string> survivors = outage.SurvivorsOf(stream).ToDictionary(id => new NodeId(id), id => addresses[id]);
-            JsonObject answer = await RecoverAsync(stream, survivors, cancel).ConfigureAwait(false);
+            string answer = OperatorAnswerJson.Write(await RecoverAsync(stream, survivors, cancel).ConfigureAwait(false));
             if (await AllStreams.PrintAsync(stream, answer).ConfigureAwait(false) != ExitCode.Ok)
             {
                 code = ExitCode.Failure;
@@ -57,17 +56,16 @@ internal sealed class NodesRecovery(RaftAdmin admin, string node, string system,
         return code;
     }
 
-    private async Task<JsonObject> RecoverAsync(MemberReport stream, Dictionary<NodeId, string> survivors, CancellationToken token)
+    private async Task<RecoveryAnswer> RecoverAsync(MemberReport stream, Dictionary<NodeId, string> survivors, CancellationToken token)
     {
         try
         {
-            RecoveryAnswer answer = await admin.RecoverAsync(
+            return await admin.RecoverAsync(
                 survivors, system, new StreamId(stream.StreamId), timeout, cancellationToken: token).ConfigureAwait(false);
-            return JsonNode.Parse(OperatorAnswerJson.Write(answer))!.AsObject();
         }
         catch (NodeUnreachableException e)
         {
-            return new JsonObject { ["outcome"] = "unknown", ["reason"] = e.Message };
+            return new RecoveryOutcomeUnknown(e.Message);
         }
     }
 }

@@ -22,7 +22,7 @@ internal sealed class Outage
         Down = [.. reports.Keys.Except(_running).Order()];
         _streams =
         [
-            .. all.GroupBy(r => r.StreamId).Where(stream => stream.All(r => r.Health != "starting"))
+            .. all.GroupBy(r => r.StreamId).Where(stream => stream.All(r => r.KnownHealth != StreamHealth.Starting))
                 .Select(stream => stream.MaxBy(r => (r.Generation, r.IsLeader, r.Commit, r.LastIndex))!)
                 .Where(r => r.LastIndex > 0 || seesAll).OrderBy(r => r.StreamId),
         ];

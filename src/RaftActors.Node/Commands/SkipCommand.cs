@@ -1,5 +1,4 @@
 using System.CommandLine;
-using RaftActors.Hosting;
 using RaftActors.Protocol;
 
 namespace RaftActors.Node.Commands;
@@ -26,11 +25,11 @@ internal static class SkipCommand
                 string words = $"skip entry {entry}";
                 string given = parsed.GetValue(confirm) ?? string.Empty;
                 RepairAnswer answer = await (parsed.GetValue(all)
-                    ? ToolInternals.SkipAllAsync(stream, entry, given, cancel)
+                    ? ((RemoteStreamOperator)stream).SkipAllAsync(entry, given, cancel)
                     : stream.SkipEntryAsync(entry, given == words, cancel)).ConfigureAwait(false);
                 if (answer.Outcome == RepairOutcome.Unconfirmed)
                 {
-                    string? several = ToolInternals.ConfirmationOf(answer);
+                    string? several = answer.Confirmation;
                     await Console.Error.WriteLineAsync(several is null ? Preview(answer, entry, words) : PreviewAll(answer, several))
                         .ConfigureAwait(false);
                 }

@@ -37,7 +37,7 @@ internal static class StreamOption
     public static StreamId FindInStatus(string stream, string node, IReadOnlyList<string> lines)
     {
         (StreamId, string?)[] known =
-            [.. lines.Select(MemberReport.TryRead).OfType<MemberReport>().Select(r => (new StreamId(r.StreamId), r.Stream))];
+            [.. MemberReport.ReadAll(lines).Select(r => (new StreamId(r.StreamId), r.Stream))];
         return Find(stream, known, out string problem) ?? throw new NodeUnreachableException($"{node} {problem}.") { HasAnswered = true };
     }
 

@@ -24,8 +24,8 @@ internal sealed record AskedNodes(RaftAdmin Admin, IReadOnlyList<string> Address
         try
         {
             IReadOnlyList<string> lines = Select(
-                address, await MemberReport.FetchAsync(Admin, address, SystemName, Timeout, cancellationToken).ConfigureAwait(false));
-            MemberReport[] reports = [.. lines.Select(MemberReport.TryRead).OfType<MemberReport>()];
+                address, await Admin.Channel.ProbeAsync(address, SystemName, Timeout, cancellationToken).ConfigureAwait(false));
+            MemberReport[] reports = MemberReport.ReadAll(lines);
             return new NodeAnswer(address, reports, reports.Length == lines.Count ? null : "sent a status that this version cannot read");
         }
         catch (NodeUnreachableException e)

@@ -44,7 +44,8 @@ internal static class StatusTable
         const string NotPossible = "Rollback: not possible past the finalized build.";
 
         // A node that was rolled back too late has other types than the finalized ones, like the first node of a deployment.
-        if (members.Any(m => m.RollbackPossible is not null) && NodesOf(m => m.Health == "needs-upgrade") is { Length: > 0 } paused)
+        if (members.Any(m => m.RollbackPossible is not null)
+            && NodesOf(m => m.KnownHealth == StreamHealth.NeedsUpgrade) is { Length: > 0 } paused)
         {
             return Cell($"{NotPossible} Deploy that build where a member needs an upgrade: {paused}", Middling);
         }
@@ -90,11 +91,14 @@ internal static class StatusTable
         Cell(Number(member.Term)),
         Cell(Number(member.Commit)),
         Cell(Number(lag), lag > 0 ? Middling : Style.Plain),
-        Cell(HealthOf(member), member.Health is "failed" or "diverged" or "disputed" ? Bad : IsWell(member) ? Good : Middling),
+        Cell(HealthOf(member), IsBad(member) ? Bad : IsWell(member) ? Good : Middling),
         Cell(member.IsLeader && member.LeaderSince is { } since ? TimeOf(since) : ""),
     ];
 
-    private static bool IsWell(MemberReport member) => member.IsReady && member.Health == "healthy";
+    private static bool IsWell(MemberReport member) => member.IsReady && member.KnownHealth == StreamHealth.Healthy;
+
+    private static bool IsBad(MemberReport member) =>
+        member.KnownHealth is StreamHealth.Failed or StreamHealth.Diverged or StreamHealth.Disputed;
 
     private static string HealthOf(MemberReport member) =>
         member.HealthReason is { Length: > 0 } reason ? $"{member.Health}: {reason}"

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.IO.Pipelines;
-using System.Text.Json;
 using Akka.Actor;
 using RaftActors.Internal.Backup;
 using RaftActors.Internal.Timing;
@@ -56,16 +55,9 @@ internal sealed class BackupDownload(ActorSystem system, Address node, TimeSpan 
     }
 
     /// <summary>True also if the node does not say.</summary>
-    private async Task<bool> HasBackupsAsync(CancellationToken cancellationToken)
-    {
-        if (await AskAsync(AdminRequest.Status, cancellationToken).ConfigureAwait(false) is not { Accepted: true, Lines: [var first, ..] })
-        {
-            return true;
-        }
-
-        using JsonDocument status = JsonDocument.Parse(first);
-        return NodeRelease.HasBackups(status.RootElement);
-    }
+    private async Task<bool> HasBackupsAsync(CancellationToken cancellationToken) =>
+        await AskAsync(AdminRequest.Status, cancellationToken).ConfigureAwait(false) is not { Accepted: true, Lines: [var first, ..] }
+        || MemberReport.TryRead(first) is not { HasBackups: false };
 
     private async Task CopyAsync(string read, PipeWriter to, CancellationToken cancellationToken)
     {

@@ -60,5 +60,5 @@ internal sealed class LeaderOrMemberOperator(RaftAdmin admin, RaftStream member)
     public Task<RepairAnswer> RebuildAsync(TimeSpan? timeout, CancellationToken cancellationToken) =>
         member.RebuildAsync(timeout, cancellationToken);
 
-    private IStreamOperator At(string leader) => admin.OperatorAt(leader, admin.SystemName, Id);
+    private IStreamOperator At(string leader) => admin.OperatorAt(leader, admin.Channel.System.Name, Id);
 }

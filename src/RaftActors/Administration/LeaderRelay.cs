@@ -37,7 +37,7 @@ internal static class LeaderRelay
         try
         {
             string self = system.Provider.DefaultAddress.ToString();
-            Task<string> answer = new RaftAdmin(system).FollowLeaderAsync(self, system.Name, verb, timeout, CancellationToken.None);
+            Task<string> answer = new AdminChannel(system).FollowLeaderAsync(self, system.Name, verb, timeout, CancellationToken.None);
             return new AdminReply(true, [await answer.ConfigureAwait(false)]);
         }
         catch (NodeUnreachableException e)

@@ -76,6 +76,13 @@ internal static class MembershipWords
         return change is not null;
     }
 
+    public static string WordFor(MemberKind kind) => kind switch
+    {
+        MemberKind.Learner => "learner",
+        MemberKind.LogOnly => "log-only",
+        _ => "voter",
+    };
+
     public static bool TryKind(string? word, out MemberKind kind)
     {
         kind = word switch
@@ -104,8 +111,6 @@ internal static class MembershipWords
     public static int Milliseconds(TimeSpan timeout) => (int)Math.Clamp(timeout.TotalMilliseconds, 1, int.MaxValue);
 
     private static string Words(FormattableString words) => words.ToString(CultureInfo.InvariantCulture);
-
-    private static string WordFor(MemberKind kind) => OperatorAnswerJson.WordFor(kind);
 
     private static string WordFor(Member member) =>
         Words($"{member.Id.Value}:{WordFor(member.Kind)}:{member.Priority}:{member.Group}:{member.Address}");

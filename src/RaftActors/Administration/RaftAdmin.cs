@@ -1,8 +1,8 @@
+using System.IO.Pipelines;
 using Akka.Actor;
 using RaftActors.Administration;
 using RaftActors.Configuration;
-using RaftActors.Internal.Network;
-using RaftActors.Internal.Timing;
+using RaftActors.Internal.Backup;
 
 namespace RaftActors;
 
@@ -12,24 +12,18 @@ namespace RaftActors;
 /// </remarks>
 public sealed partial class RaftAdmin
 {
-    private const int MaxHops = 3;
-
-    // The node waits as long as it was told; its answer needs a moment more.
-    private static readonly TimeSpan AnswerMargin = TimeSpan.FromSeconds(5);
-
-    private readonly ActorSystem _system;
-    private readonly LearnedNames _names = new();
+    private static readonly TimeSpan BackupTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>Creates an administration client.</summary>
     /// <param name="system">Any ActorSystem with Akka.Remote; it needs no streams.</param>
     public RaftAdmin(ActorSystem system)
     {
         ArgumentNullException.ThrowIfNull(system);
-        _system = system;
+        Channel = new AdminChannel(system);
         SystemDefaults.AddTo(system);
     }
 
-    internal string SystemName => _system.Name;
+    internal AdminChannel Channel { get; }
 
     /// <summary>
     /// Operates a stream through any of its nodes. Requests that only the leader can serve go to the leader, if that node knows it; the
@@ -44,7 +38,7 @@ public sealed partial class RaftAdmin
     /// the node or the connection is lost before the answer arrives. Without an answer, the outcome is unknown.
     /// </returns>
     public IStreamOperator OperatorAt(string nodeAddress, string systemName, StreamId stream, TimeSpan? timeout = null) =>
-        new RemoteStreamOperator(this, nodeAddress, systemName, stream, timeout);
+        new RemoteStreamOperator(Channel, nodeAddress, systemName, stream, timeout);
 
     /// <summary>Operates a stream through its member on this node. Requests that only the leader can serve go to the leader.</summary>
     /// <param name="member">The member.</param>
@@ -61,15 +55,9 @@ public sealed partial class RaftAdmin
     /// <param name="timeout">How long to wait for an answer. A node with many streams answers in several pages.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
     /// <exception cref="NodeUnreachableException">The node did not answer in time, or refused.</exception>
-    public async Task<IReadOnlyList<string>> GetStatusAsync(
-        string nodeAddress,
-        string systemName,
-        TimeSpan timeout,
-        CancellationToken cancellationToken = default)
-    {
-        await ReachAsync(nodeAddress, systemName, timeout, "", cancellationToken).ConfigureAwait(false);
-        return await ReadPagesAsync(nodeAddress, systemName, AdminRequest.Status, timeout, cancellationToken).ConfigureAwait(false);
-    }
+    public Task<IReadOnlyList<string>> GetStatusAsync(
+        string nodeAddress, string systemName, TimeSpan timeout, CancellationToken cancellationToken = default) =>
+        Channel.GetStatusAsync(nodeAddress, systemName, timeout, cancellationToken);
 
     /// <summary>Makes any node of the cluster run <see cref="RaftStreams.FinalizeDeploymentAsync"/>.</summary>
     /// <param name="nodeAddress">Where the node listens: <c>host:port</c>, or a full address with protocol and system name.</param>
@@ -81,151 +69,118 @@ public sealed partial class RaftAdmin
         string nodeAddress, string systemName, TimeSpan timeout, CancellationToken cancellationToken = default)
     {
         string verb = $"{AdminCommands.FinalizeDeployment} within {MembershipWords.Milliseconds(timeout)}";
-        using OperatorAnswerReader answer = await AskAsync(nodeAddress, systemName, verb, timeout, cancellationToken).ConfigureAwait(false);
-        return answer.Repair();
+        return (await Channel.AskAsync(nodeAddress, systemName, verb, timeout, cancellationToken).ConfigureAwait(false)).AsRepair();
     }
 
-    /// <summary>For the delays of a procedure that asks repeatedly.</summary>
-    internal TimeProvider Time => ITimerSource.Of(_system.Scheduler);
-
-    /// <summary>The status for whatever polls: the node computes no state hash, unless its release always does.</summary>
-    internal async Task<IReadOnlyList<string>> ProbeAsync(
-        string nodeAddress, string systemName, TimeSpan timeout, CancellationToken cancellationToken)
+    /// <summary>Asks the survivors of a stream how up to date their logs are. Changes nothing.</summary>
+    /// <param name="survivors">Every member that is to remain in the stream, with its address.</param>
+    /// <param name="systemName">The name of the nodes' ActorSystem, when an address does not say.</param>
+    /// <param name="stream">The stream.</param>
+    /// <param name="timeout">How long to wait for each answer.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    public async Task<RecoveryPlan> PlanRecoveryAsync(
+        IReadOnlyDictionary<NodeId, string> survivors,
+        string systemName,
+        StreamId stream,
+        TimeSpan timeout,
+        CancellationToken cancellationToken = default)
     {
-        await ReachAsync(nodeAddress, systemName, timeout, "", cancellationToken).ConfigureAwait(false);
-        try
+        ArgumentNullException.ThrowIfNull(survivors);
+        MemberReport?[] answers = await Task.WhenAll(
+            survivors.Select(s => Channel.FindMemberAsync(s.Value, systemName, stream, s.Key, timeout, cancellationToken)))
+            .ConfigureAwait(false);
+        return RecoveryPlanner.Plan(stream, [.. survivors.Keys.Order()], answers.OfType<MemberReport>());
+    }
+
+    /// <summary>
+    /// Forces a recovery on the most up-to-date survivor; see <see cref="RaftStream.ForceRecoveryAsync"/>. Acknowledged writes may be lost
+    /// permanently. All survivors are asked first. One that does not answer is included anyway, and is stopped if it returns with more of
+    /// the log.
+    /// </summary>
+    /// <param name="survivors">Every member that is to remain in the stream, with its address.</param>
+    /// <param name="systemName">The name of the nodes' ActorSystem, when an address does not say.</param>
+    /// <param name="stream">The stream.</param>
+    /// <param name="timeout">How long to wait for each answer.</param>
+    /// <param name="on">The survivor to force it on; null for the most up-to-date one that answers.</param>
+    /// <param name="acceptShorterLog">True to proceed although another survivor has a more up-to-date log or a higher commit index.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <exception cref="NodeUnreachableException">Nobody answered, or the node does not accept such requests.</exception>
+    public async Task<RecoveryAnswer> RecoverAsync(
+        IReadOnlyDictionary<NodeId, string> survivors,
+        string systemName,
+        StreamId stream,
+        TimeSpan timeout,
+        NodeId? on = null,
+        bool acceptShorterLog = false,
+        CancellationToken cancellationToken = default)
+    {
+        RecoveryPlan plan = await PlanRecoveryAsync(survivors, systemName, stream, timeout, cancellationToken).ConfigureAwait(false);
+        NodeId target = on ?? plan.Furthest;
+        if (!survivors.TryGetValue(target, out string? address))
         {
-            return await ReadPagesAsync(nodeAddress, systemName, AdminRequest.Probe, timeout, cancellationToken).ConfigureAwait(false);
-        }
-        catch (NodeUnreachableException e) when (e.HasAnswered)
-        {
-            return await ReadPagesAsync(nodeAddress, systemName, AdminRequest.Status, timeout, cancellationToken).ConfigureAwait(false);
-        }
-    }
-
-    /// <summary>Asks one node. If it names a leader, it is asked to relay: the leader's address may mean nothing on this network.</summary>
-    internal async Task<OperatorAnswerReader> AskAsync(
-        string nodeAddress, string systemName, string verb, TimeSpan timeout, CancellationToken cancellationToken)
-    {
-        string answer = await AskOnceAsync(nodeAddress, systemName, verb, timeout + AnswerMargin, cancellationToken).ConfigureAwait(false);
-        if (LeaderNamedIn(answer) is { } leader && leader != nodeAddress)
-        {
-            string relay = LeaderRelay.Request(verb, timeout);
-            AdminReply reply =
-                await SendAsync(nodeAddress, systemName, relay, timeout + (2 * AnswerMargin), cancellationToken).ConfigureAwait(false);
-            answer = LeaderRelay.AnswerOf(reply)
-                ?? await FollowLeaderAsync(leader, systemName, verb, timeout, cancellationToken).ConfigureAwait(false);
-        }
-
-        return new OperatorAnswerReader(answer);
-    }
-
-    /// <summary>Asks one node, and the leader directly when that node names it.</summary>
-    internal async Task<string> FollowLeaderAsync(
-        string address, string systemName, string verb, TimeSpan timeout, CancellationToken cancellationToken)
-    {
-        for (int hop = 0; ; hop++)
-        {
-            string answer = await AskOnceAsync(address, systemName, verb, timeout + AnswerMargin, cancellationToken).ConfigureAwait(false);
-            if (LeaderNamedIn(answer) is not { } leader || leader == address || hop == MaxHops)
-            {
-                return answer;
-            }
-
-            address = leader;
-        }
-    }
-
-    private static string? LeaderNamedIn(string answer)
-    {
-        using OperatorAnswerReader reader = new(answer);
-        return reader.WhoCan();
-    }
-
-    private async Task<string> AskOnceAsync(
-        string nodeAddress, string systemName, string verb, TimeSpan timeout, CancellationToken cancellationToken)
-    {
-        AdminReply reply = await SendAsync(nodeAddress, systemName, verb, timeout, cancellationToken).ConfigureAwait(false);
-        return LinesOf(AddressOf(nodeAddress, systemName), reply)[0];
-    }
-
-    /// <summary>Sends a request that may take long. Gives up as soon as the connection or the node is gone.</summary>
-    internal async Task<AdminReply> SendAsync(
-        string nodeAddress, string systemName, string verb, TimeSpan timeout, CancellationToken cancellationToken)
-    {
-        TimeSpan toConnect = timeout < 2 * AnswerMargin ? timeout : 2 * AnswerMargin;
-        Address peer =
-            await ReachAsync(nodeAddress, systemName, toConnect, " The command was not sent.", cancellationToken).ConfigureAwait(false);
-        TaskCompletionSource<AdminReply> answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        _system.ActorOf(AdminQuestion.Props(SupervisorAt(peer.ToString()), peer, verb, timeout, answer));
-        return await answer.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
-    }
-
-    /// <summary>Waits until the node answers, or throws with the cause followed by <paramref name="consequence"/>.</summary>
-    private async Task<Address> ReachAsync(
-        string nodeAddress, string systemName, TimeSpan timeout, string consequence, CancellationToken cancellationToken)
-    {
-        string address = AddressOf(nodeAddress, systemName);
-        if (!PeerAddress.IsValid(address))
-        {
-            throw new NodeUnreachableException($"'{nodeAddress}' is not the address of a node: it is host:port, or akka.tcp://system@host:port.");
+            throw new NodeUnreachableException(
+                "No voter among the survivors answered and can serve: there is no member to force the recovery on.");
         }
 
-        Address own = ((ExtendedActorSystem)_system).Provider.DefaultAddress;
-        Address peer = PeerAddress.Resolve(address, own);
-        string? problem = (own.Protocol, peer.Protocol) switch
-        {
-            ("akka.tcp", "akka.ssl.tcp") => $"{peer} requires TLS, which this side is not configured for.",
-            ("akka.ssl.tcp", "akka.tcp") => $"{peer} is an address without TLS, and this side uses TLS.",
-            _ => await NodeProbe.RunAsync(_system, peer, timeout, _names).WaitAsync(cancellationToken).ConfigureAwait(false),
-        };
-        return problem is null ? peer : throw new NodeUnreachableException(problem + consequence);
+        // An older target takes reports only in the older form.
+        bool isOlder = plan.Reports.Any(r => r.IsOlderRelease);
+        SurvivorReport[] others = [.. plan.Reports.Where(r => r.Id != target).Select(r => r with { IsOlderRelease = isOlder })];
+        string how = acceptShorterLog ? "shorter" : "strict";
+        string verb = $"{AdminCommands.Recover} {stream} {RecoveryWords.Write(plan.Survivors)} {RecoveryWords.Write(others)} {how}";
+
+        // The members may have moved since the log named their addresses: they are where they answered.
+        MemberReport? status =
+            await Channel.FindMemberAsync(address, systemName, stream, target, timeout, cancellationToken).ConfigureAwait(false);
+        verb = status is { TakesRecoveryAddresses: false } ? verb : $"{verb} {RecoveryWords.Write(survivors)}";
+        string line = await Channel.AskOnceAsync(
+            address, systemName, $"{verb} {AdminCommands.LossAccepted}", timeout, cancellationToken).ConfigureAwait(false);
+        return OperatorAnswer.Read(line).AsRecovery();
     }
 
-    private async Task<IReadOnlyList<string>> ReadPagesAsync(
-        string nodeAddress, string systemName, string verb, TimeSpan timeout, CancellationToken cancellationToken)
+    /// <summary>
+    /// Backs up a running cluster through any of its nodes, to a file on this host. The file holds every write that was acknowledged
+    /// before the call. <see cref="RaftBackup"/> verifies and restores it.
+    /// </summary>
+    /// <param name="nodeAddress">Where the node listens: <c>host:port</c>, or a full address with protocol and system name.</param>
+    /// <param name="systemName">The name of the node's ActorSystem, when the address does not say.</param>
+    /// <param name="path">The file, as for <see cref="RaftBackup.WriteAsync"/>.</param>
+    /// <param name="streams">Streams that the node runs; null for all streams of the cluster, wherever they run.</param>
+    /// <param name="timeout">How long the node may be silent; null for 30 seconds. The backup as a whole may take any time.</param>
+    /// <param name="progress">Called after each megabyte or less.</param>
+    /// <param name="cancellationToken">Cancels the backup and deletes what was written.</param>
+    /// <exception cref="NodeUnreachableException">The node did not answer, or does not allow backups.</exception>
+    /// <exception cref="BackupException">As for <see cref="RaftBackup.WriteAsync"/>.</exception>
+    public Task<IReadOnlyList<StreamBackup>> BackupAsync(
+        string nodeAddress,
+        string systemName,
+        string path,
+        IEnumerable<StreamId>? streams = null,
+        TimeSpan? timeout = null,
+        IProgress<BackupProgress>? progress = null,
+        CancellationToken cancellationToken = default) =>
+        DownloadBackupAsync(nodeAddress, systemName, path, streams, timeout, progress, null, cancellationToken);
+
+    /// <summary><see cref="BackupAsync"/> with a listener for <see cref="BackupSource.OnCopying"/>.</summary>
+    internal Task<IReadOnlyList<StreamBackup>> DownloadBackupAsync(
+        string nodeAddress,
+        string systemName,
+        string path,
+        IEnumerable<StreamId>? streams,
+        TimeSpan? timeout,
+        IProgress<BackupProgress>? progress,
+        Action<string?>? onCopying,
+        CancellationToken cancellationToken)
     {
-        List<string> all = [];
-        StreamId? next = null;
-        do
-        {
-            string request = next is { } stream ? $"{verb} {stream}" : verb;
-            all.AddRange(await AskStatusAsync(nodeAddress, systemName, request, timeout, cancellationToken).ConfigureAwait(false));
-            next = StatusPages.TakeNext(all);
-        }
-        while (next is not null);
-        return all;
-    }
+        ArgumentException.ThrowIfNullOrEmpty(nodeAddress);
+        ArgumentException.ThrowIfNullOrEmpty(path);
+        StreamId[]? chosen = streams?.ToArray();
+        TimeSpan wait = timeout ?? BackupTimeout;
+        return BackupFile.SaveAsync(path, DownloadAsync, progress, cancellationToken);
 
-    private async Task<IReadOnlyList<string>> AskStatusAsync(
-        string nodeAddress, string systemName, string verb, TimeSpan timeout, CancellationToken cancellationToken)
-    {
-        string address = AddressOf(nodeAddress, systemName);
-        try
+        async Task DownloadAsync(PipeWriter to, CancellationToken token)
         {
-            AdminReply reply = await SupervisorAt(address)
-                .AskWithin<AdminReply>(new AdminRequest(verb), timeout, _system, cancellationToken).ConfigureAwait(false);
-            return LinesOf(address, reply);
-        }
-        catch (AskTimeoutException e)
-        {
-            throw new NodeUnreachableException($"{address} did not answer within {timeout.TotalSeconds:0.#} s.", e);
+            Address node = await Channel.ReachAsync(nodeAddress, systemName, wait, "", token).ConfigureAwait(false);
+            await new BackupDownload(Channel.System, node, wait, onCopying).RunAsync(chosen, to, token).ConfigureAwait(false);
         }
     }
-
-    /// <summary>Nodes speak the protocol that this one speaks: with TLS, addresses begin with akka.ssl.tcp.</summary>
-    private string AddressOf(string nodeAddress, string systemName)
-    {
-        string own = ((ExtendedActorSystem)_system).Provider.DefaultAddress.Protocol;
-        string address = nodeAddress.Contains("://", StringComparison.Ordinal)
-            ? nodeAddress
-            : $"{(own == "akka" ? "akka.tcp" : own)}://{systemName}@{nodeAddress}";
-        return systemName == Endpoint.AnySystem ? _names.SpellingOf(address) : address;
-    }
-
-    private static IReadOnlyList<string> LinesOf(string address, AdminReply reply) =>
-        reply.Accepted ? reply.Lines
-        : throw new NodeUnreachableException($"{address} refused: {string.Join(" ", reply.Lines)}") { HasAnswered = true };
-
-    private ActorSelection SupervisorAt(string address) => _system.ActorSelection($"{address}/user/raft");
 }

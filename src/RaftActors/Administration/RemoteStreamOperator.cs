@@ -6,13 +6,13 @@ namespace RaftActors.Administration;
 /// <summary>
 /// A stream on another node, for operators: each request is a line of words (<see cref="AdminCommands"/>), its answer a JSON object.
 /// </summary>
-/// <param name="admin">Who asks.</param>
+/// <param name="channel">Who asks.</param>
 /// <param name="node">Where the node listens.</param>
 /// <param name="system">The name of its ActorSystem.</param>
 /// <param name="stream">The stream.</param>
 /// <param name="defaultTimeout">How long to wait for an answer in calls without a timeout of their own; null for the default.</param>
 internal sealed class RemoteStreamOperator(
-    RaftAdmin admin, string node, string system, StreamId stream, TimeSpan? defaultTimeout) : IStreamOperator
+    AdminChannel channel, string node, string system, StreamId stream, TimeSpan? defaultTimeout) : IStreamOperator
 {
     // A new member has to catch up first.
     private static readonly TimeSpan ForMembers = TimeSpan.FromMinutes(1);
@@ -24,27 +24,27 @@ internal sealed class RemoteStreamOperator(
     {
         ArgumentNullException.ThrowIfNull(change);
         TimeSpan wait = timeout ?? defaultTimeout ?? ForMembers;
-        return AskAsync(MembershipWords.Write(stream, change, wait), static a => a.Membership(), cancellationToken, wait);
+        return AskAsync(MembershipWords.Write(stream, change, wait), static a => a.AsMembership(), cancellationToken, wait);
     }
 
     public Task<TransferAnswer> TransferLeadershipAsync(NodeId target, TimeSpan? timeout, CancellationToken cancellationToken)
     {
         TimeSpan wait = timeout ?? defaultTimeout ?? Usual;
         string words = $"{AdminCommands.Transfer} {stream} {target.Value} {MembershipWords.Milliseconds(wait)}";
-        return AskAsync(words, static a => a.Transfer(), cancellationToken, wait);
+        return AskAsync(words, static a => a.AsTransfer(), cancellationToken, wait);
     }
 
     public Task<PauseAnswer> PauseReplicationAsync(NodeId peer, TimeSpan duration, CancellationToken cancellationToken)
     {
         long milliseconds = (long)Math.Clamp(duration.TotalMilliseconds, 0, int.MaxValue);
-        return AskAsync($"{AdminCommands.Pause} {stream} {peer.Value} {milliseconds}", a => a.Pause(peer, duration), cancellationToken);
+        return AskAsync($"{AdminCommands.Pause} {stream} {peer.Value} {milliseconds}", a => a.AsPause(peer, duration), cancellationToken);
     }
 
     public Task<SnapshotAnswer> TakeSnapshotAsync(CancellationToken cancellationToken) =>
-        AskAsync($"{AdminCommands.Snapshot} {stream}", static a => a.Snapshot(), cancellationToken);
+        AskAsync($"{AdminCommands.Snapshot} {stream}", static a => a.AsSnapshot(), cancellationToken);
 
     public Task<TruncateAnswer> TruncateLogAsync(LogIndex firstKept, CancellationToken cancellationToken) =>
-        AskAsync($"{AdminCommands.Truncate} {stream} {firstKept}", static a => a.Truncation(), cancellationToken);
+        AskAsync($"{AdminCommands.Truncate} {stream} {firstKept}", static a => a.AsTruncation(), cancellationToken);
 
     public Task TuneAsync(RaftTuning tuning, CancellationToken cancellationToken) =>
         DoAsync($"{AdminCommands.Tune} {stream} {JsonSerializer.Serialize(tuning)}", cancellationToken);
@@ -60,25 +60,20 @@ internal sealed class RemoteStreamOperator(
     public Task StepDownAsync(CancellationToken cancellationToken) => DoAsync($"{AdminCommands.StepDown} {stream}", cancellationToken);
 
     public Task<RepairAnswer> SkipEntryAsync(LogIndex index, bool confirm, CancellationToken cancellationToken) =>
-        AskAsync($"{AdminCommands.Skip} {stream} {index} {(confirm ? "confirmed" : "show")}", static a => a.Repair(), cancellationToken);
+        AskAsync($"{AdminCommands.Skip} {stream} {index} {(confirm ? "confirmed" : "show")}", static a => a.AsRepair(), cancellationToken);
 
     /// <inheritdoc cref="RaftStream.SkipAllAsync"/>
     public Task<RepairAnswer> SkipAllAsync(LogIndex index, string confirmation, CancellationToken cancellationToken) =>
-        AskAsync($"{AdminCommands.Skip} {stream} {index} all {confirmation}".TrimEnd(), static a => a.Repair(), cancellationToken);
+        AskAsync($"{AdminCommands.Skip} {stream} {index} all {confirmation}".TrimEnd(), static a => a.AsRepair(), cancellationToken);
 
     public Task<RepairAnswer> RebuildAsync(TimeSpan? timeout, CancellationToken cancellationToken)
     {
         TimeSpan wait = timeout ?? RebuildRequest.DefaultTimeout;
-        return AskAsync($"{AdminCommands.Rebuild} {stream} {MembershipWords.Milliseconds(wait)}", a => a.Repair(), cancellationToken, wait);
+        return AskAsync($"{AdminCommands.Rebuild} {stream} {MembershipWords.Milliseconds(wait)}", a => a.AsRepair(), cancellationToken, wait);
     }
 
     private Task DoAsync(string words, CancellationToken cancellationToken) => AskAsync(words, static _ => true, cancellationToken);
 
-    private async Task<T> AskAsync<T>(
-        string words, Func<OperatorAnswerReader, T> read, CancellationToken cancellationToken, TimeSpan? wait = null)
-    {
-        using OperatorAnswerReader answer = await admin.AskAsync(
-            node, system, words, wait ?? defaultTimeout ?? Usual, cancellationToken).ConfigureAwait(false);
-        return read(answer);
-    }
+    private async Task<T> AskAsync<T>(string words, Func<OperatorAnswer, T> read, CancellationToken token, TimeSpan? wait = null) =>
+        read(await channel.AskAsync(node, system, words, wait ?? defaultTimeout ?? Usual, token).ConfigureAwait(false));
 }

@@ -28,8 +28,8 @@ public sealed class ProbeCostSpec
 
         await cluster.ReadyAsync();
         await ScrapeAsync();
-        IReadOnlyList<string> lines = await MemberReport.FetchAsync(
-            new RaftAdmin(cluster.System(1)), cluster.Address(1), HostCluster.SystemName, Poll.Limit, default);
+        IReadOnlyList<string> lines = await new RaftAdmin(cluster.System(1)).Channel.ProbeAsync(
+            cluster.Address(1), HostCluster.SystemName, Poll.Limit, default);
 
         Assert.Equal((3, 0), (lines.Count, calls.Hashes));
         await Poll.UntilAsync(() => stream.Stream.GetStatusAsync(), _ => calls.Hashes > 0);

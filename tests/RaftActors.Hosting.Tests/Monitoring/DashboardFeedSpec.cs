@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
+using RaftActors.Administration;
 using RaftActors.Hosting.Dashboard;
 
 namespace RaftActors.Hosting.Tests.Monitoring;
@@ -111,6 +112,6 @@ public sealed class DashboardFeedSpec
         Leader = 1,
         Health = "healthy",
         Commit = stream,
-        Membership = new MembersReport([1, 2, 3], [], []),
+        Membership = new MembersReport([1, 2, 3], [], [], []),
     };
 }

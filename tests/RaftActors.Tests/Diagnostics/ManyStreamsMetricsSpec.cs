@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using OpenTelemetry;
 using OpenTelemetry.Metrics;
+using RaftActors.Administration;
 using RaftActors.Configuration;
 using RaftActors.Features.Tables;
 using RaftActors.Internal.Diagnostics;
@@ -70,7 +71,7 @@ public sealed class ManyStreamsMetricsSpec : IDisposable
         {
             (instruments, _members) = (_exporter.Instruments.Count, Tenants(1, 10_000, outage));
             all = Collect();
-            Assert.Equal(Names(_members), Streams(all["raftactors.health"], 1, StreamStatusJson.WordFor(outage)));
+            Assert.Equal(Names(_members), Streams(all["raftactors.health"], 1, MemberReport.WordFor(outage)));
             Assert.Equal(Names(_members), Streams(all["raftactors.ready"], 0));
             Assert.Equal(Names(_members), Streams(all["raftactors.role"], 0, "leader"));
             Assert.Equal(10_000, Assert.Single(all["raftactors.streams"], p => p.Value > 0).Value);

@@ -57,9 +57,9 @@ public sealed class OperatorWordsSpec
     [Fact]
     public void Answer_of_an_older_node_must_say_who_is_a_member()
     {
-        using OperatorAnswerReader answer = new("""{"outcome":"done","index":9,"membership":"voters 1,2,3 learners 4 loggers 3"}""");
+        OperatorAnswer answer = OperatorAnswer.Read("""{"outcome":"done","index":9,"membership":"voters 1,2,3 learners 4 loggers 3"}""");
 
-        MembershipCommitted committed = Assert.IsType<MembershipCommitted>(answer.Membership());
+        MembershipCommitted committed = Assert.IsType<MembershipCommitted>(answer.AsMembership());
 
         Assert.Equal((new LogIndex(9), "voters 1,2,3 learners 4 loggers 3"), (committed.Index, committed.Membership.ToString()));
     }

@@ -46,7 +46,7 @@ internal sealed class ClusterSurvey(ActorSystem system, RaftStreams? local, Addr
     /// <exception cref="NodeUnreachableException">The node that a tool was given does not answer.</exception>
     public async Task RefreshAsync(CancellationToken cancellation)
     {
-        RaftAdmin admin = new(system);
+        AdminChannel admin = new(system);
         SurveyedReplica[] own = await (local is null ? AskAsync(admin, first, cancellation) : AskSelfAsync(local, cancellation))
             .ConfigureAwait(false);
         NodeId self = local?.NodeId ?? own.FirstOrDefault()?.Node ?? NodeId.None;
@@ -61,9 +61,7 @@ internal sealed class ClusterSurvey(ActorSystem system, RaftStreams? local, Addr
             }
         }
 
-        _replicas = own.Concat(answers.SelectMany(a => a.Replicas)).GroupBy(r => r.Stream).ToDictionary(stream => stream.Key, stream =>
-            stream.Select(r => r with { SeemsToHaveQuorum = r.HasLeader && stream.Count() >= r.Quorum })
-                .OrderBy(r => (!r.SeemsToHaveQuorum, r.Rank)).ToArray());
+        _replicas = own.Concat(answers.SelectMany(a => a.Replicas)).GroupBy(r => r.Stream).ToDictionary(stream => stream.Key, Ranked);
     }
 
     /// <summary>Writes a backup of this one replica.</summary>
@@ -72,11 +70,19 @@ internal sealed class ClusterSurvey(ActorSystem system, RaftStreams? local, Addr
             ? new BackupDownload(system, node, timeout, onCopying).RunAsync([replica.Stream], to, cancellation)
             : local!.Backups.Source([replica.Stream], onCopying).WriteAsync(to, cancellation);
 
+    private static SurveyedReplica[] Ranked(IEnumerable<SurveyedReplica> replicas)
+    {
+        HashSet<uint> answering = [.. replicas.Select(r => r.Report.NodeId)];
+        return [.. replicas
+            .Select(r => r with { SeemsToHaveQuorum = r.Report.Leader != 0 && r.Report.Membership.ToleratedFailures(answering) >= 0 })
+            .OrderBy(r => (!r.SeemsToHaveQuorum, r.Rank))];
+    }
+
     // An address may have passed to a node of another cluster, for instance the one that this cluster was restored from.
     private static bool IsForeign(SurveyedReplica[] theirs, SurveyedReplica[] own)
     {
-        bool[] agree = [.. theirs.Where(r => r.Identity is not null)
-            .Join(own.Where(r => r.Identity is not null), r => r.Stream, r => r.Stream, (a, b) => a.Identity == b.Identity)];
+        bool[] agree = [.. theirs.Where(r => r.Report.HasIdentity)
+            .Join(own.Where(r => r.Report.HasIdentity), r => r.Stream, r => r.Stream, (a, b) => a.Report.Identity == b.Report.Identity)];
         return agree.Length > 0 && !agree.Contains(true);
     }
 
@@ -88,11 +94,11 @@ internal sealed class ClusterSurvey(ActorSystem system, RaftStreams? local, Addr
         Learn(streams.Settings.Nodes.Select(n => new Member(n.Key, MemberKind.Voter, n.Value)));
         Learn(streams.All.Where(s => s.Definition.IsDeclared).SelectMany(s => s.Definition.Members));
         Learn(all.SelectMany(s => s.Membership.Members).Distinct());
-        return [.. all.Select(s => SurveyedReplica.Read(StreamStatusJson.Write(s), null))];
+        return [.. all.Select(s => new SurveyedReplica(MemberReport.Of(s), null))];
     }
 
     private async Task<(SurveyedReplica[], string?)> AskAsync(
-        RaftAdmin admin, List<Address> addresses, SurveyedReplica[] own, CancellationToken cancellation)
+        AdminChannel admin, List<Address> addresses, SurveyedReplica[] own, CancellationToken cancellation)
     {
         string? problem = null;
         foreach (Address address in addresses)
@@ -116,9 +122,9 @@ internal sealed class ClusterSurvey(ActorSystem system, RaftStreams? local, Addr
         return ([], problem);
     }
 
-    private async Task<SurveyedReplica[]> AskAsync(RaftAdmin admin, Address node, CancellationToken cancellation)
+    private async Task<SurveyedReplica[]> AskAsync(AdminChannel admin, Address node, CancellationToken cancellation)
     {
         IReadOnlyList<string> lines = await admin.ProbeAsync(node.ToString(), node.System, timeout, cancellation).ConfigureAwait(false);
-        return [.. lines.Select(line => SurveyedReplica.Read(line, node))];
+        return [.. lines.Select(line => new SurveyedReplica(OperatorJson.Read<MemberReport>(line), node))];
     }
 }

@@ -41,4 +41,7 @@ internal static class SqliteDatabase
 
         return "";
     }
+
+    /// <summary>SQLite creates a missing file, but not its folder.</summary>
+    public static void CreateFolderOf(string file) => Disk.DiskSync.CreateFolder(Path.GetDirectoryName(file)!);
 }

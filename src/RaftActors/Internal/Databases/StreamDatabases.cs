@@ -92,7 +92,7 @@ internal sealed class StreamDatabases(ActorSystem system, RaftSettings settings)
 
     private static async Task<SqliteFileLock> LockAsync(string file, CancellationToken cancellationToken)
     {
-        Disk.DiskSync.CreateFolder(Path.GetDirectoryName(file)!);
+        SqliteDatabase.CreateFolderOf(file);
         for (TimeSpan waited = TimeSpan.Zero; ; waited += LockRetry)
         {
             try

@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using RaftActors.Administration;
 using RaftActors.Features.Tables;
 using RaftActors.Internal.MemberState;
 using Tag = System.Collections.Generic.KeyValuePair<string, object?>;
@@ -16,7 +17,7 @@ internal sealed class StatusGauges
         [.. Enum.GetValues<Role>().Select(r => (r, new Tag("raftactors.role", ProposalMeasure.Snake(r.ToString()))))];
 
     private static readonly (StreamHealth Health, Tag Tag)[] HealthTags =
-        [.. Enum.GetValues<StreamHealth>().Select(h => (h, new Tag("raftactors.health", StreamStatusJson.WordFor(h))))];
+        [.. Enum.GetValues<StreamHealth>().Select(h => (h, new Tag("raftactors.health", MemberReport.WordFor(h))))];
 
     private readonly MeterParts _meters;
     private readonly Func<IEnumerable<WatchedMember>> _members;

@@ -1,28 +1,29 @@
-namespace RaftActors.Hosting.Dashboard;
+namespace RaftActors.Administration;
 
 /// <summary>The membership in a <see cref="MemberReport"/>. The voters include the log-only members.</summary>
-internal readonly record struct MembersReport(uint[]? Voters, uint[]? Learners, uint[]? Loggers)
+/// <remarks>The outgoing voters are those of the previous membership, while a joint change is under way.</remarks>
+internal readonly record struct MembersReport(uint[]? Voters, uint[]? Outgoing, uint[]? Learners, uint[]? Loggers)
 {
-    /// <summary>The voters of the previous membership, while a joint change is under way.</summary>
-    public uint[]? Outgoing { get; init; }
-
     public int CommitQuorum { get; init; }
 
     public int ElectionQuorum { get; init; }
 
     public int[]? RequiredGroups { get; init; }
 
+    /// <summary>Left out by a forced recovery.</summary>
+    public uint[]? Excluded { get; init; }
+
     /// <summary>The group of each member that has one.</summary>
     public Dictionary<uint, int>? Groups { get; init; }
 
-    public IEnumerable<uint> All => (Voters ?? []).Union(Outgoing ?? []).Union(Learners ?? []).Union(Loggers ?? []).Order();
+    internal IEnumerable<uint> All => (Voters ?? []).Union(Outgoing ?? []).Union(Learners ?? []).Union(Loggers ?? []).Order();
 
-    public static MembersReport Of(StreamMembership m) => new(Ids(m.Voters), Ids(m.Learners), Ids(m.Loggers))
+    public static MembersReport Of(StreamMembership m) => new(Ids(m.Voters), Ids(m.OutgoingVoters), Ids(m.Learners), Ids(m.Loggers))
     {
-        Outgoing = Ids(m.OutgoingVoters),
         CommitQuorum = m.Quorum.CommitSize(m.Voters.Length),
         ElectionQuorum = m.Quorum.ElectionSize(m.Voters.Length),
         RequiredGroups = [.. m.Quorum.RequiredGroups],
+        Excluded = Ids(m.Recovery?.Excluded.Select(member => member.Id) ?? []),
         Groups = m.Members.Where(member => member.Group != 0).ToDictionary(member => member.Id.Value, member => member.Group),
     };
 
