@@ -223,6 +223,8 @@ public sealed partial class RaftStreams : IExtension
 
     internal BackupRequests Backups { get; }
 
+    internal ExtendedActorSystem ActorSystem => _system;
+
     internal bool IsShuttingDown => _isShuttingDown;
 
     /// <summary>

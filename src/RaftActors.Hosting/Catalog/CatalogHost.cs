@@ -56,7 +56,7 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
     {
         // A mistake should stop the deployment, not the first tenant.
         Link.Streams.Settings.ForStream(_settings, $"catalog {Link.Name}.settings");
-        Link.Register(_stateMachine(), () => WhyNotReady, words => CatalogRequests.TryRunAsync(this, words));
+        Link.Register(_stateMachine(), () => WhyNotReady, node => BeginDrainAsync(node, CancellationToken.None));
         return Task.CompletedTask;
     }
 

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Text;
 using Akka.Actor;
 using Akka.Event;
-using RaftActors.Administration;
 using RaftActors.Configuration;
 using RaftActors.Features.Versions;
 using RaftActors.Hosting.Leaders;
@@ -54,9 +53,9 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
     /// <summary>Makes the catalog known to the runtime, before its stream starts.</summary>
     /// <param name="sample">A state machine of its streams, to learn the build from. It is shut down.</param>
     /// <param name="whyNotReady">Null once this node has started its replicas.</param>
-    /// <param name="answerOperator">See <see cref="CatalogRequests"/>.</param>
+    /// <param name="beginDrain">See <see cref="LocalCatalog.BeginDrain"/>.</param>
     /// <exception cref="RaftConfigurationException">A stream or another catalog has one of this catalog's ids.</exception>
-    public void Register(IStateMachine sample, Func<string?> whyNotReady, Func<string[], Task<AdminReply?>> answerOperator)
+    public void Register(IStateMachine sample, Func<string?> whyNotReady, Func<NodeId, Task<int>> beginDrain)
     {
         Build build = sample is ITypedMachine typed
             ? new Build(sample.StateMachineVersion, LogRules.CurrentFormat, typed.Finalized.Schema.Bytes)
@@ -64,7 +63,7 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
         sample.OnShutdown();
         CatalogKey key = CatalogBackups.KeyOf(name, FirstId);
         LocalCatalogs catalogs = Streams.Environment.Catalogs;
-        catalogs.Add(new LocalCatalog(key, build, whyNotReady, IsDrained, answerOperator));
+        catalogs.Add(new LocalCatalog(key, build, whyNotReady, IsDrained, beginDrain));
 
         // Streams of the HOCON configuration may still be starting.
         foreach (StreamId id in Streams.Settings.Streams.Select(s => s.Id).Union(Streams.Streams).Where(key.Contains))

@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using RaftActors.Hosting.Catalog;
 using RaftActors.Node.Watching;
 using RaftActors.Protocol;
 
@@ -32,7 +31,7 @@ internal static class AllStreams
         TimeSpan wait = timeout < StatusTimeout ? timeout : StatusTimeout;
         IReadOnlyList<string> status = await admin.GetStatusAsync(node, system, wait, cancellationToken).ConfigureAwait(false);
         (uint First, uint Last, string Name)[] catalogs =
-            await new CatalogAdmin(admin, node, system, wait).ListAsync(cancellationToken).ConfigureAwait(false);
+            await new CatalogAdmin(admin.Channel, node, system, wait).ListAsync(cancellationToken).ConfigureAwait(false);
         return
         [
             .. MemberReport.ReadAll(status).DistinctBy(r => r.StreamId)
@@ -45,7 +44,7 @@ internal static class AllStreams
         RaftAdmin admin, string node, string system, TimeSpan timeout, CancellationToken cancellationToken)
     {
         Dictionary<uint, string> addresses =
-            await new CatalogAdmin(admin, node, system, timeout).AddressesAsync(cancellationToken).ConfigureAwait(false);
+            await new CatalogAdmin(admin.Channel, node, system, timeout).AddressesAsync(cancellationToken).ConfigureAwait(false);
         MemberReport[]?[] reports = await Task.WhenAll(addresses.Select(n => AskAsync(n.Key, n.Value))).ConfigureAwait(false);
         return (new Outage(addresses.Keys.Zip(reports).ToDictionary()), addresses);
 

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
-using RaftActors.Hosting.Catalog;
 using RaftActors.Protocol;
 
 namespace RaftActors.Node.Commands;
@@ -116,7 +115,7 @@ internal sealed class NodesCommand(RaftAdmin admin, string node, string system, 
         }
 
         MemberReport[] streams = [.. declared.Where(stream => stream.Membership.All.Contains(old))];
-        CatalogAdmin catalogs = new(admin, node, system, timeout);
+        CatalogAdmin catalogs = new(admin.Channel, node, system, timeout);
         (uint First, uint Last, string Name)[] ranges = await catalogs.ListAsync(token).ConfigureAwait(false);
         if (streams.Length == 0 && ranges.Length == 0)
         {

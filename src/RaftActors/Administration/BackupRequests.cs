@@ -63,12 +63,12 @@ internal sealed class BackupRequests(ActorSystem system, RaftStreams streams)
         {
             return words switch
             {
-                [_, "begin", All or Cluster] => Open(onCopying =>
-                    new ClusterBackup(system, streams) { MayHaveGaps = words[2] == Cluster, OnCopying = onCopying }.WriteAsync),
-                [_, "begin", var list] when TryReadIds(list) is { } ids => Open(onCopying => Source(ids, onCopying).WriteAsync),
-                [_, "read", var id, var size] when int.TryParse(size, CultureInfo.InvariantCulture, out int bytes) && bytes > 0 =>
+                ["begin", All or Cluster] => Open(onCopying =>
+                    new ClusterBackup(system, streams) { MayHaveGaps = words[1] == Cluster, OnCopying = onCopying }.WriteAsync),
+                ["begin", var list] when TryReadIds(list) is { } ids => Open(onCopying => Source(ids, onCopying).WriteAsync),
+                ["read", var id, var size] when int.TryParse(size, CultureInfo.InvariantCulture, out int bytes) && bytes > 0 =>
                     await ReadAsync(id, bytes).ConfigureAwait(false),
-                [_, "end", var id] => Close(id),
+                ["end", var id] => Close(id),
                 _ => new AdminReply(false, [$"allowed: {Verb} begin cluster|all|STREAM,..; {Verb} read ID BYTES; {Verb} end ID"]),
             };
         }

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Akka.Actor;
 
 namespace RaftActors.Administration;
@@ -9,19 +8,11 @@ namespace RaftActors.Administration;
 /// </summary>
 internal static class LeaderRelay
 {
-    private const string Verb = "relay";
+    public const string Verb = "relay";
     private const string Refused = "refused";
     private const string Silent = "silent";
 
     public static string Request(string verb, TimeSpan timeout) => $"{Verb} {MembershipWords.Milliseconds(timeout)} {verb}";
-
-    /// <summary>Relays the request if it asks for that, and otherwise runs it on this node.</summary>
-    public static Task<AdminReply> RelayOrRunAsync(ExtendedActorSystem system, RaftStreams streams, string request) =>
-        request.Split(' ', 3) is [Verb, var time, var verb]
-        && int.TryParse(time, NumberStyles.None, CultureInfo.InvariantCulture, out int milliseconds)
-        && !verb.StartsWith(Verb, StringComparison.Ordinal)
-            ? RunAsync(system, verb, TimeSpan.FromMilliseconds(milliseconds))
-            : AdminCommands.RunAsync(streams, request);
 
     /// <summary>The leader's answer; null if the node is of a release that does not relay.</summary>
     /// <exception cref="NodeUnreachableException">The leader refused, or did not answer the node.</exception>
@@ -32,7 +23,7 @@ internal static class LeaderRelay
         _ => reply.Lines[0],
     };
 
-    private static async Task<AdminReply> RunAsync(ExtendedActorSystem system, string verb, TimeSpan timeout)
+    public static async Task<AdminReply> RunAsync(ExtendedActorSystem system, string verb, TimeSpan timeout)
     {
         try
         {

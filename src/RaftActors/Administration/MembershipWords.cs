@@ -11,16 +11,11 @@ namespace RaftActors.Administration;
 /// </summary>
 internal static class MembershipWords
 {
-    public const string Usage =
-        "member-add STREAM ID KIND ADDRESS PRIORITY [GROUP] MS; member-remove STREAM ID MS; "
-        + "member-change STREAM ID KIND PRIORITY|- [GROUP|-] MS; member-replace STREAM ID:KIND:PRIORITY:GROUP:ADDRESS,.. MS; "
-        + "quorum STREAM COMMIT ELECTION GROUP,..|- MS; each but the last may end with quorum=COMMIT/ELECTION/GROUP,..|-";
-
-    private const string Add = "member-add";
-    private const string Remove = "member-remove";
-    private const string ChangeKind = "member-change";
-    private const string Replace = "member-replace";
-    private const string Quorum = "quorum";
+    public const string Add = "member-add";
+    public const string Remove = "member-remove";
+    public const string ChangeKind = "member-change";
+    public const string Replace = "member-replace";
+    public const string Quorum = "quorum";
     private const string WithQuorum = "quorum=";
 
     /// <summary>The request.</summary>

@@ -68,7 +68,7 @@ public sealed partial class RaftAdmin
     public async Task<RepairAnswer> FinalizeDeploymentAsync(
         string nodeAddress, string systemName, TimeSpan timeout, CancellationToken cancellationToken = default)
     {
-        string verb = $"{AdminCommands.FinalizeDeployment} within {MembershipWords.Milliseconds(timeout)}";
+        string verb = $"{AdminVerbs.FinalizeDeployment} within {MembershipWords.Milliseconds(timeout)}";
         return (await Channel.AskAsync(nodeAddress, systemName, verb, timeout, cancellationToken).ConfigureAwait(false)).AsRepair();
     }
 
@@ -126,14 +126,14 @@ public sealed partial class RaftAdmin
         bool isOlder = plan.Reports.Any(r => r.IsOlderRelease);
         SurvivorReport[] others = [.. plan.Reports.Where(r => r.Id != target).Select(r => r with { IsOlderRelease = isOlder })];
         string how = acceptShorterLog ? "shorter" : "strict";
-        string verb = $"{AdminCommands.Recover} {stream} {RecoveryWords.Write(plan.Survivors)} {RecoveryWords.Write(others)} {how}";
+        string verb = $"{AdminVerbs.Recover} {stream} {RecoveryWords.Write(plan.Survivors)} {RecoveryWords.Write(others)} {how}";
 
         // The members may have moved since the log named their addresses: they are where they answered.
         MemberReport? status =
             await Channel.FindMemberAsync(address, systemName, stream, target, timeout, cancellationToken).ConfigureAwait(false);
         verb = status is { TakesRecoveryAddresses: false } ? verb : $"{verb} {RecoveryWords.Write(survivors)}";
         string line = await Channel.AskOnceAsync(
-            address, systemName, $"{verb} {AdminCommands.LossAccepted}", timeout, cancellationToken).ConfigureAwait(false);
+            address, systemName, $"{verb} {AdminVerbs.LossAccepted}", timeout, cancellationToken).ConfigureAwait(false);
         return OperatorAnswer.Read(line).AsRecovery();
     }
 

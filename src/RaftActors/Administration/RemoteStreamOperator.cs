@@ -4,7 +4,7 @@ using RaftActors.Features.Rebuilds;
 namespace RaftActors.Administration;
 
 /// <summary>
-/// A stream on another node, for operators: each request is a line of words (<see cref="AdminCommands"/>), its answer a JSON object.
+/// A stream on another node, for operators: each request is a line of words (<see cref="AdminVerbs"/>), its answer a JSON object.
 /// </summary>
 /// <param name="channel">Who asks.</param>
 /// <param name="node">Where the node listens.</param>
@@ -30,46 +30,46 @@ internal sealed class RemoteStreamOperator(
     public Task<TransferAnswer> TransferLeadershipAsync(NodeId target, TimeSpan? timeout, CancellationToken cancellationToken)
     {
         TimeSpan wait = timeout ?? defaultTimeout ?? Usual;
-        string words = $"{AdminCommands.Transfer} {stream} {target.Value} {MembershipWords.Milliseconds(wait)}";
+        string words = $"{AdminVerbs.Transfer} {stream} {target.Value} {MembershipWords.Milliseconds(wait)}";
         return AskAsync(words, static a => a.AsTransfer(), cancellationToken, wait);
     }
 
     public Task<PauseAnswer> PauseReplicationAsync(NodeId peer, TimeSpan duration, CancellationToken cancellationToken)
     {
         long milliseconds = (long)Math.Clamp(duration.TotalMilliseconds, 0, int.MaxValue);
-        return AskAsync($"{AdminCommands.Pause} {stream} {peer.Value} {milliseconds}", a => a.AsPause(peer, duration), cancellationToken);
+        return AskAsync($"{AdminVerbs.Pause} {stream} {peer.Value} {milliseconds}", a => a.AsPause(peer, duration), cancellationToken);
     }
 
     public Task<SnapshotAnswer> TakeSnapshotAsync(CancellationToken cancellationToken) =>
-        AskAsync($"{AdminCommands.Snapshot} {stream}", static a => a.AsSnapshot(), cancellationToken);
+        AskAsync($"{AdminVerbs.Snapshot} {stream}", static a => a.AsSnapshot(), cancellationToken);
 
     public Task<TruncateAnswer> TruncateLogAsync(LogIndex firstKept, CancellationToken cancellationToken) =>
-        AskAsync($"{AdminCommands.Truncate} {stream} {firstKept}", static a => a.AsTruncation(), cancellationToken);
+        AskAsync($"{AdminVerbs.Truncate} {stream} {firstKept}", static a => a.AsTruncation(), cancellationToken);
 
     public Task TuneAsync(RaftTuning tuning, CancellationToken cancellationToken) =>
-        DoAsync($"{AdminCommands.Tune} {stream} {JsonSerializer.Serialize(tuning)}", cancellationToken);
+        DoAsync($"{AdminVerbs.Tune} {stream} {JsonSerializer.Serialize(tuning)}", cancellationToken);
 
     public Task EnterReadOnlyModeAsync(CancellationToken cancellationToken) =>
-        DoAsync($"{AdminCommands.ReadOnly} {stream} on", cancellationToken);
+        DoAsync($"{AdminVerbs.ReadOnly} {stream} on", cancellationToken);
 
     public Task LeaveReadOnlyModeAsync(CancellationToken cancellationToken) =>
-        DoAsync($"{AdminCommands.ReadOnly} {stream} off", cancellationToken);
+        DoAsync($"{AdminVerbs.ReadOnly} {stream} off", cancellationToken);
 
-    public Task TriggerElectionAsync(CancellationToken cancellationToken) => DoAsync($"{AdminCommands.Elect} {stream}", cancellationToken);
+    public Task TriggerElectionAsync(CancellationToken cancellationToken) => DoAsync($"{AdminVerbs.Elect} {stream}", cancellationToken);
 
-    public Task StepDownAsync(CancellationToken cancellationToken) => DoAsync($"{AdminCommands.StepDown} {stream}", cancellationToken);
+    public Task StepDownAsync(CancellationToken cancellationToken) => DoAsync($"{AdminVerbs.StepDown} {stream}", cancellationToken);
 
     public Task<RepairAnswer> SkipEntryAsync(LogIndex index, bool confirm, CancellationToken cancellationToken) =>
-        AskAsync($"{AdminCommands.Skip} {stream} {index} {(confirm ? "confirmed" : "show")}", static a => a.AsRepair(), cancellationToken);
+        AskAsync($"{AdminVerbs.Skip} {stream} {index} {(confirm ? "confirmed" : "show")}", static a => a.AsRepair(), cancellationToken);
 
     /// <inheritdoc cref="RaftStream.SkipAllAsync"/>
     public Task<RepairAnswer> SkipAllAsync(LogIndex index, string confirmation, CancellationToken cancellationToken) =>
-        AskAsync($"{AdminCommands.Skip} {stream} {index} all {confirmation}".TrimEnd(), static a => a.AsRepair(), cancellationToken);
+        AskAsync($"{AdminVerbs.Skip} {stream} {index} all {confirmation}".TrimEnd(), static a => a.AsRepair(), cancellationToken);
 
     public Task<RepairAnswer> RebuildAsync(TimeSpan? timeout, CancellationToken cancellationToken)
     {
         TimeSpan wait = timeout ?? RebuildRequest.DefaultTimeout;
-        return AskAsync($"{AdminCommands.Rebuild} {stream} {MembershipWords.Milliseconds(wait)}", a => a.AsRepair(), cancellationToken, wait);
+        return AskAsync($"{AdminVerbs.Rebuild} {stream} {MembershipWords.Milliseconds(wait)}", a => a.AsRepair(), cancellationToken, wait);
     }
 
     private Task DoAsync(string words, CancellationToken cancellationToken) => AskAsync(words, static _ => true, cancellationToken);

@@ -19,25 +19,20 @@ internal static class StatusPages
     // Half of what a connection carries by default on either side: the asking one has a limit of its own.
     private const int PageBytes = 120_000;
 
-    /// <summary>Where a request for status begins; null when it is another request.</summary>
-    public static (StreamId First, bool IsProbe)? Start(string request) => request.Split(' ', 2) switch
-    {
-        [AdminRequest.Status or AdminRequest.Probe] and [var verb] => (new StreamId(0), verb == AdminRequest.Probe),
-        [AdminRequest.Status or AdminRequest.Probe, _] and [var verb, var id]
-            when uint.TryParse(id, NumberStyles.None, CultureInfo.InvariantCulture, out uint first) =>
-            (new StreamId(first), verb == AdminRequest.Probe),
-        _ => null,
-    };
+    /// <summary>The page that begins with the stream that the words name, or the first.</summary>
+    public static Task<AdminReply> Read(RaftStreams streams, string[] words, bool withHashes) =>
+        words.Length < 2 && uint.TryParse(words.FirstOrDefault("0"), NumberStyles.None, CultureInfo.InvariantCulture, out uint first)
+            ? ReadAsync(streams, new StreamId(first), withHashes)
+            : AdminVerbs.Malformed;
 
-    /// <summary>The page that begins with this stream.</summary>
-    public static async Task<AdminReply> ReadAsync(RaftStreams streams, StreamId first, bool isProbe, int maxFrameBytes)
+    private static async Task<AdminReply> ReadAsync(RaftStreams streams, StreamId first, bool withHashes)
     {
         RaftStream[] left = [.. streams.All.Where(s => s.Id.Value >= first.Value).OrderBy(s => s.Id)];
-        int room = Math.Min(PageBytes, maxFrameBytes) - BytesOfMarker;
+        int room = Math.Min(PageBytes, streams.Environment.MaxFrameBytes) - BytesOfMarker;
         List<string> lines = [];
         for (int i = 0; i < left.Length; i += StreamsAtATime)
         {
-            IEnumerable<Task<StreamStatus>> asked = left.Skip(i).Take(StreamsAtATime).Select(s => s.RequestStatus(!isProbe).Task);
+            IEnumerable<Task<StreamStatus>> asked = left.Skip(i).Take(StreamsAtATime).Select(s => s.RequestStatus(withHashes).Task);
             foreach (StreamStatus status in await Task.WhenAll(asked).ConfigureAwait(false))
             {
                 string line = StreamStatusJson.Write(status);

@@ -14,7 +14,7 @@ public sealed class CatalogBoundarySpec
         BindingFlags.DeclaredOnly | BindingFlags.Instance | BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic;
 
     private static readonly Type[] Adapters =
-        [typeof(CatalogLink), typeof(StreamRouter), typeof(CatalogBackups), typeof(CatalogRequests), typeof(CatalogAdmin)];
+        [typeof(CatalogLink), typeof(StreamRouter), typeof(CatalogBackups)];
 
     // None of these knows about catalogs. Shorten the list; do not extend it.
     private static readonly string[] Tolerated = ["LogEvents.Event", "RaftStream.get_LeadingTerm", "RaftStream.ProbeAsync"];

@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Akka.Configuration;
-using RaftActors.Administration;
 using RaftActors.Features.Versions;
 using RaftActors.Internal.NodeServices;
 using RaftActors.TestKit;
@@ -140,7 +139,7 @@ internal sealed class Fleet : IDisposable
             Build build = new(_versions.GetValueOrDefault(node, 1), 0, [.. TenantSchema]);
             CatalogKey key = new(CatalogName, Catalog + 1, uint.MaxValue);
             this[node].Environment.Catalogs.Add(
-                new LocalCatalog(key, build, () => null, id => Drained.Contains(id.Value), _ => Task.FromResult<AdminReply?>(null)));
+                new LocalCatalog(key, build, () => null, id => Drained.Contains(id.Value), _ => Task.FromResult(0)));
         }
 
         _ = this[node].StartStreamAsync(new StreamDefinition

@@ -1,4 +1,3 @@
-using RaftActors.Administration;
 using RaftActors.Features.Versions;
 
 namespace RaftActors.Internal.NodeServices;
@@ -11,6 +10,6 @@ namespace RaftActors.Internal.NodeServices;
 /// <param name="Build">This node's build of the tenants' state machine.</param>
 /// <param name="WhyNotReady">Null once this node has started its replicas.</param>
 /// <param name="IsDrained">True for a node that holds no replica and will get none.</param>
-/// <param name="AnswerOperator">Gets the words of an operator's request, and returns null if it does not know it.</param>
+/// <param name="BeginDrain">Starts draining a node unless that has been done, and returns how many replicas remain on it.</param>
 internal sealed record LocalCatalog(
-    CatalogKey Key, Build Build, Func<string?> WhyNotReady, Func<NodeId, bool> IsDrained, Func<string[], Task<AdminReply?>> AnswerOperator);
+    CatalogKey Key, Build Build, Func<string?> WhyNotReady, Func<NodeId, bool> IsDrained, Func<NodeId, Task<int>> BeginDrain);

@@ -120,7 +120,8 @@ internal sealed class RaftSupervisor : UntypedActor
                 (_finalizer ??= Context.ActorOf(FinalizerActor.Props(_streams, _environment), "finalizer")).Forward(message);
                 break;
             case AdminRequest request:
-                Answer(request, Sender);
+                _ = AdminVerbs.RunAsync(_streams, request.Verb)
+                    .PipeTo(Sender, Self, failure: e => new AdminReply(false, [e.GetBaseException().Message]));
                 break;
             default:
                 Unhandled(message);
@@ -245,23 +246,6 @@ internal sealed class RaftSupervisor : UntypedActor
     private static bool MayComeFromStrangers(PeerFrameType type) =>
         type is PeerFrameType.RequestVote or PeerFrameType.AppendEntries or PeerFrameType.SnapshotBlock or PeerFrameType.Fragment or PeerFrameType.RecoveryNotice
             or PeerFrameType.Introduction;
-
-    private void Answer(AdminRequest request, IActorRef asker)
-    {
-        if (StatusPages.Start(request.Verb) is var (first, isProbe))
-        {
-            _ = StatusPages.ReadAsync(_streams, first, isProbe, _environment.MaxFrameBytes)
-                .PipeTo(asker, Self, failure: e => new AdminReply(false, [e.GetBaseException().Message]));
-        }
-        else
-        {
-            string verb = request.Verb;
-            Task<AdminReply> done = _environment.Settings.AdministrationEnabled
-                ? LeaderRelay.RelayOrRunAsync((ExtendedActorSystem)Context.System, _streams, verb)
-                : Task.FromResult(new AdminReply(false, ["administration is disabled on this node (raft-actors.administration.enabled)"]));
-            _ = done.PipeTo(asker, Self, failure: e => new AdminReply(false, [e.GetBaseException().Message]));
-        }
-    }
 
     private void Unknown(PeerFrame frame, in PeerFrameHeader header)
     {
