@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using RaftActors.Hosting.Catalog;
+using RaftActors.Internal.Catalogs;
 
 namespace RaftActors.Hosting;
 

@@ -1,5 +1,5 @@
 using System.Globalization;
-using RaftActors.Hosting.Catalog;
+using RaftActors.Internal.Catalogs;
 
 namespace RaftActors.Hosting;
 
@@ -7,7 +7,7 @@ namespace RaftActors.Hosting;
 public sealed class RaftCatalogOptions
 {
     /// <summary>How many nodes hold each stream, if there are that many. After a change, existing streams grow or shrink.</summary>
-    public int Replicas { get; set; } = 3;
+    public int Replicas { get; set; } = CatalogState.DefaultReplicas;
 
     /// <summary>Creating a stream is refused while the catalog has this many.</summary>
     public int MaxStreams { get; set; } = 10_000;
@@ -27,8 +27,7 @@ public sealed class RaftCatalogOptions
     /// <summary>Like <see cref="RaftNodeOptions.Join"/>, for this catalog only.</summary>
     public bool Join { get; set; }
 
-    // Never the lowest range, where applications number their streams, the one with the catalog's own id, or the one that ends at 2^32.
-    internal uint FirstIdOf(string name) => FirstId ?? ((((RaftStreamOptions.IdOf(name).Value >> 24) + 1) % 254) + 1) << 24;
+    internal uint FirstIdOf(string name) => FirstId ?? CatalogState.DefaultFirstId(name);
 
     internal void Check(string name)
     {

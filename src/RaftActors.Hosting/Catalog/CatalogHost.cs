@@ -4,6 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using RaftActors.Hosting.Problems;
+using RaftActors.Internal.Catalogs;
 
 namespace RaftActors.Hosting.Catalog;
 

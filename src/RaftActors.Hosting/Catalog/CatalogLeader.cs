@@ -1,4 +1,5 @@
-using static RaftActors.Hosting.Catalog.CatalogCommand;
+using RaftActors.Internal.Catalogs;
+using static RaftActors.Internal.Catalogs.CatalogCommand;
 
 namespace RaftActors.Hosting.Catalog;
 

@@ -6,6 +6,7 @@ using RaftActors.Configuration;
 using RaftActors.Features.Versions;
 using RaftActors.Hosting.Leaders;
 using RaftActors.Hosting.Problems;
+using RaftActors.Internal.Catalogs;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Retries;
@@ -61,7 +62,7 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
             ? new Build(sample.StateMachineVersion, LogRules.CurrentFormat, typed.Finalized.Schema.Bytes)
             : new Build(sample.StateMachineVersion, 0, []);
         sample.OnShutdown();
-        CatalogKey key = CatalogBackups.KeyOf(name, FirstId);
+        CatalogKey key = CatalogKey.Of(name, FirstId);
         LocalCatalogs catalogs = Streams.Environment.Catalogs;
         catalogs.Add(new LocalCatalog(key, build, whyNotReady, IsDrained, beginDrain));
 

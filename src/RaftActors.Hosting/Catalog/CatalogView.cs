@@ -1,3 +1,5 @@
+using RaftActors.Internal.Catalogs;
+
 namespace RaftActors.Hosting.Catalog;
 
 /// <summary>The newest state of a catalog on this node, and a way to wait for news. Thread-safe.</summary>

@@ -1,7 +1,8 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Akka.Configuration;
-using static RaftActors.Hosting.Catalog.CatalogCommand;
+using RaftActors.Internal.Catalogs;
+using static RaftActors.Internal.Catalogs.CatalogCommand;
 
 namespace RaftActors.Hosting.Catalog;
 

@@ -1,3 +1,5 @@
+using RaftActors.Internal.Catalogs;
+
 namespace RaftActors.Hosting.Catalog;
 
 /// <summary>Decides which replicas move. A pure function of the state: the decisions are logged, so the policy may change freely.</summary>

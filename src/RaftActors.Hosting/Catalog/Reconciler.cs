@@ -1,3 +1,5 @@
+using RaftActors.Internal.Catalogs;
+
 namespace RaftActors.Hosting.Catalog;
 
 /// <summary>

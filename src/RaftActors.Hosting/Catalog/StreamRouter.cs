@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
+using RaftActors.Internal.Catalogs;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Readers;

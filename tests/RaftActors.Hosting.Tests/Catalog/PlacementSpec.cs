@@ -1,6 +1,7 @@
 using RaftActors.Hosting.Catalog;
+using RaftActors.Internal.Catalogs;
 using RaftActors.Tests.Shared;
-using static RaftActors.Hosting.Catalog.CatalogCommand;
+using static RaftActors.Internal.Catalogs.CatalogCommand;
 
 namespace RaftActors.Hosting.Tests.Catalog;
 

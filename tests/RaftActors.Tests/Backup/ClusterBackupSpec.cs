@@ -54,7 +54,10 @@ public sealed class ClusterBackupSpec
 
         Assert.Equal(Sample, Convert.ToHexString(await File.ReadAllBytesAsync(site.File)));
         BackupException incomplete = await Assert.ThrowsAsync<BackupException>(() => RaftBackup.VerifyAsync(site.File));
-        Assert.Equal((stream, missing), (Assert.Single(incomplete.Streams), Assert.Single(incomplete.Missing)));
+        Assert.Equal((stream, missing), (Assert.Single(incomplete.Streams), incomplete.Missing[0]));
+
+        // The file lacks the catalog too, which a program without RaftActors.Hosting must notice as well.
+        Assert.Equal(["c/b", "c"], incomplete.Missing.Select(m => m.Name));
     }
 
     [Fact]

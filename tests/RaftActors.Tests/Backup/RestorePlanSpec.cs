@@ -46,7 +46,7 @@ public sealed class RestorePlanSpec
         List<HeldStream> first = [Catalog(index: 5, next: 103, (100, "deleted later"), (101, "lost"), (102, "deleted meanwhile"))];
         List<HeldStream> second = [Catalog(index: 9, next: 103, (101, "lost"), (102, "deleted meanwhile")), Stream(2, "filled")];
 
-        RestorePlan plan = new([(first, new BackupGaps(gaps, [])), (second, new BackupGaps([], [new StreamId(102)]))], null);
+        RestorePlan plan = new([(first, new BackupGaps(gaps, [])), (second, new BackupGaps([], [new StreamId(102)]))]);
 
         Assert.Equal([gaps[1], gaps[3]], plan.Missing);
         Assert.Empty(Assert.Single(plan.Catalogs).Listing!.Streams);
@@ -54,7 +54,7 @@ public sealed class RestorePlanSpec
         static MissingStream Gap(uint id, string name) => new(new StreamId(id), name, "no quorum");
     }
 
-    private static RestorePlan Plan(params List<HeldStream>[] files) => new([.. files.Select(f => (f, BackupGaps.None))], null);
+    private static RestorePlan Plan(params List<HeldStream>[] files) => new([.. files.Select(f => (f, BackupGaps.None))]);
 
     private static HeldStream Stream(uint id, string name, long index = 1, int at = 0, uint identity = 2) => new(
         new StreamBackup { Id = new(id), Name = name, Identity = new(identity), TakenAt = DateTimeOffset.UnixEpoch.AddSeconds(at) },

@@ -65,7 +65,7 @@ internal static class BackupFile
             files.Add(await ReadAsync(path, progress, ScanAsync).ConfigureAwait(false));
         }
 
-        return new RestorePlan(files, ICatalogFormat.Installed);
+        return new RestorePlan(files);
 
         async Task<(List<HeldStream>, BackupGaps)> ScanAsync(BackupReader reader) =>
             (await StreamScan.ReadAllAsync(reader, null, cancellation).ConfigureAwait(false), reader.Gaps);

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using RaftActors.Configuration;
 using RaftActors.Internal.NodeServices;
 
 namespace RaftActors.Internal.Backup;
@@ -14,8 +15,7 @@ internal sealed class RestorePlan
     private readonly List<HeldStream> _catalogs = [];
 
     /// <param name="files">The streams and gaps of each file.</param>
-    /// <param name="format">Null to treat every stream as a declared one.</param>
-    public RestorePlan(IReadOnlyList<(List<HeldStream> Streams, BackupGaps Gaps)> files, ICatalogFormat? format)
+    public RestorePlan(IReadOnlyList<(List<HeldStream> Streams, BackupGaps Gaps)> files)
     {
         List<HeldStream> rest = [.. files.SelectMany(f => f.Streams)];
         StreamId[] order = [.. rest.Select(s => s.Backup.Id).Distinct()];
@@ -30,14 +30,14 @@ internal sealed class RestorePlan
             _chosen.Add(catalog.Backup.Id, catalog);
         }
 
-        CatalogKey[] lost = format is null ? [] :
+        CatalogKey[] lost =
         [
-            .. rest.Select(s => s.Backup.Catalog ?? format.GuessCatalog(s.Backup.Id, s.Backup.Label)).OfType<CatalogKey>()
-                .Where(key => !_chosen.ContainsKey(format.StreamOf(key.Name))).OrderBy(key => key.First).DistinctBy(key => key.Name),
+            .. rest.Select(s => s.Backup.Catalog ?? CatalogBackups.GuessCatalog(s.Backup.Id, s.Backup.Label)).OfType<CatalogKey>()
+                .Where(key => !_chosen.ContainsKey(RaftSettings.IdOf(key.Name))).OrderBy(key => key.First).DistinctBy(key => key.Name),
         ];
         foreach (CatalogKey key in lost)
         {
-            AddLost(key, format!.StreamOf(key.Name), rest);
+            AddLost(key, RaftSettings.IdOf(key.Name), rest);
         }
 
         foreach (HeldStream stream in NewestOfEach(rest))

@@ -14,13 +14,12 @@ internal sealed class RestoredCatalog
 {
     private readonly byte[] _snapshot;
 
-    /// <param name="format">Places the streams.</param>
     /// <param name="catalog">One of <see cref="RestorePlan.Catalogs"/>.</param>
     /// <param name="nodes">The members of the catalog's own stream.</param>
     /// <param name="streams">The copies of its streams, in the order of their ids.</param>
-    public RestoredCatalog(ICatalogFormat format, HeldStream catalog, ImmutableArray<Member> nodes, IEnumerable<StreamBackup> streams)
+    public RestoredCatalog(HeldStream catalog, ImmutableArray<Member> nodes, IEnumerable<StreamBackup> streams)
     {
-        (byte[] state, Members) = format.Place(catalog.Listing! with { Nodes = nodes }, catalog.Last.Index);
+        (byte[] state, Members) = CatalogBackups.Place(catalog.Listing! with { Nodes = nodes }, catalog.Last.Index);
         using MemoryStream snapshot = new();
         snapshot.Write(catalog.SnapshotPrefix.Span);
         if (snapshot.Length == 0)

@@ -5,7 +5,7 @@ namespace RaftActors.Internal.Backup;
 /// <summary>The streams of the new cluster with their members. Every node derives the same, and writes those that name it.</summary>
 internal sealed class RestoredCluster
 {
-    /// <exception cref="BackupException">Streams are missing, or a catalog cannot be restored by this program.</exception>
+    /// <exception cref="BackupException">Streams are missing.</exception>
     /// <exception cref="RaftConfigurationException">The members are impossible, or the cluster does not include this node.</exception>
     public RestoredCluster(RestorePlan plan, NodeId node, RaftSettings settings, RestoreOptions options)
     {
@@ -16,11 +16,6 @@ internal sealed class RestoredCluster
         }
 
         Dictionary<StreamId, StreamBackup> rest = plan.Streams.ToDictionary(s => s.Id);
-        if (ICatalogFormat.Installed is null && rest.Values.FirstOrDefault(s => s.Catalog is not null)?.Catalog is { } needed)
-        {
-            throw new BackupException($"Catalog {needed.Name} can be restored only with RaftActors.Hosting, or by 'raftactors restore'.");
-        }
-
         foreach (StreamId id in options.StreamMembers?.Keys ?? [])
         {
             if (!plan.Catalogs.Any(c => c.Backup.Id == id)
@@ -35,7 +30,7 @@ internal sealed class RestoredCluster
         {
             StreamBackup[] placed = [.. held.Listing!.Streams.Keys.Select(id => rest[id])];
             StreamMembership nodes = RestoredMembership.Of(held.Backup, node, settings, options);
-            RestoredCatalog catalog = new(ICatalogFormat.Installed!, held, nodes.Members, placed);
+            RestoredCatalog catalog = new(held, nodes.Members, placed);
             Catalogs.Add(catalog);
             Streams.Add((catalog.Backup, RestoredMembership.Of(catalog.Backup, node, settings, options)));
             rest.Remove(held.Backup.Id);

@@ -1,6 +1,8 @@
 using System.Runtime.InteropServices;
+using RaftActors.Configuration;
 using RaftActors.Features.Tables;
 using RaftActors.Features.Versions;
+using RaftActors.Internal.Catalogs;
 using RaftActors.Internal.Snapshots;
 
 namespace RaftActors.Internal.Backup;
@@ -20,12 +22,7 @@ internal sealed class StreamScan(StreamBackup backup)
     private readonly List<LogRules> _rules = [];
     private readonly List<byte> _snapshot = [];
     private EntryId _last = new(backup.SnapshotTerm, backup.SnapshotIndex);
-
-    // Null as soon as the stream is known to be no catalog.
-    private ICatalogFormat? _format =
-        !string.IsNullOrWhiteSpace(backup.Name) && ICatalogFormat.Installed is { } format && format.StreamOf(backup.Name) == backup.Id
-            ? format
-            : null;
+    private bool _mayBeCatalog = !string.IsNullOrWhiteSpace(backup.Name) && RaftSettings.IdOf(backup.Name) == backup.Id;
 
     /// <summary>Reads a backup to its end, and shows each record to <paramref name="onRecord"/>.</summary>
     /// <exception cref="BackupException">The bytes are no backup, or are truncated or damaged.</exception>
@@ -55,16 +52,16 @@ internal sealed class StreamScan(StreamBackup backup)
             _last = batch.LastId;
             TakeEntries(batch);
         }
-        else if (_format is not null && !reader.SnapshotData.IsEmpty)
+        else if (_mayBeCatalog && !reader.SnapshotData.IsEmpty)
         {
             _snapshot.AddRange(reader.SnapshotData.Span);
-            _format = MayBeCatalog(_format, CollectionsMarshal.AsSpan(_snapshot)) ? _format : null;
+            _mayBeCatalog = MayBeCatalog(CollectionsMarshal.AsSpan(_snapshot));
         }
     }
 
     private void TakeEntries(EntryBatch batch)
     {
-        if (_format is null)
+        if (!_mayBeCatalog)
         {
             return;
         }
@@ -76,14 +73,14 @@ internal sealed class StreamScan(StreamBackup backup)
 
         foreach (LogEntry entry in batch)
         {
-            if (entry.Kind == EntryKind.Normal && entry.Id.Index > backup.SnapshotIndex && _format.IsCommand(entry.Data.Span))
+            if (entry.Kind == EntryKind.Normal && entry.Id.Index > backup.SnapshotIndex && CatalogStateMachine.IsCommand(entry.Data.Span))
             {
                 _commands.Add((entry.Id.Index, entry.Data.ToArray()));
             }
         }
     }
 
-    private bool MayBeCatalog(ICatalogFormat format, ReadOnlySpan<byte> soFar)
+    private bool MayBeCatalog(ReadOnlySpan<byte> soFar)
     {
         bool isWhole = soFar.Length == backup.SnapshotBytes;
         if (soFar.Length < SnapshotContent.HeadSize)
@@ -93,13 +90,13 @@ internal sealed class StreamScan(StreamBackup backup)
 
         long state = SnapshotContent.StateOffset(soFar);
         return state <= Math.Min(MaxPrefixBytes, backup.SnapshotBytes)
-            && ((!isWhole && soFar.Length < state + StateStartSize) || format.IsState(soFar[(int)state..]));
+            && ((!isWhole && soFar.Length < state + StateStartSize) || CatalogStateMachine.IsSnapshot(soFar[(int)state..]));
     }
 
     private async Task<HeldStream> FinishAsync()
     {
         HeldStream held = new(backup, _last);
-        if (_format is null)
+        if (!_mayBeCatalog)
         {
             return held;
         }
@@ -121,7 +118,7 @@ internal sealed class StreamScan(StreamBackup backup)
         MemoryStream prefix = new();
         SnapshotContent.WritePrefix(prefix, sessions, rules, sections);
         IEnumerable<byte[]> commands = _commands.Where(c => !rules.Skipped.Contains(c.Index)).Select(c => c.Data);
-        return await _format.ReadAsync(backup.Label, state, commands).ConfigureAwait(false) is { } listing
+        return await CatalogBackups.ReadAsync(backup.Label, state, commands).ConfigureAwait(false) is { } listing
             ? held with { Listing = listing, SnapshotPrefix = prefix.ToArray() }
             : held;
     }

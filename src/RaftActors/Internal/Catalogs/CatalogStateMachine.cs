@@ -3,7 +3,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace RaftActors.Hosting.Catalog;
+namespace RaftActors.Internal.Catalogs;
 
 /// <summary>
 /// Stores a catalog as JSON: each entry is a <see cref="CatalogCommand"/>, and a snapshot is a <see cref="Snapshot"/>. A reply is empty,

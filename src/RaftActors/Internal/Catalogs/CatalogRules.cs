@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using static RaftActors.Hosting.Catalog.CatalogCommand;
+using static RaftActors.Internal.Catalogs.CatalogCommand;
 
-namespace RaftActors.Hosting.Catalog;
+namespace RaftActors.Internal.Catalogs;
 
 /// <summary>What each command does. Logs are replayed with these rules, so a different behaviour needs a new command.</summary>
 internal static class CatalogRules

@@ -1,29 +1,23 @@
 using System.Collections.Immutable;
 using System.Text.Json;
-using RaftActors.Internal.Backup;
+using RaftActors.Configuration;
+using RaftActors.Internal.Catalogs;
 using RaftActors.Internal.NodeServices;
 
-namespace RaftActors.Hosting.Catalog;
+namespace RaftActors.Internal.Backup;
 
-/// <summary>Reads a catalog in a backup, and writes the one of a restored cluster. The runtime finds this class by its name.</summary>
-internal sealed class CatalogBackups : ICatalogFormat
+/// <summary>Reads a catalog in a backup, and writes the one of a restored cluster.</summary>
+internal static class CatalogBackups
 {
-    private static readonly RaftCatalogOptions Defaults = new();
-
-    public static CatalogKey KeyOf(string name, uint first) => new(name, first, first + (CatalogState.IdCount - 1));
-
-    public StreamId StreamOf(string catalog) => RaftStreamOptions.IdOf(catalog);
-
-    public CatalogKey? GuessCatalog(StreamId id, string name) => Enumerable.Range(0, name.Length)
-        .Where(at => name[at] == '/' && !string.IsNullOrWhiteSpace(name[..at]) && id != RaftStreamOptions.IdOf(name))
-        .Select(at => KeyOf(name[..at], Defaults.FirstIdOf(name[..at])))
+    /// <summary>The catalog that a stream belongs to, judging by its id and name. Release 0.3.0 did not record it.</summary>
+    public static CatalogKey? GuessCatalog(StreamId id, string name) => Enumerable.Range(0, name.Length)
+        .Where(at => name[at] == '/' && !string.IsNullOrWhiteSpace(name[..at]) && id != RaftSettings.IdOf(name))
+        .Select(at => CatalogKey.Of(name[..at], CatalogState.DefaultFirstId(name[..at])))
         .FirstOrDefault(key => key.Owns(id, name));
 
-    public bool IsCommand(ReadOnlySpan<byte> entry) => CatalogStateMachine.IsCommand(entry);
-
-    public bool IsState(ReadOnlySpan<byte> start) => CatalogStateMachine.IsSnapshot(start);
-
-    public async Task<CatalogListing?> ReadAsync(string name, Stream? state, IEnumerable<byte[]> commands)
+    /// <summary>Replays a stream. Null if it is no catalog, or one that knows no nodes yet.</summary>
+    /// <exception cref="BackupException">It is a catalog that this release cannot read.</exception>
+    public static async Task<CatalogListing?> ReadAsync(string name, Stream? state, IEnumerable<byte[]> commands)
     {
         CatalogStateMachine machine = new(static _ => { });
         try
@@ -48,14 +42,16 @@ internal sealed class CatalogBackups : ICatalogFormat
 
         CatalogState catalog = machine.State;
         return catalog.FirstId == 0 ? null : new CatalogListing(
-            KeyOf(name, catalog.FirstId),
+            CatalogKey.Of(name, catalog.FirstId),
             catalog.NextId,
             catalog.Replicas,
             catalog.Streams.Values.ToImmutableSortedDictionary(s => new StreamId(s.Id), s => $"{name}/{s.Name}"),
             [.. catalog.Nodes.Values.Where(n => n.IsMember).Select(n => new Member(new NodeId(n.Id), MemberKind.Voter, n.Address))]);
     }
 
-    public (byte[] State, Dictionary<StreamId, ImmutableArray<Member>> Members) Place(CatalogListing listing, LogIndex index)
+    /// <summary>Places the listed streams on the listed nodes. The result depends on nothing but the arguments.</summary>
+    /// <returns>The catalog's state at <paramref name="index"/>, and the members of each stream.</returns>
+    public static (byte[] State, Dictionary<StreamId, ImmutableArray<Member>> Members) Place(CatalogListing listing, LogIndex index)
     {
         CatalogNode[] nodes =
         [
@@ -67,7 +63,7 @@ internal sealed class CatalogBackups : ICatalogFormat
             Index = index.Value,
             FirstId = listing.Key.First,
             NextId = listing.NextId,
-            Replicas = listing.Replicas > 0 ? listing.Replicas : Defaults.Replicas,
+            Replicas = listing.Replicas > 0 ? listing.Replicas : CatalogState.DefaultReplicas,
             Nodes = nodes.ToImmutableSortedDictionary(n => n.Id, n => n),
         };
         int copies = Math.Min(state.Replicas, nodes.Length);

@@ -1,12 +1,15 @@
 using System.Collections.Immutable;
+using RaftActors.Configuration;
 
-namespace RaftActors.Hosting.Catalog;
+namespace RaftActors.Internal.Catalogs;
 
 /// <summary>The replicated state of a catalog. Immutable, so any thread may read it.</summary>
 internal sealed record CatalogState
 {
     /// <summary>The size of a catalog's range of stream ids.</summary>
     public const uint IdCount = 1 << 24;
+
+    public const int DefaultReplicas = 3;
 
     /// <summary>The log index of the last command.</summary>
     public long Index { get; init; }
@@ -23,6 +26,9 @@ internal sealed record CatalogState
     public ImmutableSortedDictionary<uint, Placement> Streams { get; init; } = ImmutableSortedDictionary<uint, Placement>.Empty;
 
     public ImmutableDictionary<string, uint> Ids { get; init; } = ImmutableDictionary.Create<string, uint>(StringComparer.Ordinal);
+
+    // Never the lowest range, where applications number their streams, the one with the catalog's own id, or the one that ends at 2^32.
+    public static uint DefaultFirstId(string catalog) => ((((RaftSettings.IdOf(catalog).Value >> 24) + 1) % 254) + 1) << 24;
 
     public Placement? Find(string name) => Ids.TryGetValue(name, out uint id) ? Streams[id] : null;
 

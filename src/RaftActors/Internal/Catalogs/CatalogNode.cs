@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 
-namespace RaftActors.Hosting.Catalog;
+namespace RaftActors.Internal.Catalogs;
 
 /// <summary>What a catalog records about a node. The record stays when the node is removed, because it may return with its disk.</summary>
 internal sealed record CatalogNode(uint Id, string Address)

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 
-namespace RaftActors.Hosting.Catalog;
+namespace RaftActors.Internal.Catalogs;
 
 /// <summary>An entry of a catalog's log, stored as JSON. Each may be repeated. Settings travel in them, as nodes may differ.</summary>
 [JsonPolymorphic(TypeDiscriminatorPropertyName = "do")]
