@@ -3,12 +3,28 @@ using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Journaling;
 using RaftActors.Internal.Peers;
 using RaftActors.Internal.StateMachine;
+using Finding = (RaftActors.StreamHealth Health, string? Why);
 
 namespace RaftActors.Internal.Health;
 
 /// <summary>Whether this member takes part. Who looks at its status, its log or its answers must not take it for one that serves.</summary>
 internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk)
 {
+    /// <summary>The first that holds is reported, so those under which the member still <see cref="Serves"/> come last.</summary>
+    private static readonly Func<MemberHealth, Finding?>[] Conditions =
+    [
+        member => member.StoppedApplying(),
+        member => member.Removed(),
+        member => member.LacksEntries(),
+        member => member.NoLeader(),
+        member => member.DiskPreventsCatchingUp(),
+        member => member.CatchingUp(),
+        member => member.SlowDisk(),
+        member => member.ConflictingHistory(),
+        member => member.DoubtfulState(),
+        member => member.UnreadableStorage(),
+    ];
+
     private StreamHealth _logged = StreamHealth.Healthy;
     private bool _loggedThatItServes = true;
     private LogIndex _leaderHad;
@@ -22,20 +38,17 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
     private bool IsFarBehind =>
         node.Core.Role != Role.Leader && (node.Core.IsJoining || _leaderHad - node.Core.AppliedIndex > node.Link.Settings.CatchUpMargin);
 
-    public (StreamHealth Health, string? Why) Read()
+    public Finding Read()
     {
-        RaftCore core = node.Core;
-        return applying.Failure is { } failure ? (applying.FailureHealth, failure)
-            : WhyItLacksEntries is { } why ? (core.IsRemoved && !core.HasLostJournal ? StreamHealth.Removed : StreamHealth.Failed, why)
-            : core.Leader.IsNone ? (StreamHealth.NoLeader, WithConflicts(MembershipText.WhyNoLeader(core, node.Link)))
-            : !_hasCaughtUp && disk.IsSilent ? (StreamHealth.SlowDisk, disk.WhySlow)
-            : IsFarBehind || !_hasCaughtUp ? (StreamHealth.CatchingUp, WhyBehind())
-            : disk.WhySlow is { } slow ? (StreamHealth.SlowDisk, slow)
-            : core.DescribeConflicts(node.Now) is { } conflicts ? (StreamHealth.Conflict, conflicts)
-            : applying.Warning is { } warning ? warning
-            : core.Fitness == Fitness.Impaired
-                ? (StreamHealth.UnreadableStorage, "this member cannot read the snapshot or entries that a follower needs: check its disk")
-            : (StreamHealth.Healthy, null);
+        foreach (Func<MemberHealth, Finding?> condition in Conditions)
+        {
+            if (condition(this) is { } found)
+            {
+                return found;
+            }
+        }
+
+        return (StreamHealth.Healthy, null);
     }
 
     /// <summary>
@@ -133,6 +146,30 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
             || ((core.Role == Role.Leader || (_leaderMet && core.AppliedIndex >= _leaderHad))
                 && core.TermAt(core.AppliedIndex) == core.Term);
     }
+
+    private Finding? StoppedApplying() => applying.Failure is { } why ? (applying.FailureHealth, why) : null;
+
+    private Finding? Removed() =>
+        node.Core is { IsRemoved: true, HasLostJournal: false } && WhyItLacksEntries is { } why ? (StreamHealth.Removed, why) : null;
+
+    private Finding? LacksEntries() => WhyItLacksEntries is { } why ? (StreamHealth.Failed, why) : null;
+
+    private Finding? NoLeader() =>
+        node.Core.Leader.IsNone ? (StreamHealth.NoLeader, WithConflicts(MembershipText.WhyNoLeader(node.Core, node.Link))) : null;
+
+    private Finding? DiskPreventsCatchingUp() => !_hasCaughtUp && disk.IsSilent ? (StreamHealth.SlowDisk, disk.WhySlow) : null;
+
+    private Finding? CatchingUp() => IsFarBehind || !_hasCaughtUp ? (StreamHealth.CatchingUp, WhyBehind()) : null;
+
+    private Finding? SlowDisk() => disk.WhySlow is { } why ? (StreamHealth.SlowDisk, why) : null;
+
+    private Finding? ConflictingHistory() => node.Core.DescribeConflicts(node.Now) is { } why ? (StreamHealth.Conflict, why) : null;
+
+    private Finding? DoubtfulState() => applying.Warning;
+
+    private Finding? UnreadableStorage() => node.Core.Fitness == Fitness.Impaired
+        ? (StreamHealth.UnreadableStorage, "this member cannot read the snapshot or entries that a follower needs: check its disk")
+        : null;
 
     private string WhyBehind() =>
         _receiving > node.Core.AppliedIndex ? $"this member is receiving or loading the leader's state at index {_receiving}"
