@@ -17,6 +17,9 @@ public sealed class ProposalFailedException : RaftActorsException
         _ => false,
     };
 
+    /// <summary>An earlier command has the same idempotency key, and it is unknown whether this one repeats it.</summary>
+    internal bool IsKeyInUse { get; init; }
+
     private static string Describe(ProposalAnswer answer) => answer switch
     {
         NotLeader { Leader.IsNone: false } other => $"Not applied: node {other.Leader} is the leader.",

@@ -57,13 +57,19 @@ internal sealed record Problem(int Status, string Name, string Title)
     /// <summary>Null for an exception of the application.</summary>
     public static Problem? Of(Exception exception) => exception switch
     {
+        ProposalFailedException { IsKeyInUse: true } =>
+            new(409, "idempotency-key-in-use", "A request with this idempotency key exists, and its result is not available.")
+            {
+                Detail = "Do not take a new key for the same request.",
+                Outcome = Unknown,
+                RetryAfter = Later,
+            },
         ProposalFailedException failed => Of(failed.Answer) is var problem && failed.IsCertainlyNotApplied && problem.Outcome is null
             ? problem with { Outcome = NotApplied }
             : problem,
         ProposalCanceledException canceled => canceled.IsCertainlyNotProposed ? Unavailable with { Outcome = NotApplied } : Undecided,
         QueryFailedException failed => failed.Answer.CanRetry ? Unavailable : Internal,
         CommandRejectedException when OwnFailure.IsMarked(exception) => Rejected with { ConcernsOperator = true },
-        CommandRejectedException when IsOfSqlite(exception.Message) => Rejected with { ConcernsOperator = true },
         CommandRejectedException => Rejected with { Detail = exception.Message },
         StreamNotFoundException when !exception.Data.Contains(Misconfigured) => new(404, "not-found", "The resource does not exist."),
         LogCompactedException => new(410, "position-gone", "The history after this position is no longer available.")
@@ -113,13 +119,6 @@ internal sealed record Problem(int Status, string Name, string Title)
     {
         RefusalCode.EntryTooLarge => new(413, "too-large", "The request is too large."),
         RefusalCode.IdempotencyKeyReused => new(422, "idempotency-key-reused", "The idempotency key belongs to another request."),
-        RefusalCode.VersionNotEffective when IsKeyInUse(refused) =>
-            new(409, "idempotency-key-in-use", "A request with this idempotency key exists, and its result is not available.")
-            {
-                Detail = "Do not take a new key for the same request.",
-                Outcome = Unknown,
-                RetryAfter = Later,
-            },
         RefusalCode.VersionNotEffective => new(503, "upgrading", "The request is not supported until an upgrade has finished.")
         {
             RetryAfter = Later,
@@ -130,12 +129,6 @@ internal sealed record Problem(int Status, string Name, string Title)
         RefusalCode.Invalid => Internal,
         _ => Unavailable,
     };
-
-    // The leader could not compare the two commands. That has no code of its own, because earlier releases would not know it.
-    private static bool IsKeyInUse(ProposalRefused refused) => refused.Reason.StartsWith("the idempotency key '", StringComparison.Ordinal);
-
-    // A constraint or a refused statement. The text names tables and columns, and arrives from the leader without its exception.
-    private static bool IsOfSqlite(string reason) => reason.StartsWith("SQLite Error ", StringComparison.Ordinal);
 
     // Applications may derive their own exceptions from ours.
     private static bool IsOurs(Type type) =>

@@ -1,10 +1,12 @@
 using System.Reflection;
+using System.Text;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Mvc;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using RaftActors.Internal.Codecs;
 
 namespace RaftActors.Hosting.Tests.Problems;
 
@@ -28,7 +30,8 @@ public sealed class ProblemDetailsSpec
             (Refused(RefusalCode.SessionExpired), "503 outcome-unknown unknown -"),
             (Refused(RefusalCode.SessionResultForgotten), "500 internal-error applied -"),
             (Refused(RefusalCode.VersionNotEffective), "503 upgrading not-applied 5"),
-            (Refused(RefusalCode.VersionNotEffective, "the idempotency key 'k' is in use"), "409 idempotency-key-in-use unknown 5"),
+            (ReplyReasons.Refusal(RefusalCode.VersionNotEffective, "the idempotency key 'k' is in use"u8),
+                "409 idempotency-key-in-use unknown 5"),
             (New<ProposalCanceledException>(true, CancellationToken.None), "503 unavailable not-applied 1"),
             (New<ProposalCanceledException>(false, CancellationToken.None), "503 outcome-unknown unknown -"),
             (New<QueryFailedException>(new ReadFailed(Secret, NodeId.None, CanRetry: true)), "503 unavailable - 1"),
@@ -36,7 +39,8 @@ public sealed class ProblemDetailsSpec
             (New<LogCompactedException>(Secret, new LogIndex(1), new LogIndex(9)), "410 position-gone - -"),
             (New<SessionNotOpenedException>(new StreamId(1), Secret, null), "503 unavailable not-applied 1"),
             (New<RaftSerializationException>(Secret, null), "500 internal-error not-applied -"),
-            (new CommandRejectedException($"SQLite Error 19: 'UNIQUE constraint failed: {Secret}'."), "422 rejected not-applied -"),
+            (ReplyReasons.Rejection(Encoding.UTF8.GetBytes($"SQLite Error 19: 'UNIQUE constraint failed: {Secret}'.")),
+                "422 rejected not-applied -"),
             (new RaftActorsException(Secret), "503 unavailable - 1"),
             (new RaftConfigurationException("key", Secret, "must not"), "500 internal-error - -"),
         ];

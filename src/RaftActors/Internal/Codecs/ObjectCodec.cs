@@ -48,7 +48,7 @@ internal sealed class ObjectCodec(ExtendedActorSystem system)
             case [Failure, .. var reason]:
                 throw new RaftSerializationException(Encoding.UTF8.GetString(reason)) { IsApplied = true };
             case [Refusal, var code, .. var reason]:
-                throw new ProposalFailedException(new ProposalRefused((RefusalCode)code, Encoding.UTF8.GetString(reason)));
+                throw ReplyReasons.Refusal((RefusalCode)code, reason);
             case [Overload, .. var reason]:
                 throw new ProposalFailedException(new Overloaded(Encoding.UTF8.GetString(reason)));
         }
@@ -109,7 +109,7 @@ internal sealed class ObjectCodec(ExtendedActorSystem system)
         ThrowIfFailure(reply.Span);
         if (IsRejection(reply.Span))
         {
-            throw new CommandRejectedException(Encoding.UTF8.GetString(reply.Span[1..]));
+            throw ReplyReasons.Rejection(reply.Span[1..]);
         }
 
         try

@@ -62,7 +62,7 @@ internal static class EnvelopeRules
             // Told that its key was reused, a caller would take a new one and have the command applied twice.
             return ObjectCodec.EncodeRefusal(
                 RefusalCode.VersionNotEffective,
-                $"the idempotency key '{first.Key}' is in use, and this build of the application cannot compare the two commands. "
+                $"{ReplyReasons.KeyInUse}{first.Key}' is in use, and this build of the application cannot compare the two commands. "
                 + $"Do not take a new key for the same request. {e.Message}");
         }
 
