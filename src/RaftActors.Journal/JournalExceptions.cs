@@ -1,3 +1,5 @@
+using RaftActors.Storage;
+
 namespace RaftActors.Journal;
 
 /// <summary>An operation of the write-ahead log or the snapshot store failed; the message says what and where.</summary>
@@ -22,6 +24,7 @@ public sealed class JournalDamagedException : JournalException
     {
         File = file;
         Offset = offset;
+        HResult = JournalErrors.Damaged;
     }
 
     /// <summary>The damaged file.</summary>
@@ -48,9 +51,7 @@ public sealed class JournalFailedException : JournalException
 {
     /// <summary>Creates the exception.</summary>
     public JournalFailedException(string message, Exception? innerException = null)
-        : base(message, innerException)
-    {
-    }
+        : base(message, innerException) => HResult = JournalErrors.Failed;
 
     internal static JournalFailedException At(string directory, string path, Exception cause) =>
         new($"The journal in {directory} failed and refuses writes until it is reopened: {path}: {cause.Message}", cause);

@@ -11,11 +11,22 @@ public sealed class StorageTroubleSpec
     {
         { new IOException("No space left on device", 28), "the disk is full: No space left on device" },
         { new IOException("Disk quota exceeded", 122), "the disk is full: Disk quota exceeded" },
-        { new Refusal("SQLite Error 13: 'database or disk is full'.", null), "the disk is full: SQLite Error 13: 'database or disk is full'." },
+        {
+            new SqliteError("SQLite Error 13: 'database or disk is full'.", 13),
+            "the disk is full: SQLite Error 13: 'database or disk is full'."
+        },
         { new Refusal("53100: could not extend file", "53100"), "the disk is full: 53100: could not extend file" },
         { new IOException("Read-only file system", 30), "the disk is read-only: Read-only file system" },
-        { new Refusal("SQLite Error 8: 'attempt to write a readonly database'.", null), "the disk is read-only: SQLite Error 8: 'attempt to write a readonly database'." },
-        { new Refusal("SQLite Error 5: 'database is locked'.", null), "another program holds the database's lock: SQLite Error 5: 'database is locked'." },
+        {
+            new SqliteError("SQLite Error 8: 'attempt to write a readonly database'.", 8),
+            "the disk is read-only: SQLite Error 8: 'attempt to write a readonly database'."
+        },
+        {
+            new SqliteError("SQLite Error 5: 'database is locked'.", 5),
+            "another program holds the database's lock: SQLite Error 5: 'database is locked'."
+        },
+        { new SqliteError("in other words", 13), "the disk is full: in other words" },
+        { new SqliteError("no such table: database or disk is full", 1), "no such table: database or disk is full" },
         { new InvalidOperationException("something else"), "something else" },
     };
 
@@ -48,6 +59,11 @@ public sealed class StorageTroubleSpec
     {
         Assert.Equal(said, StorageTrouble.Say(cause));
         Assert.Equal(said.StartsWith("the disk is full", StringComparison.Ordinal), StorageTrouble.IsFull(new InvalidOperationException("the journal failed", new AggregateException(cause))));
+    }
+
+    private sealed class SqliteError(string message, int code) : DbException(message)
+    {
+        public int SqliteExtendedErrorCode => code;
     }
 
     private sealed class Refusal(string message, string? state) : DbException(message)

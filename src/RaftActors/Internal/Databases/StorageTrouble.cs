@@ -15,6 +15,13 @@ internal static class StorageTrouble
     private const string PostgreSqlDiskFull = "53100";
     private const string PostgreSqlReadOnly = "25006";
     private const string PostgreSqlDataCorrupted = "XX001";
+    private const int SqliteBusy = 5;
+    private const int SqliteOutOfMemory = 7;
+    private const int SqliteReadOnly = 8;
+    private const int SqliteCorrupt = 11;
+    private const int SqliteFull = 13;
+    private const int SqliteCannotOpen = 14;
+    private const int SqliteNotADatabase = 26;
 
     // Extended codes of SQLITE_IOERR. SQLite reports an exceeded quota as a failed write, and rolls the transaction back.
     private const int SqliteWrite = 778;
@@ -23,28 +30,23 @@ internal static class StorageTrouble
     private const int SqliteSharedMemorySize = 4874;
     private const int SqliteSharedMemoryMap = 5386;
 
-    // The write-ahead log's assembly and this one do not reference each other.
-    private const string WalFailed = "RaftActors.Journal.JournalFailedException";
-    private const string WalDamaged = "RaftActors.Journal.JournalDamagedException";
-
     /// <summary>Whether the disk is full, or a quota is exceeded.</summary>
     public static bool IsFull(Exception? cause) => Any(cause, static e =>
-        Shortages.IsOfSpace(e) || e is DbException { SqlState: PostgreSqlDiskFull } || Says(e, "database or disk is full"));
+        Shortages.IsOfSpace(e) || e is DbException { SqlState: PostgreSqlDiskFull } || PrimaryCodeOf(e) is SqliteFull);
 
     /// <summary>
     /// Whether disk space, file descriptors, memory or connections have run out, so that a later attempt may succeed. A failed fsync is
     /// never a shortage, whatever its error code: what the disk holds is unknown after it.
     /// </summary>
     public static bool IsShortage(Exception? cause) =>
-        !Any(cause, static e => e.GetType().FullName is WalFailed)
+        !Any(cause, static e => e.HResult == JournalErrors.Failed)
         && (IsFull(cause) || Any(cause, static e => Shortages.IsAny(e) || (e is DbException db && IsDatabaseShortage(db))));
 
     /// <summary>Whether stored data is damaged.</summary>
     public static bool IsDamage(Exception? cause) => Any(cause, static e =>
         e is JournalCorruptException or DbException { SqlState: PostgreSqlDataCorrupted }
-        || e.GetType().FullName is WalDamaged
-        || Says(e, "database disk image is malformed")
-        || Says(e, "file is not a database"));
+        || e.HResult == JournalErrors.Damaged
+        || PrimaryCodeOf(e) is SqliteCorrupt or SqliteNotADatabase);
 
     /// <summary>Whether a disk or a database has failed, or has not answered.</summary>
     public static bool IsFailedAccess(Exception? cause) =>
@@ -60,7 +62,7 @@ internal static class StorageTrouble
     /// <summary>Whether the disk, or the database, takes no writes at all.</summary>
     public static bool IsReadOnly(Exception? cause) => Any(cause, static e =>
         e is IOException { HResult: ReadOnlyFileSystem or WriteProtectWindows } or DbException { SqlState: PostgreSqlReadOnly }
-        || Says(e, "readonly database"));
+        || PrimaryCodeOf(e) is SqliteReadOnly);
 
     /// <summary>Whether a file could not be opened because somebody else has it.</summary>
     public static bool IsHeldByAnother(Exception cause) =>
@@ -72,7 +74,7 @@ internal static class StorageTrouble
     {
         string? state = IsFull(cause) ? "the disk is full"
             : IsReadOnly(cause) ? "the disk is read-only"
-            : Any(cause, static e => Says(e, "database is locked")) ? "another program holds the database's lock"
+            : Any(cause, static e => PrimaryCodeOf(e) is SqliteBusy) ? "another program holds the database's lock"
             : null;
         return state is null || cause.Message.Contains(state, StringComparison.OrdinalIgnoreCase)
             ? cause.Message
@@ -81,13 +83,15 @@ internal static class StorageTrouble
 
     private static bool IsDatabaseShortage(DbException e) =>
         e.SqlState?.StartsWith(PostgreSqlInsufficientResources, StringComparison.Ordinal) == true
-        || Says(e, "unable to open database file")
-        || Says(e, "out of memory")
-        || e.GetType().GetProperty("SqliteExtendedErrorCode")?.GetValue(e)
-            is SqliteWrite or SqliteNoMemory or SqliteSharedMemoryOpen or SqliteSharedMemorySize or SqliteSharedMemoryMap;
+        || PrimaryCodeOf(e) is SqliteCannotOpen or SqliteOutOfMemory
+        || SqliteCodeOf(e) is SqliteWrite or SqliteNoMemory or SqliteSharedMemoryOpen or SqliteSharedMemorySize or SqliteSharedMemoryMap;
 
-    // SQLite's drivers differ in where they keep its primary result code, but all pass on its text.
-    private static bool Says(Exception e, string text) => e is DbException && e.Message.Contains(text, StringComparison.OrdinalIgnoreCase);
+    private static int? PrimaryCodeOf(Exception e) => SqliteCodeOf(e) & 0xFF;
+
+    // The application brings the driver: Microsoft.Data.Sqlite has the first property, and System.Data.SQLite the second.
+    private static int? SqliteCodeOf(Exception e) =>
+        e is DbException && (e.GetType().GetProperty("SqliteExtendedErrorCode") ?? e.GetType().GetProperty("ResultCode"))?.GetValue(e)
+            is (int or Enum) and IConvertible code ? code.ToInt32(null) : null;
 
     private static bool Any(Exception? cause, Func<Exception, bool> holds)
     {
