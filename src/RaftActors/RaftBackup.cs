@@ -60,9 +60,7 @@ public static class RaftBackup
         IEnumerable<string> paths, IProgress<BackupProgress>? progress = null, CancellationToken cancellationToken = default)
     {
         RestorePlan plan = await BackupFile.VerifyAsync(Files(paths), progress, cancellationToken).ConfigureAwait(false);
-        return plan.Missing.Count == 0
-            ? plan.Streams
-            : throw BackupException.Incomplete(plan.Missing, plan.Streams, "The other streams are intact.");
+        return plan.WhyIncomplete() is { } gaps ? throw gaps : plan.Streams;
     }
 
     /// <summary>
@@ -86,7 +84,7 @@ public static class RaftBackup
     {
         ArgumentNullException.ThrowIfNull(system);
         string[] files = Files(paths);
-        return NodeRestore.RunAsync((ExtendedActorSystem)system, files, options ?? new RestoreOptions(), progress, cancellationToken);
+        return NodeRestore.RunAsync((ExtendedActorSystem)system, files, verified: null, options ?? new(), progress, cancellationToken);
     }
 
     private static string[] Files(IEnumerable<string> paths)

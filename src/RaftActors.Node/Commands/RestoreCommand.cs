@@ -6,6 +6,7 @@ using Akka.Configuration;
 using RaftActors.Configuration;
 using RaftActors.Databases;
 using RaftActors.Hosting;
+using RaftActors.Internal.Backup;
 using RaftActors.Journal;
 using RaftActors.Protocol;
 
@@ -99,8 +100,8 @@ internal static class RestoreCommand
         }
 
         // Before the storage checks, which may create files.
-        (IReadOnlyList<StreamBackup> held, BackupException? gaps) =
-            await VerifyAsync(request.Files, cancellationToken).ConfigureAwait(false);
+        RestorePlan plan = await VerifyAsync(request.Files, cancellationToken).ConfigureAwait(false);
+        BackupException? gaps = plan.WhyIncomplete();
         if (gaps is not null && !await IsConfirmedAsync(gaps, request.Confirmation).ConfigureAwait(false))
         {
             return ExitCode.Usage;
@@ -110,9 +111,9 @@ internal static class RestoreCommand
         {
             Label = request.Label,
             AllowIncomplete = gaps is not null,
-            StreamMembers = ReadMembers(request.Members, held, settings),
+            StreamMembers = ReadMembers(request.Members, plan.Streams, settings),
         };
-        using BackupOutput output = new("restoring", "checking the backup and the storage");
+        using BackupOutput output = new("restoring", "checking the storage");
         PluginSettings.Check(config);
         await DatabaseCheck.RunAsync(config, cancellationToken).ConfigureAwait(false);
         await SqliteJournal.PrepareAsync(config, settings.NodeId, cancellationToken).ConfigureAwait(false);
@@ -121,7 +122,8 @@ internal static class RestoreCommand
         IReadOnlyList<StreamBackup> streams;
         try
         {
-            streams = await RaftBackup.RestoreAsync(system, request.Files, options, output, cancellationToken).ConfigureAwait(false);
+            streams = await NodeRestore.RunAsync((ExtendedActorSystem)system, request.Files, plan, options, output, cancellationToken)
+                .ConfigureAwait(false);
         }
         finally
         {
@@ -139,17 +141,10 @@ internal static class RestoreCommand
         return await BackupOutput.PrintAsync(streams).ConfigureAwait(false);
     }
 
-    private static async Task<(IReadOnlyList<StreamBackup>, BackupException?)> VerifyAsync(string[] files, CancellationToken token)
+    private static async Task<RestorePlan> VerifyAsync(string[] files, CancellationToken token)
     {
-        try
-        {
-            using BackupOutput output = new("verifying", "verifying");
-            return (await RaftBackup.VerifyAllAsync(files, output, token).ConfigureAwait(false), null);
-        }
-        catch (BackupException e) when (e.Missing.Count > 0)
-        {
-            return (e.Streams, e);
-        }
+        using BackupOutput output = new("verifying", "verifying");
+        return await BackupFile.VerifyAsync(files, output, token).ConfigureAwait(false);
     }
 
     private static async Task<bool> IsConfirmedAsync(BackupException gaps, string? confirmation)

@@ -15,7 +15,12 @@ namespace RaftActors.Internal.Backup;
 internal static class NodeRestore
 {
     public static async Task<IReadOnlyList<StreamBackup>> RunAsync(
-        ExtendedActorSystem system, string[] paths, RestoreOptions options, IProgress<BackupProgress>? progress, CancellationToken token)
+        ExtendedActorSystem system,
+        string[] paths,
+        RestorePlan? verified,
+        RestoreOptions options,
+        IProgress<BackupProgress>? progress,
+        CancellationToken token)
     {
         SystemDefaults.AddTo(system);
         RaftSettings settings = new(system.Settings.Config);
@@ -30,7 +35,7 @@ internal static class NodeRestore
         ILoggingAdapter log = Logging.GetLogger(system, typeof(RaftBackup));
         try
         {
-            RestorePlan plan = await BackupFile.VerifyAsync(paths, null, token).ConfigureAwait(false);
+            RestorePlan plan = verified ?? await BackupFile.VerifyAsync(paths, null, token).ConfigureAwait(false);
             RestoredCluster cluster = new(plan, node, settings, options);
             foreach ((StreamBackup backup, StreamMembership membership) in cluster.Streams.Where(s => s.Membership.Find(node) is not null))
             {

@@ -57,6 +57,9 @@ internal sealed class RestorePlan
     /// <summary>Each lists only streams of <see cref="Streams"/>. A catalog that is missing is made up from its streams.</summary>
     public IReadOnlyList<HeldStream> Catalogs => _catalogs;
 
+    public BackupException? WhyIncomplete() =>
+        Missing.Count == 0 ? null : BackupException.Incomplete(Missing, Streams, "The other streams are intact.");
+
     // Within one history the log decides. Only between histories, that is across a restore, do clocks.
     private static HeldStream[] NewestOfEach(IEnumerable<HeldStream> copies) =>
     [
