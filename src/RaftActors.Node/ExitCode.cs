@@ -31,4 +31,11 @@ internal static class ExitCode
 
     /// <summary>Acknowledged writes were missing after all nodes of a benchmark had been killed.</summary>
     public const int WritesMissing = 9;
+
+    /// <summary>Says what is wrong, and returns the code.</summary>
+    public static async Task<int> FailAsync(string message, int code)
+    {
+        await Console.Error.WriteLineAsync($"raftactors: {message}").ConfigureAwait(false);
+        return code;
+    }
 }

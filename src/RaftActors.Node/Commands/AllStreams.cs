@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using RaftActors.Node.Watching;
+using RaftActors.Internal.NodeServices;
 using RaftActors.Protocol;
 
 namespace RaftActors.Node.Commands;
@@ -14,56 +14,14 @@ internal static class AllStreams
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(15);
-    private static readonly TimeSpan SurveyTimeout = TimeSpan.FromSeconds(5);
-
-    /// <summary>Prints one JSON line for each stream as it finishes. Exit code 0 when all were done.</summary>
-    public static async Task<int> RunAsync(
-        RaftAdmin admin, string node, string system, TimeSpan timeout, OperatorOptions.Request request, CancellationToken cancellationToken)
-    {
-        MemberReport[] streams = await ReadAsync(admin, node, system, timeout, cancellationToken).ConfigureAwait(false);
-        return await ChangeEachAsync(admin, node, system, timeout, streams, _ => request, cancellationToken).ConfigureAwait(false);
-    }
 
     /// <summary>The streams of a node, except those whose members a catalog chooses.</summary>
-    public static async Task<MemberReport[]> ReadAsync(
-        RaftAdmin admin, string node, string system, TimeSpan timeout, CancellationToken cancellationToken)
+    public static async Task<MemberReport[]> ReadAsync(TargetNode node, CancellationToken token)
     {
-        TimeSpan wait = timeout < StatusTimeout ? timeout : StatusTimeout;
-        IReadOnlyList<string> status = await admin.GetStatusAsync(node, system, wait, cancellationToken).ConfigureAwait(false);
-        (uint First, uint Last, string Name)[] catalogs =
-            await new CatalogAdmin(admin.Channel, node, system, wait).ListAsync(cancellationToken).ConfigureAwait(false);
-        return
-        [
-            .. MemberReport.ReadAll(status).DistinctBy(r => r.StreamId)
-                .Where(r => !catalogs.Any(catalog => r.StreamId >= catalog.First && r.StreamId <= catalog.Last)),
-        ];
-    }
-
-    /// <summary>Asks every node that one node knows for its streams.</summary>
-    public static async Task<(Outage Outage, IReadOnlyDictionary<uint, string> Addresses)> SurveyAsync(
-        RaftAdmin admin, string node, string system, TimeSpan timeout, CancellationToken cancellationToken)
-    {
-        Dictionary<uint, string> addresses =
-            await new CatalogAdmin(admin.Channel, node, system, timeout).AddressesAsync(cancellationToken).ConfigureAwait(false);
-        MemberReport[]?[] reports = await Task.WhenAll(addresses.Select(n => AskAsync(n.Key, n.Value))).ConfigureAwait(false);
-        return (new Outage(addresses.Keys.Zip(reports).ToDictionary()), addresses);
-
-        async Task<MemberReport[]?> AskAsync(uint id, string address)
-        {
-            try
-            {
-                IReadOnlyList<string> lines =
-                    await admin.Channel.ProbeAsync(address, system, SurveyTimeout, cancellationToken).ConfigureAwait(false);
-
-                // A successor may have taken over the address.
-                MemberReport[] streams = MemberReport.ReadAll(lines);
-                return streams.Length == 0 || streams.Any(s => s.NodeId == id) ? streams : null;
-            }
-            catch (NodeUnreachableException e)
-            {
-                return e.HasAnswered ? [] : null;
-            }
-        }
+        TimeSpan wait = node.Timeout < StatusTimeout ? node.Timeout : StatusTimeout;
+        IReadOnlyList<string> status = await node.Admin.GetStatusAsync(node.Address, node.System, wait, token).ConfigureAwait(false);
+        CatalogKey[] catalogs = await (node with { Timeout = wait }).ListCatalogsAsync(token).ConfigureAwait(false);
+        return [.. MemberReport.ReadAll(status).DistinctBy(r => r.StreamId).Where(r => !catalogs.Any(c => c.Contains(new(r.StreamId))))];
     }
 
     /// <summary>Prints one stream's answer as a line. Exit code 0 when it was done.</summary>
@@ -75,21 +33,16 @@ internal static class AllStreams
         return AskingSystem.PrintAsync(line.ToJsonString());
     }
 
+    /// <summary>Prints one JSON line for each stream as it finishes. Exit code 0 when all were done.</summary>
     public static async Task<int> ChangeEachAsync(
-        RaftAdmin admin,
-        string node,
-        string system,
-        TimeSpan timeout,
-        MemberReport[] streams,
-        Func<MemberReport, OperatorOptions.Request> request,
-        CancellationToken cancellationToken)
+        TargetNode node, MemberReport[] streams, Func<MemberReport, OperatorOptions.Request> request, CancellationToken cancellationToken)
     {
         int done = 0;
         ParallelOptions options = new() { MaxDegreeOfParallelism = MaxParallel, CancellationToken = cancellationToken };
         await Parallel.ForEachAsync(streams, options, async (stream, token) =>
         {
-            IStreamOperator target = admin.OperatorAt(node, system, new StreamId(stream.StreamId), timeout);
-            string answer = await ChangeAsync(target, admin.Channel.Time, timeout, request(stream), token).ConfigureAwait(false);
+            IStreamOperator target = node.Admin.OperatorAt(node.Address, node.System, new StreamId(stream.StreamId), node.Timeout);
+            string answer = await ChangeAsync(target, node.Admin.Channel.Time, node.Timeout, request(stream), token).ConfigureAwait(false);
             if (await PrintAsync(stream, answer).ConfigureAwait(false) == ExitCode.Ok)
             {
                 Interlocked.Increment(ref done);
@@ -104,8 +57,7 @@ internal static class AllStreams
         string problem = streams.Length == 0
             ? $"{node} runs no stream."
             : $"{done} of {streams.Length} streams were changed. Fix the cause and run the command again.";
-        await Console.Error.WriteLineAsync($"raftactors: {problem}").ConfigureAwait(false);
-        return ExitCode.Failure;
+        return await ExitCode.FailAsync(problem, ExitCode.Failure).ConfigureAwait(false);
     }
 
     // Among many streams some are always electing or transferring leadership.

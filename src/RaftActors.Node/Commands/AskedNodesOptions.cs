@@ -52,14 +52,14 @@ internal sealed class AskedNodesOptions
 
         if (addresses.Count == 0)
         {
-            return await RefuseAsync(
+            return await ExitCode.FailAsync(
                 "no node to ask. Give --nodes host:port,... or --config with raft-actors.nodes or Raft:Nodes.",
                 ExitCode.Usage).ConfigureAwait(false);
         }
 
         if (addresses.Find(a => !IsAddress(a)) is { } wrong)
         {
-            return await RefuseAsync(
+            return await ExitCode.FailAsync(
                 $"'{wrong}' is not the address of a node. It is host:port, with a port from 1 to 65535, or akka.tcp://system@host:port.",
                 nodes.Length > 0 ? ExitCode.Usage : ExitCode.Configuration).ConfigureAwait(false);
         }
@@ -70,12 +70,6 @@ internal sealed class AskedNodesOptions
             config,
             (admin, own) => ask(new AskedNodes(admin, addresses, system, timeout), own),
             cancellationToken).ConfigureAwait(false);
-    }
-
-    private static async Task<int> RefuseAsync(string message, int code)
-    {
-        await Console.Error.WriteLineAsync($"raftactors: {message}").ConfigureAwait(false);
-        return code;
     }
 
     private static bool IsAddress(string text)

@@ -76,11 +76,8 @@ internal static class AskingSystem
     }
 
     /// <summary>Says why there is no answer. Exit code 7 when a node is silent, 1 when it refused.</summary>
-    public static async Task<int> TellAsync(NodeUnreachableException e)
-    {
-        await Console.Error.WriteLineAsync($"raftactors: {e.Message}").ConfigureAwait(false);
-        return e.HasAnswered ? ExitCode.Failure : ExitCode.Unreachable;
-    }
+    public static Task<int> TellAsync(NodeUnreachableException e) =>
+        ExitCode.FailAsync(e.Message, e.HasAnswered ? ExitCode.Failure : ExitCode.Unreachable);
 
     /// <summary>Makes it. TLS and frame sizes of the file apply to the asking side too; its address and extensions do not.</summary>
     private static Task<ActorSystem> CreateAsync(Config file, CancellationToken cancellationToken)

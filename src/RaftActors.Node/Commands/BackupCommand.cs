@@ -97,7 +97,7 @@ internal sealed class BackupCommand
             }
             catch (OperationCanceledException)
             {
-                return await BackupOutput.FailAsync($"Interrupted; {path} was not written.", ExitCode.Failure).ConfigureAwait(false);
+                return await ExitCode.FailAsync($"Interrupted; {path} was not written.", ExitCode.Failure).ConfigureAwait(false);
             }
         }
 

@@ -54,14 +54,8 @@ internal sealed class BackupOutput : IProgress<BackupProgress>, IDisposable
     {
         foreach (MissingStream stream in streams)
         {
-            JsonObject line = new()
-            {
-                ["outcome"] = "missing",
-                ["stream_id"] = stream.Id.Value,
-                ["stream"] = stream.Name,
-                ["reason"] = stream.Reason,
-            };
-            await Console.Out.WriteLineAsync(line.ToJsonString()).ConfigureAwait(false);
+            string line = OperatorJson.Write(new { Outcome = "missing", StreamId = stream.Id, Stream = stream.Name, stream.Reason });
+            await Console.Out.WriteLineAsync(line).ConfigureAwait(false);
         }
     }
 
@@ -70,13 +64,7 @@ internal sealed class BackupOutput : IProgress<BackupProgress>, IDisposable
     {
         await PrintAsync(failure.Streams).ConfigureAwait(false);
         await PrintAsync(failure.Missing).ConfigureAwait(false);
-        return await FailAsync(failure.Message, ExitCode.Failure).ConfigureAwait(false);
-    }
-
-    public static async Task<int> FailAsync(string message, int code)
-    {
-        await Console.Error.WriteLineAsync($"raftactors: {message}").ConfigureAwait(false);
-        return code;
+        return await ExitCode.FailAsync(failure.Message, ExitCode.Failure).ConfigureAwait(false);
     }
 
     public void Report(BackupProgress value) => _latest = value;

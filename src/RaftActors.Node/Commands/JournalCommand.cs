@@ -54,8 +54,7 @@ internal static class JournalCommand
         }
         catch (Exception e) when (e is JournalException or IOException or UnauthorizedAccessException)
         {
-            await Console.Error.WriteLineAsync($"raftactors: {e.Message}").ConfigureAwait(false);
-            return ExitCode.Storage;
+            return await ExitCode.FailAsync(e.Message, ExitCode.Storage).ConfigureAwait(false);
         }
     }
 

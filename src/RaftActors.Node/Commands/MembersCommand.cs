@@ -1,5 +1,6 @@
 using System.CommandLine;
 using RaftActors.Protocol;
+using static RaftActors.Administration.MembershipWords;
 
 namespace RaftActors.Node.Commands;
 
@@ -65,7 +66,7 @@ internal static class MembersCommand
             })));
     }
 
-    private static OperatorOptions.Request Change(MembershipChange change) => async (stream, timeout, cancel) =>
+    public static OperatorOptions.Request Change(MembershipChange change) => async (stream, timeout, cancel) =>
         OperatorAnswerJson.Write(await stream.ChangeMembershipAsync(change, timeout, cancel).ConfigureAwait(false));
 
     private static Option<string> Kind()
@@ -74,11 +75,4 @@ internal static class MembersCommand
         kind.AcceptOnlyFromAmong("voter", "learner", "log-only");
         return kind;
     }
-
-    private static MemberKind KindOf(string? word) => word switch
-    {
-        "learner" => MemberKind.Learner,
-        "log-only" => MemberKind.LogOnly,
-        _ => MemberKind.Voter,
-    };
 }

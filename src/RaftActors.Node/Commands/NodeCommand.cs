@@ -152,8 +152,7 @@ internal static class NodeCommand
     public static async Task<int> FailAsync(Exception e)
     {
         (int code, string message) = Explain(e);
-        await Console.Error.WriteLineAsync($"raftactors: {message}").ConfigureAwait(false);
-        return code;
+        return await ExitCode.FailAsync(message, code).ConfigureAwait(false);
     }
 
     private static (int Code, string Message) Explain(Exception e)

@@ -1,19 +1,16 @@
 using System.CommandLine;
-using System.Text.Json.Nodes;
+using RaftActors.Internal.NodeServices;
 using RaftActors.Protocol;
 
 namespace RaftActors.Node.Commands;
 
 /// <summary><c>raftactors nodes drain|replace</c>: takes a node out of all streams. Every step may be repeated.</summary>
-internal sealed class NodesCommand(RaftAdmin admin, string node, string system, TimeSpan timeout, uint old, string? config)
+internal sealed class NodesCommand(TargetNode node, uint old)
 {
+    private const string AnyThatStays = "Any node that stays, host:port.";
+
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan SurveyInterval = TimeSpan.FromSeconds(2);
-
-    /// <summary>For the commands that messages recommend.</summary>
-    private string Options => $"--node {node}"
-        + (system == OptionRules.AnySystem ? string.Empty : $" --system {system}")
-        + (config is null ? string.Empty : $" --config {config}");
 
     public static Command Create() => new("nodes", "Take a node, running or dead, out of all streams and catalogs.")
     {
@@ -22,116 +19,73 @@ internal sealed class NodesCommand(RaftAdmin admin, string node, string system, 
         CreateRecover(),
     };
 
-    private static Option<string> NodeOption()
-    {
-        Option<string> node = new("--node") { Description = "Any node that stays, host:port.", Required = true };
-        OptionRules.MustBeAddresses(node);
-        return node;
-    }
-
     private static Command CreateRecover()
     {
-        (Option<string> node, Option<string?> config, Option<string> system) =
-            (NodeOption(), OptionRules.TlsConfig(), OptionRules.SystemName());
         Option<uint[]> ids = new("--id") { Description = "The id of a node that is gone for good; once for each.", Required = true };
         Option<string?> confirm = new("--confirm") { Description = "The words that it asks for. Without them it only lists the streams." };
         Option<double> timeout = OptionRules.Timeout("Seconds to wait for each answer.", 30);
         Command command = new("recover", "Force a recovery of every stream that has no quorum without these nodes. This may lose writes.")
         {
-            node, ids, confirm, config, system, timeout,
+            ids, confirm,
         };
-        command.SetAction(async (parsed, token) =>
-        {
-            if (await AskingSystem.LoadAsync(parsed.GetValue(config), token).ConfigureAwait(false) is not { } file)
-            {
-                return ExitCode.Configuration;
-            }
-
-            (string systemName, TimeSpan wait) = (parsed.GetValue(system)!, TimeSpan.FromSeconds(parsed.GetValue(timeout)));
-            return await AskingSystem.AskAsync(
-                file,
-                admin => new NodesRecovery(admin, parsed.GetValue(node)!, systemName, wait)
-                    .RunAsync([.. parsed.GetValue(ids)!.Distinct()], parsed.GetValue(confirm), token),
-                token).ConfigureAwait(false);
-        });
-        return command;
+        return new TargetOptions(AnyThatStays, timeout).On(command, (parsed, target, token) =>
+            new NodesRecovery(target).RunAsync([.. parsed.GetValue(ids)!.Distinct()], parsed.GetValue(confirm), token));
     }
 
     private static Command Create(string name, string description, bool replaces)
     {
-        (Option<string> node, Option<string?> config, Option<string> system) =
-            (NodeOption(), OptionRules.TlsConfig(), OptionRules.SystemName());
         Option<uint> id = new("--id") { Description = "The id of the node that leaves.", Required = true };
         Option<uint> with = new("--with") { Description = "The new node's id.", Required = true };
         Option<string> address = new("--address") { Description = "Where the new node listens, host:port.", Required = true };
         Option<double> timeout = OptionRules.Timeout("Seconds to wait without progress.", 120);
         OptionRules.MustBeAddresses(address);
-        Command command = new(name, description) { node, id, config, system, timeout };
+        Command command = new(name, description) { id };
         if (replaces)
         {
             command.Options.Add(with);
             command.Options.Add(address);
         }
 
-        command.SetAction(async (parsed, token) =>
+        return new TargetOptions(AnyThatStays, timeout).On(command, async (parsed, target, token) =>
         {
             Member? successor =
                 replaces ? new Member(new NodeId(parsed.GetValue(with)), MemberKind.Voter, parsed.GetValue(address)!) : null;
             if (parsed.GetValue(id) == 0 || successor?.Id.Value == 0 || successor?.Id.Value == parsed.GetValue(id))
             {
-                return await FailAsync("Node ids start at 1, and a new node needs a new id.", ExitCode.Usage).ConfigureAwait(false);
+                return await ExitCode.FailAsync("Node ids start at 1, and a new node needs a new id.", ExitCode.Usage)
+                    .ConfigureAwait(false);
             }
 
-            if (await AskingSystem.LoadAsync(parsed.GetValue(config), token).ConfigureAwait(false) is not { } file)
-            {
-                return ExitCode.Configuration;
-            }
-
-            (string systemName, TimeSpan wait) = (parsed.GetValue(system)!, TimeSpan.FromSeconds(parsed.GetValue(timeout)));
-            return await AskingSystem.AskAsync(
-                file,
-                admin => new NodesCommand(admin, parsed.GetValue(node)!, systemName, wait, parsed.GetValue(id), parsed.GetValue(config))
-                    .RunAsync(successor, token),
-                token).ConfigureAwait(false);
+            return await new NodesCommand(target, parsed.GetValue(id)).RunAsync(successor, token).ConfigureAwait(false);
         });
-        return command;
     }
-
-    private static async Task<int> FailAsync(string problem, int code)
-    {
-        await Console.Error.WriteLineAsync($"raftactors: {problem}").ConfigureAwait(false);
-        return code;
-    }
-
-    private static OperatorOptions.Request Change(MembershipChange change) => async (stream, wait, token) =>
-        OperatorAnswerJson.Write(await stream.ChangeMembershipAsync(change, wait, token).ConfigureAwait(false));
 
     private async Task<int> RunAsync(Member? successor, CancellationToken token)
     {
-        MemberReport[] declared = await AllStreams.ReadAsync(admin, node, system, timeout, token).ConfigureAwait(false);
+        MemberReport[] declared = await AllStreams.ReadAsync(node, token).ConfigureAwait(false);
         if (declared.Any(stream => stream.NodeId == old))
         {
-            return await FailAsync($"{node} is node {old} itself. Give --node a node that stays.", ExitCode.Usage).ConfigureAwait(false);
+            return await ExitCode.FailAsync($"{node} is node {old} itself. Give --node a node that stays.", ExitCode.Usage)
+                .ConfigureAwait(false);
         }
 
         MemberReport[] streams = [.. declared.Where(stream => stream.Membership.All.Contains(old))];
-        CatalogAdmin catalogs = new(admin.Channel, node, system, timeout);
-        (uint First, uint Last, string Name)[] ranges = await catalogs.ListAsync(token).ConfigureAwait(false);
-        if (streams.Length == 0 && ranges.Length == 0)
+        CatalogKey[] catalogs = await node.ListCatalogsAsync(token).ConfigureAwait(false);
+        if (streams.Length == 0 && catalogs.Length == 0)
         {
-            return await FailAsync($"Node {old} is in none of the streams of {node}.", ExitCode.Failure).ConfigureAwait(false);
+            return await ExitCode.FailAsync($"Node {old} is in none of the streams of {node}.", ExitCode.Failure).ConfigureAwait(false);
         }
 
-        Outage outage = await SurveyAsync(token).ConfigureAwait(false);
-        if (outage.WhyNotRemovable(old, streams.Select(s => s.StreamId).ToHashSet(), successor is not null, Options) is { } why)
+        (Outage outage, _) = await node.SurveyAsync(token).ConfigureAwait(false);
+        if (outage.WhyNotRemovable(old, streams.Select(s => s.StreamId).ToHashSet(), successor is not null, node.Options) is { } why)
         {
-            return await FailAsync(why, ExitCode.Failure).ConfigureAwait(false);
+            return await ExitCode.FailAsync(why, ExitCode.Failure).ConfigureAwait(false);
         }
 
         int code = successor is null ? ExitCode.Ok : await ChangeAsync(streams, s => Add(s, successor), token).ConfigureAwait(false);
-        foreach ((uint first, uint last, string name) in ranges)
+        foreach (CatalogKey catalog in catalogs)
         {
-            code = code == ExitCode.Ok ? await DrainAsync(catalogs, (first, last), name, token).ConfigureAwait(false) : code;
+            code = code == ExitCode.Ok ? await DrainAsync(catalog, token).ConfigureAwait(false) : code;
         }
 
         return code == ExitCode.Ok
@@ -145,24 +99,21 @@ internal sealed class NodesCommand(RaftAdmin admin, string node, string system, 
     private Task<int> ChangeAsync(MemberReport[] streams, Func<MemberReport, MembershipChange> change, CancellationToken token) =>
         streams.Length == 0
             ? Task.FromResult(ExitCode.Ok)
-            : AllStreams.ChangeEachAsync(admin, node, system, timeout, streams, stream => Change(change(stream)), token);
+            : AllStreams.ChangeEachAsync(node, streams, stream => MembersCommand.Change(change(stream)), token);
 
-    private async Task<Outage> SurveyAsync(CancellationToken token) =>
-        (await AllStreams.SurveyAsync(admin, node, system, timeout, token).ConfigureAwait(false)).Outage;
-
-    private async Task<int> DrainAsync(CatalogAdmin catalogs, (uint First, uint Last) ids, string name, CancellationToken token)
+    private async Task<int> DrainAsync(CatalogKey catalog, CancellationToken token)
     {
-        TimeProvider time = admin.Channel.Time;
+        TimeProvider time = node.Admin.Channel.Time;
         long surveyedAt = time.GetTimestamp();
         (uint Remaining, long At) progress = (uint.MaxValue, time.GetTimestamp());
         while (true)
         {
-            uint remaining = await catalogs.DrainAsync(ids.First, old, token).ConfigureAwait(false);
+            uint remaining = await node.DrainAsync(catalog, old, token).ConfigureAwait(false);
             if (remaining != progress.Remaining)
             {
                 progress = (remaining, time.GetTimestamp());
-                JsonObject line = new() { ["catalog"] = name, ["outcome"] = remaining == 0 ? "done" : "moving", ["remaining"] = remaining };
-                await Console.Out.WriteLineAsync(line.ToJsonString()).ConfigureAwait(false);
+                string line = OperatorJson.Write(new { Catalog = catalog.Name, Outcome = remaining == 0 ? "done" : "moving", remaining });
+                await Console.Out.WriteLineAsync(line).ConfigureAwait(false);
             }
 
             if (remaining == 0)
@@ -170,19 +121,20 @@ internal sealed class NodesCommand(RaftAdmin admin, string node, string system, 
                 return ExitCode.Ok;
             }
 
-            bool isLate = time.GetElapsedTime(progress.At) > timeout;
+            bool isLate = time.GetElapsedTime(progress.At) > node.Timeout;
             if (isLate || time.GetElapsedTime(Math.Max(progress.At, surveyedAt)) > SurveyInterval)
             {
-                Outage outage = await SurveyAsync(token).ConfigureAwait(false);
+                (Outage outage, _) = await node.SurveyAsync(token).ConfigureAwait(false);
                 surveyedAt = time.GetTimestamp();
-                if ((outage.WhyNotDrained(old, ids, Options) ?? (isLate ? WhyLate(outage) : null)) is { } why)
+                if ((outage.WhyNotDrained(old, (catalog.First, catalog.Last), node.Options)
+                    ?? (isLate ? WhyLate(outage) : null)) is { } why)
                 {
                     string[] lines =
                     [
-                        $"{remaining} replicas of catalog {name} are still on node {old}. {why}",
+                        $"{remaining} replicas of catalog {catalog.Name} are still on node {old}. {why}",
                         $"The drain continues as soon as it can. This command then removes node {old} from the other streams.",
                     ];
-                    return await FailAsync(string.Join(Environment.NewLine, lines), ExitCode.Failure).ConfigureAwait(false);
+                    return await ExitCode.FailAsync(string.Join(Environment.NewLine, lines), ExitCode.Failure).ConfigureAwait(false);
                 }
             }
 
@@ -190,7 +142,7 @@ internal sealed class NodesCommand(RaftAdmin admin, string node, string system, 
         }
     }
 
-    private string WhyLate(Outage outage) => $"None has left it for {timeout.TotalSeconds:0.#} s. "
+    private string WhyLate(Outage outage) => $"None has left it for {node.Timeout.TotalSeconds:0.#} s. "
         + (outage.Down.Where(id => id != old).ToArray() is [_, ..] others
             ? $"They may be large, or wait for {Outage.Nodes(others)}, which does not answer: start it, or drain it too."
             : "They are large, or no node can take them. 'raftactors status' shows their members.");

@@ -3,14 +3,13 @@ using RaftActors.Protocol;
 namespace RaftActors.Node.Commands;
 
 /// <summary><c>raftactors nodes recover</c>: forces the recovery of every stream that has lost its quorum with some nodes.</summary>
-internal sealed class NodesRecovery(RaftAdmin admin, string node, string system, TimeSpan timeout)
+internal sealed class NodesRecovery(TargetNode node)
 {
     private const int MaxParallel = 8;
 
     public async Task<int> RunAsync(uint[] gone, string? confirmation, CancellationToken token)
     {
-        (Outage outage, IReadOnlyDictionary<uint, string> addresses) =
-            await AllStreams.SurveyAsync(admin, node, system, timeout, token).ConfigureAwait(false);
+        (Outage outage, IReadOnlyDictionary<uint, string> addresses) = await node.SurveyAsync(token).ConfigureAwait(false);
         if (gone.Except(outage.Down).ToArray() is [_, ..] wrong)
         {
             await Console.Error.WriteLineAsync($"raftactors: {Outage.Nodes(wrong)}: running, or not known to {node}. Nothing was changed.")
@@ -60,8 +59,8 @@ internal sealed class NodesRecovery(RaftAdmin admin, string node, string system,
     {
         try
         {
-            return await admin.RecoverAsync(
-                survivors, system, new StreamId(stream.StreamId), timeout, cancellationToken: token).ConfigureAwait(false);
+            return await node.Admin.RecoverAsync(
+                survivors, node.System, new StreamId(stream.StreamId), node.Timeout, cancellationToken: token).ConfigureAwait(false);
         }
         catch (NodeUnreachableException e)
         {

@@ -56,7 +56,7 @@ internal sealed class PersistenceCommand
     private static Task WarnAsync(string text) => Console.Error.WriteLineAsync($"raftactors: warning: {TerminalText.Clean(text)}");
 
     private static Task<int> FailAsync(string message, int code) =>
-        BackupOutput.FailAsync(TerminalText.Clean(message.ReplaceLineEndings(" ")), code);
+        ExitCode.FailAsync(TerminalText.Clean(message.ReplaceLineEndings(" ")), code);
 
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {

@@ -58,7 +58,7 @@ internal static class RestoreCommand
             }
             catch (BackupException e)
             {
-                return await BackupOutput.FailAsync(e.Message, ExitCode.Storage).ConfigureAwait(false);
+                return await ExitCode.FailAsync(e.Message, ExitCode.Storage).ConfigureAwait(false);
             }
             catch (Exception e)
             {

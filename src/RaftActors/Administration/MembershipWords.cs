@@ -78,16 +78,7 @@ internal static class MembershipWords
         _ => "voter",
     };
 
-    public static bool TryKind(string? word, out MemberKind kind)
-    {
-        kind = word switch
-        {
-            "learner" => MemberKind.Learner,
-            "log-only" => MemberKind.LogOnly,
-            _ => MemberKind.Voter,
-        };
-        return word is "voter" or "learner" or "log-only";
-    }
+    public static MemberKind KindOf(string? word) => Enum.GetValues<MemberKind>().FirstOrDefault(k => WordFor(k) == word, MemberKind.Voter);
 
     public static bool TryNode(string word, out NodeId node, bool allowNone = false)
     {
@@ -137,22 +128,13 @@ internal static class MembershipWords
         return true;
     }
 
+    private static bool TryKind(string word, out MemberKind kind) => WordFor(kind = KindOf(word)) == word;
+
     private static bool TryMembers(string word, out ImmutableArray<Member> members)
     {
-        ImmutableArray<Member>.Builder read = ImmutableArray.CreateBuilder<Member>();
-        members = [];
-        foreach (string one in word.Split(','))
-        {
-            if (!TryMember(one.Split(':', 5), out Member? member) || !PeerAddress.IsValid(member.Address))
-            {
-                return false;
-            }
-
-            read.Add(member);
-        }
-
-        members = read.ToImmutable();
-        return true;
+        string[] items = word.Split(',');
+        members = [.. items.Select(one => TryMember(one.Split(':', 5), out Member? member) ? member : null).OfType<Member>()];
+        return members.Length == items.Length && members.All(member => PeerAddress.IsValid(member.Address));
     }
 
     /// <summary>Id, kind, priority, group, address.</summary>

@@ -84,10 +84,6 @@ internal sealed record OperatorAnswer(
     {
         public static ListedMember Of(Member m) => new(m.Id, MembershipWords.WordFor(m.Kind), m.Address, m.Priority, m.Group);
 
-        public Member ToMember()
-        {
-            _ = MembershipWords.TryKind(Kind, out MemberKind kind);
-            return new Member(NodeId, kind, Address) { Priority = Priority, Group = Group };
-        }
+        public Member ToMember() => new(NodeId, MembershipWords.KindOf(Kind), Address) { Priority = Priority, Group = Group };
     }
 }

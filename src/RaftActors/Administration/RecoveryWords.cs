@@ -19,24 +19,8 @@ internal static class RecoveryWords
     /// <summary>Where survivors are: <c>1=HOST:PORT,2=HOST:PORT</c>.</summary>
     public static string Write(IReadOnlyDictionary<NodeId, string> places) => string.Join(',', places.OrderBy(p => p.Key).Select(p => $"{p.Key}={p.Value}"));
 
-    public static bool TryPlaces(string word, out ImmutableArray<(NodeId Id, string Address)> places)
-    {
-        ImmutableArray<(NodeId Id, string Address)>.Builder read = ImmutableArray.CreateBuilder<(NodeId Id, string Address)>();
-        places = [];
-        foreach (string one in word.Split(','))
-        {
-            string[] parts = one.Split('=', 2);
-            if (parts.Length != 2 || !uint.TryParse(parts[0], NumberStyles.None, CultureInfo.InvariantCulture, out uint id) || id == 0 || !PeerAddress.IsValid(parts[1]))
-            {
-                return false;
-            }
-
-            read.Add((new NodeId(id), parts[1]));
-        }
-
-        places = read.ToImmutable();
-        return true;
-    }
+    public static bool TryPlaces(string word, out ImmutableArray<(NodeId Id, string Address)> places) =>
+        TryList(word, PlaceOf, out places) && !places.IsEmpty;
 
     public static bool TrySurvivors(string word, out ImmutableArray<NodeId> survivors)
     {
@@ -45,51 +29,35 @@ internal static class RecoveryWords
         return isRead && numbers.All(n => n > 0) && !survivors.IsEmpty;
     }
 
-    public static bool TryReports(string word, out ImmutableArray<SurvivorReport> reports)
+    public static bool TryReports(string word, out ImmutableArray<SurvivorReport> reports) => TryList(word, ReportOf, out reports);
+
+    public static bool TryNumbers(string word, out ImmutableArray<int> numbers) =>
+        TryList(word, item => NumberOf(item) is <= int.MaxValue and long number ? (int)number : null, out numbers);
+
+    private static bool TryList<T>(string word, Func<string, T?> read, out ImmutableArray<T> list)
+        where T : struct
     {
-        ImmutableArray<SurvivorReport>.Builder read = ImmutableArray.CreateBuilder<SurvivorReport>();
-        reports = [];
-        foreach (string one in word == "-" ? [] : word.Split(','))
-        {
-            bool readsGaps = one.EndsWith(ReadsGaps, StringComparison.Ordinal);
-            string[] parts = (readsGaps ? one[..^ReadsGaps.Length] : one).Split(':');
-            long[] numbers = new long[5];
-            for (int i = 0; i < numbers.Length; i++)
-            {
-                if (parts.Length != numbers.Length || !long.TryParse(parts[i], NumberStyles.None, CultureInfo.InvariantCulture, out numbers[i]))
-                {
-                    return false;
-                }
-            }
-
-            read.Add(new SurvivorReport(
-                new NodeId((uint)numbers[0]),
-                new EntryId(new Term(numbers[1]), new LogIndex(numbers[2])),
-                new EntryId(new Term(numbers[3]), new LogIndex(numbers[4])))
-            {
-                IsOlderRelease = !readsGaps,
-            });
-        }
-
-        reports = read.ToImmutable();
-        return true;
+        string[] items = word == "-" ? [] : word.Split(',');
+        list = [.. items.Select(read).OfType<T>()];
+        return list.Length == items.Length;
     }
 
-    public static bool TryNumbers(string word, out ImmutableArray<int> numbers)
+    private static long? NumberOf(string item) =>
+        long.TryParse(item, NumberStyles.None, CultureInfo.InvariantCulture, out long number) ? number : null;
+
+    private static (NodeId Id, string Address)? PlaceOf(string item) =>
+        item.Split('=', 2) is [var id, var address] && MembershipWords.TryNode(id, out NodeId node) && PeerAddress.IsValid(address)
+            ? (node, address)
+            : null;
+
+    private static SurvivorReport? ReportOf(string item)
     {
-        ImmutableArray<int>.Builder read = ImmutableArray.CreateBuilder<int>();
-        numbers = [];
-        foreach (string one in word == "-" ? [] : word.Split(','))
-        {
-            if (!int.TryParse(one, NumberStyles.None, CultureInfo.InvariantCulture, out int number))
-            {
-                return false;
-            }
+        bool readsGaps = item.EndsWith(ReadsGaps, StringComparison.Ordinal);
+        long?[] numbers = [.. (readsGaps ? item[..^ReadsGaps.Length] : item).Split(':').Select(NumberOf)];
+        return numbers is [long id, long lastTerm, long last, long commitTerm, long commit]
+            ? new SurvivorReport(new NodeId((uint)id), EntryOf(lastTerm, last), EntryOf(commitTerm, commit)) { IsOlderRelease = !readsGaps }
+            : null;
 
-            read.Add(number);
-        }
-
-        numbers = read.ToImmutable();
-        return true;
+        static EntryId EntryOf(long term, long index) => new(new Term(term), new LogIndex(index));
     }
 }

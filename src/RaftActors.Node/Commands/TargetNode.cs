@@ -1,0 +1,63 @@
+using System.Globalization;
+using RaftActors.Internal.NodeServices;
+
+namespace RaftActors.Node.Commands;
+
+/// <summary>The node that <c>--node</c> names, through which a command reaches the cluster.</summary>
+internal sealed record TargetNode(RaftAdmin Admin, string Address, string System, TimeSpan Timeout, string? ConfigPath)
+{
+    private static readonly TimeSpan SurveyTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>For the commands that messages recommend.</summary>
+    public string Options => $"--node {Address}"
+        + (System == OptionRules.AnySystem ? string.Empty : $" --system {System}")
+        + (ConfigPath is null ? string.Empty : $" --config {ConfigPath}");
+
+    public override string ToString() => Address;
+
+    /// <summary>Empty for a node without catalogs.</summary>
+    public async Task<CatalogKey[]> ListCatalogsAsync(CancellationToken cancellationToken) =>
+        await SendAsync(AdminVerbs.Catalogs, cancellationToken).ConfigureAwait(false) is { Accepted: true } reply
+            ? [.. reply.Lines.Select(l => l.Split(' ', 3)).Select(w => new CatalogKey(w[2], Number(w[0]), Number(w[1])))]
+            : [];
+
+    /// <summary>Starts draining a node unless that has been done, and returns how many replicas remain on it.</summary>
+    /// <exception cref="NodeUnreachableException">The node refused, or did not answer.</exception>
+    public async Task<uint> DrainAsync(CatalogKey catalog, uint drained, CancellationToken cancellationToken)
+    {
+        AdminReply reply = await SendAsync($"{AdminVerbs.Drain} {catalog.First} {drained}", cancellationToken).ConfigureAwait(false);
+        return Number(AdminChannel.LinesOf(Address, reply)[0]);
+    }
+
+    /// <summary>Asks every node that this one knows for its streams. A node of release 0.3.0 or earlier names none.</summary>
+    public async Task<(Outage Outage, IReadOnlyDictionary<uint, string> Addresses)> SurveyAsync(CancellationToken cancellationToken)
+    {
+        AdminReply reply = await SendAsync(AdminVerbs.Addresses, cancellationToken).ConfigureAwait(false);
+        Dictionary<uint, string> addresses =
+            reply.Accepted ? reply.Lines.Select(l => l.Split(' ', 2)).ToDictionary(w => Number(w[0]), w => w[1]) : [];
+        MemberReport[]?[] reports = await Task.WhenAll(addresses.Select(n => AskAsync(n.Key, n.Value))).ConfigureAwait(false);
+        return (new Outage(addresses.Keys.Zip(reports).ToDictionary()), addresses);
+
+        async Task<MemberReport[]?> AskAsync(uint id, string address)
+        {
+            try
+            {
+                IReadOnlyList<string> lines =
+                    await Admin.Channel.ProbeAsync(address, System, SurveyTimeout, cancellationToken).ConfigureAwait(false);
+
+                // A successor may have taken over the address.
+                MemberReport[] streams = MemberReport.ReadAll(lines);
+                return streams.Length == 0 || streams.Any(s => s.NodeId == id) ? streams : null;
+            }
+            catch (NodeUnreachableException e)
+            {
+                return e.HasAnswered ? [] : null;
+            }
+        }
+    }
+
+    private static uint Number(string word) => uint.Parse(word, CultureInfo.InvariantCulture);
+
+    private Task<AdminReply> SendAsync(string request, CancellationToken cancellationToken) =>
+        Admin.Channel.SendAsync(Address, System, request, Timeout, cancellationToken);
+}
