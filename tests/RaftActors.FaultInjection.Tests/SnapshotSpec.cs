@@ -47,6 +47,7 @@ public sealed class SnapshotSpec(ITestOutputHelper output)
 
         string logs = string.Concat(cluster.Nodes.NodeIds.Select(cluster.LogOf));
         Assert.Contains("snapshot of entry", logs, StringComparison.Ordinal);
+        Assert.Contains("is installed", logs, StringComparison.Ordinal);
         output.WriteLine($"{logs.Split("is installed").Length - 1} snapshots installed");
 
         // And once more from nothing but what is on disk.

@@ -24,12 +24,8 @@ public sealed class StoreKillSpec(ITestOutputHelper output)
 
         // It is killed while it receives the state, and the next time the sender is.
         int behind = random.Next(1, 4);
-        await nodes.KillAsync(behind);
-        await AwaitTransferAsync();
-        await nodes.KillAsync(behind);
-        int sender = await AwaitTransferAsync();
-        await nodes.KillAsync(sender);
-        Start(sender);
+        await Poll.UntilAsync(() => InterruptTransferAsync(killsSender: false));
+        await Poll.UntilAsync(() => InterruptTransferAsync(killsSender: true));
         await ProgressAsync(random.Next(1, 200));
         await nodes.KillAsync(All);
         Array.ForEach(All, Start);
@@ -52,20 +48,30 @@ public sealed class StoreKillSpec(ITestOutputHelper output)
         void Start(int node) => nodes.Start(
             node, TestProgram.Dotnet(typeof(StoreNode).Assembly.Location, [$"{node}", nodes.DataOf(node), .. All.Select(nodes.AddressOf)]));
 
-        // Starts the member once the others have compacted what it lacks. A transfer takes half a second. Returns the sender.
-        async Task<int> AwaitTransferAsync()
+        // Starts the member once the others have compacted what it lacks. A transfer takes half a second, so a pause of this process can
+        // make the kill come too late: the result is then false.
+        async Task<bool> InterruptTransferAsync(bool killsSender)
         {
+            await nodes.KillAsync(behind);
             await ProgressAsync(100);
             int[] others = [.. All.Except([behind])];
             int[] snapshots = [.. All.Select(node => Count(node, "snapshot of entry"))];
             await Poll.UntilAsync(() => others.All(node => Count(node, "snapshot of entry") >= snapshots[node - 1] + 2));
             string sending = $"node {behind} needs entries that have been compacted";
             int[] transfers = [.. All.Select(node => Count(node, sending))];
+            int installed = Count(behind, "is installed");
             Start(behind);
-            int found = await Poll.UntilAsync(
+            int sender = await Poll.UntilAsync(
                 () => Task.FromResult(others.FirstOrDefault(node => Count(node, sending) > transfers[node - 1])), node => node > 0);
-            await Task.Delay(random.Next(600));
-            return found;
+            await Task.Delay(random.Next(400));
+            await nodes.KillAsync(killsSender ? sender : behind);
+            bool isInterrupted = Count(behind, "is installed") == installed;
+            if (killsSender)
+            {
+                Start(sender);
+            }
+
+            return isInterrupted;
         }
 
         int Count(int node, string text) => nodes.LinesOf(node).Count(Says(text));

@@ -85,5 +85,26 @@ internal static class Clusters
         Assert.True(answer.Outcome == RepairOutcome.Done, answer.Reason);
     }
 
+    /// <summary>
+    /// Runs a repair to its end, and then again up to each eighth of its steps. The scenario begins it on a new cluster with a fixed seed,
+    /// calls its argument to run it that far, and injects the fault.
+    /// </summary>
+    public static void InterruptRepair(Action<Action<LocalCluster, ClusterCall<RepairAnswer>>> scenario)
+    {
+        long steps = 0;
+        scenario((cluster, repair) =>
+        {
+            long start = cluster.Steps;
+            Assert.Equal(RepairOutcome.Done, cluster.Wait(repair).Outcome);
+            steps = cluster.Steps - start;
+        });
+        Assert.All(Enumerable.Range(1, 7), eighths => scenario((cluster, repair) =>
+        {
+            long end = cluster.Steps + (steps * eighths / 8);
+            cluster.RunUntil(() => cluster.Steps >= end);
+            Assert.False(repair.IsCompleted, $"The fault comes too late: {repair}");
+        }));
+    }
+
     private static RepairAnswer Lost(string reason) => new(RepairOutcome.Unknown, reason);
 }

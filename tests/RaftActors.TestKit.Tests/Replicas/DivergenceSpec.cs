@@ -56,24 +56,29 @@ public sealed class DivergenceSpec
         cluster.AssertNoAcknowledgedWriteLost();
     }
 
-    [Theory]
-    [InlineData(150)]
-    [InlineData(305)]
-    [InlineData(315)]
-    [InlineData(330)]
-    public void Rebuild_must_be_repeatable_after_a_crash_in_the_middle(int milliseconds)
+    [Fact]
+    public void Rebuild_must_be_repeatable_after_a_crash_in_the_middle()
     {
-        using LocalCluster cluster = Filled(6, "snapshot-block-bytes = 4KiB");
-        NodeId odd = cluster.Follower();
-        cluster.Ledger(odd).Balance++;
-        cluster.TakeSnapshot(odd);
-        cluster.BeginRebuild(odd);
-        cluster.Advance(TimeSpan.FromMilliseconds(milliseconds));
-        cluster.Redeploy(odd);
+        List<int> saves = [];
+        InterruptRepair(run =>
+        {
+            using LocalCluster cluster = Filled(6, "snapshot-block-bytes = 4KiB");
+            NodeId odd = cluster.Follower();
+            cluster.Ledger(odd).Balance++;
+            cluster.TakeSnapshot(odd);
+            long start = cluster.Trace.Count;
+            run(cluster, cluster.BeginRebuild(odd));
+            saves.Add(cluster.Trace.Lines.TakeLast((int)(cluster.Trace.Count - start))
+                .Count(line => line.Contains("snapshot store: save", StringComparison.Ordinal)));
+            cluster.Redeploy(odd);
 
-        cluster.Rebuild(odd);
+            cluster.Rebuild(odd);
 
-        cluster.AssertBalance(100);
+            cluster.AssertBalance(100);
+        });
+
+        // A crash has left a partial copy: the first half of the saves is the leader's snapshot, and the second the member's copy of it.
+        Assert.Contains(saves, count => count > saves.Max() / 2 && count < saves.Max());
     }
 
     [Fact]

@@ -100,27 +100,22 @@ public sealed class SkipSpec
         Assert.All(cluster.Running, m => Assert.Equal(StreamHealth.Failed, cluster.Status(m).Health));
     }
 
-    [Theory]
-    [InlineData(100)]
-    [InlineData(201)]
-    [InlineData(203)]
-    [InlineData(206)]
-    [InlineData(320)]
-    public void Skip_must_be_repeatable_after_the_leader_has_crashed_in_the_middle(int milliseconds)
+    [Fact]
+    public void Skip_must_be_repeatable_after_the_leader_has_crashed_in_the_middle() => InterruptRepair(run =>
     {
-        using LocalCluster cluster = Filled((ulong)milliseconds);
+        using LocalCluster cluster = Filled(100);
         LogIndex entry = Poison(cluster, new Divide(0), new Deposit(5));
-        cluster.BeginSkip(entry);
-        NodeId leader = cluster.UntilAny(s => s.Role == Role.Leader).Node;
-        cluster.Advance(TimeSpan.FromMilliseconds(milliseconds));
-        cluster.Crash(leader, loseUnconfirmed: true);
+        ClusterCall<RepairAnswer> skip = cluster.BeginSkip(entry);
+        run(cluster, skip);
+        cluster.Crash(skip.Member, loseUnconfirmed: true);
         cluster.Pass(6);
-        cluster.Restart(leader);
+        cluster.Restart(skip.Member);
         cluster.Pass(6);
 
         Assert.Equal(RepairOutcome.Done, cluster.Skip(entry).Outcome);
+
         cluster.AssertBalance(105);
-    }
+    });
 
     private static void AssertRefused(RepairAnswer answer, string reason)
     {

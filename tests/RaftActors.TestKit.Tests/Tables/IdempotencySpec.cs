@@ -47,18 +47,22 @@ public sealed class IdempotencySpec
     public void Concurrent_and_interrupted_attempts_must_be_applied_once(ulong seed)
     {
         using LocalCluster cluster = Start(seed, _ => new Till(), $"snapshot-every-entries = 5, state-check-interval = 1s, {NoReserve}");
+        int interrupted = 0;
         for (int round = 1; round <= 6; round++)
         {
             NodeId leader = cluster.Serving();
             string key = $"round {round}";
-            cluster.Members.ToList().ForEach(m => cluster.BeginPropose(m, new IdempotentCommand(key, new Pay(1))));
+            ClusterCall<ProposalAnswer>[] attempts =
+                [.. cluster.Members.Select(m => cluster.BeginPropose(m, new IdempotentCommand(key, new Pay(1))))];
             cluster.Pass(round * 0.001);
+            interrupted += attempts.Count(attempt => !attempt.IsCompleted);
             cluster.Crash(leader, loseUnconfirmed: true);
             Assert.Equal(round, Once(cluster, cluster.Serving(), key, 1));
             cluster.Restart(leader);
             cluster.UntilAll(s => s.IsReady);
         }
 
+        Assert.True(interrupted > 0, "Every attempt was answered before its crash.");
         cluster.UntilAll(s => s.Health == StreamHealth.Healthy && s.VerifiedIndex == s.CommitIndex);
         Assert.All(cluster.Members, m => Assert.Equal(6, cluster.TypedStateMachine<Till>(m).Save()));
     }

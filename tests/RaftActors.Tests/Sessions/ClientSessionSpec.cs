@@ -41,6 +41,7 @@ public sealed class ClientSessionSpec
             {
                 cluster.Wait(answers[i - 40]);
                 VirtualNode leader = cluster.Leader();
+                Assert.Contains(answers, answer => !answer.IsCompleted);
                 cluster.Isolate(leader.Id);
 
                 // The client's own member may be the one that is lost: it gets no answer before the network is whole again.
