@@ -7,7 +7,7 @@ namespace RaftActors.Sqlite.Ado;
 
 /// <summary>
 /// Converts between the types of .NET and SQLite's long, double, string and bytes. The stored forms are those of Microsoft.Data.Sqlite,
-/// and nothing depends on the machine's culture or time zone.
+/// and nothing depends on the machine's culture, time zone or runtime.
 /// </summary>
 internal static class SqlValues
 {
@@ -75,6 +75,7 @@ internal static class SqlValues
         _ when type == typeof(DateTimeOffset) => new DateTimeOffset(TimeOf(stored)),
         _ when type == typeof(DateOnly) => DateOnly.FromDateTime(TimeOf(stored)),
         _ when type == typeof(TimeSpan) => TimeSpan.FromDays(Convert.ToDouble(stored, Invariant)),
+        double number when type == typeof(decimal) => StableDecimal.Of(number),
         double number when type == typeof(long) || type == typeof(int) => Convert.ChangeType(Math.Truncate(number), type, Invariant),
         _ => Convert.ChangeType(stored, type, Invariant),
     };
