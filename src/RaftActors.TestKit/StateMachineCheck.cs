@@ -13,11 +13,12 @@ public static class StateMachineCheck
     /// Applies commands to several instances of a state machine, through the serialization that a stream uses. After each command, one
     /// instance restarts from a snapshot and one installs that snapshot over an older state. Results, answers and states must all agree.
     /// For a state on disk, each instance has a temporary store: one reopens it, and one replaces it with a copy.
+    /// A type of which every command is rejected is reported as a warning to <see cref="System.Diagnostics.Trace"/>.
     /// </summary>
     /// <typeparam name="TCommand">The base type of all commands.</typeparam>
     /// <typeparam name="TResult">What a command returns.</typeparam>
     /// <param name="stateMachine">Creates an empty state machine.</param>
-    /// <param name="commands">The commands, in order. Some may be rejected, but at least one of each type must be accepted.</param>
+    /// <param name="commands">The commands, in order. Some may be rejected.</param>
     /// <param name="queries">Asked after each command.</param>
     /// <param name="samples">
     /// A folder for this state machine's samples, relative to the calling source file; null for none. Every sample in it must still load
@@ -26,13 +27,34 @@ public static class StateMachineCheck
     /// <param name="settings">Akka configuration, if the application binds serializers of its own.</param>
     /// <param name="callerFile">Supplied by the compiler.</param>
     /// <exception cref="StateMachineCheckException">A check has failed.</exception>
-    public static async Task RunAsync<TCommand, TResult>(
+    public static Task RunAsync<TCommand, TResult>(
         Func<IStateMachine<TCommand, TResult>> stateMachine,
         IEnumerable<TCommand> commands,
         IEnumerable<object>? queries = null,
         string? samples = null,
         Config? settings = null,
         [CallerFilePath] string callerFile = "")
+        where TCommand : notnull => CheckAsync(stateMachine, commands, queries, samples, settings, callerFile, isStrict: false);
+
+    /// <summary>Runs the same check, and also fails unless at least one command of each type in the list is accepted.</summary>
+    /// <inheritdoc cref="RunAsync"/>
+    public static Task RunStrictAsync<TCommand, TResult>(
+        Func<IStateMachine<TCommand, TResult>> stateMachine,
+        IEnumerable<TCommand> commands,
+        IEnumerable<object>? queries = null,
+        string? samples = null,
+        Config? settings = null,
+        [CallerFilePath] string callerFile = "")
+        where TCommand : notnull => CheckAsync(stateMachine, commands, queries, samples, settings, callerFile, isStrict: true);
+
+    private static async Task CheckAsync<TCommand, TResult>(
+        Func<IStateMachine<TCommand, TResult>> stateMachine,
+        IEnumerable<TCommand> commands,
+        IEnumerable<object>? queries,
+        string? samples,
+        Config? settings,
+        string callerFile,
+        bool isStrict)
         where TCommand : notnull
     {
         ArgumentNullException.ThrowIfNull(stateMachine);
@@ -49,7 +71,7 @@ public static class StateMachineCheck
         try
         {
             CheckRun<TCommand, TResult> run = new(stateMachine, new ObjectCodec((ExtendedActorSystem)system), [.. queries ?? []]);
-            await run.RunAsync(steps, folder).ConfigureAwait(false);
+            await run.RunAsync(steps, folder, isStrict).ConfigureAwait(false);
         }
         finally
         {

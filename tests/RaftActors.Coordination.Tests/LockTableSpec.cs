@@ -218,7 +218,7 @@ public sealed class LockTableSpec
     }
 
     [Fact]
-    public Task The_state_machine_must_be_deterministic_and_read_its_samples() => StateMachineCheck.RunAsync<byte[], byte[]>(
+    public Task The_state_machine_must_be_deterministic_and_read_its_samples() => StateMachineCheck.RunStrictAsync<byte[], byte[]>(
         () => new LockStateMachine(MonotonicClock.Read),
         commands:
         [

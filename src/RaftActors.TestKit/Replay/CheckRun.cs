@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using RaftActors.Features.Commands;
 using RaftActors.Internal.Codecs;
 using RaftActors.Internal.TypedMachines;
@@ -35,16 +36,13 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
     private const int FollowerBatch = 3;
 
     private readonly List<Replica<TCommand, TResult>> _running = [];
-
-    // For each type of which every command was rejected: the first such command and its reason.
-    private readonly OrderedDictionary<Type, string> _neverAccepted = [];
     private DirectoryInfo? _stores;
     private MachineCodec? _codec;
     private string _where = "At the start";
 
     private MachineCodec Codec => _codec!;
 
-    public async Task RunAsync(TCommand[] commands, string? folder)
+    public async Task RunAsync(TCommand[] commands, string? folder, bool isStrict)
     {
         try
         {
@@ -54,9 +52,14 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
                 await CheckSamplesAsync(folder, sample.Version).ConfigureAwait(false);
             }
 
-            if (_neverAccepted.Count > 0)
+            if (string.Concat(AlwaysRejected(sample.Steps)) is { Length: > 0 } types)
             {
-                throw new StateMachineCheckException($"{string.Concat(_neverAccepted.Values)}{NeverAccepted}");
+                if (isStrict)
+                {
+                    throw new StateMachineCheckException(types + NeverAccepted);
+                }
+
+                Trace.TraceWarning(types + NeverAccepted);
             }
 
             if (folder is not null)
@@ -146,20 +149,16 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
             }
         }
 
-        foreach ((Type type, int index) in AlwaysRejected(steps))
-        {
-            _neverAccepted[type] = $"No {type.Name} was ever accepted. "
-                + $"Command {index + 1}, {steps[index].Text}, was {ObjectCodec.Describe(steps[index].Result)}{Environment.NewLine}";
-        }
-
         return new StoredSample(version, steps, await first.SaveAsync().ConfigureAwait(false));
     }
 
-    private IEnumerable<(Type Type, int First)> AlwaysRejected(IEnumerable<StoredSample.Step> steps) =>
+    private IEnumerable<string> AlwaysRejected(IEnumerable<StoredSample.Step> steps) =>
         from step in steps.Index()
         group step by Codec.DecodeCommand(step.Item.Command).GetType() into ofType
         where ofType.All(step => ObjectCodec.IsRejection(step.Item.Result))
-        select (ofType.Key, ofType.First().Index);
+        let first = ofType.First()
+        select $"No {ofType.Key.Name} was ever accepted. "
+            + $"Command {first.Index + 1}, {first.Item.Text}, was {ObjectCodec.Describe(first.Item.Result)}{Environment.NewLine}";
 
     private async Task CheckSamplesAsync(string folder, int version)
     {
@@ -202,12 +201,6 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
             {
                 Compare("The result", wasRejected ? step.Result : InCurrentTypes(step.Result), result, NotReplayed);
             }
-        }
-
-        // Only a check that passes writes a sample. So this test passed like that with release 0.3.0, and keeps passing.
-        foreach ((Type type, _) in AlwaysRejected(sample.Steps))
-        {
-            _neverAccepted.Remove(type);
         }
 
         _where = $"{file}, snapshot";

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text;
 
 namespace RaftActors.TestKit.Tests.Replay;
@@ -35,7 +36,7 @@ public sealed class NeverAcceptedSpec : IDisposable
         CheckAsync(systemClock: false, new GiveBack(), new Borrow(), new GiveBack(), new GiveBack());
 
     [Fact]
-    public async Task Test_that_passed_with_an_earlier_release_must_keep_passing_for_the_types_of_its_sample()
+    public async Task Test_that_passed_with_an_earlier_release_must_keep_passing_unless_it_becomes_strict()
     {
         await CheckAsync(systemClock: false, new Borrow());
         string command = Convert.ToBase64String([3, .. Encoding.UTF8.GetBytes("Shop/Extend {}")]);
@@ -44,15 +45,34 @@ public sealed class NeverAcceptedSpec : IDisposable
             Path.Combine(_samples, "old.json"),
             $$"""{ "Version": 0, "Steps": [{ "Text": "", "Command": "{{command}}", "Result": "{{rejection}}" }], "Snapshot": null }""");
 
-        await CheckAsync(systemClock: false, new Borrow(), new Extend());
-        Assert.StartsWith("No GiveBack was", await FailureAsync(systemClock: false, new Extend(), new GiveBack()));
+        await StateMachineCheck.RunAsync(() => new Desk(systemClock: false), [new Borrow(), new Extend()], samples: _samples);
+        Assert.Matches("(?s)^No Extend was.*No GiveBack was", await FailureAsync(systemClock: false, new Extend(), new GiveBack()));
+    }
+
+    [Fact]
+    public async Task Check_that_is_not_strict_must_report_the_type_and_pass()
+    {
+        using StringWriter report = new();
+        using TextWriterTraceListener listener = new(report);
+        Trace.Listeners.Add(listener);
+        try
+        {
+            await StateMachineCheck.RunAsync(() => new Desk(systemClock: false), [new Borrow(), new Extend()], samples: _samples);
+        }
+        finally
+        {
+            Trace.Listeners.Remove(listener);
+        }
+
+        Assert.Contains("No Extend was ever accepted", report.ToString());
+        Assert.Single(Directory.GetFiles(_samples));
     }
 
     private async Task<string> FailureAsync(bool systemClock, params IDeskCommand[] commands) =>
         (await Assert.ThrowsAsync<StateMachineCheckException>(() => CheckAsync(systemClock, commands))).Message;
 
     private Task CheckAsync(bool systemClock, params IDeskCommand[] commands) =>
-        StateMachineCheck.RunAsync(() => new Desk(systemClock), commands, samples: _samples);
+        StateMachineCheck.RunStrictAsync(() => new Desk(systemClock), commands, samples: _samples);
 
     private sealed record Borrow : IDeskCommand, ICommand<bool>;
 

@@ -19,7 +19,7 @@ public sealed class StockSpec
 
     // Add each new command and query here. Commit the files that appear in Samples: later versions must still read them.
     [Fact]
-    public Task Stock_must_be_deterministic_and_survive_restarts_and_upgrades() => StateMachineCheck.RunAsync(
+    public Task Stock_must_be_deterministic_and_survive_restarts_and_upgrades() => StateMachineCheck.RunStrictAsync(
         () => new Stock(),
         commands: [new Change("nails", 100), new Change("screws", 5), new Change("screws", -6), new Discontinue("screws")],
         queries: [new CountOf("nails"), new CountOf("screws")],
