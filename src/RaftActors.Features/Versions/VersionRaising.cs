@@ -55,8 +55,12 @@ internal sealed class VersionRaising : Feature
     public BuildGap AppliedGap => _own.NeedsRules && KnowsRules ? _own.GapTo(_rules.Applied) : BuildGap.None;
 
     /// <summary>The rules are complete: this member applies the log, and has loaded its snapshot.</summary>
-    private bool KnowsRules => _member.Raft.AppliedIndex >= _member.Raft.LogBase.Index
+    private bool KnowsRules => _member.Raft.AppliedIndex >= _member.Raft.LogBase.Index && !HasStartedWithoutState
         && _member.Raft.Membership.Find(_member.Self) is not { Kind: MemberKind.LogOnly };
+
+    /// <summary>The core then counts the snapshot as applied, although its rules were never read.</summary>
+    private bool HasStartedWithoutState =>
+        _member.Stopped is { Suspects: null } && _rules.Applied.IsNone && _member.Raft.LogBase.Index > LogIndex.Zero;
 
     private bool HasGap => _own.NeedsRules && KnowsRules && _own.GapTo(_rules.AtEnd) != BuildGap.None;
 

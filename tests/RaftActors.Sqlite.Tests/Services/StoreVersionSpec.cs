@@ -40,8 +40,9 @@ public sealed class StoreVersionSpec
             Assert.Equal(105, await Elections.RetryAsync(() => cluster.Shop(node).QueryAsync(new Tax())));
         }
 
-        Exception tooLate = await Assert.ThrowsAnyAsync<Exception>(() => cluster.RestartAsync(follower, new ShopBuild()));
-        Assert.Contains("the state on disk needs a newer version", tooLate.ToString(), StringComparison.Ordinal);
+        await cluster.RestartAsync(follower, new ShopBuild());
+        StreamStatus tooLate = await cluster.Member(follower).UntilAsync(status => status.Health == StreamHealth.NeedsUpgrade);
+        Assert.Contains("the state on disk needs a newer version", tooLate.HealthReason, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -103,8 +103,47 @@ public sealed class MachineVersionSpec
 
         Deploy(cluster, 1, Three);
 
-        Assert.Contains("the snapshot needs a newer version", cluster.Status(Three).FailureReason, StringComparison.Ordinal);
+        StreamStatus paused = cluster.Until(Three, StreamHealth.NeedsUpgrade);
+        Assert.Contains("the snapshot needs a newer version", paused.HealthReason, StringComparison.Ordinal);
         Assert.Equal(0, cluster.Ledger(Three).Balance);
+    }
+
+    [Fact]
+    public void Paused_member_must_delete_the_snapshots_that_newer_ones_replace()
+    {
+        using LocalCluster cluster = Start(14, id => new SavedLedger(_deployed.GetValueOrDefault(id, 2)), "snapshot-reserved-entries = 1");
+        cluster.Send(new Deposit(100));
+        Deploy(cluster, 1, Three);
+
+        int parts = PartsAfterLag();
+        PartsAfterLag();
+
+        Assert.InRange(PartsAfterLag(), 1, parts);
+
+        int PartsAfterLag()
+        {
+            LogIndex before = cluster.Status(Three).SnapshotIndex;
+            cluster.Isolate(Three);
+            cluster.Pass(3);
+            Assert.All(Enumerable.Range(0, 10), _ => cluster.Send(new Deposit(100)));
+            Assert.All([One, Two], member => Assert.IsType<SnapshotCompleted>(cluster.TakeSnapshot(member)));
+            cluster.Heal();
+            cluster.UntilAny(s => s.Node == Three && s.SnapshotIndex > before);
+            cluster.Pass(3);
+            return cluster.CopyDisk(Three).Snapshots.Values.Sum(stored => stored.Count);
+        }
+    }
+
+    [Fact]
+    public void Only_voter_must_fail_its_start_on_a_snapshot_of_the_newer_version()
+    {
+        using LocalCluster cluster = Start(13, id => new SavedLedger(_deployed.GetValueOrDefault(id, 2)), members: 1);
+        cluster.Send(new Deposit(100));
+        cluster.TakeSnapshot(One);
+
+        Deploy(cluster, 1, One);
+
+        Assert.Contains("needs a newer version", cluster.Until(One, StreamHealth.Failed).FailureReason, StringComparison.Ordinal);
     }
 
     [Theory]

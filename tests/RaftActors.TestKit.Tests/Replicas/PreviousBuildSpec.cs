@@ -212,7 +212,7 @@ public sealed class PreviousBuildSpec
         _deployed.Remove(Three);
         cluster.Redeploy(Three);
 
-        Assert.Matches("needs a newer version.*has no snapshots", cluster.Status(Three).FailureReason);
+        Assert.Matches("needs a newer version.*has no snapshots", cluster.Until(Three, StreamHealth.NeedsUpgrade).HealthReason);
         Deploy(cluster, Three);
         cluster.AssertBalance(5);
     }

@@ -169,6 +169,12 @@ internal sealed class SnapshotSchedule(
     /// <summary>The core has got a snapshot from the leader.</summary>
     public void Restore(SnapshotInfo snapshot)
     {
+        if (applying.HasStopped)
+        {
+            // It would never be loaded, and keep every later snapshot from being deleted.
+            return;
+        }
+
         applying.SkipToSnapshot();
         _loading.Enqueue(snapshot.Last.Index);
         stateMachine.Tell(new RestoreSnapshot(storage, snapshot.Last.Index));

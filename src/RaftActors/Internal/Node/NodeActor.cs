@@ -216,10 +216,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
             case ClientRequest request:
                 request.Abandon("the stream's node is starting", RefusalCode.Stopping);
                 break;
-            case ApplyFailed failed:
-                Fail(failed.Reason, failed.Cause);
-                break;
-            case RecoveredEvents or RecoveryFinished or StateMachineReady or ISnapshotReport:
+            case RecoveredEvents or RecoveryFinished or StateMachineReady or ISnapshotReport or ApplyFailed:
                 if (start.Take(message) is { } core)
                 {
                     Begin(core, start);
@@ -245,6 +242,11 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         _features.Start();
         Step(new RaftInput.Start());
         _features.Step(start.Verdict);
+        if (start.Paused is { } paused)
+        {
+            _apply.Receive(paused);
+        }
+
         _drain.ShutDownIfAsked();
         Link.Gate.Open(Self, _peers.Channels.Actors);
         _peers.Missing.Start();

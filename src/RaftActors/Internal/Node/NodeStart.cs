@@ -56,6 +56,9 @@ internal sealed class NodeStart(
     /// </summary>
     public VerdictRecovered Verdict { get; private set; } = new(IsStoring: false, null);
 
+    /// <summary>The stored state is too new for this build. The member starts without it, because the others may need its vote.</summary>
+    public ApplyFailed? Paused { get; private set; }
+
     public bool MayHaveUnfinishedSnapshots => _supportsSnapshots && _journal.Count > 0;
 
     /// <summary>Takes what the actors below report while the node starts.</summary>
@@ -125,6 +128,12 @@ internal sealed class NodeStart(
             case StateRestored restored:
                 _restoredTo = restored.Index;
                 return MakeCoreWhenReady();
+            case ApplyFailed { Health: StreamHealth.NeedsUpgrade } paused when _isStateMachineReady:
+                Paused = paused;
+                return MakeCoreWhenReady();
+            case ApplyFailed failed:
+                node.Fail(failed.Reason, failed.Cause);
+                return null;
             default:
                 return null;
         }
@@ -147,7 +156,7 @@ internal sealed class NodeStart(
         try
         {
             Snapshot = _journal.Compaction?.Snapshot.Last.Index ?? LogIndex.Zero;
-            if (_restoredTo is null && _whyStateIsLost is null && TryBeginRestore())
+            if (_restoredTo is null && _whyStateIsLost is null && Paused is null && TryBeginRestore())
             {
                 return null;
             }
@@ -155,6 +164,12 @@ internal sealed class NodeStart(
             RaftCore core = new(_options ??= Options(), _journal.Events, _restoredTo);
             if (_whyStateIsLost is { } why && !TryRebuild(core, why))
             {
+                return null;
+            }
+
+            if (Paused is not null && !HasOtherVoter(core))
+            {
+                node.Fail(Paused.Reason, Paused.Cause);
                 return null;
             }
 
@@ -221,7 +236,7 @@ internal sealed class NodeStart(
     /// <summary>Term, vote and log are intact, so the member votes while it copies the state from another one.</summary>
     private bool TryRebuild(RaftCore core, string why)
     {
-        if (!_supportsSnapshots || !core.Membership.Members.Any(m => m.Id != node.Link.Self && m.Kind == MemberKind.Voter))
+        if (!_supportsSnapshots || !HasOtherVoter(core))
         {
             node.Fail(SnapshotSearch.Unusable(_journal.Compaction!, why).Reason, null);
             return false;
@@ -233,6 +248,8 @@ internal sealed class NodeStart(
         node.Link.Gate.Stream.Tell(new StateLost());
         return true;
     }
+
+    private bool HasOtherVoter(RaftCore core) => core.Membership.Members.Any(m => m.Id != node.Link.Self && m.Kind == MemberKind.Voter);
 
     private RaftOptions Options()
     {
