@@ -24,6 +24,13 @@ internal sealed class SnapshotClient(Connection connection, OperationQueue queue
         Refusals.ThrowIfRefused(outcome, range.Id);
     });
 
+    /// <summary>The newest snapshot in the range.</summary>
+    public async Task<SnapshotRecord?> FindAsync(SnapshotRange range, CancellationToken cancellation)
+    {
+        byte[] answer = await connection.ReadAsync(new Request.Snapshot(range), waitsForever: false, cancellation).ConfigureAwait(false);
+        return Binary.Decode(answer, static from => from.ReadList(SnapshotRecord.Read)).FirstOrDefault();
+    }
+
     /// <summary>The newest snapshot in the range, and the bytes of its content.</summary>
     public async Task<(SnapshotRecord Record, byte[] Bytes)?> LoadAsync(SnapshotRange range, CancellationToken cancellation)
     {
@@ -32,9 +39,7 @@ internal sealed class SnapshotClient(Connection connection, OperationQueue queue
         // Another node may replace or delete a large snapshot while it is downloaded.
         for (long missing = 0; ;)
         {
-            Request.Snapshot request = new(range);
-            byte[] answer = await connection.ReadAsync(request, waitsForever: false, cancellation).ConfigureAwait(false);
-            if (Binary.Decode(answer, static from => from.ReadList(SnapshotRecord.Read)) is not [var record])
+            if (await FindAsync(range, cancellation).ConfigureAwait(false) is not { } record)
             {
                 return null;
             }

@@ -25,7 +25,19 @@ internal sealed class ReplicatedJournal(Config config) : AsyncWriteJournal
         Refusals.CheckId(persistenceId);
         ShardingTimeouts.WarnIfTooShort(_system, persistenceId);
         await _plugin.OnlyVoterStarted.WaitAsync(cancellationToken).ConfigureAwait(false);
-        return await Client.Events.ReadHighestAsync(persistenceId, cancellationToken).ConfigureAwait(false);
+        long highest = 0;
+        try
+        {
+            return highest = await Client.Events.ReadHighestAsync(persistenceId, cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            if (highest <= fromSequenceNr)
+            {
+                // No replay follows. Here, the number that Akka passes is the snapshot's.
+                _plugin.Recoveries.Take(persistenceId, fromSequenceNr);
+            }
+        }
     }
 
     public override async Task ReplayMessagesAsync(
@@ -36,6 +48,7 @@ internal sealed class ReplicatedJournal(Config config) : AsyncWriteJournal
         long max,
         Action<IPersistentRepresentation> recoveryCallback)
     {
+        SnapshotRange? newer = _plugin.Recoveries.Take(persistenceId, fromSequenceNr - 1);
         IAsyncEnumerator<Page<StoredEvent>> pages = Client.Pages
             .EventsOf(persistenceId, fromSequenceNr, toSequenceNr, isLive: false, CancellationToken.None)
             .GetAsyncEnumerator(CancellationToken.None);
@@ -50,7 +63,13 @@ internal sealed class ReplicatedJournal(Config config) : AsyncWriteJournal
 
                     // The next page is read while this one is deserialized.
                     next = page.Items.Count < max ? pages.MoveNextAsync().AsTask() : Task.FromResult(false);
-                    reached = page.DeletedTo > reached ? throw DeletedMeanwhile(persistenceId) : page.Position;
+
+                    // An actor may delete its first events for good. They are missing only if it would now load a snapshot that has them.
+                    bool isOvertaken = reached is null
+                        ? page.DeletedTo >= fromSequenceNr && newer is not null
+                            && await Client.Snapshots.FindAsync(newer, CancellationToken.None).ConfigureAwait(false) is not null
+                        : page.DeletedTo > reached;
+                    reached = isOvertaken ? throw DeletedMeanwhile(persistenceId) : page.Position;
                     int count = (int)Math.Min(page.Items.Count, max);
                     int own = count < MinEventsToShare ? count : count / 2;
                     Task<Persistent?[]>? rest = own < count

@@ -23,14 +23,16 @@ internal sealed class ReplicatedSnapshotStore(Config config) : SnapshotStore
         string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken)
     {
         await _plugin.OnlyVoterStarted.WaitAsync(cancellationToken).ConfigureAwait(false);
-        if (await Client.Snapshots.LoadAsync(RangeOf(persistenceId, criteria), cancellationToken).ConfigureAwait(false)
-            is not var (record, bytes))
+        SnapshotRange range = RangeOf(persistenceId, criteria);
+        SelectedSnapshot? found = null;
+        if (await Client.Snapshots.LoadAsync(range, cancellationToken).ConfigureAwait(false) is var (record, bytes))
         {
-            return null!;
+            SnapshotMetadata metadata = new(persistenceId, record.SequenceNr, new DateTime(record.Timestamp, DateTimeKind.Utc));
+            found = new SelectedSnapshot(metadata, _plugin.Serializer.Deserialize(record.Payload, bytes));
         }
 
-        SnapshotMetadata metadata = new(persistenceId, record.SequenceNr, new DateTime(record.Timestamp, DateTimeKind.Utc));
-        return new SelectedSnapshot(metadata, _plugin.Serializer.Deserialize(record.Payload, bytes));
+        _plugin.Recoveries.Add(range, found?.Metadata.SequenceNr ?? 0);
+        return found!;
     }
 
     protected override async Task SaveAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellationToken)
