@@ -77,6 +77,7 @@ public sealed class RaftPersistence : IExtension
 
         try
         {
+            await HostedStart.WaitAsync(system).ConfigureAwait(false);
             await streams.StartStreamAsync(new StreamDefinition
             {
                 Id = settings.StreamId,

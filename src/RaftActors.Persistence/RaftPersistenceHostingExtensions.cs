@@ -48,13 +48,13 @@ public static class RaftPersistenceHostingExtensions
         }
 
         ShardingTimeouts.Raise(builder);
-
-        // The member starts with the first actors, not after them, because their start may wait for a recovery.
         return builder
+            .AddSetup(new HostedStart())
             .AddHocon(options.ToConfig().WithFallback(RaftPersistence.DefaultConfig()), HoconAddMode.Append)
             .WithRaftRemoting(options.Tls)
             .WithActors((system, _) => options.CheckInForce(PersistenceSettings.Read(system.Settings.Config)))
             .WithActors((system, _) => RaftPersistence.Get(system))
+            .AddStartup((system, _) => HostedStart.Release(system))
             .AddStartup((system, _) => RaftPersistence.Get(system).Started.WaitAsync(Stopping(system)));
     }
 

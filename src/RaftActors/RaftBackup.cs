@@ -1,6 +1,7 @@
 using System.IO.Pipelines;
 using Akka.Actor;
 using RaftActors.Internal.Backup;
+using RaftActors.Internal.NodeServices;
 
 namespace RaftActors;
 
@@ -84,7 +85,8 @@ public static class RaftBackup
     {
         ArgumentNullException.ThrowIfNull(system);
         string[] files = Files(paths);
-        return NodeRestore.RunAsync((ExtendedActorSystem)system, files, verified: null, options ?? new(), progress, cancellationToken);
+        return RunningRestores.Of(system).RunAsync(
+            () => NodeRestore.RunAsync((ExtendedActorSystem)system, files, verified: null, options ?? new(), progress, cancellationToken));
     }
 
     private static string[] Files(IEnumerable<string> paths)

@@ -145,6 +145,7 @@ public sealed partial class RaftStreams : IExtension
         }
 
         OwnAddress.Check(definition, _transport, _system, StreamLog.Of(_system, this, definition));
+        await RunningRestores.Of(_system).WaitAsync(definition, cancellationToken).ConfigureAwait(false);
         await PrepareDatabasesAsync(definition, cancellationToken).ConfigureAwait(false);
         Interlocked.CompareExchange(ref _nodeId, definition.NodeId.Value, 0);
         StreamLink link = new(definition, settings);

@@ -77,7 +77,9 @@ internal static class NodeRestore
     {
         if (system.HasExtension<RaftStreams>() && RaftStreams.Get(system).All.FirstOrDefault(s => streams.ContainsKey(s.Id)) is { } running)
         {
-            throw new BackupException($"Stream {running.Definition.Label} runs in this actor system. Restore before starting it.");
+            throw new BackupException(
+                $"Stream {running.Definition.Label} runs in this actor system. Restore before starting it: with Akka.Hosting, in a "
+                + "WithActors directly after WithRaft.");
         }
 
         JournalInventory? inventory = JournalInventory.Of(system, settings);
