@@ -11,6 +11,7 @@ internal static class DiskSync
     private const int NoSuchControl = 25;
     private const int NotSupportedMacOs = 45;
     private const int FullFsyncMacOs = 51;
+    private const UnixFileMode OwnerFolder = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
     private static readonly Lock Creating = new();
 
@@ -63,10 +64,9 @@ internal static class DiskSync
     }
 
     /// <summary>Creates a folder and its missing parents so that all of them survive a power cut.</summary>
-    /// <param name="path">The folder. Nothing is done if it exists.</param>
-    /// <param name="mode">Its permissions on Unix; null for the default, which the parents get too.</param>
+    /// <param name="path">The folder, for its owner only; its parents get the default mode. Nothing is done if it exists.</param>
     /// <param name="syncFolder">Null for <see cref="SyncFolder"/>.</param>
-    public static void CreateFolder(string path, UnixFileMode? mode = null, Action<string>? syncFolder = null)
+    public static void CreateFolder(string path, Action<string>? syncFolder = null)
     {
         if (Directory.Exists(path))
         {
@@ -83,7 +83,7 @@ internal static class DiskSync
                 changed.Add(parent);
             }
 
-            _ = mode is null || OperatingSystem.IsWindows() ? Directory.CreateDirectory(path) : Directory.CreateDirectory(path, mode.Value);
+            _ = OperatingSystem.IsWindows() ? Directory.CreateDirectory(path) : Directory.CreateDirectory(path, OwnerFolder);
             changed.ForEach(syncFolder ?? SyncFolder);
         }
     }

@@ -13,13 +13,7 @@ internal static class DurableFile
         string folder = Path.GetDirectoryName(Path.GetFullPath(path))!;
         DiskSync.CreateFolder(folder);
         string temporary = path + ".tmp";
-        FileStreamOptions options = new() { Mode = FileMode.Create, Access = FileAccess.Write, Share = FileShare.None };
-        if (!OperatingSystem.IsWindows())
-        {
-            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        }
-
-        using (FileStream stream = new(temporary, options))
+        using (FileStream stream = OwnerOnly.Open(temporary, FileMode.Create, FileAccess.Write, FileShare.None))
         {
             stream.Write(bytes);
             stream.Flush(flushToDisk: OperatingSystem.IsWindows());

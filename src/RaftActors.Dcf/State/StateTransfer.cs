@@ -1,4 +1,5 @@
 using Microsoft.Win32.SafeHandles;
+using RaftActors.Disk;
 using RaftActors.Protocol;
 
 namespace RaftActors.Dcf;
@@ -46,8 +47,8 @@ internal sealed class StateTransfer : IDisposable
 
     private async Task<LogIndex> WriteAsync(StateSource source, StreamId stream)
     {
-        Directory.CreateDirectory(Path.GetDirectoryName(_path)!);
-        FileStream file = new(_path, FileMode.CreateNew, FileAccess.Write, FileShare.None);
+        DiskSync.CreateFolder(Path.GetDirectoryName(_path)!);
+        FileStream file = OwnerOnly.Open(_path, FileMode.CreateNew, FileAccess.Write, FileShare.None);
         await using (file.ConfigureAwait(false))
         {
             return await source(stream, file, _ending.Token).ConfigureAwait(false);

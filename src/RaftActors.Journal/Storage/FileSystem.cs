@@ -7,12 +7,9 @@ namespace RaftActors.Journal.Storage;
 /// <summary>The real file system. Files are for the owner alone; every result is checked.</summary>
 internal sealed class FileSystem : IFileSystem
 {
-    private const UnixFileMode OwnerFile = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-    private const UnixFileMode OwnerDirectory = OwnerFile | UnixFileMode.UserExecute;
-
     public static FileSystem Instance { get; } = new();
 
-    public void CreateDirectory(string path) => DiskSync.CreateFolder(path, OwnerDirectory, SyncDirectory);
+    public void CreateDirectory(string path) => DiskSync.CreateFolder(path, SyncDirectory);
 
     public IReadOnlyList<string> List(string directory) => Directory.GetFiles(directory);
 
@@ -35,7 +32,7 @@ internal sealed class FileSystem : IFileSystem
         FileStream stream;
         try
         {
-            stream = new FileStream(path, Options(FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None));
+            stream = OwnerOnly.Open(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None, bufferSize: 0);
         }
         catch (IOException e) when (IsHeldByAnother(e))
         {
@@ -62,21 +59,11 @@ internal sealed class FileSystem : IFileSystem
 
     private static FileStream OpenStream(string path, StorageMode mode) => mode switch
     {
-        StorageMode.Read => new FileStream(path, Options(FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete)),
-        StorageMode.ReadWrite => new FileStream(path, Options(FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete)),
-        _ => new FileStream(path, Options(FileMode.CreateNew, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete)),
+        StorageMode.Read => OwnerOnly.Open(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0),
+        StorageMode.ReadWrite =>
+            OwnerOnly.Open(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0),
+        _ => OwnerOnly.Open(path, FileMode.CreateNew, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0),
     };
-
-    private static FileStreamOptions Options(FileMode mode, FileAccess access, FileShare share)
-    {
-        FileStreamOptions options = new() { Mode = mode, Access = access, Share = share, BufferSize = 0 };
-        if (!OperatingSystem.IsWindows() && mode != FileMode.Open)
-        {
-            options.UnixCreateMode = OwnerFile;
-        }
-
-        return options;
-    }
 
     private sealed class StorageFile(string path, FileStream stream) : IStorageFile
     {

@@ -5,6 +5,8 @@ using Akka.Persistence.Sql.Db;
 using LinqToDB;
 using LinqToDB.Async;
 using LinqToDB.Data;
+using Microsoft.Data.Sqlite;
+using RaftActors.Internal.Databases;
 
 namespace RaftActors.Node.Migration;
 
@@ -42,6 +44,12 @@ internal sealed class SqlDatabase(DataConnection connection, SqlDialect dialect,
             DataOptions options = new DataOptions().UseConnectionString(dialect.Provider, config.ConnectionString);
             DataConnection connection = (DataConnection)map(options).GetConnection().GetTable<object>().DataContext;
             DbConnection open = await connection.OpenDbConnectionAsync(CancellationToken.None).ConfigureAwait(false);
+            if (mayCreate && open is SqliteConnection { DataSource: [_, ..] file } && new FileInfo(file) is { Exists: true, Length: 0 })
+            {
+                // Opening has created it. A database that existed is the user's.
+                SqliteDatabase.Restrict(file);
+            }
+
             return new SqlDatabase(connection, dialect, dialect.NameOf(open));
         }
         catch (Exception e) when (e is ArgumentException or FormatException or KeyNotFoundException)

@@ -1,3 +1,4 @@
+using RaftActors.Disk;
 using RaftActors.Sqlite.Digests;
 using RaftActors.Sqlite.Native;
 
@@ -32,6 +33,7 @@ internal static class DatabaseFile
         Database db = new(file, Database.ReadWrite | Database.Create, ClockVfs.Over(options.Vfs));
         try
         {
+            OwnerOnly.RestrictSqlite(file);
             Check(db);
             db.Execute("PRAGMA checkpoint_fullfsync = ON");
             if (!Vfs.CanCreateTemporaryFile(options.Vfs))

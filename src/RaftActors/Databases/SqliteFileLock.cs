@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using RaftActors.Disk;
 using RaftActors.Internal.Databases;
 
 namespace RaftActors.Databases;
@@ -60,7 +61,7 @@ public sealed class SqliteFileLock : IDisposable
     {
         try
         {
-            return new FileStream(file, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
+            return OwnerOnly.Open(file, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

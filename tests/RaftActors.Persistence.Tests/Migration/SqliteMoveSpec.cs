@@ -42,6 +42,9 @@ public sealed class SqliteMoveSpec
         await ChangeAsync(moved, "out");
         (await cluster.RunAsync("export", "--sql", destination)).MustBe(0, "\"outcome\":\"done\",\"copied_events\":1,");
 
+        const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+        Assert.True(OperatingSystem.IsWindows() || File.GetUnixFileMode(cluster.Folder.File("new.db")) == OwnerOnly);
+
         Service back = await cluster.StartOnSqlAsync(destination);
         await AssertEqualAsync(moved, back, "out");
         Assert.Equal(["green from long ago"], await back.RecoverAsync("untyped"));

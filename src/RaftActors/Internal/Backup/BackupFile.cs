@@ -101,17 +101,8 @@ internal static class BackupFile
             },
             token);
 
-    private static FileStream Create(string path)
-    {
-        FileStreamOptions options = new() { Mode = FileMode.CreateNew, Access = FileAccess.Write, BufferSize = BufferBytes };
-        if (!OperatingSystem.IsWindows())
-        {
-            // It holds all of the application's data.
-            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        }
-
-        return new FileStream(path, options);
-    }
+    private static FileStream Create(string path) =>
+        OwnerOnly.Open(path, FileMode.CreateNew, FileAccess.Write, FileShare.Read, BufferBytes);
 
     // FileStream.Flush(true) hides a failed fsync on Unix.
     private static void Sync(FileStream file)

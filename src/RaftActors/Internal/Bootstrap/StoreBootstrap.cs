@@ -1,3 +1,4 @@
+using RaftActors.Disk;
 using RaftActors.Features.Tables;
 using RaftActors.Features.Versions;
 using RaftActors.Internal.Snapshots;
@@ -42,7 +43,7 @@ internal static class StoreBootstrap
         void Fill()
         {
             Delete();
-            Directory.CreateDirectory(folder);
+            DiskSync.CreateFolder(folder);
             store.Open(folder);
             store.BeginBatch();
 

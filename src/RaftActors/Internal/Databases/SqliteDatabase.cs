@@ -44,4 +44,7 @@ internal static class SqliteDatabase
 
     /// <summary>SQLite creates a missing file, but not its folder.</summary>
     public static void CreateFolderOf(string file) => Disk.DiskSync.CreateFolder(Path.GetDirectoryName(file)!);
+
+    /// <summary>Keeps other users out of a database that has been opened.</summary>
+    public static void Restrict(string file) => Disk.OwnerOnly.RestrictSqlite(file);
 }

@@ -82,6 +82,7 @@ internal sealed class StreamDatabases(ActorSystem system, RaftSettings settings)
                 SqliteFileLock held = await LockAsync(file, cancellationToken).ConfigureAwait(false);
                 system.RegisterOnTermination(held.Dispose);
                 await SqliteCheck.RunAsync(plugin, file, cancellationToken).ConfigureAwait(false);
+                SqliteDatabase.Restrict(file);
             }
         }
         catch (Exception e) when (e is DbException or ArgumentException or IOException or UnauthorizedAccessException)

@@ -47,13 +47,17 @@ internal sealed class StoreFolder(string path) : IDisposable
         }
     }
 
-    /// <summary>Creates the folder, and keeps other processes out of it.</summary>
+    /// <summary>Creates the folder, and keeps other processes and users out of it.</summary>
     public void Lock()
     {
+        DiskSync.CreateFolder(Path.GetDirectoryName(path)!);
         DiskSync.CreateFolder(path);
+
+        // Release 0.4.0 left the modes to the umask. The parent may be the user's own folder.
+        OwnerOnly.Restrict(new DirectoryInfo(path));
         try
         {
-            _lock ??= new FileStream(Path.Combine(path, "lock"), FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
+            _lock ??= OwnerOnly.Open(Path.Combine(path, "lock"), FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
         }
         catch (IOException e) when (StorageTrouble.IsHeldByAnother(e))
         {
@@ -80,6 +84,7 @@ internal sealed class StoreFolder(string path) : IDisposable
     public void MarkUnusable(string reason)
     {
         File.WriteAllText(Mark, reason);
+        OwnerOnly.Restrict(new FileInfo(Mark));
         DiskSync.SyncFolder(path);
     }
 
