@@ -3,13 +3,13 @@ using System.Diagnostics;
 using System.Security.Cryptography;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using System.Xml.Linq;
 
 var target = Argument("target", "Build");
 var configuration = Argument("configuration", "Release");
 var filter = Argument("filter", "");
 var project = Argument("project", "");
 var all = HasArgument("all") || target.Equals("verify", StringComparison.OrdinalIgnoreCase);
+var extended = HasArgument("extended");
 
 const string Solution = "RaftActors.sln";
 
@@ -43,30 +43,15 @@ int Dotnet(string arguments, bool mayFail = false)
     return (process.ExitCode, output);
 }
 
-// The quick tier leaves out these projects, and elsewhere the tests with [Trait("Tier", "Full")]. What is asked for by name always runs.
-string[] fullTierProjects = ["FaultInjection", "LifeCycle", "Mutants"];
-var quick = !all && filter is "" && project is "";
-
-// The tests of the tool start processes; of that project, only the checks of the manual are quick.
-string FilterOf(string name) =>
-    !quick ? filter : name is "RaftActors.Node.Tests" ? "Tier!=Full&FullyQualifiedName~.Documents." : "Tier!=Full";
-
-IEnumerable<string> TestProjects() =>
-    System.IO.Directory.GetFiles("tests", "*.csproj", SearchOption.AllDirectories)
-        .Where(p => p.EndsWith("Tests.csproj", StringComparison.Ordinal))
-        .Where(p => project is "" || System.IO.Path.GetFileName(p).Contains(project, StringComparison.OrdinalIgnoreCase))
-        .Where(p => !quick || !fullTierProjects.Any(p.Contains))
-        // Quick ones first: a mistake in the protocol shows before the processes start.
-        .OrderBy(p => p.Contains("FaultInjection") ? 2 : p.Contains("Protocol") ? 0 : 1).ThenBy(p => p, StringComparer.Ordinal);
-
 Task("Build").Does(() => Dotnet($"build {Solution} -c {configuration} -v quiet -nologo -clp:NoSummary"));
 
 // The full tier starts hundreds of processes, and each would JIT-compile the same libraries. ReadyToRun does that once.
 // The next build copies the original files back.
-Task("Precompile").IsDependentOn("Build").WithCriteria(all).Does(() =>
+Task("Precompile").IsDependentOn("Build").WithCriteria(all || extended).Does(() =>
 {
     // Not every library: the compiler does not finish LanguageExt.Core, and test assemblies run only once.
-    var wanted = new Regex(@"^(RaftActors|Akka|DotNetty|Google\.Protobuf|Newtonsoft|linq2db|Npgsql|Spectre|System\.CommandLine)(?!.*Tests)");
+    var wanted = new Regex(@"^(RaftActors|KvServer|Akka|DotNetty|Google\.Protobuf|Newtonsoft|linq2db|Npgsql|Microsoft\.Data\.Sqlite|Spectre"
+        + @"|System\.(CommandLine|Configuration))(?!.*Tests)");
     var folder = System.IO.Path.GetFullPath("artifacts/precompiled");
     CleanDirectory(folder);
     var sdk = Capture("dotnet", "msbuild", "src/RaftActors.Protocol", "-restore", "-t:ResolveFrameworkReferences;ResolveReadyToRunCompilers",
@@ -84,57 +69,28 @@ Task("Precompile").IsDependentOn("Build").WithCriteria(all).Does(() =>
         .GroupBy(file => Convert.ToHexString(SHA256.HashData(System.IO.File.ReadAllBytes(file))))
         .ToList();
     Console.WriteLine($"--- Precompiling {libraries.Count} libraries");
-    foreach (var copies in libraries)
+    Parallel.ForEach(libraries, new ParallelOptions { MaxDegreeOfParallelism = 2 }, copies =>
     {
         var (library, compiled) = (copies.First(), System.IO.Path.Combine(folder, copies.Key + ".dll"));
         var (exit, output) = Capture(compiler, library, "-O", "-o", compiled,
             "-r", $"{runtime}/*.dll", "-r", $"{aspNetCore}/*.dll", "-r", $"{System.IO.Path.GetDirectoryName(library)}/*.dll");
         if (exit != 0) throw new Exception($"Precompiling {library} failed with exit code {exit}.\n{output}");
-        foreach (var copy in copies) System.IO.File.Copy(compiled, copy, overwrite: true);
-    }
+    });
+
+    // Only now, because the libraries are each other's references.
+    foreach (var copies in libraries)
+        foreach (var copy in copies) System.IO.File.Copy(System.IO.Path.Combine(folder, copies.Key + ".dll"), copy, overwrite: true);
 });
 
 Task("Test").IsDependentOn("Precompile").Does(() =>
 {
-    var results = System.IO.Path.GetFullPath("artifacts/test-results");
-    if (System.IO.Directory.Exists(results)) System.IO.Directory.Delete(results, true);
-    int passed = 0, failed = 0, skipped = 0;
-    var broken = new List<string>();
-    // Test processes, and the nodes that they start, end before profile-guided compilation pays for its instrumentation.
-    System.Environment.SetEnvironmentVariable("DOTNET_TieredPGO", "0");
-    foreach (var path in TestProjects())
-    {
-        var name = System.IO.Path.GetFileNameWithoutExtension(path);
-        var clock = Stopwatch.StartNew();
-        Console.WriteLine($"--- {name}");
-        var exit = Dotnet($"test {path} -c {configuration} --no-build --nologo -v quiet --results-directory \"{results}\" --logger \"trx;LogFileName={name}.trx\" --blame-hang-timeout 10m"
-            + (FilterOf(name) is "" ? "" : $" --filter \"{FilterOf(name)}\""), mayFail: true);
-        var trx = System.IO.Path.Combine(results, name + ".trx");
-        int p = 0, f = 0, s = 0;
-        if (System.IO.File.Exists(trx))
-        {
-            var report = XDocument.Load(trx);
-            var counters = report.Descendants().First(e => e.Name.LocalName == "Counters");
-            int Count(string key) => int.Parse(counters.Attribute(key)!.Value);
-            p = Count("passed");
-            f = Count("failed") + Count("error") + Count("timeout") + Count("aborted");
-            s = Count("total") - p - f;
-            // The quiet console names what failed, but not why.
-            foreach (var test in report.Descendants().Where(e => e.Name.LocalName == "UnitTestResult" && (string?)e.Attribute("outcome") == "Failed"))
-            {
-                string Text(string element) => string.Join("\n      ", (test.Descendants().FirstOrDefault(e => e.Name.LocalName == element)?.Value ?? "").Trim().Split('\n').Take(40));
-                Console.WriteLine($"    FAILED {(string?)test.Attribute("testName")}\n      {Text("Message")}\n      {Text("StackTrace")}");
-            }
-        }
-        (passed, failed, skipped) = (passed + p, failed + f, skipped + s);
-        if (exit != 0) broken.Add(name);
-        Console.WriteLine($"    {p} passed, {f} failed, {s} skipped in {clock.Elapsed.TotalSeconds:F0} s");
-    }
-    if (broken.Count > 0 && failed == 0) failed = broken.Count; // a test host that died counts
-    System.IO.Directory.CreateDirectory(results);
-    System.IO.File.WriteAllText(System.IO.Path.Combine(results, "counts.txt"), $"{passed} passed, {failed} failed, {skipped} skipped\n");
-    if (broken.Count > 0) throw new Exception("Failing test projects: " + string.Join(", ", broken));
-    if (passed == 0) throw new Exception("No test ran.");
+    // What is asked for by name need not be quick.
+    var tiers = extended ? (all ? "All" : "Extended") : all || filter != "" || project != "" ? "QuickAndFull" : "Quick";
+    var jobs = Argument("jobs", $"{System.Environment.ProcessorCount + 1}");
+    var program = $"tests/Runner/bin/{configuration}/net10.0/Runner.dll";
+    using var runner = Process.Start("dotnet", [program, configuration, tiers, project, filter, jobs]);
+    runner.WaitForExit();
+    if (runner.ExitCode != 0) throw new Exception("The tests have not passed; the reason stands above.");
 });
 
 Task("Demo").Does(() =>
@@ -179,9 +135,9 @@ Task("Simulate").Does(() =>
     if (exit != 0) throw new Exception($"The simulation ended with exit code {exit}; the seed and the picture stand above.");
 });
 
-// Built apart from everything else: what is packed names no folder of this machine.
-Task("Pack").Does(() => Dotnet($"pack {Solution} -c {configuration} -o artifacts/packages --artifacts-path artifacts/pack"
-    + " -p:ContinuousIntegrationBuild=true -v quiet -nologo"
+// Packages for users are built apart from everything else, and name their commit. The tests pack what they have compiled already.
+Task("Pack").Does(() => Dotnet($"pack {Solution} -c {configuration} -o artifacts/packages -v quiet -nologo"
+    + (HasArgument("no-build") ? " --no-build" : " --artifacts-path artifacts/pack -p:ContinuousIntegrationBuild=true")
     + (Argument("suffix", "") is { Length: > 0 } suffix ? $" --version-suffix {suffix}" : "")));
 
 // docfx is large, so only this target installs it.
@@ -199,13 +155,28 @@ Task("Docs").Does(() =>
     Console.WriteLine("The API reference is in artifacts/docs/index.html.");
 });
 
-// By folder: white space needs no compilation.
-const string FormatWhitespace = "format whitespace . --folder --include src/ tests/ examples/ --exclude **/obj/ **/bin/";
+// By folder: white space needs no compilation. The programs that wrote released data stay as they were.
+const string FormatWhitespace =
+    "format whitespace . --folder --include src/ tests/ examples/ --exclude **/obj/ **/bin/ tests/Shared/ReleasedData/";
 
 Task("Format").Does(() => Dotnet(FormatWhitespace));
 
 // So many lines still have more than 140 characters. Write shorter ones, and lower this number when you have wrapped some.
 const int MaxLongLines = 2200;
+
+const int MaxTypeLines = 600;
+
+// These are still larger, and must not grow. Lower a number when you have moved something out, and add no type.
+var largeTypes = new Dictionary<string, int>
+{
+    ["RaftActors.Dcf.Dcf"] = 1277,
+    ["RaftActors.Journal.Wal.LogWriter"] = 827,
+    ["RaftActors.Protocol.RaftCore"] = 817,
+    ["RaftActors.Protocol.RaftState"] = 742,
+    ["RaftActors.RaftStream"] = 652,
+    ["RaftActors.TestKit.LocalCluster"] = 1402,
+    ["RaftActors.TestKit.Simulation.SimulatedMember"] = 1420,
+};
 
 Task("Rules").Does(() =>
 {
@@ -224,24 +195,35 @@ Task("Rules").Does(() =>
     var unfinished = new Regex("NotImplemented" + "Exception|\\b(TO" + "DO|FIX" + "ME|HACK)\\b|[(,]\\s*Skip\\s*=\\s*\"");
     var longLines = new List<string>();
 
-    // One harness starts the processes of all tests. Benchmarks are programs, and start their own.
+    bool isTest(string file) => file.StartsWith("tests/") && !file.StartsWith("tests/Benchmarks/") && !file.StartsWith("tests/Runner/");
+
+    // One harness starts the processes of all tests.
     var startsProcess = new Regex(@"\bProcess(\.Start\b|StartInfo\b)|\bnew Process\b");
-    bool mayStartProcess(string file) =>
-        !file.StartsWith("tests/") || file.StartsWith("tests/Benchmarks/") || file == "tests/Shared/Processes/TestProcess.cs";
+    bool mayStartProcess(string file) => !isTest(file) || file == "tests/Shared/Processes/TestProcess.cs";
 
     // The harnesses own the ports of all nodes, and start every actor system that listens.
     var picksPort = new Regex(@"\bFreePort\.Next\b|\bActorSystem\.Create\(.*\bRemoting\(");
-    bool mayPickPort(string file) =>
-        !file.StartsWith("tests/") || file.StartsWith("tests/Benchmarks/") || file.StartsWith("tests/Shared/")
+    bool mayPickPort(string file) => !isTest(file) || file.StartsWith("tests/Shared/")
         || file == "tests/RaftActors.Journal.Tests/PostgreSql/PostgreSqlServer.cs"; // A database server, not a node.
 
     // Lines of the log have numbers, which alerts go by, and stand together, so that no number is given twice.
     var logCall = new Regex(@"(\b_?log|GetLogger\(.*\))\.(Debug|Info|Warning|Error|Log)\(", RegexOptions.IgnoreCase);
     var numbers = new HashSet<string>();
+
+    var partialType = new Regex(@"^(\w+ )*partial (class|struct|interface|record( class| struct)?) (?<name>\w+(<[^>]+>)?)");
+    var sizes = new Dictionary<string, int>();
+
+    var drawsSeed = new Regex(
+        @"Environment\.TickCount\b|[sS]eed\b.*Random\.Shared|\b_?random = (new( Random)?\(\)|Random\.Shared)|""RAFT_\w*SEEDS?""");
+    bool mayDrawSeed(string file) => !isTest(file) || file.EndsWith("/TestSeed.cs") || file.Contains("Analyzers.Tests");
+
     foreach (var file in files.Where(f => f.EndsWith(".cs", StringComparison.Ordinal) && System.IO.File.Exists(f)))
     {
         var lines = System.IO.File.ReadAllLines(file);
-        if (lines.Length > 600 && !lines.Take(40).Any(l => l.Contains("Long because", StringComparison.OrdinalIgnoreCase))) wrong.Add($"{file} has {lines.Length} lines (600 at the most, or a comment 'Long because ...' at its top)");
+        var type = lines.Select(line => partialType.Match(line)).FirstOrDefault(match => match.Success) is { } part
+            ? $"{lines.FirstOrDefault(line => line.StartsWith("namespace "))?[10..^1]}.{part.Groups["name"]}"
+            : file;
+        sizes[type] = sizes.GetValueOrDefault(type) + lines.Length;
         for (var i = 0; i < lines.Length; i++)
         {
             if (unfinished.IsMatch(lines[i])) wrong.Add($"{file}:{i + 1}: {lines[i].Trim()}");
@@ -249,8 +231,14 @@ Task("Rules").Does(() =>
             if (file.EndsWith("LogLines.cs") && Regex.Match(lines[i], @"\.Event\((\d+)\)") is { Success: true } number && !numbers.Add(number.Value)) wrong.Add($"{file}:{i + 1}: {number.Value} is another line's number");
             if (!mayStartProcess(file) && startsProcess.IsMatch(lines[i])) wrong.Add($"{file}:{i + 1}: start processes with TestProgram");
             if (!mayPickPort(file) && picksPort.IsMatch(lines[i])) wrong.Add($"{file}:{i + 1}: take ports from InProcessCluster or ProcessGroup");
+            if (!mayDrawSeed(file) && drawsSeed.IsMatch(lines[i])) wrong.Add($"{file}:{i + 1}: take seeds from TestSeed");
             if (lines[i].Length > 140) longLines.Add($"{file}:{i + 1}");
         }
+    }
+    foreach (var (type, size) in sizes)
+    {
+        var limit = largeTypes.GetValueOrDefault(type, MaxTypeLines);
+        if (size > limit) wrong.Add($"{type} has {size} lines, and may have {limit}. Split it into types: partial files count together");
     }
     if (longLines.Count > MaxLongLines) wrong.Add($"{longLines.Count} lines have more than 140 characters; {MaxLongLines} may. Wrap yours");
     if (wrong.Count > 0) throw new Exception("Repository rules are broken:\n  " + string.Join("\n  ", wrong));

@@ -9,9 +9,11 @@ targets() {
   cat <<'EOF'
   ./build.sh build    compile everything, warnings are errors
                       --configuration=Debug|Release
-  ./build.sh test     the quick tests; closes with 'N passed, N failed, N skipped'
+  ./build.sh test     the quick tests; closes with the slowest classes and 'N passed, N failed, N skipped'
                       --all (also real processes, packages, upgrades and examples)
-                      --project=NAME (part of a project's name) --filter=EXPRESSION (as in dotnet test): from both tiers
+                      --extended (instead, long seed runs, other runtimes and older releases; with --all, everything)
+                      --project=NAME (part of a project's name) --filter=EXPRESSION (as in dotnet test): these imply --all
+                      --jobs=N (projects at once; the default is one more than there are cores)
   ./build.sh demo     the main job: three processes, real input, kill -9 of the leader, nothing lost
                       --fresh=true (throw away the data of former runs)
   ./build.sh simulate simulated clusters under faults, 100,000 seeds from a fresh one on; a failure is shrunk and drawn
@@ -20,7 +22,7 @@ targets() {
   ./build.sh bench    the whole benchmark: three processes, every load, journal and failure; table and plot under artifacts/bench
                       --seconds=S --runs=N --postgresql=CONNECTION
   ./build.sh pack     NuGet packages under artifacts/packages
-                      --suffix=TEXT (a preview: 0.5.0-TEXT)
+                      --suffix=TEXT (a preview: 0.5.0-TEXT) --no-build (pack what the last build has compiled)
   ./build.sh docs     the API reference, built with docfx, under artifacts/docs
   ./build.sh format   rewrite white space as .editorconfig says
   ./build.sh verify   read-only: rules, then all tests

@@ -6,12 +6,14 @@ on:
     branches: [main]
   pull_request:
   workflow_dispatch:
+  schedule:
+    - cron: "17 2 * * *"
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
@@ -24,8 +26,9 @@ jobs:
       matrix:
         include:
           # As root, the script installs what some tests need, and they may create network namespaces.
+          # Every night it adds the extended tier.
           - os: ubuntu-latest
-            command: sudo --preserve-env env "PATH=$PATH" .ci/run
+            command: sudo --preserve-env env "PATH=$PATH" .ci/run ${{ github.event_name == 'schedule' && '--extended' || '' }}
           # The quick tier: the full one needs Linux.
           - os: macos-latest
             command: ./build.sh test

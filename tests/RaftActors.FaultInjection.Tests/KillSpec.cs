@@ -8,38 +8,12 @@ namespace RaftActors.FaultInjection.Tests;
 /// <summary>kill -9, again and again, under load.</summary>
 public sealed class KillSpec(ITestOutputHelper output)
 {
-    private const int Kills = 21;
+    [Fact]
+    public Task Cluster_must_lose_nothing_when_any_node_is_killed_at_any_moment() => KillAtRandomAsync(kills: 8);
 
     [Fact]
-    public async Task Cluster_must_lose_nothing_when_any_node_is_killed_at_any_moment()
-    {
-        Random random = new(TestSeed.Fresh());
-        await using TestCluster cluster = await TestCluster.StartAsync(3);
-        CheckedLoad load = new(cluster.Nodes, clients: 4);
-        load.Start();
-        int leadersKilled = 0;
-        for (int i = 0; i < Kills; i++)
-        {
-            await load.ProgressAsync(random.Next(1, 400), TestCluster.Patience);
-            int? leader = await cluster.Nodes.LeaderAsync();
-
-            // Every other time the leader, so that elections are not left to chance.
-            int victim = i % 2 == 0 && leader is { } known ? known : random.Next(1, 4);
-            leadersKilled += victim == leader ? 1 : 0;
-            await cluster.Nodes.KillAsync(victim);
-            await Task.Delay(random.Next(0, 700)); // Real time: how long the node is gone.
-            await load.LeaveRoomAsync(cluster.Nodes.StartAsync(victim, TestCluster.Patience));
-        }
-
-        await load.ProgressAsync(200, TestCluster.Patience);
-        await load.StopAsync();
-        output.WriteLine($"{Kills} kills, {leadersKilled} of a leader; {load.Acknowledged} acknowledged, {load.Refused} refused, {load.Unknown} unknown");
-        await cluster.Nodes.WaitForAgreementAsync(TestCluster.Patience);
-        foreach (int node in cluster.Nodes.NodeIds)
-        {
-            await load.VerifyAsync(node);
-        }
-    }
+    [Trait("Tier", "Extended")]
+    public Task Cluster_must_lose_nothing_in_a_long_series_of_kills() => KillAtRandomAsync(kills: 21);
 
     [Fact]
     public async Task Whole_cluster_killed_at_once_must_come_back_with_everything_acknowledged()
@@ -96,5 +70,35 @@ public sealed class KillSpec(ITestOutputHelper output)
         await client.AcknowledgedAsync("SET", "c", "1");
         await client.SendAsync("RAFT", "READ", "linearizable");
         Assert.Equal(RespReplyKind.Nil, (await client.AcknowledgedAsync("GET", "b")).Kind);
+    }
+
+    private async Task KillAtRandomAsync(int kills)
+    {
+        Random random = new(TestSeed.Fresh());
+        await using TestCluster cluster = await TestCluster.StartAsync(3);
+        CheckedLoad load = new(cluster.Nodes, clients: 4);
+        load.Start();
+        int leadersKilled = 0;
+        for (int i = 0; i < kills; i++)
+        {
+            await load.ProgressAsync(random.Next(1, 400), TestCluster.Patience);
+            int? leader = await cluster.Nodes.LeaderAsync();
+
+            // Every other time the leader, so that elections are not left to chance.
+            int victim = i % 2 == 0 && leader is { } known ? known : random.Next(1, 4);
+            leadersKilled += victim == leader ? 1 : 0;
+            await cluster.Nodes.KillAsync(victim);
+            await Task.Delay(random.Next(0, 700)); // Real time: how long the node is gone.
+            await load.LeaveRoomAsync(cluster.Nodes.StartAsync(victim, TestCluster.Patience));
+        }
+
+        await load.ProgressAsync(200, TestCluster.Patience);
+        await load.StopAsync();
+        output.WriteLine($"{kills} kills, {leadersKilled} of a leader; {load.Acknowledged} acknowledged, {load.Refused} refused, {load.Unknown} unknown");
+        await cluster.Nodes.WaitForAgreementAsync(TestCluster.Patience);
+        foreach (int node in cluster.Nodes.NodeIds)
+        {
+            await load.VerifyAsync(node);
+        }
     }
 }

@@ -44,7 +44,12 @@ public sealed class LifeCycleSpec
 
     [Fact]
     public Task A_service_keeps_its_promises_through_random_lives() =>
-        RunAsync("--seed", $"{TestSeed.Or(1)}", "--seeds", $"{TestSeed.CountOr(4)}");
+        RunAsync("--seed", $"{TestSeed.Or(1)}", "--seeds", $"{TestSeed.CountOr(2)}");
+
+    [Fact]
+    [Trait("Tier", "Extended")]
+    public Task A_service_keeps_its_promises_through_more_random_lives() =>
+        RunAsync("--seed", $"{TestSeed.Or(3)}", "--seeds", $"{TestSeed.CountOr(8)}");
 
     private static Task RunPlansAsync(params string[] plans) => RunAsync([.. plans.SelectMany(plan => (string[])["--plan", plan])]);
 

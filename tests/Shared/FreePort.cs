@@ -3,51 +3,67 @@ using System.Net.Sockets;
 
 namespace RaftActors.Tests.Shared;
 
-/// <summary>Ports that nobody listened at a moment ago, each given out once.</summary>
-/// <remarks>They lie below the ports that systems hand out to clients by default (Linux from 32768, others from 49152): otherwise an outgoing connection takes one between this look and
-/// the use, and a node that a test has stopped finds its port taken by a connection of another test.</remarks>
+/// <summary>Ports that nobody listened at a moment ago, each given out once, also between processes that run side by side.</summary>
+/// <remarks>
+/// They lie below the ports that systems hand out to clients by default (Linux from 32768, others from 49152). Otherwise a node that a
+/// test has stopped could find its port taken by an outgoing connection.
+/// </remarks>
 internal static class FreePort
 {
-    // Below 22,000, distances included: from there on the load generator picks its own, while other tests run.
+    // From 20,000 on, the demo and the load generator pick their own, while other tests run.
     private const int First = 10_000;
-    private const int Count = 10_000;
+    private const int BlockSize = 50;
+    private const int Blocks = 200;
 
-    private static readonly HashSet<int> Given = [];
+    // A process owns a block of TCP ports for as long as it holds the UDP port with the block's first number.
+    private static readonly List<Socket> Claims = [];
+    private static readonly IEnumerator<int> Ports = Candidates().GetEnumerator();
 
-    // Processes that run side by side begin at different places.
-    private static int _next = Random.Shared.Next(Count);
-
-    /// <param name="distances">The ports so far above it are free too, and are not given to another test.</param>
-    public static int Next(params int[] distances)
+    public static int Next()
     {
-        lock (Given)
+        lock (Claims)
         {
-            for (int attempt = 0; attempt < Count; attempt++)
+            while (Ports.MoveNext())
             {
-                _next = (_next + 1) % Count;
-                int[] ports = [First + _next, .. distances.Select(distance => First + _next + distance)];
-                if (!Given.Overlaps(ports) && Array.TrueForAll(ports, IsFree))
+                using Socket? probe = TryBind(SocketType.Stream, Ports.Current);
+                if (probe is not null)
                 {
-                    Given.UnionWith(ports);
-                    return ports[0];
+                    return Ports.Current;
                 }
             }
         }
 
-        throw new InvalidOperationException($"None of the ports {First} to {First + Count - 1} is free.");
+        throw new InvalidOperationException($"None of the ports {First} to {First + (Blocks * BlockSize) - 1} is free.");
     }
 
-    private static bool IsFree(int port)
+    private static IEnumerable<int> Candidates()
     {
-        using Socket socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        for (int block = 0; block < Blocks; block++)
+        {
+            int first = First + ((Environment.ProcessId + block) % Blocks * BlockSize);
+            if (TryBind(SocketType.Dgram, first) is { } claim)
+            {
+                Claims.Add(claim);
+                for (int port = first; port < first + BlockSize; port++)
+                {
+                    yield return port;
+                }
+            }
+        }
+    }
+
+    private static Socket? TryBind(SocketType type, int port)
+    {
+        Socket socket = new(AddressFamily.InterNetwork, type, type == SocketType.Stream ? ProtocolType.Tcp : ProtocolType.Udp);
         try
         {
             socket.Bind(new IPEndPoint(IPAddress.Loopback, port));
-            return true;
+            return socket;
         }
         catch (SocketException)
         {
-            return false;
+            socket.Dispose();
+            return null;
         }
     }
 }

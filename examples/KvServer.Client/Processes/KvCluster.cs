@@ -183,10 +183,10 @@ public sealed class KvCluster : IAsyncDisposable
         {
             if (attempt > 1000)
             {
-                throw new InvalidOperationException($"{count} free ports between 10000 and 31000 were not found.");
+                throw new InvalidOperationException($"{count} free ports between 20000 and 31000 were not found.");
             }
 
-            int port = Random.Shared.Next(10_000, 31_000);
+            int port = Random.Shared.Next(20_000, 31_000);
             if (IsFree(port))
             {
                 ports.Add(port);

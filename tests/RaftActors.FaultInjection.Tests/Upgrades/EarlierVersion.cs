@@ -23,8 +23,10 @@ internal sealed class EarlierVersion(string commit)
     /// <summary>The last release before the current formats of typed streams.</summary>
     public static EarlierVersion Release020 { get; } = new("7a8afc2b5c71e11f21d3d3b372a2cddff4cf1f6a");
 
-    /// <summary>0.3.0, which most users upgrade from. A release changes this line.</summary>
-    public static EarlierVersion Latest { get; } = new("bfc5b92c6ce6aae447439f146ae5f0c6bf1a217f");
+    public static EarlierVersion Release030 { get; } = new("bfc5b92c6ce6aae447439f146ae5f0c6bf1a217f");
+
+    /// <summary>0.4.0, which most users upgrade from. A release changes this line.</summary>
+    public static EarlierVersion Latest { get; } = new("425b50c82d560fc94ebf80149dbb6cc4d1e5046a");
 
     public string Commit => commit;
 

@@ -66,9 +66,16 @@ public sealed class TypedUpgradeSpec(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task Nodes_of_the_latest_release_and_today_must_get_their_state_from_each_other_by_catching_up_and_by_a_rebuild()
+    public Task Nodes_of_the_latest_release_and_today_must_get_their_state_from_each_other_by_catching_up_and_by_a_rebuild() =>
+        ExchangeStateAsync(EarlierVersion.Latest);
+
+    [Fact]
+    [Trait("Tier", "Extended")]
+    public Task Nodes_of_0_3_0_and_today_must_get_their_state_from_each_other_too() => ExchangeStateAsync(EarlierVersion.Release030);
+
+    private async Task ExchangeStateAsync(EarlierVersion release)
     {
-        (string earlier, string today) = await EarlierVersion.Latest.BuildTemplateAsync();
+        (string earlier, string today) = await release.BuildTemplateAsync();
         using Shops shops = new(3, output);
         Array.ForEach([1, 2, 3], node => shops.Start(node, earlier));
         await WriteAsync(shops, 1, 2, 3);

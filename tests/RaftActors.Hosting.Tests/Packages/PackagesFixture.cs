@@ -18,7 +18,8 @@ public sealed class PackagesFixture : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        await RunAsync(Repository.Root, "./build.sh", "pack", $"--suffix={_suffix}");
+        string configuration = new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name;
+        await RunAsync(Repository.Root, "./build.sh", "pack", "--no-build", $"--configuration={configuration}", $"--suffix={_suffix}");
         string hosting = Assert.Single(Directory.GetFiles(Packages, $"RaftActors.Hosting.*-{_suffix}.nupkg"));
         Version = Path.GetFileNameWithoutExtension(hosting)["RaftActors.Hosting.".Length..];
 

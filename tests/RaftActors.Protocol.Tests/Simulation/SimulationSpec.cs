@@ -12,26 +12,15 @@ namespace RaftActors.Protocol.Tests.Simulation;
 /// </summary>
 public sealed class SimulationSpec(ITestOutputHelper output)
 {
-    private const int FixedSeeds = 2000;
     private const int FreshSeeds = 200;
     private const int TraceLines = 150;
 
     [Fact]
-    public void A_cluster_keeps_its_promises_under_faults_and_recovers_when_they_end()
-    {
-        ulong count = (ulong)TestSeed.CountOr(TestSeed.IsGiven ? 1 : FixedSeeds);
-        Counters all = Run((ulong)TestSeed.Or(1), count, "all");
-        output.WriteLine($"{count} seeds, {all.Steps} steps, {all.Acknowledged} writes acknowledged, {all.Reads} reads confirmed, {all.Installed} snapshots installed, {all.Changes} memberships changed, {all.Transfers} offices handed over");
+    public void A_cluster_keeps_its_promises_under_faults_and_recovers_when_they_end() => RunAllFaults(seeds: 300);
 
-        // The simulation itself must not go blind: most of what clients ask for has to succeed.
-        if (count >= 100)
-        {
-            Assert.True(all.Acknowledged > (long)count * 50 && all.Reads > (long)count * 20, "hardly anything was acknowledged");
-            Assert.True(all.Installed > (long)count / 10, "hardly any snapshot was installed");
-            Assert.True(all.Changes > (long)count
-                && all.Transfers > (long)count / 20, "hardly any membership was changed, or leadership handed over");
-        }
-    }
+    [Fact]
+    [Trait("Tier", "Extended")]
+    public void A_cluster_keeps_its_promises_for_thousands_of_seeds() => RunAllFaults(seeds: 5000);
 
     [Theory]
     [InlineData("calm")]
@@ -180,6 +169,22 @@ public sealed class SimulationSpec(ITestOutputHelper output)
     [Fact]
     public void What_ships_has_none_of_the_mutants() =>
         Assert.Null(typeof(RaftCore).Assembly.GetType("RaftActors.Protocol.Mutants"));
+
+    private void RunAllFaults(int seeds)
+    {
+        ulong count = (ulong)TestSeed.CountOr(TestSeed.IsGiven ? 1 : seeds);
+        Counters all = Run((ulong)TestSeed.Or(1), count, "all");
+        output.WriteLine($"{count} seeds, {all.Steps} steps, {all.Acknowledged} writes acknowledged, {all.Reads} reads confirmed, {all.Installed} snapshots installed, {all.Changes} memberships changed, {all.Transfers} offices handed over");
+
+        // The simulation itself must not go blind: most of what clients ask for has to succeed.
+        if (count >= 100)
+        {
+            Assert.True(all.Acknowledged > (long)count * 50 && all.Reads > (long)count * 20, "hardly anything was acknowledged");
+            Assert.True(all.Installed > (long)count / 10, "hardly any snapshot was installed");
+            Assert.True(all.Changes > (long)count
+                && all.Transfers > (long)count / 20, "hardly any membership was changed, or leadership handed over");
+        }
+    }
 
     private Counters Run(ulong first, ulong count, string faults)
     {

@@ -1,0 +1,78 @@
+using System.Diagnostics;
+
+namespace RaftActors.Runner;
+
+/// <summary>Prints the progress of a run, its failures and its slowest classes. Thread-safe.</summary>
+internal sealed class Report
+{
+    private const int SlowestClasses = 15;
+
+    private readonly Stopwatch _clock = Stopwatch.StartNew();
+    private readonly List<ProjectResult> _results = [];
+    private readonly int _projects;
+
+    public Report(string folder, int projects)
+    {
+        if (Directory.Exists(folder))
+        {
+            Directory.Delete(folder, recursive: true);
+        }
+
+        Folder = Directory.CreateDirectory(folder).FullName;
+        _projects = projects;
+    }
+
+    public string Folder { get; }
+
+    private string Now => $"[{(int)_clock.Elapsed.TotalMinutes,2}:{_clock.Elapsed.Seconds:00}]";
+
+    public void Started(TestProject project) => Console.WriteLine($"{Now} {project} starts");
+
+    public void Add(ProjectResult result)
+    {
+        lock (_results)
+        {
+            _results.Add(result);
+            string processor = ProcessorUsage.IsMeasured ? $", {result.Usage.Seconds:F0} s of processor time" : "";
+            Console.WriteLine(string.Join('\n', (string[])
+            [
+                $"{Now} {result.Name} ({_results.Count} of {_projects}): {Counts(result)} in {result.Wall.TotalSeconds:F0} s{processor}",
+                .. result.Tests.Where(test => !test.HasPassed).Select(test => test.Explain()),
+                .. result.ExitCode != 0 ? [result.Output] : Array.Empty<string>(),
+            ]));
+        }
+    }
+
+    /// <returns>Whether the run has passed.</returns>
+    public bool Finish()
+    {
+        string[] table =
+        [
+            "  wall s  processor s  tests  class",
+            .. from result in _results
+               let processor = result.Usage.ByClass(result.Tests)
+               from tests in result.Tests.GroupBy(test => test.Class)
+               let wall = tests.Sum(test => test.Duration.TotalSeconds)
+               let used = ProcessorUsage.IsMeasured ? $"{processor.GetValueOrDefault(tests.Key):F1}" : "-"
+               orderby wall descending
+               select $"{wall,8:F1}  {used,11}  {tests.Count(),5}  {tests.Key}",
+        ];
+        string classes = Path.Combine(Folder, "classes.txt");
+        File.WriteAllLines(classes, table);
+        Console.WriteLine($"\nThe slowest classes (all are in {Path.GetRelativePath(".", classes)}):");
+        Console.WriteLine(string.Join('\n', table.Take(1 + SlowestClasses)));
+
+        // build.sh prints this file last.
+        File.WriteAllLines(Path.Combine(Folder, "counts.txt"), [Counts([.. _results])]);
+        string[] failed = [.. _results.Where(result => result.Failed > 0).Select(result => result.Name)];
+        string? problem = failed.Length > 0 ? $"Failing test projects: {string.Join(", ", failed)}"
+            : _results.Count < _projects ? "The run was interrupted."
+            : _results.TrueForAll(result => result.Passed == 0) ? "No test ran."
+            : null;
+        Console.WriteLine(problem);
+        return problem is null;
+    }
+
+    private static string Counts(params ProjectResult[] results) =>
+        $"{results.Sum(r => r.Passed)} passed, {results.Sum(r => r.Failed)} failed, {results.Sum(r => r.Skipped)} skipped";
+}

@@ -1,0 +1,10 @@
+namespace RaftActors.Runner;
+
+/// <summary>The tiers that one run can have. A test without the trait <c>Tier</c> is in the full tier.</summary>
+internal enum Tiers
+{
+    Quick,
+    QuickAndFull,
+    Extended,
+    All,
+}
