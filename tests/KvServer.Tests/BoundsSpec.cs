@@ -6,6 +6,7 @@ using RaftActors.Tests.Shared;
 namespace KvServer.Tests;
 
 /// <summary>What happens at the bounds.</summary>
+[Trait("Tier", "Quick")]
 public sealed class BoundsSpec : RespServerFixture
 {
     internal override ServerOptions Configure(ServerOptions options) => base.Configure(options) with

@@ -3,6 +3,7 @@ using KvServer.Client;
 namespace KvServer.Tests;
 
 /// <summary>Every command with its answers, through a socket.</summary>
+[Trait("Tier", "Quick")]
 public sealed class CommandsSpec : RespServerFixture
 {
     [Theory]

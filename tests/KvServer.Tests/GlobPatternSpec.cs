@@ -3,6 +3,7 @@ using KvServer.State;
 
 namespace KvServer.Tests;
 
+[Trait("Tier", "Quick")]
 public sealed class GlobPatternSpec
 {
     [Theory]

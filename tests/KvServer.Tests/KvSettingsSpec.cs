@@ -5,6 +5,7 @@ using Xunit;
 namespace KvServer.Tests;
 
 /// <summary>The configuration file of the server: read like that of a node, with its own settings known.</summary>
+[Trait("Tier", "Quick")]
 public sealed class KvSettingsSpec : IDisposable
 {
     private readonly string _file = Path.GetTempFileName();

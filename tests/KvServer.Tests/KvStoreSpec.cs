@@ -5,6 +5,7 @@ using RaftActors.Tests.Shared;
 
 namespace KvServer.Tests;
 
+[Trait("Tier", "Quick")]
 public sealed class KvStoreSpec
 {
     private readonly KvStore _store = new();

@@ -4,6 +4,7 @@ using KvServer.Server;
 namespace KvServer.Tests;
 
 /// <summary>RAFT MEMBERS, ADD, REMOVE and TRANSFER through sockets.</summary>
+[Trait("Tier", "Quick")]
 public sealed class MemberCommandsSpec : RespServerFixture
 {
     [Fact]

@@ -4,6 +4,7 @@ using KvServer.Server;
 namespace KvServer.Tests;
 
 /// <summary>What a client is told when the log refuses for good.</summary>
+[Trait("Tier", "Quick")]
 public sealed class RefusalsSpec : RespServerFixture
 {
     // No leader comes, so the server waits all of this time.

@@ -4,6 +4,7 @@ using RaftActors.Tests.Shared;
 
 namespace KvServer.Tests;
 
+[Trait("Tier", "Quick")]
 public sealed class RespRequestParserSpec
 {
     private static readonly RespLimits Small = new() { MaxArgument = 100, MaxRequest = 150, MaxArguments = 8, MaxInline = 64 };

@@ -6,6 +6,7 @@ using RaftActors.Tests.Shared;
 namespace KvServer.Tests;
 
 /// <summary>Order, freshness, bounds and bad input, through sockets.</summary>
+[Trait("Tier", "Quick")]
 public sealed class RespServerSpec : RespServerFixture
 {
     // Several proposals under way are the harder case.

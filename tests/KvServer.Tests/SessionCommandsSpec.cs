@@ -4,6 +4,7 @@ using KvServer.Server;
 namespace KvServer.Tests;
 
 /// <summary>RAFT SESSION and ONCE through sockets, and the client that repeats with them.</summary>
+[Trait("Tier", "Quick")]
 public sealed class SessionCommandsSpec : RespServerFixture
 {
     [Fact]

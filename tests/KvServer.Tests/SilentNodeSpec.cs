@@ -6,7 +6,7 @@ using KvServer.Client;
 namespace KvServer.Tests;
 
 /// <summary>A session's client does not stay with a node that cannot help it.</summary>
-[Trait("Tier", "Full")] // The session gives each node 5 s of real time.
+// The session gives each node 5 s of real time.
 public sealed class SilentNodeSpec
 {
     /// <summary>A node that has lost its power says nothing, not even that the connection is over; one that is cut off refuses.</summary>

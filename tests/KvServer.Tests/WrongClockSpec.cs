@@ -10,6 +10,7 @@ namespace KvServer.Tests;
 /// One node with a wrong clock neither makes keys expire early nor keeps them, on any node. Three nodes on one log, each with a clock of
 /// its own.
 /// </summary>
+[Trait("Tier", "Quick")]
 public sealed class WrongClockSpec
 {
     private static readonly TimeSpan Hour = TimeSpan.FromHours(1);

@@ -1,6 +1,7 @@
 namespace RaftActors.Analyzers.Tests;
 
 /// <summary>Members of the framework that differ between nodes, beside similar ones that do not.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ApiSpec
 {
     [Fact]

@@ -1,5 +1,6 @@
 namespace RaftActors.Analyzers.Tests;
 
+[Trait("Tier", "Quick")]
 public sealed class HashOrderSpec
 {
     private const string Members = """

@@ -4,6 +4,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Analyzers.Tests;
 
 /// <summary>Where the analyzer starts, how far it follows, and what it says.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ReachSpec
 {
     [Fact]

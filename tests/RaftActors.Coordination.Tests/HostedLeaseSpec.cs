@@ -7,6 +7,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Coordination.Tests;
 
 /// <summary>Leases and locks as an application configures and calls them, over sockets and on disk.</summary>
+[Trait("Tier", "Quick")]
 public sealed class HostedLeaseSpec : IAsyncLifetime
 {
     private const string LongOperations = "Lease:OperationTimeout=00:01:00";

@@ -5,6 +5,7 @@ using Xunit.Abstractions;
 namespace RaftActors.Coordination.Tests;
 
 /// <summary>Applications that contend for a lock. They renew only every 6 minutes, so a waiter that is not woken fails its test.</summary>
+[Trait("Tier", "Quick")]
 public sealed class HostedQueueSpec(ITestOutputHelper output) : IAsyncLifetime
 {
     private static readonly string[] RareRenewals = ["Lease:Timeout=01:00:00", "Lease:OperationTimeout=00:01:00"];

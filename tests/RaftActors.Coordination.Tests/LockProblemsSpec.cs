@@ -7,6 +7,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Coordination.Tests;
 
 /// <summary>What an HTTP client sees when an endpoint does not get its lock.</summary>
+[Trait("Tier", "Quick")]
 public sealed class LockProblemsSpec
 {
     [Fact]

@@ -4,6 +4,7 @@ using RaftActors.TestKit;
 namespace RaftActors.Coordination.Tests;
 
 /// <summary>What the voters decide, and the bytes that they store.</summary>
+[Trait("Tier", "Quick")]
 public sealed class LockTableSpec
 {
     private const string StoredRenew = "01" + "01000000000000000000000000000000" + "0200000000000000" + "204E0000" + "00" + "016E"

@@ -5,6 +5,7 @@ using RaftActors.Coordination.Table;
 namespace RaftActors.Coordination.Tests;
 
 /// <summary>Three nodes that wait for each other, with the time and every message in the test's hands.</summary>
+[Trait("Tier", "Quick")]
 public sealed class QueueSpec
 {
     private static readonly LeaseTimings Timings = new(TimeSpan.FromSeconds(20), TimeSpan.FromSeconds(2));

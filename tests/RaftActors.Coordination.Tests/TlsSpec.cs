@@ -3,7 +3,6 @@ using RaftActors.Transport.Tests.Support;
 
 namespace RaftActors.Coordination.Tests;
 
-[Trait("Tier", "Full")]
 public sealed class TlsSpec
 {
     [Fact]

@@ -8,6 +8,7 @@ using Xunit;
 namespace RaftActors.Dcf.Tests;
 
 /// <summary>Callbacks that are not about entries, and what a node tells about others.</summary>
+[Trait("Tier", "Quick")]
 public sealed class DcfCallbacksSpec : IAsyncLifetime
 {
     private static readonly StreamId One = new(1);

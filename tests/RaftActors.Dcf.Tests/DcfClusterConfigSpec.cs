@@ -3,6 +3,7 @@ using Xunit;
 
 namespace RaftActors.Dcf.Tests;
 
+[Trait("Tier", "Quick")]
 public sealed class DcfClusterConfigSpec
 {
     private const string ThreeNodes = """

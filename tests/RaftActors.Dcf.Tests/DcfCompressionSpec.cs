@@ -5,6 +5,7 @@ using Xunit;
 namespace RaftActors.Dcf.Tests;
 
 /// <summary>What is stored and sent is compressed in DCF's two ways.</summary>
+[Trait("Tier", "Quick")]
 public sealed class DcfCompressionSpec : IAsyncLifetime
 {
     private static readonly StreamId One = new(1);

@@ -6,7 +6,6 @@ using Xunit;
 namespace RaftActors.Dcf.Tests;
 
 /// <summary>An edited cluster configuration neither founds a stream again nor changes its members.</summary>
-[Trait("Tier", "Full")]
 public sealed class DcfFoundingSpec
 {
     private static readonly StreamId One = new(1);

@@ -6,6 +6,7 @@ using Xunit;
 namespace RaftActors.Dcf.Tests;
 
 /// <summary>Log lines in files, by DCF's parameters.</summary>
+[Trait("Tier", "Quick")]
 public sealed class DcfLogFilesSpec : IAsyncLifetime
 {
     private readonly DcfCluster _cluster = new();

@@ -6,6 +6,7 @@ using Xunit;
 namespace RaftActors.Dcf.Tests;
 
 /// <summary>Groups, queries and the minority work mode, on real nodes.</summary>
+[Trait("Tier", "Quick")]
 public sealed class DcfMinoritySpec : IAsyncLifetime
 {
     private static readonly StreamId One = new(1);

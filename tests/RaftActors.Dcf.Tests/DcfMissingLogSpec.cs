@@ -6,6 +6,7 @@ using Xunit;
 namespace RaftActors.Dcf.Tests;
 
 /// <summary>An application that follows the log through callbacks gets every entry, or is told which are missing.</summary>
+[Trait("Tier", "Quick")]
 public sealed class DcfMissingLogSpec : IAsyncLifetime
 {
     private const string OftenSnapshots = "raft-actors.stream-defaults { snapshot-every-entries = 5, snapshot-reserved-entries = 0 }";

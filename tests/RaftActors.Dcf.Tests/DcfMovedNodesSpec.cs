@@ -8,6 +8,7 @@ namespace RaftActors.Dcf.Tests;
 /// Nodes come back at other addresses, over real connections, after the log has named the old ones. The configuration that a start is given
 /// says where they are now; who does not start again finds them.
 /// </summary>
+[Trait("Tier", "Quick")]
 public sealed class DcfMovedNodesSpec : IAsyncLifetime
 {
     private static readonly StreamId One = new(1);

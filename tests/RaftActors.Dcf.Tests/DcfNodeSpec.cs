@@ -9,6 +9,7 @@ using Xunit;
 namespace RaftActors.Dcf.Tests;
 
 /// <summary>Nodes as an application uses them: real ActorSystems, remoting on loopback, SQLite journals.</summary>
+[Trait("Tier", "Quick")]
 public sealed class DcfNodeSpec : IAsyncLifetime
 {
     private static readonly StreamId One = new(1);

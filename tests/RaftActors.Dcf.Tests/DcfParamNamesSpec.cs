@@ -6,6 +6,7 @@ using Xunit;
 namespace RaftActors.Dcf.Tests;
 
 /// <summary>Every name that <c>dcf_set_param</c> knows: it works, or says why it has no meaning here.</summary>
+[Trait("Tier", "Quick")]
 public sealed class DcfParamNamesSpec : IAsyncLifetime
 {
     private const string Stream = "raft-actors.stream-defaults.";

@@ -7,6 +7,7 @@ using Xunit;
 namespace RaftActors.Dcf.Tests;
 
 /// <summary>DCF's parameters by name, shortening the log, and an application that keeps its applied index.</summary>
+[Trait("Tier", "Quick")]
 public sealed class DcfParamsSpec : IAsyncLifetime
 {
     private static readonly StreamId One = new(1);

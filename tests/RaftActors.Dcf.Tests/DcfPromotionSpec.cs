@@ -6,6 +6,7 @@ using Xunit;
 namespace RaftActors.Dcf.Tests;
 
 /// <summary>What a database asks while a standby becomes the primary, and who is wanted as primary.</summary>
+[Trait("Tier", "Quick")]
 public sealed class DcfPromotionSpec : IAsyncLifetime
 {
     private static readonly StreamId One = new(1);

@@ -7,6 +7,7 @@ using Xunit;
 namespace RaftActors.Dcf.Tests;
 
 /// <summary>What a node keeps when nobody says anything about journals.</summary>
+[Trait("Tier", "Quick")]
 public sealed class DcfStorageSpec : IAsyncLifetime
 {
     private static readonly StreamId One = new(1);

@@ -6,6 +6,7 @@ using Xunit;
 namespace RaftActors.Dcf.Tests;
 
 /// <summary>Encrypted connections from DCF's parameters, with a key whose password only the application can decrypt.</summary>
+[Trait("Tier", "Quick")]
 public sealed class DcfTlsSpec : IAsyncLifetime
 {
     private static readonly StreamId One = new(1);

@@ -4,6 +4,7 @@ using Xunit;
 namespace RaftActors.Dcf.Tests;
 
 /// <summary>The program of src/RaftActors.Dcf/README.md, as it is printed there.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ReadmeSpec
 {
     [Fact]

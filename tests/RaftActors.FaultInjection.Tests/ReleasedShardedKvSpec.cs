@@ -6,7 +6,6 @@ using Xunit.Abstractions;
 namespace RaftActors.FaultInjection.Tests;
 
 /// <summary>Release 0.2.0 of the example placed its shards itself. The catalog takes them over.</summary>
-[Trait("Tier", "Full")]
 public sealed class ReleasedShardedKvSpec(ITestOutputHelper output)
 {
     // The logs name the ports 31501 to 31504, which FreePort never hands out.

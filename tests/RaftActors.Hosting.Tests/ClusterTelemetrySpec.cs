@@ -6,6 +6,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Hosting.Tests;
 
 /// <summary>What three nodes together tell a collector.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ClusterTelemetrySpec(ClusterTelemetrySpec.Cluster cluster) : IClassFixture<ClusterTelemetrySpec.Cluster>
 {
     [Fact]

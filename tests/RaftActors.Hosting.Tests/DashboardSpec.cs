@@ -7,6 +7,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Hosting.Tests;
 
 /// <summary>The live page: what it serves, what its events say, and to whom.</summary>
+[Trait("Tier", "Quick")]
 public sealed class DashboardSpec
 {
     private const string Hostile = "<script>alert(1)</script>";

@@ -8,6 +8,7 @@ using Xunit.Abstractions;
 namespace RaftActors.Hosting.Tests;
 
 /// <summary>What an application logs that has not configured Akka's loggers.</summary>
+[Trait("Tier", "Quick")]
 public sealed class HostLogSpec(ITestOutputHelper output)
 {
     // A slow disk, and what follows from it. These are right on a machine that pauses.

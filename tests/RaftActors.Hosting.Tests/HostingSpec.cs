@@ -9,6 +9,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Hosting.Tests;
 
 /// <summary>An ASP.NET Core application with a replicated counter, on three nodes and over a restart.</summary>
+[Trait("Tier", "Quick")]
 public sealed class HostingSpec
 {
     [Fact]

@@ -6,6 +6,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Hosting.Tests;
 
 /// <summary>What an application's <see cref="ILogger"/> gets from the streams.</summary>
+[Trait("Tier", "Quick")]
 public sealed class LogSpec : IDisposable
 {
     private const string JournalInMemory = "50";

@@ -6,6 +6,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Hosting.Tests;
 
 /// <summary>What a collector sees of a running stream.</summary>
+[Trait("Tier", "Quick")]
 public sealed class MetricsSpec
 {
     private const string StreamName = "measured";

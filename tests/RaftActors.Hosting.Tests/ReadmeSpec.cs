@@ -4,7 +4,6 @@ using Xunit.Abstractions;
 namespace RaftActors.Hosting.Tests;
 
 /// <summary>The first program of the README: it is printed as it is built, and does what the README says.</summary>
-[Trait("Tier", "Full")]
 public sealed class ReadmeSpec(ITestOutputHelper output)
 {
     [Fact]

@@ -7,7 +7,6 @@ using Xunit.Abstractions;
 namespace RaftActors.Hosting.Tests;
 
 /// <summary><c>raftactors node</c> outlives a failing command, so that <c>raftactors skip</c> can reach it.</summary>
-[Trait("Tier", "Full")]
 public sealed class SkipToolSpec(ITestOutputHelper output)
 {
     [Fact]

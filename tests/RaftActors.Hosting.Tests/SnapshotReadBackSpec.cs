@@ -3,6 +3,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Hosting.Tests;
 
 /// <summary>A typed snapshot is read back and compared while the state machine goes on applying commands.</summary>
+[Trait("Tier", "Quick")]
 public sealed class SnapshotReadBackSpec
 {
     private static readonly Key Original = new();

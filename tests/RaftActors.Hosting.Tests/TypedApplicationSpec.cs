@@ -6,7 +6,6 @@ using RaftApp;
 namespace RaftActors.Hosting.Tests;
 
 /// <summary>Typed streams as an application hosts them, with the state machine of the template.</summary>
-[Trait("Tier", "Full")]
 public sealed class TypedApplicationSpec
 {
     // The data was written by a project named Shop, so this also reads the log after a project has been renamed.

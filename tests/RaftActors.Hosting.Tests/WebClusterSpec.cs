@@ -6,7 +6,6 @@ using Xunit.Abstractions;
 namespace RaftActors.Hosting.Tests;
 
 /// <summary>examples/WebCluster: a server that holds no member of the stream uses it all the same.</summary>
-[Trait("Tier", "Full")]
 public sealed class WebClusterSpec(ITestOutputHelper output) : IDisposable
 {
     private const int Outsider = 4;

@@ -5,6 +5,7 @@ using RaftActors.Protocol;
 namespace RaftActors.Journal.Tests;
 
 /// <summary>Compressed entries and snapshots on disk and between nodes, beside nodes that have it off.</summary>
+[Trait("Tier", "Quick")]
 public sealed class CompressionSpec : IDisposable
 {
     private const int Entries = 10;

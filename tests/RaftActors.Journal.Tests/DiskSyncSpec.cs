@@ -4,6 +4,7 @@ using RaftActors.Tests.Shared;
 
 namespace RaftActors.Journal.Tests;
 
+[Trait("Tier", "Quick")]
 public sealed class DiskSyncSpec
 {
     private const int Interrupted = 4;

@@ -4,6 +4,7 @@ using RaftActors.Journal.Wal;
 namespace RaftActors.Journal.Tests;
 
 /// <summary>What a failed sync leaves behind for the next start.</summary>
+[Trait("Tier", "Quick")]
 public sealed class FailedSyncSpec : IDisposable
 {
     private readonly TestFolder _folder = new();

@@ -3,6 +3,7 @@ using RaftActors.Journal.Wal;
 namespace RaftActors.Journal.Tests;
 
 /// <summary>A log that version 1 has written. Whatever comes later must read it: these bytes never change.</summary>
+[Trait("Tier", "Quick")]
 public sealed class FrozenLogSpec : IDisposable
 {
     private const string Header = "5241465457414C310100000000000000010000000000000001000000000000006204231B5AB3A11C0000000000000000000001000000000000000000936D130A";

@@ -4,6 +4,7 @@ using RaftActors.Journal.Storage;
 namespace RaftActors.Journal.Tests;
 
 /// <summary>A snapshot file of version 1. Whatever comes later must read it: these bytes never change.</summary>
+[Trait("Tier", "Quick")]
 public sealed class FrozenSnapshotSpec : IDisposable
 {
     private const string Frozen = "52414654534E5031010000000000000007000000000000000000B3A69EA1DA08030000000000000067120000010000000200000000000000615331CC106389616263B73F4B36CC1063895241465453454E44";

@@ -8,7 +8,6 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Journal.Tests;
 
 /// <summary>A disk that is really full: the log and the snapshot store refuse and go on to serve what they have, a stream says why it takes nothing, and all go on when there is room again.</summary>
-[Trait("Tier", "Full")]
 public sealed class FullDiskSpec
 {
     [SmallDiskFact]

@@ -7,6 +7,7 @@ using RaftActors.Protocol;
 namespace RaftActors.Journal.Tests;
 
 /// <summary>The writes of many streams share a sync and a confirmation, but not their outcome. The test is the journal's actor.</summary>
+[Trait("Tier", "Quick")]
 public sealed class GroupCommitSpec() : PluginContractSpec(Config.Empty), IAsyncLifetime
 {
     private const int MaxWriteBytes = 1000;

@@ -164,6 +164,7 @@ public abstract class JournalContractSpec : PluginContractSpec
 }
 
 /// <summary>The contract on this package's journal.</summary>
+[Trait("Tier", "Quick")]
 public sealed class WalJournalContractSpec : JournalContractSpec
 {
     /// <summary>Starts it in a folder of its own.</summary>
@@ -179,6 +180,7 @@ public sealed class WalJournalContractSpec : JournalContractSpec
 }
 
 /// <summary>The contract on Akka.Persistence's own, so that it asks nothing special.</summary>
+[Trait("Tier", "Quick")]
 public sealed class MemoryJournalContractSpec : JournalContractSpec
 {
     /// <summary>Starts it.</summary>

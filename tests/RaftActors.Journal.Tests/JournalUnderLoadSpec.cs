@@ -7,7 +7,6 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Journal.Tests;
 
 /// <summary>Journals return all their events with many writers, with large atomic writes, and while they are written.</summary>
-[Trait("Tier", "Full")]
 public sealed class JournalUnderLoadSpec : IDisposable
 {
     private const int Writers = 64;

@@ -6,7 +6,6 @@ using RaftActors.Tests.Shared.Processes;
 namespace RaftActors.Journal.Tests;
 
 /// <summary>kill -9 while writing, again and again on the same files: nothing acknowledged may be missing.</summary>
-[Trait("Tier", "Full")]
 public sealed class KillSpec : IDisposable
 {
     private readonly TestFolder _folder = new();

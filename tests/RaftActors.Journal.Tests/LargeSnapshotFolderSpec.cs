@@ -4,6 +4,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Journal.Tests;
 
 /// <summary>A snapshot of 5 GB is 10,000 files in one folder, each of which is asked for by its number.</summary>
+[Trait("Tier", "Quick")]
 public sealed class LargeSnapshotFolderSpec : IDisposable
 {
     private const string Id = "blocks";

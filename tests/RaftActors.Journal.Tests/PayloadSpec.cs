@@ -8,6 +8,7 @@ using Xunit;
 namespace RaftActors.Journal.Tests;
 
 /// <summary>Where the bytes of an event come from: from the serializer's array, or from a part of one when it offers that.</summary>
+[Trait("Tier", "Quick")]
 public sealed class PayloadSpec
 {
     [Fact]

@@ -3,6 +3,7 @@ using System.Globalization;
 namespace RaftActors.Journal.Tests;
 
 /// <summary>A cluster whose nodes keep their log in this journal, stopped and started again.</summary>
+[Trait("Tier", "Quick")]
 public sealed class RaftClusterSpec : IDisposable
 {
     private readonly TestFolder _folder = new();

@@ -5,7 +5,6 @@ using RaftActors.Journal.Tests.Sqlite;
 namespace RaftActors.Journal.Tests;
 
 /// <summary>A disk that was mounted for reading only, as after an error of the device: no other process is to blame for it.</summary>
-[Trait("Tier", "Full")]
 public sealed class ReadOnlyDiskSpec
 {
     [SmallDiskTheory]

@@ -7,6 +7,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Journal.Tests;
 
 /// <summary>A cluster on the write-ahead logs that an earlier release has written.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ReleasedWalSpec
 {
     private const int Entries = 3000;

@@ -4,6 +4,7 @@ using RaftActors.Persistence;
 namespace RaftActors.Journal.Tests;
 
 /// <summary>The contract on the replicated journal, with one voter.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ReplicatedJournalContractSpec : JournalContractSpec
 {
     /// <summary>Starts it in a folder of its own.</summary>
@@ -29,6 +30,7 @@ public sealed class ReplicatedJournalContractSpec : JournalContractSpec
 }
 
 /// <summary>The contract on the replicated snapshot store, with one voter.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ReplicatedSnapshotStoreContractSpec : SnapshotStoreContractSpec
 {
     /// <summary>Starts it in a folder of its own.</summary>

@@ -5,6 +5,7 @@ using Xunit;
 namespace RaftActors.Journal.Tests;
 
 /// <summary>A process without threads or file descriptors to spare makes no segment ahead, and still closes its log.</summary>
+[Trait("Tier", "Quick")]
 public sealed class SegmentFactorySpec
 {
     [Fact]

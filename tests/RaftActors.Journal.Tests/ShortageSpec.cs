@@ -3,6 +3,7 @@ using RaftActors.Journal.Wal;
 namespace RaftActors.Journal.Tests;
 
 /// <summary>The log outlives a lack of file descriptors, memory or disk space, unless a sync has failed.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ShortageSpec : IDisposable
 {
     private const int NoMemory = 12;

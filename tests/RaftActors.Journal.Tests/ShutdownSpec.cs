@@ -7,6 +7,7 @@ using RaftActors.Journal.Storage;
 namespace RaftActors.Journal.Tests;
 
 /// <summary>Who has awaited the end of an actor system may copy, check or delete its files.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ShutdownSpec : IDisposable
 {
     private const string LastPhase = "akka.coordinated-shutdown.phases.actor-system-terminate.timeout";

@@ -6,7 +6,6 @@ namespace RaftActors.Journal.Tests;
 
 /// <summary>A snapshot is never in memory as a whole: not when it is taken, and not when it is loaded.</summary>
 [Collection(Alone.Name)]
-[Trait("Tier", "Full")]
 public sealed class SnapshotMemorySpec : IDisposable
 {
     private const int PieceBytes = 256 * 1024;

@@ -3,7 +3,6 @@ using Akka.Configuration;
 namespace RaftActors.Journal.Tests;
 
 /// <summary>A snapshot that cannot be finished gives its room back: at once when the disk is full, at the next start when the node ended in the middle.</summary>
-[Trait("Tier", "Full")]
 public sealed class SnapshotRoomSpec : IDisposable
 {
     private const int Block = 512 * 1024;

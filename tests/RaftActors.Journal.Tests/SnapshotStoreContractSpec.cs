@@ -105,6 +105,7 @@ public abstract class SnapshotStoreContractSpec : PluginContractSpec
 }
 
 /// <summary>The contract on this package's store, and what only a store in files can be asked.</summary>
+[Trait("Tier", "Quick")]
 public sealed class FileSnapshotStoreSpec : SnapshotStoreContractSpec
 {
     /// <summary>Starts it in a folder of its own.</summary>
@@ -157,6 +158,7 @@ public sealed class FileSnapshotStoreSpec : SnapshotStoreContractSpec
 }
 
 /// <summary>The contract on Akka.Persistence's own, so that it asks nothing special.</summary>
+[Trait("Tier", "Quick")]
 public sealed class MemorySnapshotStoreContractSpec : SnapshotStoreContractSpec
 {
     /// <summary>Starts it.</summary>

@@ -7,7 +7,6 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Journal.Tests;
 
 /// <summary>Edits after which a stream would not find its data: node id, stream id, path, plugin.</summary>
-[Trait("Tier", "Full")]
 public sealed class StoredDataSpec : IDisposable
 {
     private readonly TestFolder _folder = new();

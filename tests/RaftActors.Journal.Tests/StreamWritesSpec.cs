@@ -10,6 +10,7 @@ using RaftActors.Journal.Wal;
 namespace RaftActors.Journal.Tests;
 
 /// <summary>How the events of a stream reach the write-ahead log, and come back at a start.</summary>
+[Trait("Tier", "Quick")]
 public sealed class StreamWritesSpec : IDisposable
 {
     private static readonly string Recorded = $$"""

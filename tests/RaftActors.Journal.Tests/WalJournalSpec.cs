@@ -6,6 +6,7 @@ using RaftActors.Journal.Wal;
 namespace RaftActors.Journal.Tests;
 
 /// <summary>What the journal's actor owes to Akka.Persistence beyond the contract of all journals.</summary>
+[Trait("Tier", "Quick")]
 public sealed class WalJournalSpec : PluginContractSpec
 {
     private readonly IActorRef _journal;

@@ -5,6 +5,7 @@ using RaftActors.Tests.Shared;
 
 namespace RaftActors.Journal.Tests;
 
+[Trait("Tier", "Quick")]
 public sealed class WriteAheadLogSpec : IDisposable
 {
     private readonly TestFolder _folder = new();

@@ -3,7 +3,6 @@ using RaftActors.Tests.Shared.Processes;
 
 namespace RaftActors.LifeCycle.Tests;
 
-[Trait("Tier", "Full")]
 public sealed class LifeCycleSpec
 {
     [Fact]

@@ -10,7 +10,6 @@ using Xunit;
 namespace RaftActors.Node.Tests;
 
 /// <summary><c>raftactors members --all-streams</c>, on nodes that are configured by HOCON.</summary>
-[Trait("Tier", "Full")]
 public sealed class AllStreamsSpec : IAsyncLifetime
 {
     private const int Streams = 9;

@@ -10,7 +10,6 @@ using Xunit;
 namespace RaftActors.Node.Tests;
 
 /// <summary>Node and operator share this process and its heap, and talk over a socket.</summary>
-[Trait("Tier", "Full")]
 [Collection(Alone.Name)]
 public sealed class BackupMemorySpec
 {

@@ -5,6 +5,7 @@ using static RaftActors.Protocol.Tests.Driver.CoreDriver;
 namespace RaftActors.Protocol.Tests;
 
 /// <summary>Peers are strangers until proven: what cannot be, changes nothing.</summary>
+[Trait("Tier", "Quick")]
 public sealed class MessageRulesSpec
 {
     public static TheoryData<uint, PeerMessage> Impossible => new()

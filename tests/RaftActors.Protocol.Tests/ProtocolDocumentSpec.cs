@@ -8,6 +8,7 @@ namespace RaftActors.Protocol.Tests;
 
 /// <summary>What docs/PROTOCOL.md names must exist: types and their members in the protocol, tests in the test projects (or worlds of the simulation), and every
 /// invariant there is.</summary>
+[Trait("Tier", "Quick")]
 public sealed partial class ProtocolDocumentSpec
 {
     private const BindingFlags Anything = BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Instance | BindingFlags.Static | BindingFlags.DeclaredOnly;

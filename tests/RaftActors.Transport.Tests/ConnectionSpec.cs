@@ -13,6 +13,7 @@ using RaftActors.Transport.Tests.Support;
 namespace RaftActors.Transport.Tests;
 
 /// <summary>The transport against real sockets, without Akka.Remote.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ConnectionSpec
 {
     [Theory]

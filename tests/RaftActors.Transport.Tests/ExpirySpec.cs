@@ -8,6 +8,7 @@ using RaftActors.Transport.Tests.Support;
 namespace RaftActors.Transport.Tests;
 
 /// <summary>Expiry is announced in time, and only where somebody has to act. Alone, because the metric covers the whole process.</summary>
+[Trait("Tier", "Quick")]
 [Collection(Alone.Name)]
 public sealed class ExpirySpec : IDisposable
 {

@@ -5,6 +5,7 @@ using RaftActors.Transport.Connections;
 namespace RaftActors.Transport.Tests;
 
 /// <summary>Messages become bytes and messages again, however the network cuts them.</summary>
+[Trait("Tier", "Quick")]
 public sealed class FrameSpec
 {
     private const int Maximum = 1_000_000;

@@ -4,6 +4,7 @@ using RaftActors.Transport.Tests.Support;
 namespace RaftActors.Transport.Tests;
 
 /// <summary>The files that openssl and cert-manager write work, or the start says what is wrong with them.</summary>
+[Trait("Tier", "Quick")]
 public sealed class KeyFormatSpec(OpenSslFiles files) : IClassFixture<OpenSslFiles>
 {
     private const string Ec = "cp chain.crt c; ";

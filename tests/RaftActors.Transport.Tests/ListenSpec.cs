@@ -10,6 +10,7 @@ using RaftActors.Transport.Tests.Support;
 namespace RaftActors.Transport.Tests;
 
 /// <summary>Which addresses a node listens on, and who may share them: nobody.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ListenSpec
 {
     [Fact]

@@ -7,6 +7,7 @@ using RaftActors.Transport.Tests.Support;
 namespace RaftActors.Transport.Tests;
 
 /// <summary>Akka.Remote over this transport, and beside nodes that use DotNetty.</summary>
+[Trait("Tier", "Quick")]
 public sealed class RemotingSpec
 {
     [Theory]

@@ -5,6 +5,7 @@ using RaftActors.Transport.Configuration;
 namespace RaftActors.Transport.Tests;
 
 /// <summary>What the settings mean and what is said of wrong ones.</summary>
+[Trait("Tier", "Quick")]
 public sealed class SettingsSpec
 {
     [Fact]

@@ -10,6 +10,7 @@ using RaftActors.Transport.Tests.Support;
 namespace RaftActors.Transport.Tests;
 
 /// <summary>Who gets in over TLS. A peer that is refused must never trouble the others.</summary>
+[Trait("Tier", "Quick")]
 public sealed class TlsSpec : IDisposable
 {
     private readonly TemporaryFolder _folder = new();

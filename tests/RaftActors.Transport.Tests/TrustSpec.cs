@@ -7,6 +7,7 @@ using RaftActors.Transport.Tests.Support;
 namespace RaftActors.Transport.Tests;
 
 /// <summary>Chains with intermediates: whom an authority vouches for, and whom it does not.</summary>
+[Trait("Tier", "Quick")]
 public sealed class TrustSpec(OpenSslFiles files) : IClassFixture<OpenSslFiles>
 {
     private const string NoAuthority = "is not a trusted authority";

@@ -8,7 +8,6 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Coordination.Tests.Guarded;
 
 /// <summary>Singletons and shards that are different to Akka, but whose leases it gives one name.</summary>
-[Trait("Tier", "Full")]
 public sealed class NamesakesSpec : IAsyncLifetime
 {
     private readonly HostCluster _cluster = new(1) { Name = "namesakes" };

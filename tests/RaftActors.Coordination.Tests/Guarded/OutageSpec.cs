@@ -8,7 +8,6 @@ using Xunit.Abstractions;
 
 namespace RaftActors.Coordination.Tests.Guarded;
 
-[Trait("Tier", "Full")]
 public sealed class OutageSpec(ITestOutputHelper output)
 {
     [Theory]

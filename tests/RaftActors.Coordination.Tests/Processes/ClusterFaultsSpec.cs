@@ -4,7 +4,6 @@ using Xunit.Abstractions;
 namespace RaftActors.Coordination.Tests.Processes;
 
 /// <summary>Akka's own singleton, sharding and <c>lease-majority</c>, in processes that write to a fenced resource.</summary>
-[Trait("Tier", "Full")]
 [Collection(Alone.Name)]
 public sealed class ClusterFaultsSpec(ITestOutputHelper output)
 {

@@ -3,6 +3,7 @@ using Xunit.Abstractions;
 namespace RaftActors.Coordination.Tests.Simulation;
 
 /// <summary>Holders compete on three real voters in virtual time. RAFT_SEED repeats a run.</summary>
+[Trait("Tier", "Quick")]
 public sealed class LockSimulationSpec(ITestOutputHelper output)
 {
     [Fact]

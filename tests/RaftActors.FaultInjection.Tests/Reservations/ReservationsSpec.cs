@@ -7,7 +7,6 @@ using static RaftActors.FaultInjection.Tests.Reservations.ReservationNodes;
 namespace RaftActors.FaultInjection.Tests.Reservations;
 
 /// <summary>examples/Reservations, used through HTTP while its processes are partitioned and killed.</summary>
-[Trait("Tier", "Full")]
 public sealed class ReservationsSpec(ITestOutputHelper output) : IAsyncLifetime
 {
     private static readonly string[] Venues = ["arena", "club", "opera"];

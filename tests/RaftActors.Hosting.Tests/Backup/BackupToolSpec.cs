@@ -9,7 +9,6 @@ using RaftActors.Tests.Shared.Processes;
 namespace RaftActors.Hosting.Tests.Backup;
 
 /// <summary><c>raftactors backup</c> and <c>restore</c> with a hosted application, whose types the tool cannot load.</summary>
-[Trait("Tier", "Full")]
 public sealed class BackupToolSpec
 {
     private const string Visits = "visits";

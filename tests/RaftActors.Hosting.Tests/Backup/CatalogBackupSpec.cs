@@ -10,7 +10,6 @@ using RaftActors.Tests.Shared.Processes;
 namespace RaftActors.Hosting.Tests.Backup;
 
 /// <summary>Backups of clusters whose catalog has more nodes than replicas, and what a restore makes of them.</summary>
-[Trait("Tier", "Full")]
 public sealed class CatalogBackupSpec : IDisposable
 {
     private readonly TemporaryFolder _folder = new();

@@ -9,6 +9,7 @@ namespace RaftActors.Hosting.Tests.Catalog;
 /// Catalogs stand on the runtime's public API, except for their own state and a few adapters and members. The compiler cannot hold that,
 /// because the rest of RaftActors.Hosting needs the runtime's internals, so this reads the compiled code.
 /// </summary>
+[Trait("Tier", "Quick")]
 public sealed class CatalogBoundarySpec
 {
     private const BindingFlags Declared =

@@ -6,7 +6,6 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Hosting.Tests.Catalog;
 
 /// <summary>Catalogs on several nodes, which stop, return, lose their disks and are drained.</summary>
-[Trait("Tier", "Full")]
 [Collection(VirtualTime.Name)]
 public sealed class CatalogClusterSpec
 {

@@ -6,7 +6,6 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Hosting.Tests.Catalog;
 
 /// <summary>A deployment on four nodes whose catalog keeps three replicas.</summary>
-[Trait("Tier", "Full")]
 [Collection(VirtualTime.Name)]
 public sealed class CatalogDeploymentSpec
 {

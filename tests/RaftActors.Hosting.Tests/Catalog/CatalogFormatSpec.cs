@@ -7,6 +7,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Hosting.Tests.Catalog;
 
 /// <summary>The stored form of a catalog. The samples never change: every later release must read them, with the same result.</summary>
+[Trait("Tier", "Quick")]
 public sealed class CatalogFormatSpec
 {
     private static readonly string Samples = Path.Combine(Repository.Root, "tests", "RaftActors.Hosting.Tests", "Catalog", "Samples");

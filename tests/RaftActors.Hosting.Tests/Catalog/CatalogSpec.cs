@@ -12,6 +12,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Hosting.Tests.Catalog;
 
 /// <summary>Catalogs on a single node: the API, and what it refuses.</summary>
+[Trait("Tier", "Quick")]
 public sealed class CatalogSpec
 {
     [Fact]

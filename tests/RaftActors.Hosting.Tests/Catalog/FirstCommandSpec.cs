@@ -3,6 +3,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Hosting.Tests.Catalog;
 
 /// <summary>A node's first command to a stream of a catalog has no session to wait for, and is still applied once.</summary>
+[Trait("Tier", "Quick")]
 [Collection(VirtualTime.Name)]
 public sealed class FirstCommandSpec
 {

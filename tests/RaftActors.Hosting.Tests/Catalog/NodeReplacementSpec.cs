@@ -9,7 +9,6 @@ namespace RaftActors.Hosting.Tests.Catalog;
 /// Five processes hold a catalog and a declared stream. They run the application of tests/Benchmarks/Catalog, which writes on request and
 /// records what was acknowledged.
 /// </summary>
-[Trait("Tier", "Full")]
 public sealed class NodeReplacementSpec(ITestOutputHelper output) : IDisposable
 {
     private const int Streams = 20;

@@ -4,7 +4,6 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Hosting.Tests.Catalog;
 
 /// <summary>Draining a node while another one is dead.</summary>
-[Trait("Tier", "Full")]
 [Collection(VirtualTime.Name)]
 public sealed class OutageSpec
 {

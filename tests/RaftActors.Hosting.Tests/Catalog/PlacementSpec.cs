@@ -6,6 +6,7 @@ using static RaftActors.Internal.Catalogs.CatalogCommand;
 namespace RaftActors.Hosting.Tests.Catalog;
 
 /// <summary>The catalog's rules and its planner, without nodes.</summary>
+[Trait("Tier", "Quick")]
 public sealed class PlacementSpec
 {
     private CatalogState _state = new();

@@ -1,7 +1,6 @@
 namespace RaftActors.Hosting.Tests.Contract;
 
 /// <summary>What holds for every way to propose and query, in a healthy cluster.</summary>
-[Trait("Tier", "Full")]
 public sealed class CallContractSpec(ContractCluster cluster) : IClassFixture<ContractCluster>
 {
     private static long _last;

@@ -5,7 +5,6 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Hosting.Tests.Contract;
 
 /// <summary>What holds for every way to propose and query, when a node stops or a replica has diverged.</summary>
-[Trait("Tier", "Full")]
 [Collection(Alone.Name)]
 public sealed class FaultContractSpec : IAsyncLifetime
 {

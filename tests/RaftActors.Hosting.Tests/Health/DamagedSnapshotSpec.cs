@@ -4,6 +4,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Hosting.Tests.Health;
 
 /// <summary>A member starts, and a leader feeds its followers, although its newest snapshot is damaged. With the defaults.</summary>
+[Trait("Tier", "Quick")]
 public sealed class DamagedSnapshotSpec
 {
     // More than snapshot-reserved-entries, so that a snapshot compacts the log.

@@ -7,6 +7,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Hosting.Tests.Health;
 
 /// <summary>The tables of docs/MONITORING.md, as a supervisor sees them.</summary>
+[Trait("Tier", "Quick")]
 public sealed class HealthTableSpec
 {
     private const string Serves = "live 200 Healthy, ready 200 Healthy";

@@ -4,7 +4,6 @@ using Xunit.Abstractions;
 namespace RaftActors.Hosting.Tests.Health;
 
 /// <summary>SIGTERM arrives during the start, for instance while a snapshot loads.</summary>
-[Trait("Tier", "Full")]
 public sealed class InterruptedStartSpec(ITestOutputHelper output) : IDisposable
 {
     private const string SnapshotAtOnce = "raft-actors.stream-defaults.snapshot-every-entries = 1";

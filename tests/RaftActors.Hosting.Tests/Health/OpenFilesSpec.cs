@@ -5,7 +5,6 @@ using Xunit.Abstractions;
 namespace RaftActors.Hosting.Tests.Health;
 
 /// <summary>The README's counter, as a process that cannot open any file for a while.</summary>
-[Trait("Tier", "Full")]
 public sealed class OpenFilesSpec(ITestOutputHelper output)
 {
     [PrlimitFact]

@@ -7,6 +7,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Hosting.Tests.Health;
 
 /// <summary>Whatever polls a node runs none of the application's code.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ProbeCostSpec
 {
     private const string Name = "unhashable";

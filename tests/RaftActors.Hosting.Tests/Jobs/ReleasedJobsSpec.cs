@@ -9,7 +9,6 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Hosting.Tests.Jobs;
 
 /// <summary>A catalog with timers and idempotency keys that release 0.3.0 has written.</summary>
-[Trait("Tier", "Full")]
 public sealed class ReleasedJobsSpec : IDisposable
 {
     private static readonly JsonSerializerOptions Web = new(JsonSerializerDefaults.Web) { Converters = { new JsonStringEnumConverter() } };

@@ -11,7 +11,6 @@ namespace RaftActors.Hosting.Tests.Kubernetes;
 /// The manifest beside WebCounter, without a cluster to run it: processes with the settings that it gives its containers, asked where its
 /// probes ask, and repaired with the commands that the README names.
 /// </summary>
-[Trait("Tier", "Full")]
 public sealed partial class KubernetesSpec(ITestOutputHelper output)
 {
     private static readonly string Example = Path.Combine(Repository.Root, "examples", "WebCounter");

@@ -1,6 +1,7 @@
 namespace RaftActors.Hosting.Tests.Leaders;
 
 /// <summary>The tokens of one name in a catalog. Resources store them, so their values must not change.</summary>
+[Trait("Tier", "Quick")]
 public sealed class FencingTokenSpec
 {
     [Fact]

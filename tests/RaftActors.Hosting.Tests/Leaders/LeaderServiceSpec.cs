@@ -5,6 +5,7 @@ using RaftActors.Tests.Shared.Virtual;
 namespace RaftActors.Hosting.Tests.Leaders;
 
 /// <summary>Services that run only where a stream is led.</summary>
+[Trait("Tier", "Quick")]
 [Collection(VirtualTime.Name)]
 public sealed class LeaderServiceSpec
 {

@@ -7,7 +7,6 @@ using Xunit.Abstractions;
 namespace RaftActors.Hosting.Tests.Membership;
 
 /// <summary>What operators do to the README's counter, as real processes.</summary>
-[Trait("Tier", "Full")]
 public sealed class EditedConfigurationSpec(ITestOutputHelper output) : IDisposable
 {
     private static readonly int[] Three = [1, 2, 3];

@@ -7,6 +7,7 @@ using RaftActors.Tests.Shared.Processes;
 namespace RaftActors.Hosting.Tests.Monitoring;
 
 /// <summary>The files in config/prometheus, as Prometheus evaluates them.</summary>
+[Trait("Tier", "Quick")]
 public sealed partial class AlertsSpec : IDisposable
 {
     internal static readonly string Folder = Path.Combine(Repository.Root, "config", "prometheus");

@@ -6,6 +6,7 @@ using RaftActors.Hosting.Dashboard;
 namespace RaftActors.Hosting.Tests.Monitoring;
 
 /// <summary>What the page is sent about clusters of many streams.</summary>
+[Trait("Tier", "Quick")]
 public sealed class DashboardFeedSpec
 {
     [Fact]

@@ -7,6 +7,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Hosting.Tests.Monitoring;
 
 /// <summary>What Prometheus gets from nodes that use every measured feature.</summary>
+[Trait("Tier", "Quick")]
 public sealed partial class ExportedSeriesSpec(ExportedSeriesSpec.Cluster cluster) : IClassFixture<ExportedSeriesSpec.Cluster>
 {
     private const string Stream = "ticks";

@@ -6,7 +6,6 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Hosting.Tests.Network;
 
 /// <summary>Batches of a client behind NAT, and of one that lacks the right, against a real node.</summary>
-[Trait("Tier", "Full")]
 public sealed class ClientBatchesSpec
 {
     // The manifest of an answer batch, as Akka.Remote's envelope has it.

@@ -7,7 +7,6 @@ using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests.Network;
 
-[Trait("Tier", "Full")]
 [Collection(Alone.Name)]
 public sealed class ClusterHeartbeatSpec
 {

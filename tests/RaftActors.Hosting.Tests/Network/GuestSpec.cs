@@ -10,7 +10,6 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Hosting.Tests.Network;
 
 /// <summary>RaftActors in an application that uses Akka.Remote and dependency injection for its own purposes.</summary>
-[Trait("Tier", "Full")]
 public sealed class GuestSpec
 {
     [Fact]

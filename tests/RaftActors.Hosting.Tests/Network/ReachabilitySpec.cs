@@ -6,7 +6,6 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Hosting.Tests.Network;
 
 /// <summary>Clients and operators that cannot be dialled back, and reach one node through a forwarded port.</summary>
-[Trait("Tier", "Full")]
 public sealed class ReachabilitySpec
 {
     private static readonly StreamId Stock = RaftStreamOptions.IdOf(Site.Stream);

@@ -6,7 +6,6 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Hosting.Tests.Network;
 
 /// <summary>Certificates that are tied to node IDs and roles.</summary>
-[Trait("Tier", "Full")]
 public sealed class RightsSpec
 {
     private static readonly StreamId Stock = RaftStreamOptions.IdOf(Site.Stream);

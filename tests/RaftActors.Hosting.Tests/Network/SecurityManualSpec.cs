@@ -11,7 +11,6 @@ using RaftActors.Tests.Shared.Processes;
 namespace RaftActors.Hosting.Tests.Network;
 
 /// <summary>What docs/SECURITY.md prints, run as it stands.</summary>
-[Trait("Tier", "Full")]
 public sealed partial class SecurityManualSpec
 {
     private static readonly string Page = File.ReadAllText(Path.Combine(Repository.Root, "docs", "SECURITY.md")).ReplaceLineEndings("\n");

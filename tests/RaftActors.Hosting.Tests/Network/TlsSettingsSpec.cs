@@ -8,6 +8,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace RaftActors.Hosting.Tests.Network;
 
 /// <summary>TLS that is meant is in force, or the start fails.</summary>
+[Trait("Tier", "Quick")]
 public sealed class TlsSettingsSpec
 {
     private const string Tcp = "akka.remote.dot-netty.tcp";

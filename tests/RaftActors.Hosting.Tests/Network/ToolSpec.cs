@@ -6,7 +6,6 @@ using RaftActors.Tests.Shared.Processes;
 namespace RaftActors.Hosting.Tests.Network;
 
 /// <summary>The <c>raftactors</c> program against a hosted application.</summary>
-[Trait("Tier", "Full")]
 public sealed class ToolSpec
 {
     [Fact]

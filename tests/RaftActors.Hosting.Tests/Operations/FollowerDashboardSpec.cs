@@ -4,7 +4,6 @@ using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests.Operations;
 
-[Trait("Tier", "Full")]
 public sealed class FollowerDashboardSpec
 {
     [Fact]

@@ -13,7 +13,6 @@ namespace RaftActors.Hosting.Tests.Operations;
 /// The procedures of OPERATIONS.md, MEMBERSHIP.md and BACKUP.md on separate hosts. The operator and one client are behind NAT in the
 /// office; from outside, they have only a port that is forwarded to node 1.
 /// </summary>
-[Trait("Tier", "Full")]
 public sealed class ProceduresSpec(ITestOutputHelper output) : IAsyncLifetime
 {
     private const string Forwarded = $"--node {Datacenter.ForwardedPort}";

@@ -3,7 +3,6 @@ using RaftActors.Tests.Shared.Processes;
 
 namespace RaftActors.Hosting.Tests.Operations;
 
-[Trait("Tier", "Full")]
 public sealed class StreamNamesSpec
 {
     [Fact]

@@ -10,7 +10,6 @@ namespace RaftActors.Hosting.Tests.Packages;
 
 /// <summary>What <c>./build.sh pack</c> makes, used by somebody who has no clone of the repository.</summary>
 /// <remarks>Alone, because its builds take both cores and would stall the elections of other tests.</remarks>
-[Trait("Tier", "Full")]
 [Collection(Alone.Name)]
 public sealed class PackagesSpec(PackagesFixture made, ITestOutputHelper log) : IClassFixture<PackagesFixture>
 {

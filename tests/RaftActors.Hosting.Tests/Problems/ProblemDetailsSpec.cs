@@ -11,6 +11,7 @@ using RaftActors.Internal.Codecs;
 namespace RaftActors.Hosting.Tests.Problems;
 
 /// <summary>The response to every exception, in each kind of web application. The endpoints throw what they are given.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ProblemDetailsSpec
 {
     private const string Secret = "node 2 at 10.0.0.2";

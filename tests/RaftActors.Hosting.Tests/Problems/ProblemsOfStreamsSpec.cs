@@ -7,6 +7,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Hosting.Tests.Problems;
 
 /// <summary>What the clients of a web application see when its streams and catalogs fail.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ProblemsOfStreamsSpec
 {
     [Fact]

@@ -5,6 +5,7 @@ using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests.Readers;
 
+[Trait("Tier", "Quick")]
 [Collection(VirtualTime.Name)]
 public sealed class DurableReaderSpec
 {

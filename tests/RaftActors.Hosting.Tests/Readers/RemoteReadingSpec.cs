@@ -7,6 +7,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Hosting.Tests.Readers;
 
 /// <summary>Waiting and subscribing on nodes without a replica.</summary>
+[Trait("Tier", "Quick")]
 [Collection(VirtualTime.Name)]
 public sealed class RemoteReadingSpec
 {

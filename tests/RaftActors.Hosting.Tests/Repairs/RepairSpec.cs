@@ -11,7 +11,6 @@ using RaftActors.Tests.Shared.Processes;
 namespace RaftActors.Hosting.Tests.Repairs;
 
 /// <summary>An operator finds a diverged member and a failing entry in a web application, and repairs both with the tool.</summary>
-[Trait("Tier", "Full")]
 public sealed class RepairSpec : IAsyncLifetime
 {
     private const string Name = "repaired";

@@ -11,7 +11,6 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Hosting.Tests.Seating;
 
 /// <summary>Timers, idempotency keys and subscriptions in three web applications on real files. The manual's code is from here.</summary>
-[Trait("Tier", "Full")]
 public sealed class SeatingSpec : IAsyncLifetime
 {
     private readonly HostCluster _cluster = new(

@@ -7,7 +7,6 @@ using Xunit.Abstractions;
 namespace RaftActors.Hosting.Tests.Stopping;
 
 /// <summary>The rolling restart of docs/OPERATIONS.md, with default settings. Each node restarts <c>RAFT_ROLLS</c> times.</summary>
-[Trait("Tier", "Full")]
 [Collection(Alone.Name)]
 public sealed class RollingRestartSpec(ITestOutputHelper output) : IDisposable
 {

@@ -13,6 +13,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Hosting.Tests.Stopping;
 
 /// <summary>What still works while a host stops, and what ends. <see cref="HostCluster"/> registers services before Akka.</summary>
+[Trait("Tier", "Quick")]
 public sealed class StopOrderSpec
 {
     private static readonly TimeSpan Soon = TimeSpan.FromSeconds(15);

@@ -10,7 +10,6 @@ using Xunit.Abstractions;
 namespace RaftActors.Journal.Tests.PostgreSql;
 
 /// <summary>Akka.Persistence.Sql on a real PostgreSQL server: the contracts of journals and snapshot stores, a server that dies, and a cluster that keeps its logs there.</summary>
-[Trait("Tier", "Full")]
 public sealed class PostgreSqlSpec(PostgreSqlServer server, ITestOutputHelper output) : IClassFixture<PostgreSqlServer>
 {
     [PostgreSqlFact]

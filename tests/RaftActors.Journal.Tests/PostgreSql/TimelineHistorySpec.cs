@@ -5,6 +5,7 @@ using WalShipping;
 namespace RaftActors.Journal.Tests.PostgreSql;
 
 /// <summary>The edges of a promotion, which a real server meets only by chance.</summary>
+[Trait("Tier", "Quick")]
 public sealed class TimelineHistorySpec : IDisposable
 {
     private static readonly DatabaseIdentity Database = new(7, 1 << 20);

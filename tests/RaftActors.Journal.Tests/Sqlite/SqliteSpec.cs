@@ -9,7 +9,6 @@ using RaftActors.Tests.Shared.Processes;
 namespace RaftActors.Journal.Tests.Sqlite;
 
 /// <summary>Streams on SQLite journals: durable, readable beside a writer, and of one process.</summary>
-[Trait("Tier", "Full")]
 public sealed class SqliteSpec : IDisposable
 {
     private readonly TestFolder _folder = new();

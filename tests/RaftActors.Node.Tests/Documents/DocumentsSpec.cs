@@ -11,6 +11,7 @@ using Xunit;
 namespace RaftActors.Node.Tests.Documents;
 
 /// <summary>What the documents print must be there, and programs must be those that tests run.</summary>
+[Trait("Tier", "Quick")]
 public sealed partial class DocumentsSpec
 {
     [Fact]

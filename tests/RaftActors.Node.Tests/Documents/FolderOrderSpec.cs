@@ -5,6 +5,7 @@ using Xunit;
 namespace RaftActors.Node.Tests.Documents;
 
 /// <summary>The runtime's folders depend on each other only in the order that docs/ARCHITECTURE.md lists.</summary>
+[Trait("Tier", "Quick")]
 public sealed class FolderOrderSpec
 {
     private static readonly string Internal = Path.Combine(Repository.Root, "src", "RaftActors", "Internal");

@@ -8,7 +8,6 @@ using Xunit.Abstractions;
 namespace RaftActors.Node.Tests.Documents;
 
 /// <summary>Runs every <c>raftactors</c> command that the documents print, in their order, against a cluster of processes.</summary>
-[Trait("Tier", "Full")]
 public sealed partial class OperatorsManualSpec(ITestOutputHelper output) : IDisposable
 {
     private readonly ProcessGroup _nodes = new(output);

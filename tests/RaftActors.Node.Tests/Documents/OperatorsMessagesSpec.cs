@@ -5,6 +5,7 @@ using Xunit;
 namespace RaftActors.Node.Tests.Documents;
 
 /// <summary>Whoever looks up a message in the guide for operators finds it there as the programs print it.</summary>
+[Trait("Tier", "Quick")]
 public sealed partial class OperatorsMessagesSpec
 {
     [Fact]

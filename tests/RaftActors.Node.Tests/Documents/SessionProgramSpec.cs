@@ -6,6 +6,7 @@ using Xunit;
 namespace RaftActors.Node.Tests.Documents;
 
 /// <summary>The program of docs/CLIENTS.md, as it is printed there.</summary>
+[Trait("Tier", "Quick")]
 public sealed class SessionProgramSpec
 {
     [Fact]

@@ -6,7 +6,6 @@ using Xunit;
 namespace RaftActors.Node.Tests.Documents;
 
 /// <summary>The tutorial prints the files of examples/Tutorial, and its shell commands give the output that it promises.</summary>
-[Trait("Tier", "Full")]
 public sealed partial class TutorialSpec
 {
     private const string Page = "docs/TUTORIAL.md";

@@ -11,6 +11,7 @@ using Xunit;
 namespace RaftActors.Node.Tests.Documents;
 
 /// <summary>What code completion offers to users. Types that are public only for Akka or for our other assemblies are hidden.</summary>
+[Trait("Tier", "Quick")]
 public sealed class VisibleTypesSpec
 {
     private const string List = "tests/RaftActors.Node.Tests/Documents/VisibleTypes.txt";

@@ -8,6 +8,7 @@ using static RaftActors.Persistence.Tests.Contract.Samples;
 namespace RaftActors.Persistence.Tests.Contract;
 
 /// <summary>The journal's contract in a cluster. <c>JournalContractSpec</c> has the basics, which every journal shares.</summary>
+[Trait("Tier", "Quick")]
 [Collection(Name)]
 public sealed class JournalSpec(JournalCluster cluster)
 {

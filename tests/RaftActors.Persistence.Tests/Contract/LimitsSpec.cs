@@ -9,6 +9,7 @@ using static RaftActors.Persistence.Tests.Contract.Samples;
 namespace RaftActors.Persistence.Tests.Contract;
 
 /// <summary>What is within the limits is stored, and a refusal names the limit.</summary>
+[Trait("Tier", "Quick")]
 [Collection(Name)]
 public sealed class LimitsSpec(JournalCluster cluster)
 {

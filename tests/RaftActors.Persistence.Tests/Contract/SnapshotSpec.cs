@@ -6,6 +6,7 @@ using static RaftActors.Persistence.Tests.Contract.Samples;
 namespace RaftActors.Persistence.Tests.Contract;
 
 /// <summary>The snapshot store's contract in a cluster. <c>SnapshotStoreContractSpec</c> has the basics.</summary>
+[Trait("Tier", "Quick")]
 [Collection(Name)]
 public sealed class SnapshotSpec(JournalCluster cluster)
 {

@@ -7,6 +7,7 @@ using static RaftActors.Persistence.Tests.Contract.Samples;
 namespace RaftActors.Persistence.Tests.Contract;
 
 /// <summary>Two incarnations of an entity cannot both write.</summary>
+[Trait("Tier", "Quick")]
 [Collection(Name)]
 public sealed class StaleWriterSpec(JournalCluster cluster)
 {

@@ -9,7 +9,6 @@ using RaftActors.Persistence.Format;
 namespace RaftActors.Persistence.Tests.Migration;
 
 /// <summary>The tool's copy in this process, where a test chooses what happens between two of its writes.</summary>
-[Trait("Tier", "Full")]
 public sealed class JournalCopySpec : IAsyncLifetime, IDisposable
 {
     private readonly MigrationProgress _progress = new();

@@ -11,7 +11,6 @@ using RaftActors.Transport.Tests.Support;
 
 namespace RaftActors.Persistence.Tests.Migration;
 
-[Trait("Tier", "Full")]
 public sealed class MoveRefusalsSpec
 {
     [Fact]

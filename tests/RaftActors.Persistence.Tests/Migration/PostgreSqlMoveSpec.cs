@@ -6,7 +6,6 @@ using RaftActors.Tests.Shared.Processes;
 
 namespace RaftActors.Persistence.Tests.Migration;
 
-[Trait("Tier", "Full")]
 public sealed class PostgreSqlMoveSpec(PostgreSqlServer server) : IClassFixture<PostgreSqlServer>
 {
     private const string Tables = """default { schema-name = "Shop", journal.table-name = events, snapshot.table-name = states }""";

@@ -2,7 +2,6 @@ using Microsoft.Data.Sqlite;
 
 namespace RaftActors.Persistence.Tests.Migration;
 
-[Trait("Tier", "Full")]
 public sealed class SqliteMoveSpec
 {
     private const string OlderTables =

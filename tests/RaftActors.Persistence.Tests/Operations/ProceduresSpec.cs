@@ -18,7 +18,6 @@ using RaftActors.Transport.Tests.Support;
 namespace RaftActors.Persistence.Tests.Operations;
 
 /// <summary>The journal is operated like any stream, with the real tool, while an application without a member keeps running.</summary>
-[Trait("Tier", "Full")]
 public sealed class ProceduresSpec
 {
     [Fact]

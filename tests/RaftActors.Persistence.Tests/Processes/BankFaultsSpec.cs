@@ -7,7 +7,6 @@ namespace RaftActors.Persistence.Tests.Processes;
 
 /// <summary>examples/Bank on three processes that are also the voters.</summary>
 /// <remarks>Alone, because this process relays their traffic: while other tests stall it, all nodes are cut off.</remarks>
-[Trait("Tier", "Full")]
 [Collection(Alone.Name)]
 public sealed class BankFaultsSpec(ITestOutputHelper output)
 {

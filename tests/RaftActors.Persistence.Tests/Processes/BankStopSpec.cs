@@ -4,7 +4,6 @@ using Xunit.Abstractions;
 namespace RaftActors.Persistence.Tests.Processes;
 
 /// <summary>examples/Bank as a developer starts and stops it.</summary>
-[Trait("Tier", "Full")]
 public sealed class BankStopSpec(ITestOutputHelper output)
 {
     [Fact]

@@ -7,7 +7,6 @@ namespace RaftActors.Persistence.Tests.Processes;
 
 /// <summary>examples/Bank without data, and three <c>raftactors</c> nodes with config/persistence. Their IDs are negative here.</summary>
 /// <remarks>Alone, because no actor may stop, and processes that get no processor time lose their leases.</remarks>
-[Trait("Tier", "Full")]
 [Collection(Alone.Name)]
 public sealed class SeparateVotersSpec(ITestOutputHelper output) : IDisposable
 {

@@ -10,6 +10,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Persistence.Tests.Queries;
 
 /// <summary>Plain actor systems, configured by HOCON alone, whose voters stop or are cut off.</summary>
+[Trait("Tier", "Quick")]
 public sealed class OutageSpec
 {
     [Fact]

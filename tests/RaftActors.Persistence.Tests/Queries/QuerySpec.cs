@@ -7,6 +7,7 @@ using static RaftActors.Persistence.Tests.Contract.Samples;
 namespace RaftActors.Persistence.Tests.Queries;
 
 /// <summary>What the eight queries deliver, and when they end.</summary>
+[Trait("Tier", "Quick")]
 [Collection(Name)]
 public sealed class QuerySpec(JournalCluster cluster)
 {

@@ -12,6 +12,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Persistence.Tests.Settings;
 
 /// <summary>Plain actor systems that are configured by HOCON alone.</summary>
+[Trait("Tier", "Quick")]
 public sealed class HoconSpec : IAsyncLifetime
 {
     private const string Plugins = """

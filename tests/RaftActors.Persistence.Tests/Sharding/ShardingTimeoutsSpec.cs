@@ -12,6 +12,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Persistence.Tests.Sharding;
 
 /// <summary>Sharding's timeouts have to outlast an election.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ShardingTimeoutsSpec
 {
     private const string Own = "akka.cluster.sharding.updating-state-timeout = 5s";

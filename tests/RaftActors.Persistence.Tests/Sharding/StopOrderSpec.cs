@@ -7,6 +7,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Persistence.Tests.Sharding;
 
 /// <summary>Shards and singletons stop late in Akka's coordinated shutdown, and persist until then.</summary>
+[Trait("Tier", "Quick")]
 public sealed class StopOrderSpec
 {
     [Fact]

@@ -4,6 +4,7 @@ using RaftActors.Persistence.Format;
 namespace RaftActors.Persistence.Tests.Store;
 
 /// <summary>Logs, stores and older nodes keep these bytes, so they must never change.</summary>
+[Trait("Tier", "Quick")]
 public sealed class FormatSpec
 {
     // "diary" writes two tagged events and one in a blob, deletes the first, saves two snapshots and deletes one. Then a sweep.

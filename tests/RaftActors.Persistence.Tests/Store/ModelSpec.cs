@@ -5,6 +5,7 @@ using static RaftActors.Persistence.Tests.Store.LocalJournal;
 namespace RaftActors.Persistence.Tests.Store;
 
 /// <summary>Random commands. <c>RAFT_SEED</c> repeats a run.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ModelSpec : IDisposable
 {
     private static readonly string[] Ids = ["a", "b", "c", "d/ü"];

@@ -5,6 +5,7 @@ using static RaftActors.Persistence.Tests.Store.LocalJournal;
 namespace RaftActors.Persistence.Tests.Store;
 
 /// <summary>Commands at the edges of what actors can send.</summary>
+[Trait("Tier", "Quick")]
 public sealed class OddCommandsSpec : IDisposable
 {
     private static readonly byte[] Event = Record(Content.Of([1]), "tag");

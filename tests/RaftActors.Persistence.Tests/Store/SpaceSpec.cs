@@ -6,6 +6,7 @@ using static RaftActors.Persistence.Tests.Store.LocalJournal;
 namespace RaftActors.Persistence.Tests.Store;
 
 /// <summary>Deleted events, blobs and snapshots give their space back in bounded steps.</summary>
+[Trait("Tier", "Quick")]
 public sealed class SpaceSpec : IDisposable
 {
     private readonly LocalJournal _journal = new();

@@ -5,6 +5,7 @@ using static RaftActors.Protocol.Tests.Driver.CoreDriver;
 namespace RaftActors.Protocol.Tests.Durability;
 
 /// <summary>Whatever would take back a committed entry stops the member for good, and changes nothing.</summary>
+[Trait("Tier", "Quick")]
 public sealed class CommittedEntriesSpec
 {
     [Theory]

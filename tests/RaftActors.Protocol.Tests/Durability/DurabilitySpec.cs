@@ -8,6 +8,7 @@ namespace RaftActors.Protocol.Tests.Durability;
 /// Raft paper, figure 2: "Persistent state on all servers, updated on stable storage before responding to RPCs". Writes and
 /// sends go out together; what must wait, waits in the outbox.
 /// </summary>
+[Trait("Tier", "Quick")]
 public sealed class DurabilitySpec
 {
     [Fact]

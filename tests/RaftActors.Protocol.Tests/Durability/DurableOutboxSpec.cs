@@ -3,6 +3,7 @@ using static RaftActors.Protocol.Tests.Driver.CoreDriver;
 
 namespace RaftActors.Protocol.Tests.Durability;
 
+[Trait("Tier", "Quick")]
 public sealed class DurableOutboxSpec
 {
     private readonly DurableOutbox _outbox = new();

@@ -6,6 +6,7 @@ using static RaftActors.Protocol.Tests.Driver.CoreDriver;
 namespace RaftActors.Protocol.Tests.Election;
 
 /// <summary>A log-only voter that holds what no electable voter has leads for as long as it takes to hand that over (braft: witness).</summary>
+[Trait("Tier", "Quick")]
 public sealed class CaretakerSpec
 {
     private const long Ticket = 700;

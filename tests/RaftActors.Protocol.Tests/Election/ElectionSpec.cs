@@ -5,6 +5,7 @@ using static RaftActors.Protocol.Tests.Driver.CoreDriver;
 namespace RaftActors.Protocol.Tests.Election;
 
 /// <summary>Raft paper section 5.2, leader election.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ElectionSpec
 {
     private static RaftOptions WithoutPreVote(int voters) =>

@@ -5,6 +5,7 @@ using static RaftActors.Protocol.Tests.Driver.CoreDriver;
 namespace RaftActors.Protocol.Tests.Election;
 
 /// <summary>Who stands first, by <see cref="RaftOptions.ElectionOrder"/>.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ElectionTurnsSpec
 {
     private const int Streams = 300;

@@ -5,6 +5,7 @@ using static RaftActors.Protocol.Tests.Driver.CoreDriver;
 namespace RaftActors.Protocol.Tests.Election;
 
 /// <summary>A stream may name who leads it first (DCF: role LEADER).</summary>
+[Trait("Tier", "Quick")]
 public sealed class FirstLeaderSpec
 {
     private static RaftOptions Named(uint leader) => Options(Voters(1, 2, 3)) with { FirstLeader = Node(leader) };

@@ -5,6 +5,7 @@ using static RaftActors.Protocol.Tests.Driver.CoreDriver;
 namespace RaftActors.Protocol.Tests.Election;
 
 /// <summary>Thesis sections 4.2.3 (disruptive servers) and 6.2 (a leader without a quorum).</summary>
+[Trait("Tier", "Quick")]
 public sealed class LeaderStickinessSpec
 {
     [Theory] // 4.2.3: "if a server receives a RequestVote request within the minimum election timeout of hearing from a current leader, it does not update its term or grant its vote"

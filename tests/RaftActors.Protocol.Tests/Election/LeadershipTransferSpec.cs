@@ -5,6 +5,7 @@ using static RaftActors.Protocol.Tests.Driver.CoreDriver;
 namespace RaftActors.Protocol.Tests.Election;
 
 /// <summary>Thesis section 3.10, leadership transfer extension; priorities; elections on demand.</summary>
+[Trait("Tier", "Quick")]
 public sealed class LeadershipTransferSpec
 {
     private const long Ticket = 700;

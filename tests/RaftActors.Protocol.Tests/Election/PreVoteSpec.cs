@@ -5,6 +5,7 @@ using static RaftActors.Protocol.Tests.Driver.CoreDriver;
 namespace RaftActors.Protocol.Tests.Election;
 
 /// <summary>Thesis section 9.6, preventing disruptions when a server rejoins the cluster.</summary>
+[Trait("Tier", "Quick")]
 public sealed class PreVoteSpec
 {
     [Fact] // "a candidate only increments its term if it first learns from a majority of the cluster that they would be willing to grant"

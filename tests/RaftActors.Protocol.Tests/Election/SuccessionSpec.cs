@@ -5,6 +5,7 @@ using static RaftActors.Protocol.Tests.Driver.CoreDriver;
 namespace RaftActors.Protocol.Tests.Election;
 
 /// <summary>Only a member that can serve gets leadership.</summary>
+[Trait("Tier", "Quick")]
 public sealed class SuccessionSpec
 {
     private static readonly RaftOptions Three = Options(Voters(1, 2, 3));

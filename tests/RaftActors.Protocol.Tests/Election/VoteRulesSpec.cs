@@ -4,6 +4,7 @@ using static RaftActors.Protocol.Tests.Driver.CoreDriver;
 namespace RaftActors.Protocol.Tests.Election;
 
 /// <summary>The table of who gets a vote (Raft paper sections 5.2 and 5.4.1, thesis sections 4.2.3 and 9.6).</summary>
+[Trait("Tier", "Quick")]
 public sealed class VoteRulesSpec
 {
     // The voter: term 5, last entry 3:10. The columns: whom it voted for, whether it hears a leader; the request; the verdict.

@@ -3,6 +3,7 @@ using Xunit;
 namespace RaftActors.Protocol.Tests.Log;
 
 /// <summary>The checksum of everything on wire and disk, by its definition.</summary>
+[Trait("Tier", "Quick")]
 public sealed class Crc32CSpec
 {
     [Fact]

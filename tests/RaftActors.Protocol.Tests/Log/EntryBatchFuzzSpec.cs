@@ -6,6 +6,7 @@ using Xunit.Abstractions;
 namespace RaftActors.Protocol.Tests.Log;
 
 /// <summary>Whatever bytes arrive: decoding never throws, and never believes what was not written.</summary>
+[Trait("Tier", "Quick")]
 public sealed class EntryBatchFuzzSpec(ITestOutputHelper output)
 {
     [Fact]

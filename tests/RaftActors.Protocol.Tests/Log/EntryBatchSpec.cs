@@ -5,6 +5,7 @@ using Xunit;
 namespace RaftActors.Protocol.Tests.Log;
 
 /// <summary>The format of entry batches, which journals and peers keep for ever. A failing sample here means that old data cannot be read.</summary>
+[Trait("Tier", "Quick")]
 public sealed class EntryBatchSpec
 {
     private static ReadOnlyMemory<byte> Bytes(string text) => Encoding.UTF8.GetBytes(text);

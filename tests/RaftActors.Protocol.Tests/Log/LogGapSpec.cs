@@ -3,6 +3,7 @@ using Xunit;
 namespace RaftActors.Protocol.Tests.Log;
 
 /// <summary>The numbers of an epoch, and a log that has indexes without entries.</summary>
+[Trait("Tier", "Quick")]
 public sealed class LogGapSpec
 {
     private const string Stored = "010100001000000000000040000000000B0000000000000001000000F7D6C096" + "0401000000000000F5FFFFFFFF3F0000";

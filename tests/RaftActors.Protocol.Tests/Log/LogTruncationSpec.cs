@@ -5,6 +5,7 @@ using static RaftActors.Protocol.Tests.Driver.CoreDriver;
 namespace RaftActors.Protocol.Tests.Log;
 
 /// <summary>An operator lets the log go; never what nothing else stands for.</summary>
+[Trait("Tier", "Quick")]
 public sealed class LogTruncationSpec
 {
     /// <summary>Five entries committed and applied, a snapshot of three, all in the log.</summary>

@@ -3,6 +3,7 @@ using static RaftActors.Protocol.Tests.Driver.CoreDriver;
 
 namespace RaftActors.Protocol.Tests.Log;
 
+[Trait("Tier", "Quick")]
 public sealed class RaftLogSpec
 {
     private readonly RaftLog _log = new();

@@ -4,6 +4,7 @@ using static RaftActors.Protocol.Tests.Driver.CoreDriver;
 namespace RaftActors.Protocol.Tests.Log;
 
 /// <summary>A log of which only the end is in memory answers every question about ids as one that is in memory as a whole.</summary>
+[Trait("Tier", "Quick")]
 public sealed class RaftLogTailSpec
 {
     [Fact]

@@ -5,6 +5,7 @@ using static RaftActors.Protocol.Tests.Driver.CoreDriver;
 namespace RaftActors.Protocol.Tests.Log;
 
 /// <summary>A member that gets a snapshot is not behind the log again when it has it, however much is written meanwhile.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ReserveForPeersSpec
 {
     [Fact]

@@ -7,6 +7,7 @@ namespace RaftActors.Protocol.Tests.Log;
 /// <summary>
 /// What the log keeps behind a snapshot is bounded in bytes, not only in entries: large values must not fill disk and memory.
 /// </summary>
+[Trait("Tier", "Quick")]
 public sealed class ReserveInBytesSpec
 {
     private const int ValueBytes = 100_000;

@@ -5,6 +5,7 @@ using static RaftActors.Protocol.Tests.Driver.CoreDriver;
 namespace RaftActors.Protocol.Tests.Membership;
 
 /// <summary>The founding membership is stored data: no edit of a member list loses a write or mixes two histories.</summary>
+[Trait("Tier", "Quick")]
 public sealed class FoundingSpec
 {
     private static readonly uint[] Three = [1, 2, 3];

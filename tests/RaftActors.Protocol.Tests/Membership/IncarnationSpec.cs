@@ -5,6 +5,7 @@ using static RaftActors.Protocol.Tests.Driver.CoreDriver;
 namespace RaftActors.Protocol.Tests.Membership;
 
 /// <summary>A member that lost its journal has forgotten its votes and what it acknowledged: it takes no part until it is removed and added again.</summary>
+[Trait("Tier", "Quick")]
 public sealed class IncarnationSpec
 {
     private const ulong Mine = 101;

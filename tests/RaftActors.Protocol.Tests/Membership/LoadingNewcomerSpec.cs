@@ -5,6 +5,7 @@ using static RaftActors.Protocol.Tests.Driver.CoreDriver;
 namespace RaftActors.Protocol.Tests.Membership;
 
 /// <summary>A new voter whose state machine takes longer to load a snapshot than <c>catch-up-timeout</c> allows without progress.</summary>
+[Trait("Tier", "Quick")]
 public sealed class LoadingNewcomerSpec
 {
     [Theory]

@@ -6,6 +6,7 @@ using static RaftActors.Protocol.Tests.Driver.CoreDriver;
 namespace RaftActors.Protocol.Tests.Membership;
 
 /// <summary>Thesis chapter 4, cluster membership changes: one member stepped by hand.</summary>
+[Trait("Tier", "Quick")]
 public sealed class MembershipChangeSpec
 {
     private const long Ticket = 900;

@@ -3,6 +3,7 @@ using Xunit;
 namespace RaftActors.Protocol.Tests.Membership;
 
 /// <summary>The bytes of a membership are in journals and snapshots: frozen, and nothing damaged is believed.</summary>
+[Trait("Tier", "Quick")]
 public sealed class MembershipCodecSpec
 {
     private static readonly StreamMembership Sample = new(

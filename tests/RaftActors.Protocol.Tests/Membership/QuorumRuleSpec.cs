@@ -5,6 +5,7 @@ using static RaftActors.Protocol.Tests.Driver.CoreDriver;
 namespace RaftActors.Protocol.Tests.Membership;
 
 /// <summary>Quorums of other sizes than a majority, and groups without which nothing is committed: one member stepped by hand.</summary>
+[Trait("Tier", "Quick")]
 public sealed class QuorumRuleSpec
 {
     private const long Ticket = 700;

@@ -7,6 +7,7 @@ namespace RaftActors.Protocol.Tests.Membership;
 /// <summary>
 /// Two clusters that use the same ids and addresses must never mix: every stream has an identity, and members of another one are not heard.
 /// </summary>
+[Trait("Tier", "Quick")]
 public sealed class StreamIdentitySpec
 {
     private static readonly StreamIdentity Ours = new(0xA11CE);

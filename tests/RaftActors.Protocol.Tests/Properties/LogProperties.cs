@@ -9,6 +9,7 @@ namespace RaftActors.Protocol.Tests.Properties;
 /// <summary>
 /// The log by batches, the conflict search and the commit rule, against plain lists of terms. Cases are made from a seed.
 /// </summary>
+[Trait("Tier", "Quick")]
 public sealed class LogProperties
 {
     private static Config Thorough => Config.QuickThrowOnFailure.WithMaxTest(500).WithReplay((ulong)TestSeed.Fresh(), 0x9E3779B97F4A7C15);

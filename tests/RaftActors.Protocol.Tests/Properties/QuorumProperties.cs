@@ -7,6 +7,7 @@ using static RaftActors.Protocol.Tests.Driver.CoreDriver;
 namespace RaftActors.Protocol.Tests.Properties;
 
 /// <summary>Quorum arithmetic against plain counting. A failure prints the smallest case that FsCheck found.</summary>
+[Trait("Tier", "Quick")]
 public sealed class QuorumProperties
 {
     private static Config Thorough => Config.QuickThrowOnFailure.WithMaxTest(1000).WithReplay((ulong)TestSeed.Fresh(), 0x9E3779B97F4A7C15);

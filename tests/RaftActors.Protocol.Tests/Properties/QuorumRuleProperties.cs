@@ -6,6 +6,7 @@ using Xunit;
 namespace RaftActors.Protocol.Tests.Properties;
 
 /// <summary>Rules of decision against sets of voters, written out one by one: every rule there is for up to six voters.</summary>
+[Trait("Tier", "Quick")]
 public sealed class QuorumRuleProperties
 {
     private const int MostVoters = 6;

@@ -5,6 +5,7 @@ using static RaftActors.Protocol.Tests.Driver.CoreDriver;
 namespace RaftActors.Protocol.Tests.Reads;
 
 /// <summary>Reads by lease (thesis section 6.4.1): no round while nobody else can have been elected.</summary>
+[Trait("Tier", "Quick")]
 public sealed class LeaderLeaseSpec
 {
     private static readonly RaftOptions On = Options(Voters(1, 2, 3)) with { LeaseReads = true, MaxClockDrift = 0.1 };

@@ -5,6 +5,7 @@ using static RaftActors.Protocol.Tests.Driver.CoreDriver;
 namespace RaftActors.Protocol.Tests.Reads;
 
 /// <summary>Thesis section 6.4, processing read-only queries more efficiently.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ReadIndexSpec
 {
     private static CoreDriver Ready(int voters = 3)

@@ -8,6 +8,7 @@ namespace RaftActors.Protocol.Tests.Replication;
 /// "The leader may even commit an entry before it has been written to its own disk, if a majority of followers have written it to their disks; this is still safe" (thesis section 10.2.1): here it may also apply it then,
 /// if it is told to. Whatever rests on applied entries being on the own disk has to wait for the disk instead.
 /// </summary>
+[Trait("Tier", "Quick")]
 public sealed class ApplyBeforeOwnDiskSpec
 {
     private static readonly RaftOptions Ahead = Options(Voters(1, 2, 3)) with { ApplyBeforeOwnDisk = true };

@@ -5,6 +5,7 @@ using static RaftActors.Protocol.Tests.Driver.CoreDriver;
 namespace RaftActors.Protocol.Tests.Replication;
 
 /// <summary>Little that a near peer lacks waits for the answer to what is under way, and goes as one (<see cref="RaftOptions.CoalesceAppendsBelow"/>).</summary>
+[Trait("Tier", "Quick")]
 public sealed class CoalescingSpec
 {
     private static readonly TimeSpan Near = TimeSpan.FromMilliseconds(1);

@@ -5,6 +5,7 @@ using static RaftActors.Protocol.Tests.Driver.CoreDriver;
 namespace RaftActors.Protocol.Tests.Replication;
 
 /// <summary>Idle peers are told what is committed; with <see cref="RaftOptions.CommitNoticesAfterApply"/> not before clients have had the time to propose anew.</summary>
+[Trait("Tier", "Quick")]
 public sealed class CommitNoticesSpec
 {
     private static readonly RaftOptions AfterApply = Options(Voters(1, 2, 3)) with { CommitNoticesAfterApply = true };

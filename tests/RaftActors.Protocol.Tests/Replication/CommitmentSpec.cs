@@ -5,6 +5,7 @@ using static RaftActors.Protocol.Tests.Driver.CoreDriver;
 namespace RaftActors.Protocol.Tests.Replication;
 
 /// <summary>Raft paper sections 5.4.2 (committing entries from previous terms) and 8 (the no-op of a new leader).</summary>
+[Trait("Tier", "Quick")]
 public sealed class CommitmentSpec
 {
     [Fact] // Figure 8: an entry of an earlier term on a majority may still be overwritten; counting does not commit it.

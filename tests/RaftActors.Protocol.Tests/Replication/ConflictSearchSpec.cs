@@ -4,6 +4,7 @@ using static RaftActors.Protocol.Tests.Driver.CoreDriver;
 namespace RaftActors.Protocol.Tests.Replication;
 
 /// <summary>Raft paper section 5.3, end: going back a term at a time.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ConflictSearchSpec
 {
     internal static RaftLog LogOf(params long[] terms)

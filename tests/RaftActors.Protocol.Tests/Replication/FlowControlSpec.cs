@@ -5,6 +5,7 @@ using static RaftActors.Protocol.Tests.Driver.CoreDriver;
 namespace RaftActors.Protocol.Tests.Replication;
 
 /// <summary>Who cannot keep up is not buried: full apply queues, paused peers, and the pace of the slowest healthy member.</summary>
+[Trait("Tier", "Quick")]
 public sealed class FlowControlSpec
 {
     private static readonly RaftOptions FewUnapplied = Options(Voters(1, 2, 3)) with { MaxUnappliedEntries = 4 };

@@ -5,6 +5,7 @@ using static RaftActors.Protocol.Tests.Driver.CoreDriver;
 namespace RaftActors.Protocol.Tests.Replication;
 
 /// <summary>A commit that waits for all healthy voters: never with less than a quorum, and never for long because of one.</summary>
+[Trait("Tier", "Quick")]
 public sealed class FullConsensusSpec
 {
     private static readonly RaftOptions Full = Options(Voters(1, 2, 3)) with { FullConsensus = true };

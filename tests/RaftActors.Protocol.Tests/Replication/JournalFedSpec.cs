@@ -5,6 +5,7 @@ using static RaftActors.Protocol.Tests.Driver.CoreDriver;
 namespace RaftActors.Protocol.Tests.Replication;
 
 /// <summary>Peers and the state machine are fed from the journal when what they need is no longer in memory.</summary>
+[Trait("Tier", "Quick")]
 public sealed class JournalFedSpec
 {
     private static RaftOptions Small => Options(Voters(1, 2, 3, 4)) with { MaxLogEntriesInMemory = 2, MaxEntryReads = 1, MaxAppendBytes = 200 };

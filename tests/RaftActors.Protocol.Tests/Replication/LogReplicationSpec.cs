@@ -5,6 +5,7 @@ using static RaftActors.Protocol.Tests.Driver.CoreDriver;
 namespace RaftActors.Protocol.Tests.Replication;
 
 /// <summary>Raft paper section 5.3, log replication.</summary>
+[Trait("Tier", "Quick")]
 public sealed class LogReplicationSpec
 {
     [Fact] // 5.3: "The leader appends the command to its log as a new entry, then issues AppendEntries RPCs in parallel".

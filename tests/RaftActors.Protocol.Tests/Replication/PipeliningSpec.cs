@@ -5,6 +5,7 @@ using static RaftActors.Protocol.Tests.Driver.CoreDriver;
 namespace RaftActors.Protocol.Tests.Replication;
 
 /// <summary>Thesis section 10.2.1 and 10.2.2: batches and pipelines; and what a leader does when messages are lost.</summary>
+[Trait("Tier", "Quick")]
 public sealed class PipeliningSpec
 {
     private static RaftOptions Small => Options(Voters(1, 2, 3)) with { MaxInFlightAppends = 3, MaxAppendBytes = 200 };

@@ -3,6 +3,7 @@ using Xunit;
 namespace RaftActors.Protocol.Tests.Replication;
 
 /// <summary>The round trip to a peer, from its heartbeats.</summary>
+[Trait("Tier", "Quick")]
 public sealed class RoundTripSpec
 {
     private readonly RoundTrip _trip = new();

@@ -5,6 +5,7 @@ using static RaftActors.Protocol.Tests.Driver.CoreDriver;
 namespace RaftActors.Protocol.Tests.Replication;
 
 /// <summary>A near peer that a quorum can do without gets its entries in larger portions (<see cref="RaftOptions.SpareAppendsBelow"/>).</summary>
+[Trait("Tier", "Quick")]
 public sealed class SparingSpec
 {
     private static readonly TimeSpan Near = TimeSpan.FromMilliseconds(1);

@@ -6,6 +6,7 @@ namespace RaftActors.Protocol.Tests.Scripts;
 /// <summary>
 /// Each script beside this file must give the trace that it shows. With RAFT_REWRITE_SCRIPTS=1 the traces are written anew: look at the difference before you believe it.
 /// </summary>
+[Trait("Tier", "Quick")]
 public sealed class ScriptSpec
 {
     private static readonly string Copies = Path.Combine(AppContext.BaseDirectory, "Scripts");

@@ -3,6 +3,7 @@ using Xunit;
 namespace RaftActors.Protocol.Tests.Sessions;
 
 /// <summary>Entries about sessions are in journals, tables of sessions in snapshots: frozen, and nothing damaged is believed.</summary>
+[Trait("Tier", "Quick")]
 public sealed class SessionFormatSpec
 {
     private const string FrozenTable =

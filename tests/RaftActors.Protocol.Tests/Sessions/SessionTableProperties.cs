@@ -4,6 +4,7 @@ using Xunit;
 namespace RaftActors.Protocol.Tests.Sessions;
 
 /// <summary>The table against a plain second implementation, over random histories; and that nothing but the entries decides what is in it.</summary>
+[Trait("Tier", "Quick")]
 public sealed class SessionTableProperties
 {
     private const int Histories = 300;

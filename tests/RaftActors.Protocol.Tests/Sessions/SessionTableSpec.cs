@@ -4,6 +4,7 @@ using Xunit;
 namespace RaftActors.Protocol.Tests.Sessions;
 
 /// <summary>Thesis section 6.3, one sentence at a time: "the state machine ... tracks the latest serial number processed ... along with the associated response".</summary>
+[Trait("Tier", "Quick")]
 public sealed class SessionTableSpec
 {
     private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);

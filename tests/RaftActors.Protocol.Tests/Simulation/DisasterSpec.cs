@@ -7,6 +7,7 @@ using Xunit.Abstractions;
 namespace RaftActors.Protocol.Tests.Simulation;
 
 /// <summary>A majority is gone, and an operator goes on without it: what may be lost, what may not, and that those left out stay out.</summary>
+[Trait("Tier", "Quick")]
 public sealed class DisasterSpec(ITestOutputHelper output)
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);

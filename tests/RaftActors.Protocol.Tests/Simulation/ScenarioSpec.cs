@@ -5,6 +5,7 @@ using RaftActors.TestKit.Simulation;
 namespace RaftActors.Protocol.Tests.Simulation;
 
 /// <summary>Named stories on the simulated cluster: how fast and how quiet it is when little or nothing goes wrong.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ScenarioSpec
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);

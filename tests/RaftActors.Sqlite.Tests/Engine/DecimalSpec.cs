@@ -9,6 +9,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Sqlite.Tests.Engine;
 
 /// <summary>On every runtime, a float is read as the decimal that .NET 10 makes of it.</summary>
+[Trait("Tier", "Quick")]
 public sealed class DecimalSpec
 {
     [Theory]

@@ -3,6 +3,7 @@ using Dapper;
 namespace RaftActors.Sqlite.Tests.Engine;
 
 /// <summary>A command has the same effect on every member, whatever the batches and the history of the connection.</summary>
+[Trait("Tier", "Quick")]
 public sealed class DeterminismSpec
 {
     [Fact]

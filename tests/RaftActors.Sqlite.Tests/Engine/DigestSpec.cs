@@ -5,6 +5,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Sqlite.Tests.Engine;
 
 /// <summary>The digest follows the content, whoever changes it.</summary>
+[Trait("Tier", "Quick")]
 public sealed class DigestSpec
 {
     private const string Simple = "CREATE TABLE a (k PRIMARY KEY, v); CREATE TABLE b (k PRIMARY KEY, v)";

@@ -6,6 +6,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Sqlite.Tests.Engine;
 
 /// <summary>Crashes at every write and sync, and the work that keeps the WAL short.</summary>
+[Trait("Tier", "Quick")]
 public sealed class DurabilitySpec
 {
     private const string Table = "CREATE TABLE t (id INTEGER PRIMARY KEY, v)";

@@ -6,6 +6,7 @@ using Microsoft.Data.Sqlite;
 namespace RaftActors.Sqlite.Tests.Engine;
 
 /// <summary>Ordinary schemas and migrations give what plain SQLite gives, and leave a store that can be copied.</summary>
+[Trait("Tier", "Quick")]
 public sealed class EverydaySqlSpec
 {
     private const string Row = "INSERT INTO t (id, v) VALUES (1, 'a'), (2, 'b')";

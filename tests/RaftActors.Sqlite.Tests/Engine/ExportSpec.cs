@@ -6,6 +6,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Sqlite.Tests.Engine;
 
 /// <summary>Copies of a store, and the formats that later releases must read.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ExportSpec
 {
     // 3 MB, so that an export takes several steps.

@@ -8,6 +8,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Sqlite.Tests.Engine;
 
 /// <summary>Trouble with the disk is the member's failure, whoever meets it and whatever the application does with the exception.</summary>
+[Trait("Tier", "Quick")]
 public sealed class FailureSpec
 {
     private const string Table = "CREATE TABLE t (id INTEGER PRIMARY KEY, v); CREATE INDEX i ON t (length(v))";

@@ -4,6 +4,7 @@ using Microsoft.Data.Sqlite;
 namespace RaftActors.Sqlite.Tests.Engine;
 
 /// <summary>A full-text index that the application has not kept in step with its table reports corruption on every member.</summary>
+[Trait("Tier", "Quick")]
 public sealed class FullTextSpec : IDisposable
 {
     private const string DeleteUnknown = "INSERT INTO f (f, rowid, v) VALUES ('delete', 7, 'never indexed at all')";

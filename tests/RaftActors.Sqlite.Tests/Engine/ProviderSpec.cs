@@ -6,6 +6,7 @@ using Microsoft.Data.Sqlite;
 namespace RaftActors.Sqlite.Tests.Engine;
 
 /// <summary>Dapper and ADO.NET work as they do with Microsoft.Data.Sqlite, and the runtime's records as the contract says.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ProviderSpec : IDisposable
 {
     private readonly TestStore _store = new("CREATE TABLE t (id INTEGER PRIMARY KEY, name TEXT, price TEXT, at TEXT, weight REAL)");

@@ -6,6 +6,7 @@ using Microsoft.Data.Sqlite;
 namespace RaftActors.Sqlite.Tests.Engine;
 
 /// <summary>What the application's SQL may do, and what becomes of the command and the batch if it does something else.</summary>
+[Trait("Tier", "Quick")]
 public sealed class RulesSpec : IDisposable
 {
     private readonly TestStore _store = new("""

@@ -3,6 +3,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Sqlite.Tests.Engine;
 
 /// <summary>Deleted rows give their space back.</summary>
+[Trait("Tier", "Quick")]
 public sealed class VacuumSpec
 {
     private const int MB = 1 << 20;

@@ -4,6 +4,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Sqlite.Tests.Manual;
 
 /// <summary>The programs of docs/SQLITE.md, on a node.</summary>
+[Trait("Tier", "Quick")]
 public sealed class WarehouseSpec
 {
     [Theory]

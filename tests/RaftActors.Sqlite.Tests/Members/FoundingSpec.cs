@@ -4,6 +4,7 @@ using RaftActors.TestKit;
 namespace RaftActors.Sqlite.Tests.Members;
 
 /// <summary>A new stream has a leader before it has a schema.</summary>
+[Trait("Tier", "Quick")]
 public sealed class FoundingSpec
 {
     [Fact]

@@ -4,6 +4,7 @@ using RaftActors.TestKit;
 namespace RaftActors.Sqlite.Tests.Members;
 
 /// <summary>However a handler is written, a violated constraint rejects its whole command, and the stream goes on.</summary>
+[Trait("Tier", "Quick")]
 public sealed class HandlerStyleSpec
 {
     internal enum Style

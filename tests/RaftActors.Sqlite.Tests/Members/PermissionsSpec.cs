@@ -6,6 +6,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Sqlite.Tests.Members;
 
 /// <summary>Only the owner can read the application's data. Windows has no such modes, so there nothing counts as shared.</summary>
+[Trait("Tier", "Quick")]
 public sealed class PermissionsSpec
 {
     [Fact]

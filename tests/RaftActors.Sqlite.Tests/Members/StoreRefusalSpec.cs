@@ -5,6 +5,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Sqlite.Tests.Members;
 
 /// <summary>A class that keeps the state elsewhere than its predecessor must be refused, and must leave that state intact.</summary>
+[Trait("Tier", "Quick")]
 public sealed class StoreRefusalSpec
 {
     [Theory]

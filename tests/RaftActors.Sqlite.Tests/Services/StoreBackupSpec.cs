@@ -6,6 +6,7 @@ using RaftActors.Tests.Shared.Processes;
 namespace RaftActors.Sqlite.Tests.Services;
 
 /// <summary>Backups of a state on disk, and clusters that are restored from them.</summary>
+[Trait("Tier", "Quick")]
 public sealed class StoreBackupSpec
 {
     [Fact]

@@ -7,6 +7,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Sqlite.Tests.Services;
 
 /// <summary>Founding a stream with the data of an existing database.</summary>
+[Trait("Tier", "Quick")]
 public sealed class StoreBootstrapSpec
 {
     [Fact]

@@ -5,7 +5,6 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Sqlite.Tests.Services;
 
 /// <summary>Catalogs whose tenants keep their state on disk.</summary>
-[Trait("Tier", "Full")]
 public sealed class StoreCatalogSpec
 {
     private const int Tenants = 4;

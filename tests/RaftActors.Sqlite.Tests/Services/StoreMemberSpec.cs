@@ -6,6 +6,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Sqlite.Tests.Services;
 
 /// <summary>Members of all kinds with a state on disk: what they get, deliver and report.</summary>
+[Trait("Tier", "Quick")]
 public sealed class StoreMemberSpec
 {
     [Fact]

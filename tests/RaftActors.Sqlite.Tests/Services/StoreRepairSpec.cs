@@ -8,6 +8,7 @@ using RaftActors.Tests.Shared.Processes;
 namespace RaftActors.Sqlite.Tests.Services;
 
 /// <summary>Skipping entries, divergence, rebuilds and forced recovery of a state on disk.</summary>
+[Trait("Tier", "Quick")]
 public sealed partial class StoreRepairSpec
 {
     [Fact]

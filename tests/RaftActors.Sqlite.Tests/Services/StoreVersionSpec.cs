@@ -3,6 +3,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Sqlite.Tests.Services;
 
 /// <summary>Deployments that change the schema of a state on disk.</summary>
+[Trait("Tier", "Quick")]
 public sealed class StoreVersionSpec
 {
     private static readonly ShopBuild Next = new(Version: 2);

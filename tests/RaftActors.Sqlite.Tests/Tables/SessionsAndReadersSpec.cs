@@ -8,6 +8,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Sqlite.Tests.Tables;
 
 /// <summary>Sessions, readers and ineffective entries in the store of a state on disk, with real hosts.</summary>
+[Trait("Tier", "Quick")]
 public sealed class SessionsAndReadersSpec
 {
     [Fact]

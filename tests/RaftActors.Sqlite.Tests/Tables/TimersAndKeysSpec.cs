@@ -6,6 +6,7 @@ using static RaftActors.Sqlite.Tests.Tables.Shops;
 namespace RaftActors.Sqlite.Tests.Tables;
 
 /// <summary>Timers and idempotency keys in the store of a state on disk, in virtual time.</summary>
+[Trait("Tier", "Quick")]
 public sealed class TimersAndKeysSpec
 {
     private static readonly NodeId One = new(1);

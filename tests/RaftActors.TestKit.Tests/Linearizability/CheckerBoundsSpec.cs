@@ -8,7 +8,6 @@ using Xunit.Abstractions;
 namespace RaftActors.TestKit.Tests.Linearizability;
 
 /// <summary>What the check costs, and what it says when it may not cost that much.</summary>
-[Trait("Tier", "Full")]
 public sealed class CheckerBoundsSpec(ITestOutputHelper output)
 {
     [Fact]

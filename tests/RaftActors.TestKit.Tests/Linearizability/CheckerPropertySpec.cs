@@ -6,6 +6,7 @@ using Xunit.Abstractions;
 namespace RaftActors.TestKit.Tests.Linearizability;
 
 /// <summary>The checker against the definition, on thousands of small histories; and against objects that are correct by construction.</summary>
+[Trait("Tier", "Quick")]
 public sealed class CheckerPropertySpec(ITestOutputHelper output)
 {
     private readonly int _seed = TestSeed.Fresh();

@@ -4,6 +4,7 @@ using RaftActors.TestKit.Tests.Linearizability.Support;
 namespace RaftActors.TestKit.Tests.Linearizability;
 
 /// <summary>Histories of which everyone can see what they are.</summary>
+[Trait("Tier", "Quick")]
 public sealed class CheckerTableSpec
 {
     [Theory]

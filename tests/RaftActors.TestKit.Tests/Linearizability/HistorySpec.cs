@@ -3,6 +3,7 @@ using RaftActors.TestKit.Tests.Linearizability.Support;
 
 namespace RaftActors.TestKit.Tests.Linearizability;
 
+[Trait("Tier", "Quick")]
 public sealed class HistorySpec
 {
     [Fact]

@@ -5,6 +5,7 @@ using Xunit.Abstractions;
 
 namespace RaftActors.TestKit.Tests.Linearizability;
 
+[Trait("Tier", "Quick")]
 public sealed class ReportSpec(ITestOutputHelper output)
 {
     private const string StaleRead = """

@@ -4,6 +4,7 @@ using RaftActors.Protocol;
 namespace RaftActors.TestKit.Tests.Local;
 
 /// <summary>A leader whose own disk stands still, with the real actors: with apply-before-own-disk it answers what the others have on disk.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ApplyBeforeOwnDiskRuntimeSpec
 {
     private static readonly TimeSpan Still = TimeSpan.FromMinutes(10);

@@ -6,7 +6,6 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.TestKit.Tests.Local;
 
 /// <summary>The order of a state machine's calls, as <see cref="IStateMachine"/> documents it, under random faults.</summary>
-[Trait("Tier", "Full")]
 public sealed class CallbackOrderSpec
 {
     private const int Seeds = 30;

@@ -7,6 +7,7 @@ namespace RaftActors.TestKit.Tests.Local;
 /// A member whose disk is slow, silent, emptied or an old copy says so in status and log, in words for which the guide for operators has a
 /// way out.
 /// </summary>
+[Trait("Tier", "Quick")]
 public sealed class DiskStatesSpec
 {
     private static readonly string Guide = File.ReadAllText(Path.Combine(Repository.Root, "docs", "OPERATIONS.md"));

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 namespace RaftActors.TestKit.Tests.Local;
 
 /// <summary>A test suite may create thousands of clusters in one process.</summary>
+[Trait("Tier", "Quick")]
 public sealed class DisposedClusterSpec
 {
     [Fact]

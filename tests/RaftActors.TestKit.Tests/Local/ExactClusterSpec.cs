@@ -3,6 +3,7 @@ using RaftActors.Protocol;
 namespace RaftActors.TestKit.Tests.Local;
 
 /// <summary>Declared result types and exact values through a whole cluster.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ExactClusterSpec
 {
     private interface IHallCommand;

@@ -4,6 +4,7 @@ using RaftActors.Protocol;
 namespace RaftActors.TestKit.Tests.Local;
 
 /// <summary>Full consensus with the real actors: what a client was told is on every healthy member's disk, and one that dies delays by its detection only.</summary>
+[Trait("Tier", "Quick")]
 public sealed class FullConsensusRuntimeSpec
 {
     private static readonly TimeSpan Slow = TimeSpan.FromMilliseconds(200);

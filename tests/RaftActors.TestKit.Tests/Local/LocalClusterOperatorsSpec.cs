@@ -3,6 +3,7 @@ using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Tests.Local;
 
+[Trait("Tier", "Quick")]
 public sealed class LocalClusterOperatorsSpec
 {
     [Fact]

@@ -5,6 +5,7 @@ using RaftActors.Protocol;
 namespace RaftActors.TestKit.Tests.Local;
 
 /// <summary>Client sessions through the whole actor tree, in virtual time: exactly once over crashes, cuts, snapshots, restarts of the client; expiry by the time of the log.</summary>
+[Trait("Tier", "Quick")]
 public sealed class LocalClusterSessionSpec
 {
     private static readonly NodeId One = new(1);

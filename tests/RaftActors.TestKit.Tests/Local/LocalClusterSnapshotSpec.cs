@@ -3,6 +3,7 @@ using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Tests.Local;
 
+[Trait("Tier", "Quick")]
 public sealed class LocalClusterSnapshotSpec
 {
     private const string SmallSnapshots = "snapshot-every-entries = 20, snapshot-reserved-entries = 5, snapshot-block-bytes = 1024";

@@ -3,6 +3,7 @@ using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Tests.Local;
 
+[Trait("Tier", "Quick")]
 public sealed class LocalClusterSpec
 {
     private static readonly NodeId One = new(1);

@@ -5,6 +5,7 @@ namespace RaftActors.TestKit.Tests.Local;
 /// <summary>
 /// Containers and DHCP give nodes other addresses. The log names those that the members had when the membership was changed last.
 /// </summary>
+[Trait("Tier", "Quick")]
 public sealed class MovedNodesSpec
 {
     private static readonly NodeId One = new(1);

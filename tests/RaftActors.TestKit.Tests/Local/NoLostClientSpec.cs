@@ -10,7 +10,6 @@ namespace RaftActors.TestKit.Tests.Local;
 /// Whatever happens to a stream, everybody who waits for an answer of a member that still runs gets one within two longest election timeouts, although all clients here would wait for
 /// ten minutes.
 /// </summary>
-[Trait("Tier", "Full")]
 public sealed class NoLostClientSpec
 {
     private const int SeedsPerFault = 12;

@@ -4,6 +4,7 @@ using RaftActors.Protocol;
 namespace RaftActors.TestKit.Tests.Local;
 
 /// <summary>Streams in which nothing happens: what they cost, what wakes them, and who notices that somebody is gone.</summary>
+[Trait("Tier", "Quick")]
 public sealed class QuiescenceSpec
 {
     private static readonly TimeSpan Long = TimeSpan.FromSeconds(20);

@@ -4,6 +4,7 @@ using RaftActors.Protocol;
 namespace RaftActors.TestKit.Tests.Local;
 
 /// <summary>A leader in read-only mode refuses what clients write, and does everything else.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ReadOnlyModeSpec
 {
     [Fact]

@@ -6,6 +6,7 @@ using RaftActors.Protocol;
 namespace RaftActors.TestKit.Tests.Local;
 
 /// <summary>When snapshots are due as a state grows.</summary>
+[Trait("Tier", "Quick")]
 public sealed class SnapshotSpacingSpec
 {
     private const int EntryBytes = 100;

@@ -3,6 +3,7 @@ using RaftActors.Protocol;
 namespace RaftActors.TestKit.Tests.Local;
 
 /// <summary>State machines that take objects, in a <see cref="LocalCluster"/>.</summary>
+[Trait("Tier", "Quick")]
 public sealed class TypedClusterSpec
 {
     [Fact]

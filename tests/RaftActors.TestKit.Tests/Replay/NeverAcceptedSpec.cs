@@ -4,6 +4,7 @@ using System.Text;
 namespace RaftActors.TestKit.Tests.Replay;
 
 /// <summary>A check in which a handler only ever rejected has said nothing about that handler.</summary>
+[Trait("Tier", "Quick")]
 public sealed class NeverAcceptedSpec : IDisposable
 {
     private readonly string _samples = Directory.CreateTempSubdirectory("raft-samples-").FullName;

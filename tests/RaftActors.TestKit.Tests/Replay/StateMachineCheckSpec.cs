@@ -4,6 +4,7 @@ using RaftActors.Protocol;
 namespace RaftActors.TestKit.Tests.Replay;
 
 /// <summary>One call finds each of the usual mistakes, and none where there is none.</summary>
+[Trait("Tier", "Quick")]
 public sealed class StateMachineCheckSpec : IDisposable
 {
     private readonly string _samples = Directory.CreateTempSubdirectory("raft-samples-").FullName;

@@ -4,6 +4,7 @@ using static RaftActors.TestKit.Tests.Replicas.Clusters;
 namespace RaftActors.TestKit.Tests.Replicas;
 
 /// <summary>Members compare their states by themselves, and one that differs is rebuilt from the others.</summary>
+[Trait("Tier", "Quick")]
 public sealed class DivergenceSpec
 {
     private static readonly LocalNetworkOptions Lossy = new() { Loss = 0.05, Duplication = 0.1, MaxDelay = TimeSpan.FromMilliseconds(10) };

@@ -5,6 +5,7 @@ using static RaftActors.TestKit.Tests.Tables.Diaries;
 namespace RaftActors.TestKit.Tests.Replicas;
 
 /// <summary>Code that runs while a result is encoded runs on every member, whoever has the caller.</summary>
+[Trait("Tier", "Quick")]
 public sealed class LazyResultSpec
 {
     public enum Form { Query, Iterator, Member, Item, Group, FailsAfter, ThrowsAfter, Timer }

@@ -4,6 +4,7 @@ using static RaftActors.TestKit.Tests.Replicas.Clusters;
 namespace RaftActors.TestKit.Tests.Replicas;
 
 /// <summary>The effective version is in the log, and rises when every member has it.</summary>
+[Trait("Tier", "Quick")]
 public sealed class MachineVersionSpec
 {
     private readonly Dictionary<NodeId, int> _deployed = [];

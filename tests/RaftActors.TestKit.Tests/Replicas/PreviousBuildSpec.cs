@@ -7,6 +7,7 @@ using static RaftActors.TestKit.Tests.Replicas.Shops;
 namespace RaftActors.TestKit.Tests.Replicas;
 
 /// <summary>While a member runs the previous build, the log and the snapshots get only what that build reads.</summary>
+[Trait("Tier", "Quick")]
 public sealed class PreviousBuildSpec
 {
     private const string Settings = $"state-check-interval = 1s, {Diaries.NoReserve}";

@@ -3,6 +3,7 @@ using static RaftActors.TestKit.Tests.Replicas.Clusters;
 namespace RaftActors.TestKit.Tests.Replicas;
 
 /// <summary>Looking at a stream must not stop it.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ProbeSpec
 {
     [Fact]

@@ -5,6 +5,7 @@ using static RaftActors.TestKit.Tests.Replicas.Clusters;
 namespace RaftActors.TestKit.Tests.Replicas;
 
 /// <summary>What a rebuild leaves behind.</summary>
+[Trait("Tier", "Quick")]
 public sealed class RebuildSpec
 {
     /// <summary>A member whose newest snapshot is damaged starts from an older one, which here has the state that was replaced.</summary>

@@ -6,6 +6,7 @@ using static RaftActors.TestKit.Tests.Tables.Diaries;
 namespace RaftActors.TestKit.Tests.Replicas;
 
 /// <summary>One decision skips the entries and timers that fail alike, and no others.</summary>
+[Trait("Tier", "Quick")]
 public sealed class SkipAllSpec
 {
     [Theory]

@@ -4,6 +4,7 @@ using static RaftActors.TestKit.Tests.Replicas.Clusters;
 namespace RaftActors.TestKit.Tests.Replicas;
 
 /// <summary>An entry that stops every member can be skipped, on all of them alike and for good.</summary>
+[Trait("Tier", "Quick")]
 public sealed class SkipSpec
 {
     private readonly HashSet<NodeId> _fixed = [];

@@ -4,6 +4,7 @@ using static RaftActors.TestKit.Tests.Replicas.Clusters;
 namespace RaftActors.TestKit.Tests.Replicas;
 
 /// <summary>State machines that have a typed snapshot and no hash of their own.</summary>
+[Trait("Tier", "Quick")]
 public sealed class TypedStateSpec
 {
     [Fact]

@@ -4,6 +4,7 @@ using static RaftActors.TestKit.Tests.Replicas.Clusters;
 namespace RaftActors.TestKit.Tests.Replicas;
 
 /// <summary>Nothing enters the log of a typed stream before all members can read it, and what a member cannot read pauses it.</summary>
+[Trait("Tier", "Quick")]
 public sealed class TypedUpgradeSpec
 {
     [Theory]

@@ -4,6 +4,7 @@ using static RaftActors.TestKit.Tests.Replicas.Clusters;
 namespace RaftActors.TestKit.Tests.Replicas;
 
 /// <summary>A member that was found diverged stays so through restarts, until it is rebuilt or matches again.</summary>
+[Trait("Tier", "Quick")]
 public sealed class VerdictSpec
 {
     [Theory]

@@ -8,7 +8,6 @@ using Xunit.Abstractions;
 namespace RaftActors.TestKit.Tests.Simulation;
 
 /// <summary>The real actors under seeded faults; every seed that fails is printed with its story.</summary>
-[Trait("Tier", "Full")]
 public sealed class ActorSimulationSpec(ITestOutputHelper output)
 {
     private static readonly int Seeds = TestSeed.CountOr(40);

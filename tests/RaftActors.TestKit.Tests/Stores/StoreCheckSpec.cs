@@ -1,6 +1,7 @@
 namespace RaftActors.TestKit.Tests.Stores;
 
 /// <summary><see cref="StateMachineCheck"/> with a state on disk.</summary>
+[Trait("Tier", "Quick")]
 public sealed class StoreCheckSpec : IDisposable
 {
     private readonly string _samples = Directory.CreateTempSubdirectory("raft-samples-").FullName;

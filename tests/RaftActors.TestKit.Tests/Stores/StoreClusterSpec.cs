@@ -5,6 +5,7 @@ using static RaftActors.TestKit.Tests.Replicas.Clusters;
 namespace RaftActors.TestKit.Tests.Stores;
 
 /// <summary>A state on disk in a <see cref="LocalCluster"/>.</summary>
+[Trait("Tier", "Quick")]
 public sealed class StoreClusterSpec
 {
     [Fact]

@@ -4,7 +4,6 @@ using RaftActors.TestKit.Local;
 namespace RaftActors.TestKit.Tests.Stores;
 
 /// <summary>A member with a state on disk loses its power before every change of its journal, its snapshots and its store.</summary>
-[Trait("Tier", "Full")]
 public sealed class StoreCrashSpec
 {
     private const string Replacing = "mark the store, delete the store, create the store, import the records, import the data, commit, "

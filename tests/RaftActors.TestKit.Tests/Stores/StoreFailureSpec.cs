@@ -4,7 +4,6 @@ using RaftActors.TestKit.Tests.Replicas;
 namespace RaftActors.TestKit.Tests.Stores;
 
 /// <summary>The disk of a member with a state on disk fills up at every write, or fails at every sync.</summary>
-[Trait("Tier", "Full")]
 public sealed class StoreFailureSpec
 {
     public enum Next

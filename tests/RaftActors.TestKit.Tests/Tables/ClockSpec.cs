@@ -6,6 +6,7 @@ using static RaftActors.TestKit.Tests.Tables.Diaries;
 namespace RaftActors.TestKit.Tests.Tables;
 
 /// <summary>The replicated time never goes back, and one wrong clock moves it by a second at most.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ClockSpec
 {
     private const double Year = 365 * 24 * 3600;

@@ -6,6 +6,7 @@ using static RaftActors.TestKit.Tests.Tables.Diaries;
 namespace RaftActors.TestKit.Tests.Tables;
 
 /// <summary>Events, commands without a result, and waiting for a condition.</summary>
+[Trait("Tier", "Quick")]
 public sealed class EventSpec
 {
     private interface IBellCommand;

@@ -6,6 +6,7 @@ using static RaftActors.TestKit.Tests.Tables.Diaries;
 namespace RaftActors.TestKit.Tests.Tables;
 
 /// <summary>A held position is readable through every member, whatever has happened to that member.</summary>
+[Trait("Tier", "Quick")]
 public sealed class HeldLogSpec
 {
     private readonly List<string> _lines = [];

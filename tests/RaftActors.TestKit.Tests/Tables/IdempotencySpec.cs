@@ -7,6 +7,7 @@ using static RaftActors.TestKit.Tests.Tables.Diaries;
 namespace RaftActors.TestKit.Tests.Tables;
 
 /// <summary>A command with a key is applied once, and every repetition gets the first answer.</summary>
+[Trait("Tier", "Quick")]
 public sealed class IdempotencySpec
 {
     [Theory]

@@ -6,6 +6,7 @@ using static RaftActors.TestKit.Tests.Tables.Diaries;
 namespace RaftActors.TestKit.Tests.Tables;
 
 /// <summary>A repetition is told from another command with the same key, also when the application's types have changed.</summary>
+[Trait("Tier", "Quick")]
 public sealed class KeyReuseSpec
 {
     private const string Compares = $"state-check-interval = 1s, {NoReserve}";

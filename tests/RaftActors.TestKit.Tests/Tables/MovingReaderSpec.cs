@@ -6,6 +6,7 @@ using static RaftActors.TestKit.Tests.Tables.Diaries;
 namespace RaftActors.TestKit.Tests.Tables;
 
 /// <summary>A reader has moved since the leader's snapshot, so a member that receives it knows an earlier position at first.</summary>
+[Trait("Tier", "Quick")]
 public sealed class MovingReaderSpec
 {
     [Theory]

@@ -6,6 +6,7 @@ using static RaftActors.TestKit.Tests.Tables.Diaries;
 namespace RaftActors.TestKit.Tests.Tables;
 
 /// <summary>A subscription delivers the commands that took effect: all of them, in order, and no others.</summary>
+[Trait("Tier", "Quick")]
 public sealed class SubscriptionSpec
 {
     [Theory]

@@ -6,6 +6,7 @@ using static RaftActors.TestKit.Tests.Tables.Diaries;
 namespace RaftActors.TestKit.Tests.Tables;
 
 /// <summary>A scheduled command is applied once, and never early.</summary>
+[Trait("Tier", "Quick")]
 public sealed class TimerSpec
 {
     [Theory]

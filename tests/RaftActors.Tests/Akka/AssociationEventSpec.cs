@@ -7,6 +7,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Tests.AkkaAssumptions;
 
 /// <summary>The connection to a peer is known from events that Akka.Remote publishes; their order and their address are not documented.</summary>
+[Trait("Tier", "Quick")]
 public sealed class AssociationEventSpec
 {
     [Fact]

@@ -8,6 +8,7 @@ namespace RaftActors.Tests.AkkaAssumptions;
 /// What the log relies on in Akka.Persistence and what its documentation does not promise: writes that wait together are written together, in order, and one that is rejected
 /// concerns no other.
 /// </summary>
+[Trait("Tier", "Quick")]
 public sealed class AsynchronousPersistSpec : Akka.TestKit.Xunit2.TestKit
 {
     private readonly IActorRef _writer;

@@ -4,6 +4,7 @@ using RaftActors.Configuration;
 namespace RaftActors.Tests.AkkaAssumptions;
 
 /// <summary>Akka's HOCON does not take an empty list for a list: <see cref="SettingsKeys.Elements"/> levels that out. When this fails because Akka has been mended, that method can go.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ListFormSpec
 {
     [Theory]

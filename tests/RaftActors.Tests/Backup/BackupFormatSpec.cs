@@ -6,6 +6,7 @@ using static RaftActors.Tests.Backup.BackupSite;
 namespace RaftActors.Tests.Backup;
 
 /// <summary>Backups are read for good, so the bytes in this file never change.</summary>
+[Trait("Tier", "Quick")]
 public sealed class BackupFormatSpec
 {
     // Version 1. Stream 7: a snapshot with a session that has applied "once", then the entry "tail". Stream 8: a log without a snapshot.

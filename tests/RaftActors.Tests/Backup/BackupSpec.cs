@@ -11,6 +11,7 @@ using static RaftActors.Tests.Backup.BackupSite;
 namespace RaftActors.Tests.Backup;
 
 /// <summary>What a backup holds, and how a node produces it.</summary>
+[Trait("Tier", "Quick")]
 public sealed class BackupSpec
 {
     [Theory]

@@ -12,6 +12,7 @@ using static RaftActors.Tests.Backup.BackupSite;
 namespace RaftActors.Tests.Backup;
 
 /// <summary>Backups that combine streams from several sources, some of which fail.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ClusterBackupSpec
 {
     // Stream 100 of catalog "c" with one entry, and an end record with a missing stream 101 and a deleted stream 102.

@@ -6,6 +6,7 @@ using static RaftActors.Tests.Backup.BackupSite;
 namespace RaftActors.Tests.Backup;
 
 /// <summary>After a restore or a forced recovery, no term, position or session id of the lost history comes again.</summary>
+[Trait("Tier", "Quick")]
 public sealed class EpochSpec : IAsyncLifetime
 {
     private readonly BackupSite _site = new();

@@ -7,6 +7,7 @@ using static RaftActors.Tests.Backup.BackupSite;
 namespace RaftActors.Tests.Backup;
 
 /// <summary>What a named reader holds is part of a backup.</summary>
+[Trait("Tier", "Quick")]
 public sealed class HeldLogBackupSpec
 {
     private const string NoReserve = "raft-actors.stream-defaults { snapshot-reserved-entries = 0, snapshot-reserved-bytes = 0 }";

@@ -5,6 +5,7 @@ using RaftActors.Internal.NodeServices;
 namespace RaftActors.Tests.Backup;
 
 /// <summary>Which copies count when files overlap, and what is missing. Catalog <c>c</c> assigns the ids from 100.</summary>
+[Trait("Tier", "Quick")]
 public sealed class RestorePlanSpec
 {
     private static readonly CatalogKey Key = new("c", 100, 199);

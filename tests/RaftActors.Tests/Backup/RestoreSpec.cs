@@ -5,6 +5,7 @@ using static RaftActors.Tests.Backup.BackupSite;
 namespace RaftActors.Tests.Backup;
 
 /// <summary>What a restore founds, and what it refuses.</summary>
+[Trait("Tier", "Quick")]
 public sealed class RestoreSpec
 {
     [Theory]

@@ -4,6 +4,7 @@ using static RaftActors.Tests.Backup.BackupSite;
 namespace RaftActors.Tests.Backup;
 
 /// <summary>Timers and idempotency keys are part of a backup, also beside a state machine that streams its snapshots.</summary>
+[Trait("Tier", "Quick")]
 public sealed class TablesBackupSpec
 {
     [Fact]

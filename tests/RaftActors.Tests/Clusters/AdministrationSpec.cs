@@ -4,6 +4,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Clusters;
 
 /// <summary>Operators over remoting: what they may ask, and that they can be kept out.</summary>
+[Trait("Tier", "Quick")]
 public sealed class AdministrationSpec
 {
     private static readonly TimeSpan Wait = TimeSpan.FromSeconds(30);

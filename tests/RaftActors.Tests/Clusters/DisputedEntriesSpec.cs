@@ -9,6 +9,7 @@ namespace RaftActors.Tests.Clusters;
 /// Two of three members came back with old copies of their disks and have written other entries since. The third one, which has what was
 /// committed, must not throw it away.
 /// </summary>
+[Trait("Tier", "Quick")]
 public sealed class DisputedEntriesSpec
 {
     private static readonly NodeId Self = new(1);

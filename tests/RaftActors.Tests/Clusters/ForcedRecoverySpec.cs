@@ -7,6 +7,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Clusters;
 
 /// <summary>Forced recovery after a majority is lost, and quorums other than majorities. RaftAdmin needs real sockets.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ForcedRecoverySpec
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);

@@ -3,6 +3,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Clusters;
 
 /// <summary>A member that takes no part says so in its status and to its clients.</summary>
+[Trait("Tier", "Quick")]
 public sealed class HealthSpec
 {
     [Fact]

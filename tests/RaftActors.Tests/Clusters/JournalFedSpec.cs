@@ -3,6 +3,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Clusters;
 
 /// <summary>With next to no log in memory: peers, state machines and readers of single entries are served from the journal.</summary>
+[Trait("Tier", "Quick")]
 public sealed class JournalFedSpec
 {
     private const string SmallTail =

@@ -5,6 +5,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Clusters;
 
 /// <summary>What clients are told when leaders, peers or frames get lost.</summary>
+[Trait("Tier", "Quick")]
 public sealed class LeaderLossSpec
 {
     [Fact]

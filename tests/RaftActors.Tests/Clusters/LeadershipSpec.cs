@@ -5,6 +5,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Clusters;
 
 /// <summary>Only a member that can serve leads, with the default settings.</summary>
+[Trait("Tier", "Quick")]
 public sealed class LeadershipSpec
 {
     [Fact]

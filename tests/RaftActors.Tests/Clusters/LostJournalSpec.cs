@@ -3,6 +3,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Clusters;
 
 /// <summary>A node comes back with an empty journal under its old configuration.</summary>
+[Trait("Tier", "Quick")]
 public sealed class LostJournalSpec
 {
     [Fact]

@@ -7,6 +7,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Clusters;
 
 /// <summary>The status of more streams than fit into one frame.</summary>
+[Trait("Tier", "Quick")]
 [Collection(Alone.Name)]
 public sealed class ManyStreamsStatusSpec
 {

@@ -7,6 +7,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Clusters;
 
 /// <summary>Members come and go, and leadership is transferred. One test connects a new node over real sockets.</summary>
+[Trait("Tier", "Quick")]
 public sealed class MembershipSpec
 {
     private const string Patient = "catch-up-timeout = 10s";

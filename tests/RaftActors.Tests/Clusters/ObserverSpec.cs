@@ -4,6 +4,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Clusters;
 
 /// <summary>What applications hear: observers, events, callbacks of the state machine.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ObserverSpec
 {
     [Fact]

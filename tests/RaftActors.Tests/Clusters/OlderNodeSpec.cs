@@ -10,6 +10,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Clusters;
 
 /// <summary>The operator's side recognizes a node's release by the keys of its status, whatever the words of its refusals.</summary>
+[Trait("Tier", "Quick")]
 public sealed class OlderNodeSpec : IAsyncLifetime
 {
     private const string Refusal = "stream 'x' is not known or not complete";

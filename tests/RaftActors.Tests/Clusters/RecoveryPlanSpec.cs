@@ -5,6 +5,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Tests.Clusters;
 
 /// <summary>Which survivors count in the plan of a forced recovery. Member 1 has no leader; member 2 has the longer log.</summary>
+[Trait("Tier", "Quick")]
 public sealed class RecoveryPlanSpec
 {
     private static readonly StreamId Stream = new(1);

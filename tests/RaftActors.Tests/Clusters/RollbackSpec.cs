@@ -4,6 +4,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Clusters;
 
 /// <summary>A state machine that fails on some entries and says exactly which ones it has not applied.</summary>
+[Trait("Tier", "Quick")]
 public sealed class RollbackSpec
 {
     private static readonly NodeId Self = new(1);

@@ -6,6 +6,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Clusters;
 
 /// <summary>Several members of a stream behind one port (braft: a PeerId with an index).</summary>
+[Trait("Tier", "Quick")]
 public sealed class SharedAddressSpec
 {
     [Fact]

@@ -3,6 +3,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Clusters;
 
 /// <summary>Many streams share one port of each node: none receives, waits for or loses anything because of another.</summary>
+[Trait("Tier", "Quick")]
 public sealed class SharedPortStreamsSpec
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);

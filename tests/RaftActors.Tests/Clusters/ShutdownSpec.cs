@@ -7,6 +7,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Clusters;
 
 /// <summary>A member that stops costs no request without a session its result, on any member.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ShutdownSpec
 {
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(5);

@@ -10,6 +10,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Clusters;
 
 /// <summary>A stream with one member: the whole path of a write without a network.</summary>
+[Trait("Tier", "Quick")]
 public sealed class SingleNodeSpec
 {
     private static readonly NodeId Self = new(1);

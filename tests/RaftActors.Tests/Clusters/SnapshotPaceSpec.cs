@@ -4,6 +4,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Clusters;
 
 /// <summary>When snapshots are taken by themselves, how fast and to how many they are sent, and what a crash of their actor costs.</summary>
+[Trait("Tier", "Quick")]
 public sealed class SnapshotPaceSpec
 {
     private const string NoReserve = "snapshot-reserved-entries = 0";

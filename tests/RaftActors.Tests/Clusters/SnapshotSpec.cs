@@ -5,6 +5,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Clusters;
 
 /// <summary>Snapshots through the public API: taken, restarted from, sent to members that lag behind.</summary>
+[Trait("Tier", "Quick")]
 public sealed class SnapshotSpec
 {
     private const string NoReserve = "snapshot-reserved-entries = 0";

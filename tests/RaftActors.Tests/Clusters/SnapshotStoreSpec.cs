@@ -6,6 +6,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Clusters;
 
 /// <summary>Snapshots in the files of Akka's own snapshot store: failed, damaged, and sent over real sockets.</summary>
+[Trait("Tier", "Quick")]
 public sealed class SnapshotStoreSpec : IDisposable
 {
     private readonly string _folder = Path.Combine(Path.GetTempPath(), $"raft-snapshots-{Guid.NewGuid():N}");

@@ -7,6 +7,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Clusters;
 
 /// <summary>Three members: over real loopback remoting where sockets or threads matter, otherwise in virtual time.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ThreeNodeSpec
 {
     [Fact]

@@ -10,6 +10,7 @@ namespace RaftActors.Tests.Clusters;
 /// Cluster A has members 1, 2 and 3. The machine of member 3 is gone, and its address goes to a new cluster B with members 3, 4 and 5 and
 /// the same stream id. The two must never mix.
 /// </summary>
+[Trait("Tier", "Quick")]
 public sealed class TwoClustersSpec
 {
     private static readonly Config InMemory = ConfigurationFactory.ParseString(

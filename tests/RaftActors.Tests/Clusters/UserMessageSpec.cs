@@ -8,6 +8,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Clusters;
 
 /// <summary>Messages of the application from member to member: at most once, bounded, split when they are large.</summary>
+[Trait("Tier", "Quick")]
 public sealed class UserMessageSpec
 {
     [Theory]

@@ -7,6 +7,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Configuration;
 
 /// <summary>Streams that HOCON starts, and configurations that must not start.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ConfiguredStartSpec
 {
     [Fact]

@@ -8,6 +8,7 @@ namespace RaftActors.Tests.Configuration;
 /// <summary>
 /// The reader of configuration files: what it understands, and what it refuses because Akka's own parser would pass over it.
 /// </summary>
+[Trait("Tier", "Quick")]
 [Collection(Alone.Name)]
 public sealed class HoconFileSpec : IDisposable
 {

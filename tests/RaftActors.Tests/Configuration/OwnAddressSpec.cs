@@ -6,6 +6,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Configuration;
 
 /// <summary>A member whose peers cannot reach it says so when its stream starts, instead of waiting for a leader in silence.</summary>
+[Trait("Tier", "Quick")]
 public sealed class OwnAddressSpec
 {
     [Theory]

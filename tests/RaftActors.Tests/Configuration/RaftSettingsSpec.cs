@@ -5,6 +5,7 @@ using RaftActors.Configuration;
 namespace RaftActors.Tests.Configuration;
 
 /// <summary>Settings: their defaults, and that nothing unknown or impossible is ever accepted.</summary>
+[Trait("Tier", "Quick")]
 public sealed class RaftSettingsSpec
 {
     [Fact]

@@ -9,6 +9,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Configuration;
 
 /// <summary>The serializers that an actor system can be created with, so that it understands its peers before the extension is there.</summary>
+[Trait("Tier", "Quick")]
 public sealed class SerializersSpec
 {
     private static readonly TimeSpan Wait = TimeSpan.FromSeconds(30);

@@ -11,6 +11,7 @@ namespace RaftActors.Tests.Configuration;
 /// <summary>
 /// An application that adds nothing but the extension: its messages have their own serializers, anyone who else is loaded, and when.
 /// </summary>
+[Trait("Tier", "Quick")]
 public sealed class SystemDefaultsSpec
 {
     public static TheoryData<string> Orders => new() { "persistence first", "extension first", "administrator first" };

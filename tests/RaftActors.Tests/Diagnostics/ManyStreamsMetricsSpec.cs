@@ -11,6 +11,7 @@ using Xunit;
 namespace RaftActors.Tests.Diagnostics;
 
 /// <summary>The gauges over invented statuses, as OpenTelemetry's SDK exports them with its default limits, cumulatively.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ManyStreamsMetricsSpec : IDisposable
 {
     private static readonly StreamSettings Settings = new RaftSettings(RaftSettings.Reference()).StreamDefaults;

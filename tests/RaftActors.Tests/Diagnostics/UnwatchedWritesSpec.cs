@@ -10,6 +10,7 @@ namespace RaftActors.Tests.Diagnostics;
 
 /// <summary>Metrics and traces cost a write something only while somebody listens.</summary>
 /// <remarks>Its listeners are process-wide: the streams of other tests would trace their writes, and send frames about them.</remarks>
+[Trait("Tier", "Quick")]
 [Collection(Alone.Name)]
 public sealed class UnwatchedWritesSpec : IDisposable
 {

@@ -9,6 +9,7 @@ namespace RaftActors.Tests.Dispatch;
 /// Where clients go on with the answers to their writes: on threads of consensus while they are quick. What they do there must not harm
 /// anybody.
 /// </summary>
+[Trait("Tier", "Quick")]
 public sealed class ClientThreadsSpec : IAsyncLifetime
 {
     private const string Consensus = "raft-actors.dispatchers.consensus";

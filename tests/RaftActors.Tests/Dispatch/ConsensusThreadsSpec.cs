@@ -6,6 +6,7 @@ using Xunit;
 
 namespace RaftActors.Tests.Dispatch;
 
+[Trait("Tier", "Quick")]
 public sealed class ConsensusThreadsSpec : IDisposable
 {
     private static readonly TimeSpan Long = TimeSpan.FromMinutes(1);

@@ -4,6 +4,7 @@ using Xunit;
 namespace RaftActors.Tests.Dispatch;
 
 /// <summary>Which user code may run where consensus does.</summary>
+[Trait("Tier", "Quick")]
 public sealed class PaceSpec
 {
     private static readonly TimeSpan Quick = Pace.Long / 2;

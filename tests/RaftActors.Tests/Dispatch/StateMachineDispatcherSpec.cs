@@ -7,6 +7,7 @@ using Xunit;
 namespace RaftActors.Tests.Dispatch;
 
 /// <summary>Setting <c>state-machine-dispatcher</c>: which threads run a state machine.</summary>
+[Trait("Tier", "Quick")]
 public sealed class StateMachineDispatcherSpec
 {
     private static readonly NodeId Self = new(1);

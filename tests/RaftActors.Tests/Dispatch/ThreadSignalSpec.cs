@@ -4,6 +4,7 @@ using Xunit;
 
 namespace RaftActors.Tests.Dispatch;
 
+[Trait("Tier", "Quick")]
 public sealed class ThreadSignalSpec
 {
     [Fact]

@@ -5,6 +5,7 @@ using RaftActors.Internal.NodeServices;
 
 namespace RaftActors.Tests.Dispatch;
 
+[Trait("Tier", "Quick")]
 public sealed class UrgentMailboxSpec() : Akka.TestKit.Xunit2.TestKit(
     Akka.Configuration.ConfigurationFactory.ParseString($"{NodeEnvironment.Consensus}.max-threads = 1").WithFallback(RaftSettings.Reference()))
 {

@@ -12,6 +12,7 @@ namespace RaftActors.Tests.Formats;
 /// <summary>
 /// What is compressed comes back as it was; what does not shrink stays as it is; damage is noticed; old samples are read.
 /// </summary>
+[Trait("Tier", "Quick")]
 public sealed class CompressionSpec : Akka.TestKit.Xunit2.TestKit
 {
     private const int Most = 1 << 20;

@@ -13,6 +13,7 @@ namespace RaftActors.Tests.Formats;
 /// <summary>
 /// One sample of everything that goes over the wire, as bytes in FrozenBytes.txt. Nodes of different versions talk to each other: a line in that file never changes, and what is new gets a line of its own.
 /// </summary>
+[Trait("Tier", "Quick")]
 public sealed class FrozenBytesSpec : Akka.TestKit.Xunit2.TestKit
 {
     private static readonly NodeId From = new(1);

@@ -5,6 +5,7 @@ using RaftActors.Internal.Snapshots;
 namespace RaftActors.Tests.Formats;
 
 /// <summary>The snapshot section with the commands that readers hold. The sample must never change.</summary>
+[Trait("Tier", "Quick")]
 public sealed class HeldCommandsFormatSpec
 {
     private const string Sample =

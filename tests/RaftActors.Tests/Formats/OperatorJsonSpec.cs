@@ -4,6 +4,7 @@ using RaftActors.Administration;
 namespace RaftActors.Tests.Formats;
 
 /// <summary>Statuses and operators' answers as release 0.4.0 writes them. The samples have single quotes in place of double ones.</summary>
+[Trait("Tier", "Quick")]
 public sealed class OperatorJsonSpec
 {
     private const string Status =

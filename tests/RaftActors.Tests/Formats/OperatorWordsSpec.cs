@@ -5,6 +5,7 @@ namespace RaftActors.Tests.Formats;
 /// <summary>
 /// Requests of operators between nodes, perhaps of two versions: what is written is read, and the words of older versions stay.
 /// </summary>
+[Trait("Tier", "Quick")]
 public sealed class OperatorWordsSpec
 {
     private static readonly Member Four = new(new NodeId(4), MemberKind.Voter, "host:4053");

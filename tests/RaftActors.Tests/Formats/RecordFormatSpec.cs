@@ -10,6 +10,7 @@ using RaftActors.Tests.Tables;
 namespace RaftActors.Tests.Formats;
 
 /// <summary>The runtime's records in the store of a state on disk, as release 0.4.0 writes them. Never change a sample.</summary>
+[Trait("Tier", "Quick")]
 public sealed class RecordFormatSpec
 {
     private const string Zero = "0000000000000000";

@@ -15,6 +15,7 @@ using RaftActors.Remoting;
 namespace RaftActors.Tests.Formats;
 
 /// <summary>Frozen bytes of versions, skipped entries, state hashes and rebuilds.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ReplicaFormatSpec
 {
     private const string N1 = "0100000000000000";

@@ -4,6 +4,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Formats;
 
 /// <summary>What an application returns from a web endpoint without a thought: System.Text.Json writes it and reads it again.</summary>
+[Trait("Tier", "Quick")]
 public sealed class SystemTextJsonSpec
 {
     public static TheoryData<string, object> Numbers => new()

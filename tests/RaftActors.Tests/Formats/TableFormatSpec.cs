@@ -12,6 +12,7 @@ using RaftActors.Internal.TypedMachines;
 namespace RaftActors.Tests.Formats;
 
 /// <summary>Frozen bytes of time, timers, idempotency keys and named readers.</summary>
+[Trait("Tier", "Quick")]
 public sealed class TableFormatSpec
 {
     private const string N1 = "0100000000000000";

@@ -7,6 +7,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Tests.Formats;
 
 /// <summary>Frozen bytes of the record that a member has diverged.</summary>
+[Trait("Tier", "Quick")]
 public sealed class VerdictFormatSpec
 {
     private static readonly byte[] Frozen = Convert.FromHexString("01000000" + "0700000000000000" + "0900000000000000" + "02000000C3BC");

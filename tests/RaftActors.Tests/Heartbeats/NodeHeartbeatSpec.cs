@@ -7,6 +7,7 @@ using RaftActors.Tests.Deployments;
 namespace RaftActors.Tests.Heartbeats;
 
 /// <summary>Nodes that share several active streams, with the default settings.</summary>
+[Trait("Tier", "Quick")]
 public sealed class NodeHeartbeatSpec : IDisposable
 {
     private const int Seconds = 10;

@@ -6,6 +6,7 @@ using RaftActors.Remoting;
 namespace RaftActors.Tests.Persistence;
 
 /// <summary>The byte forms of the founding record, frozen.</summary>
+[Trait("Tier", "Quick")]
 public sealed class FoundingFormatSpec
 {
     private const string Incarnation = "0100000007000000000000000200000003130000000101000100000000000000000300683a3100001491cd19";

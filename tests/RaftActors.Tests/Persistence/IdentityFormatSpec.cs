@@ -9,6 +9,7 @@ namespace RaftActors.Tests.Persistence;
 /// The identity of a stream stands in bytes of journals and frames that older versions write as 0 and do not look at: frozen bytes, and old
 /// ones mean that nothing is said.
 /// </summary>
+[Trait("Tier", "Quick")]
 public sealed class IdentityFormatSpec : Akka.TestKit.Xunit2.TestKit
 {
     private const string FrozenTerm = "011cf0a3080000000000000003000000a5f967ff";

@@ -6,6 +6,7 @@ using RaftActors.Remoting;
 namespace RaftActors.Tests.Persistence;
 
 /// <summary>The byte forms of incarnations, frozen.</summary>
+[Trait("Tier", "Quick")]
 public sealed class IncarnationFormatSpec : Akka.TestKit.Xunit2.TestKit
 {
     private const ulong Own = 0x1122334455667788;

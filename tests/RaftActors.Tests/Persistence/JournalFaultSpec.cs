@@ -9,6 +9,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Persistence;
 
 /// <summary>A journal that fails or rejects: the node stops, says why, acknowledges nothing more, and a restart recovers.</summary>
+[Trait("Tier", "Quick")]
 public sealed class JournalFaultSpec : FailingJournalTestKit
 {
     private static readonly NodeId Self = new(1);

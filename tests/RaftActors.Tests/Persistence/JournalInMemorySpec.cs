@@ -6,6 +6,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Persistence;
 
 /// <summary>A node whose streams are gone when it ends says so, before somebody finds out.</summary>
+[Trait("Tier", "Quick")]
 public sealed class JournalInMemorySpec
 {
     [Fact]

@@ -3,6 +3,7 @@ using RaftActors.Internal.MemberState;
 namespace RaftActors.Tests.Persistence;
 
 /// <summary>Whose journal it is, by who has written into it.</summary>
+[Trait("Tier", "Quick")]
 public sealed class JournalOwnerSpec
 {
     private static readonly string Ours = PersistenceIds.Of(new StreamId(1), new NodeId(11));

@@ -3,6 +3,7 @@ using RaftActors.Internal.Log;
 namespace RaftActors.Tests.Persistence;
 
 /// <summary>A start reads its journal in pages of few bytes, and misses nothing.</summary>
+[Trait("Tier", "Quick")]
 public sealed class JournalPagesSpec
 {
     [Theory]

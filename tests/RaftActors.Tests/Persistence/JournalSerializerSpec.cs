@@ -5,6 +5,7 @@ using RaftActors.Remoting;
 namespace RaftActors.Tests.Persistence;
 
 /// <summary>Journal events and client messages: frozen bytes, and damaged bytes are recognized.</summary>
+[Trait("Tier", "Quick")]
 public sealed class JournalSerializerSpec : Akka.TestKit.Xunit2.TestKit
 {
     private readonly JournalSerializer _journal;

@@ -5,6 +5,7 @@ using RaftActors.Internal.NodeServices;
 namespace RaftActors.Tests.Persistence;
 
 /// <summary>What the write-ahead log can take from the streams of a node, and when it is told to.</summary>
+[Trait("Tier", "Quick")]
 public sealed class JournalTailSpec
 {
     private readonly Inbox _journal = new();

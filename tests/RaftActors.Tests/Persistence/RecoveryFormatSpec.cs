@@ -6,6 +6,7 @@ using RaftActors.Remoting;
 namespace RaftActors.Tests.Persistence;
 
 /// <summary>What a forced recovery leaves in journals and on the wire: frozen bytes, and damaged bytes are recognized.</summary>
+[Trait("Tier", "Quick")]
 public sealed class RecoveryFormatSpec : Akka.TestKit.Xunit2.TestKit
 {
     private const string FrozenTerm = "0100000008000000000000000300000003000000010000000700000000000000f4bbd234";

@@ -6,6 +6,7 @@ using RaftActors.Remoting;
 namespace RaftActors.Tests.Persistence;
 
 /// <summary>What snapshots leave in the journal, in the snapshot store and on the wire: frozen bytes, and damaged bytes are recognized.</summary>
+[Trait("Tier", "Quick")]
 public sealed class SnapshotFormatSpec : Akka.TestKit.Xunit2.TestKit
 {
     private const string FrozenCompaction = "01000000020000000000000009000000000000000100000000000000050000000000000003000000000000000c00000000000000040000000000000001000000130000000101000100000000000000000300613a3100007c8a0e2b";

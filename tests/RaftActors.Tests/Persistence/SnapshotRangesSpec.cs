@@ -6,6 +6,7 @@ using RaftActors.Persistence;
 namespace RaftActors.Tests.Persistence;
 
 /// <summary>Snapshots after a gap have indexes that do not fit into a sequence number.</summary>
+[Trait("Tier", "Quick")]
 public sealed class SnapshotRangesSpec
 {
     private static readonly LogIndex[] Indexes = [new(10), new(1L << 42), new((1L << 42) + 1), new(1L << 46), new((1L << 53) + 5)];

@@ -6,6 +6,7 @@ using RaftActors.Persistence;
 namespace RaftActors.Tests.Persistence;
 
 /// <summary>Snapshots in a store that knows only the upper ends of what it is asked for, as the one of Akka.Persistence.Sql.</summary>
+[Trait("Tier", "Quick")]
 public sealed class SnapshotStorageSpec
 {
     private static readonly LogIndex Older = new(10);

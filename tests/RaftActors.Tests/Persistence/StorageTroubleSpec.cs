@@ -5,6 +5,7 @@ using RaftActors.Internal.Snapshots;
 namespace RaftActors.Tests.Persistence;
 
 /// <summary>File systems, SQLite and PostgreSQL each have their own words for the same trouble.</summary>
+[Trait("Tier", "Quick")]
 public sealed class StorageTroubleSpec
 {
     public static TheoryData<Exception, string> Troubles => new()

@@ -12,6 +12,7 @@ using RaftActors.Remoting;
 namespace RaftActors.Tests.Remoting;
 
 /// <summary>The parts of the transport adapter that need no network.</summary>
+[Trait("Tier", "Quick")]
 public sealed class AdapterPartsSpec
 {
     private const string Raft = "akka.tcp://s@node:1/user/raft";

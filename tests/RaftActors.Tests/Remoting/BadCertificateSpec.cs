@@ -11,6 +11,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Tests.Remoting;
 
 /// <summary>One peer whose TLS handshake fails must not end a healthy node, as it does with Akka.Remote's own transport.</summary>
+[Trait("Tier", "Quick")]
 public sealed class BadCertificateSpec : IAsyncLifetime
 {
     private readonly InProcessCluster _cluster = new(3);

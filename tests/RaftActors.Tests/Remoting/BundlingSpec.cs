@@ -9,6 +9,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Remoting;
 
 /// <summary>Who gets bundles, over real loopback remoting, while the other node is upgraded and taken back.</summary>
+[Trait("Tier", "Quick")]
 public sealed class BundlingSpec
 {
     private const int Streams = 50;

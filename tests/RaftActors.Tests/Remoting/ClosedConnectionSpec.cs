@@ -8,6 +8,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Tests.Remoting;
 
 /// <summary>A peer closes a connection at once, as it does when it refuses a certificate or is stopping.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ClosedConnectionSpec
 {
     [Fact]

@@ -9,6 +9,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Tests.Remoting;
 
 /// <summary>Streams that start at the same time share one bundler for a node, since only the last one opened is ever switched on.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ConcurrentConnectSpec
 {
     // Nothing is sent, so nobody dials it.

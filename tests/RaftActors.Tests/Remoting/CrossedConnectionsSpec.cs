@@ -10,6 +10,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Tests.Remoting;
 
 /// <summary>The race that <see cref="ReturningNodeSpec"/> hits by chance, brought about on purpose.</summary>
+[Trait("Tier", "Quick")]
 public sealed class CrossedConnectionsSpec
 {
     [Theory]

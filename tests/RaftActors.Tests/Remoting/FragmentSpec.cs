@@ -4,6 +4,7 @@ using RaftActors.Remoting;
 namespace RaftActors.Tests.Remoting;
 
 /// <summary>Frames that are larger than the transport's.</summary>
+[Trait("Tier", "Quick")]
 public sealed class FragmentSpec
 {
     private const int MaxMessage = 100_000;

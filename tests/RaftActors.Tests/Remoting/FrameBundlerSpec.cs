@@ -7,6 +7,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Remoting;
 
 /// <summary>Small frames to one node go together, and nothing is lost, changed or overtaken by that.</summary>
+[Trait("Tier", "Quick")]
 public sealed class FrameBundlerSpec
 {
     private const int MaxFrame = 2000;

@@ -9,6 +9,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Remoting;
 
 /// <summary>What is normal while nodes and streams start and stop becomes a warning only when it lasts. In virtual time.</summary>
+[Trait("Tier", "Quick")]
 public sealed class LastingProblemsSpec()
     : Akka.TestKit.Xunit2.TestKit(ConfigurationFactory.ParseString("akka.loglevel = WARNING").WithFallback(TestConfig.TimeStandsStill))
 {

@@ -7,6 +7,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Remoting;
 
 /// <summary>The frames between members: frozen bytes, both header forms, and nothing damaged is ever believed.</summary>
+[Trait("Tier", "Quick")]
 public sealed class PeerFrameSpec
 {
     private static readonly NodeId From = new(1);

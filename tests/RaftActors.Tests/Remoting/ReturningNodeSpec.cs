@@ -5,6 +5,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Tests.Remoting;
 
 /// <summary>A node that comes back as a new process while the others try to reach it.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ReturningNodeSpec
 {
     private const int Returns = 40;

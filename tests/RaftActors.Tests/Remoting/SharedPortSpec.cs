@@ -10,6 +10,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Remoting;
 
 /// <summary>A node that is started twice must not share its port.</summary>
+[Trait("Tier", "Quick")]
 public sealed class SharedPortSpec
 {
     [Fact]

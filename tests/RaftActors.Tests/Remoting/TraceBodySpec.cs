@@ -5,6 +5,7 @@ using RaftActors.Remoting;
 namespace RaftActors.Tests.Remoting;
 
 /// <summary>What members tell each other of traces.</summary>
+[Trait("Tier", "Quick")]
 public sealed class TraceBodySpec
 {
     private static readonly ActivityContext Context = new(

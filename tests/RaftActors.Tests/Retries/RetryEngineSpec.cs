@@ -4,6 +4,7 @@ using RaftActors.Internal.Retries;
 namespace RaftActors.Tests.Retries;
 
 /// <summary>Whom a client asks next, and how long it waits: a dead leader must not use up the time of a call.</summary>
+[Trait("Tier", "Quick")]
 public sealed class RetryEngineSpec
 {
     private static readonly Address A = At("a"), B = At("b"), C = At("c"), Elsewhere = At("client");

@@ -4,6 +4,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Retries;
 
 /// <summary>The retry engine against members that lose, delay and refuse what they get. RAFT_SEED repeats a run.</summary>
+[Trait("Tier", "Quick")]
 public sealed class RetryPropertySpec
 {
     private const int Runs = 400;

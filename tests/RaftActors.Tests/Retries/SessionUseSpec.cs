@@ -3,6 +3,7 @@ using RaftActors.Internal.Retries;
 namespace RaftActors.Tests.Retries;
 
 /// <summary>When a client opens a session, and when it does without.</summary>
+[Trait("Tier", "Quick")]
 public sealed class SessionUseSpec
 {
     private static readonly ProposalCommitted Applied = new(new(1), new(1), default);

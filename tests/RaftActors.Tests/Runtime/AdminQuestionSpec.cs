@@ -7,6 +7,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Runtime;
 
 /// <summary>Who asks a node for a change that takes long hears at once that nobody will answer, in virtual time.</summary>
+[Trait("Tier", "Quick")]
 public sealed class AdminQuestionSpec : Akka.TestKit.Xunit2.TestKit
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);

@@ -8,6 +8,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Runtime;
 
 /// <summary>Taking a proposal back: certain while it waits in a queue, too late when a log may have it.</summary>
+[Trait("Tier", "Quick")]
 public sealed class CancellationSpec
 {
     private static readonly ProposeOptions Patient = new() { Timeout = TimeSpan.FromMinutes(1) };

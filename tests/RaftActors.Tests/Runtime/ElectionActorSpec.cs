@@ -8,6 +8,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Runtime;
 
 /// <summary>The protocol's timers and vote rounds, in virtual time.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ElectionActorSpec : Akka.TestKit.Xunit2.TestKit
 {
     private static readonly RequestVote Request = new(new Term(4), EntryId.Zero, PreVote: true);

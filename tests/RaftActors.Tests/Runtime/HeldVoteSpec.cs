@@ -3,6 +3,7 @@ using RaftActors.TestKit;
 
 namespace RaftActors.Tests.Runtime;
 
+[Trait("Tier", "Quick")]
 public sealed class HeldVoteSpec
 {
     [Fact]

@@ -2,6 +2,7 @@ using RaftActors.Features.Readers;
 
 namespace RaftActors.Tests.Runtime;
 
+[Trait("Tier", "Quick")]
 public sealed class IneffectiveEntriesSpec
 {
     // Views share the list's array, and the node reads them while the state machine's actor continues.

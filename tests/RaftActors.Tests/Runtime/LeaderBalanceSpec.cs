@@ -9,6 +9,7 @@ using Xunit;
 namespace RaftActors.Tests.Runtime;
 
 /// <summary>Which streams a node hands over, with three nodes that look in turns.</summary>
+[Trait("Tier", "Quick")]
 public sealed class LeaderBalanceSpec
 {
     private static readonly NodeId[] Nodes = [new(1), new(2), new(3)];

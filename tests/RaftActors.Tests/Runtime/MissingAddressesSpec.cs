@@ -3,6 +3,7 @@ using Xunit;
 
 namespace RaftActors.Tests.Runtime;
 
+[Trait("Tier", "Quick")]
 public sealed class MissingAddressesSpec
 {
     [Fact]

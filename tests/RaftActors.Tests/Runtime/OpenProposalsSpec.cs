@@ -3,6 +3,7 @@ using Xunit;
 
 namespace RaftActors.Tests.Runtime;
 
+[Trait("Tier", "Quick")]
 public sealed class OpenProposalsSpec
 {
     private static readonly Term First = new(1);

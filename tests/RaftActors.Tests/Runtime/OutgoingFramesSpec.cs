@@ -6,6 +6,7 @@ using Xunit;
 namespace RaftActors.Tests.Runtime;
 
 /// <summary>The window of fragments to one peer, and the order of frames around it.</summary>
+[Trait("Tier", "Quick")]
 public sealed class OutgoingFramesSpec
 {
     private const int MaxBytes = 10;

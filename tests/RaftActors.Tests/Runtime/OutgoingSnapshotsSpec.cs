@@ -4,6 +4,7 @@ using Xunit;
 namespace RaftActors.Tests.Runtime;
 
 /// <summary>Whose turn it is to get a snapshot, and when the next block may go.</summary>
+[Trait("Tier", "Quick")]
 public sealed class OutgoingSnapshotsSpec
 {
     private static readonly NodeId Two = new(2);

@@ -5,6 +5,7 @@ using Xunit;
 namespace RaftActors.Tests.Runtime;
 
 /// <summary>What a leader keeps of the proposals that a peer has forwarded.</summary>
+[Trait("Tier", "Quick")]
 public sealed class PeersProposalsSpec
 {
     private readonly TokenWindow _seen = new();

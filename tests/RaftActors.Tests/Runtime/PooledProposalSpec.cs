@@ -5,6 +5,7 @@ using Xunit;
 namespace RaftActors.Tests.Runtime;
 
 /// <summary>Proposals that are used again: never while anybody may still hold them, and nothing of one use reaches the next.</summary>
+[Trait("Tier", "Quick")]
 public sealed class PooledProposalSpec
 {
     private static readonly LogIndex One = new(1);

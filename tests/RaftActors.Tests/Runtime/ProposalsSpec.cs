@@ -12,6 +12,7 @@ using Xunit;
 namespace RaftActors.Tests.Runtime;
 
 /// <summary>The way of proposals through a node, without actors: from their arrival into the log, to another leader, or aside.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ProposalsSpec : IChannelHost
 {
     private readonly Dictionary<NodeId, Mailbox> _peers = [];

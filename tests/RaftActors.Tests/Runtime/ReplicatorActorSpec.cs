@@ -14,6 +14,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Runtime;
 
 /// <summary>The channel to one peer: order, fragments, pauses, and what it does with what comes in.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ReplicatorActorSpec : Akka.TestKit.Xunit2.TestKit
 {
     private const int MaxFrame = 1024;

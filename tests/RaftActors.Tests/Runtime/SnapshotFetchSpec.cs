@@ -13,6 +13,7 @@ using RaftActors.Internal.Wire;
 namespace RaftActors.Tests.Runtime;
 
 /// <summary>The snapshot actor copies a snapshot from another member, in virtual time. The test actor is its node.</summary>
+[Trait("Tier", "Quick")]
 public sealed class SnapshotFetchSpec : Akka.TestKit.Xunit2.TestKit
 {
     private static readonly NodeId Source = new(2);

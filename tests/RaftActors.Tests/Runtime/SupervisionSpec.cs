@@ -6,6 +6,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Runtime;
 
 /// <summary>What becomes of a stream when one of its actors ends or throws.</summary>
+[Trait("Tier", "Quick")]
 public sealed class SupervisionSpec
 {
     private static readonly NodeId Self = new(1);

@@ -4,6 +4,7 @@ using Xunit;
 namespace RaftActors.Tests.Runtime;
 
 /// <summary>How late timers come, as status tells it.</summary>
+[Trait("Tier", "Quick")]
 public sealed class TimerLagSpec
 {
     private static readonly TimeSpan Start = TimeSpan.FromHours(1);

@@ -9,6 +9,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Runtime;
 
 /// <summary>The node's mailbox: control before clients, order within each, and nobody forgotten in it.</summary>
+[Trait("Tier", "Quick")]
 public sealed class TwoLaneMailboxSpec : Akka.TestKit.Xunit2.TestKit
 {
     public TwoLaneMailboxSpec()

@@ -4,6 +4,7 @@ using RaftActors.Remoting;
 namespace RaftActors.Tests.Sessions;
 
 /// <summary>The bytes of the batches between clients and nodes. The samples are frozen: later releases must read and write them.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ClientBatchSpec
 {
     private const string Requests = "050000000000000003000000"

@@ -13,6 +13,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Tests.Sessions;
 
 /// <summary>The frames that the clients of one process send, as a stand-in for a node sees them. It echoes every command.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ClientLinksSpec : IAsyncLifetime
 {
     private readonly InProcessCluster _cluster = new(1);

@@ -7,6 +7,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Sessions;
 
 /// <summary>Client sessions through the public API. The tests of concurrent callers and of a blocked thread run in real time.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ClientSessionSpec
 {
     [Fact]

@@ -6,6 +6,7 @@ using RaftActors.Remoting;
 namespace RaftActors.Tests.Sessions;
 
 /// <summary>What sessions leave on the wire and in snapshots: frozen bytes.</summary>
+[Trait("Tier", "Quick")]
 public sealed class SessionFrameSpec : Akka.TestKit.Xunit2.TestKit
 {
     private const string Plain = "0500000000000000" + "0600000000000000" + "01" + "d007000000000000" + "616263";

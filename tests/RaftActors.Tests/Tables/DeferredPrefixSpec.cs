@@ -8,6 +8,7 @@ using RaftActors.Persistence;
 namespace RaftActors.Tests.Tables;
 
 /// <summary>The tables of a state in memory are captured in turn with the commands, and encoded while those go on.</summary>
+[Trait("Tier", "Quick")]
 public sealed class DeferredPrefixSpec
 {
     private const int BlockBytes = 1000;

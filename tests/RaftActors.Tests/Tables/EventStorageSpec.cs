@@ -6,6 +6,7 @@ using RaftActors.Internal.Readers;
 namespace RaftActors.Tests.Tables;
 
 /// <summary>What a member keeps of its events, in memory and on disk. Never change a sample.</summary>
+[Trait("Tier", "Quick")]
 public sealed class EventStorageSpec
 {
     private const string Events = "01AB" + "02CDEF";

@@ -4,6 +4,7 @@ using RaftActors.Features.Tables;
 namespace RaftActors.Tests.Tables;
 
 /// <summary>Keys on disk whose index has many generations, which are small here.</summary>
+[Trait("Tier", "Quick")]
 public sealed class KeyGenerationsSpec
 {
     private readonly MemoryRecords _records = new();

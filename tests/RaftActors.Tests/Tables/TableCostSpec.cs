@@ -9,6 +9,7 @@ using RaftActors.Features.Timers;
 namespace RaftActors.Tests.Tables;
 
 /// <summary>On disk, the work for a batch or a start does not grow with the tables, and garbage does not pile up.</summary>
+[Trait("Tier", "Quick")]
 public sealed class TableCostSpec
 {
     private const int Many = 10_000;

@@ -4,6 +4,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Typed;
 
 /// <summary>A callback that waits for its own stream is named as the mistake. Real time, because a thread has to block.</summary>
+[Trait("Tier", "Quick")]
 public sealed class BlockingCallbackSpec() : Akka.TestKit.Xunit2.TestKit(TestConfig.Fast)
 {
     private const string Mistake = "callback blocked on a proposal";

@@ -7,6 +7,7 @@ using RaftActors.Tests.Values;
 namespace RaftActors.Tests.Typed;
 
 /// <summary>Which commands of today's build repeat a stored one. Stored commands are given as an earlier build wrote them.</summary>
+[Trait("Tier", "Quick")]
 public sealed class KeyedCommandSpec(Codecs codecs) : IClassFixture<Codecs>
 {
     private const string Repeated = "repeated";

@@ -9,6 +9,7 @@ using RaftActors.TestKit;
 namespace RaftActors.Tests.Typed;
 
 /// <summary>A state that is large enough to be encoded on a thread of its own.</summary>
+[Trait("Tier", "Quick")]
 public sealed class LargeStateSpec
 {
     private const int Shelves = 10_000;

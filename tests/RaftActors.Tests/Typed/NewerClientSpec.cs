@@ -9,6 +9,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Typed;
 
 /// <summary>A client of the next build, on a node without a replica, while every member still runs the previous one.</summary>
+[Trait("Tier", "Quick")]
 public sealed class NewerClientSpec
 {
     private static readonly Schema Finalized = new(0, Schema.NoState, [new("Shop", "Takings", 0, [], [("Times", "Int32")])]);

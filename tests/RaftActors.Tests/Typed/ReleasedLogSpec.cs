@@ -4,6 +4,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Typed;
 
 /// <summary>A leader knows that a reader is released when its client does. Real time, because a thread has to block.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ReleasedLogSpec() : Akka.TestKit.Xunit2.TestKit(Settings.WithFallback(TestConfig.Fast))
 {
     private const int Slow = -1;

@@ -7,6 +7,7 @@ using RaftActors.Tests.Values;
 namespace RaftActors.Tests.Typed;
 
 /// <summary>A member without the caller encodes exactly those results whose encoding can run the application's code.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ResultEvaluationSpec(Codecs codecs) : IClassFixture<Codecs>
 {
     private byte[] Current => codecs.Encode(1);

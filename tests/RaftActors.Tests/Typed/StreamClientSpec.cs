@@ -7,6 +7,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Typed;
 
 /// <summary>Commands by way of an actor, from a node that holds no member of the stream.</summary>
+[Trait("Tier", "Quick")]
 public sealed class StreamClientSpec : IAsyncLifetime
 {
     private readonly StreamId _stream = TestConfig.NewStream();

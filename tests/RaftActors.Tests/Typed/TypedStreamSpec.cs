@@ -6,6 +6,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Typed;
 
 /// <summary>Commands, results, queries and snapshots as objects.</summary>
+[Trait("Tier", "Quick")]
 public sealed class TypedStreamSpec : IAsyncLifetime
 {
     private readonly StreamId _stream = TestConfig.NewStream();

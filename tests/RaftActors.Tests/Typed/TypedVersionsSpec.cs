@@ -5,6 +5,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Typed;
 
 /// <summary>What a typed stream has stored outlives the version of the application that wrote it.</summary>
+[Trait("Tier", "Quick")]
 public sealed class TypedVersionsSpec
 {
     private readonly StreamId _stream = TestConfig.NewStream();

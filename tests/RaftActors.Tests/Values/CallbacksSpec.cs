@@ -4,6 +4,7 @@ using RaftActors.Internal.TypedMachines;
 namespace RaftActors.Tests.Values;
 
 /// <summary>Serialization callbacks carry and rebuild what is excluded, and never make the states of members differ.</summary>
+[Trait("Tier", "Quick")]
 public sealed class CallbacksSpec(Codecs codecs) : IClassFixture<Codecs>
 {
     [Fact]

@@ -18,6 +18,7 @@ namespace RaftActors.Tests.Values;
 /// A captured state gives the bytes, digest and refusals that encoding it at once gives, whatever happens to it afterwards.
 /// <see cref="Codecs.Copies"/> compares the two for all other samples.
 /// </summary>
+[Trait("Tier", "Quick")]
 public sealed class CapturedStateSpec(Codecs codecs) : IClassFixture<Codecs>
 {
     private const int Many = 3000;

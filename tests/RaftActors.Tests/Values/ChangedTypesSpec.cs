@@ -5,6 +5,7 @@ using RaftActors.Internal.Values;
 namespace RaftActors.Tests.Values;
 
 /// <summary>Stored data outlives the declarations that wrote it.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ChangedTypesSpec(Codecs codecs) : IClassFixture<Codecs>
 {
     private interface IShopCommand;

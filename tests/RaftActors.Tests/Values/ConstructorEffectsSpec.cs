@@ -7,6 +7,7 @@ using System.Text.RegularExpressions;
 namespace RaftActors.Tests.Values;
 
 /// <summary>The application's code that runs while stored data is read cannot change other stored objects.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ConstructorEffectsSpec(Codecs codecs) : IClassFixture<Codecs>
 {
     [Theory]

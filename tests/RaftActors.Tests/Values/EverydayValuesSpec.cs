@@ -15,6 +15,7 @@ using RaftActors.Internal.Values;
 namespace RaftActors.Tests.Values;
 
 /// <summary>Idioms of application code whose meaning is more than their fields: enumeration classes, list nodes, events.</summary>
+[Trait("Tier", "Quick")]
 public sealed class EverydayValuesSpec(Codecs codecs) : IClassFixture<Codecs>
 {
     [Fact]

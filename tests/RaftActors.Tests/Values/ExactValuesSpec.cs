@@ -17,6 +17,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Tests.Values;
 
 /// <summary>Ordinary C# arrives unchanged as a command, query, result, answer and snapshot.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ExactValuesSpec(Codecs codecs) : IClassFixture<Codecs>
 {
     [Fact]

@@ -7,6 +7,7 @@ using RaftActors.Internal.Versions;
 namespace RaftActors.Tests.Values;
 
 /// <summary>What a new build writes while the schema of an old one is finalized.</summary>
+[Trait("Tier", "Quick")]
 public sealed class FinalizedFormSpec(Codecs codecs) : IClassFixture<Codecs>
 {
     private const string Frozen = "010700000000000000000323303F01010453686F700203506179000100010306416D6F756E740405496E743332";

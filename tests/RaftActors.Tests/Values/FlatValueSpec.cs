@@ -6,6 +6,7 @@ using Xunit.Abstractions;
 namespace RaftActors.Tests.Values;
 
 /// <summary>The shortcut for scalars and objects of scalars must never disagree with the reader.</summary>
+[Trait("Tier", "Quick")]
 public sealed class FlatValueSpec(Codecs codecs, ITestOutputHelper output) : IClassFixture<Codecs>
 {
     private const int Seed = 38;

@@ -6,6 +6,7 @@ using RaftActors.Internal.Values.Shapes;
 namespace RaftActors.Tests.Values;
 
 /// <summary>The typed format as it was released. If this fails, stored data has become unreadable: do not change the sample.</summary>
+[Trait("Tier", "Quick")]
 public sealed class FrozenValuesSpec(Codecs codecs) : IClassFixture<Codecs>
 {
     [Fact]

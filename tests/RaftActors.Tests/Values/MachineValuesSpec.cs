@@ -7,6 +7,7 @@ using RaftActors.Internal.Values;
 namespace RaftActors.Tests.Values;
 
 /// <summary>A follower gets what the proposer had, whatever cultures and time zones its machine has; or the value is refused.</summary>
+[Trait("Tier", "Quick")]
 public sealed class MachineValuesSpec(Codecs codecs) : IClassFixture<Codecs>
 {
     private static readonly TimeZoneInfo Berlin = TimeZoneInfo.FindSystemTimeZoneById("Europe/Berlin");

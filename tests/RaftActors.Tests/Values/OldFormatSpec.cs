@@ -5,6 +5,7 @@ using RaftActors.Internal.Values;
 namespace RaftActors.Tests.Values;
 
 /// <summary>The format of release 0.2.0: its data, its clients, and its nodes during an upgrade.</summary>
+[Trait("Tier", "Quick")]
 public sealed class OldFormatSpec(Codecs codecs) : IClassFixture<Codecs>
 {
     [Fact]

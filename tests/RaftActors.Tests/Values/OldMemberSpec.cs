@@ -6,6 +6,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Values;
 
 /// <summary>A new stream client talks to a stand-in for a node of release 0.2.0, which echoes what it can read.</summary>
+[Trait("Tier", "Quick")]
 public sealed class OldMemberSpec
 {
     [Fact]

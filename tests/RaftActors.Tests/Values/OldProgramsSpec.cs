@@ -9,6 +9,7 @@ using RaftActors.TestKit;
 namespace RaftActors.Tests.Values;
 
 /// <summary>Programs of release 0.2.0 run unchanged, although that release stored less and refused nothing at the start.</summary>
+[Trait("Tier", "Quick")]
 public sealed class OldProgramsSpec(Codecs codecs) : IClassFixture<Codecs>
 {
     private interface IOldCommand;

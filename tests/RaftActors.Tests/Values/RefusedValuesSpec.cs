@@ -8,6 +8,7 @@ using RaftActors.Tests.Typed;
 namespace RaftActors.Tests.Values;
 
 /// <summary>What cannot arrive unchanged is refused, and bytes create nothing but the application's data.</summary>
+[Trait("Tier", "Quick")]
 public sealed class RefusedValuesSpec(Codecs codecs) : IClassFixture<Codecs>
 {
     private interface IJob;

@@ -8,6 +8,7 @@ using RaftActors.TestKit;
 namespace RaftActors.Tests.Values;
 
 /// <summary>The serializer has an assembly of its own, and neither applications nor stored names can tell.</summary>
+[Trait("Tier", "Quick")]
 public sealed class SerializerAssemblySpec
 {
     [Theory]

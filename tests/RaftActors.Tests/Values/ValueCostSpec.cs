@@ -9,7 +9,6 @@ namespace RaftActors.Tests.Values;
 
 /// <summary>Bounds what the codec allocates, and prints the times that docs/SERIALIZATION.md quotes.</summary>
 [Collection(Alone.Name)]
-[Trait("Tier", "Full")]
 public sealed class ValueCostSpec(Codecs codecs, ITestOutputHelper output) : IClassFixture<Codecs>
 {
     [Fact]

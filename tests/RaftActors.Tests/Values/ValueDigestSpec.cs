@@ -8,6 +8,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Tests.Values;
 
 /// <summary>Healthy members have the same digest; members that differ do not.</summary>
+[Trait("Tier", "Quick")]
 public sealed class ValueDigestSpec(Codecs codecs) : IClassFixture<Codecs>
 {
     [Fact]
