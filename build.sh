@@ -12,7 +12,7 @@ targets() {
   ./build.sh test     the quick tests; closes with the slowest classes and 'N passed, N failed, N skipped'
                       --all (also real processes, packages, upgrades and examples)
                       --extended (instead, long seed runs, other runtimes and older releases; with --all, everything)
-                      --project=NAME (part of a project's name) --filter=EXPRESSION (as in dotnet test): these imply --all
+                      --project=NAME (part of a project's name) --filter=EXPRESSION (as in dotnet test): not only quick tests
                       --jobs=N (projects at once; the default is one more than there are cores)
   ./build.sh demo     the main job: three processes, real input, kill -9 of the leader, nothing lost
                       --fresh=true (throw away the data of former runs)
@@ -25,7 +25,7 @@ targets() {
                       --suffix=TEXT (a preview: 0.5.0-TEXT) --no-build (pack what the last build has compiled)
   ./build.sh docs     the API reference, built with docfx, under artifacts/docs
   ./build.sh format   rewrite white space as .editorconfig says
-  ./build.sh verify   read-only: rules, then all tests
+  ./build.sh verify   read-only: rules, then test --all
   ./build.sh rules    read-only: the repository rules and the format check
   ./build.sh clean    remove bin, obj and artifacts
 EOF
