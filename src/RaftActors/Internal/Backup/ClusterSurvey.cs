@@ -61,7 +61,8 @@ internal sealed class ClusterSurvey(ActorSystem system, RaftStreams? local, Addr
             }
         }
 
-        _replicas = own.Concat(answers.SelectMany(a => a.Replicas)).GroupBy(r => r.Stream).ToDictionary(stream => stream.Key, Ranked);
+        _replicas = own.Concat(answers.SelectMany(a => a.Replicas)).GroupBy(r => r.Stream)
+            .ToDictionary(stream => stream.Key, stream => SurveyedReplica.Ranked([.. stream]));
     }
 
     /// <summary>Writes a backup of this one replica.</summary>
@@ -69,14 +70,6 @@ internal sealed class ClusterSurvey(ActorSystem system, RaftStreams? local, Addr
         replica.Address is { } node
             ? new BackupDownload(system, node, timeout, onCopying).RunAsync([replica.Stream], to, cancellation)
             : local!.Backups.Source([replica.Stream], onCopying).WriteAsync(to, cancellation);
-
-    private static SurveyedReplica[] Ranked(IEnumerable<SurveyedReplica> replicas)
-    {
-        HashSet<uint> answering = [.. replicas.Select(r => r.Report.NodeId)];
-        return [.. replicas
-            .Select(r => r with { SeemsToHaveQuorum = r.Report.Leader != 0 && r.Report.Membership.ToleratedFailures(answering) >= 0 })
-            .OrderBy(r => (!r.SeemsToHaveQuorum, r.Rank))];
-    }
 
     // An address may have passed to a node of another cluster, for instance the one that this cluster was restored from.
     private static bool IsForeign(SurveyedReplica[] theirs, SurveyedReplica[] own)

@@ -23,5 +23,10 @@ internal sealed record SurveyedReplica(MemberReport Report, Address? Address)
     public (bool, bool, bool, bool) Rank => (IsLogOnly, !Report.IsReady, Address is not null, Report.IsLeader);
 
     /// <summary>It knows a leader, and enough members answer. A quiesced leader alone may not have noticed that the others died.</summary>
-    public bool SeemsToHaveQuorum { get; init; }
+    public bool SeemsToHaveQuorum { get; private init; }
+
+    /// <summary>The replicas of one stream that answer, the most promising first. A backup needs no quorum for an election.</summary>
+    public static SurveyedReplica[] Ranked(SurveyedReplica[] answering) => [.. answering
+        .Select(r => r with { SeemsToHaveQuorum = r.Report.Leader != 0 && answering.Length >= r.Report.Membership.CommitQuorum })
+        .OrderBy(r => (!r.SeemsToHaveQuorum, r.Rank))];
 }
