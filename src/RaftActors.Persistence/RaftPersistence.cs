@@ -3,7 +3,6 @@ using Akka.Configuration;
 using Akka.Event;
 using RaftActors.Configuration;
 using RaftActors.Persistence.Client;
-using RaftActors.Persistence.Plugins;
 
 namespace RaftActors.Persistence;
 
@@ -43,14 +42,11 @@ public sealed class RaftPersistence : IExtension
                 e);
         }
 
-        Recoveries = new OpenRecoveries(system.Settings.Config.GetInt("akka.persistence.max-concurrent-recoveries"));
         Started = isVoter ? StartMemberAsync(system, RaftStreams.Get(system), settings) : Task.CompletedTask;
         OnlyVoterStarted = voters.Count == 1 ? Started : Task.CompletedTask;
     }
 
     internal JournalClient Client { get; }
-
-    internal OpenRecoveries Recoveries { get; }
 
     /// <summary>Completes when this node's member, if it has one, has recovered its log.</summary>
     internal Task Started { get; }

@@ -28,8 +28,6 @@ internal sealed class PluginClient
 
     public JournalClient Journal => _extension.Value.Client;
 
-    public OpenRecoveries Recoveries => _extension.Value.Recoveries;
-
     /// <inheritdoc cref="RaftPersistence.OnlyVoterStarted"/>
     public Task OnlyVoterStarted => _extension.Value.OnlyVoterStarted;
 }

@@ -15,7 +15,11 @@ internal sealed class ReplicatedJournal(Config config) : AsyncWriteJournal
     private const int MinEventsToShare = 200;
 
     private readonly PluginClient _plugin = new(Context, config);
+    private readonly OpenRecoveries _recoveries = OpenRecoveries.Of(Context.System);
     private readonly ActorSystem _system = Context.System;
+
+    // Akka names the recovering actor in its request, but not to ReplayMessagesAsync, which continues that request on another thread.
+    private readonly AsyncLocal<SnapshotRange?> _newerSnapshots = new();
 
     private JournalClient Client => _plugin.Journal;
 
@@ -25,19 +29,7 @@ internal sealed class ReplicatedJournal(Config config) : AsyncWriteJournal
         Refusals.CheckId(persistenceId);
         ShardingTimeouts.WarnIfTooShort(_system, persistenceId);
         await _plugin.OnlyVoterStarted.WaitAsync(cancellationToken).ConfigureAwait(false);
-        long highest = 0;
-        try
-        {
-            return highest = await Client.Events.ReadHighestAsync(persistenceId, cancellationToken).ConfigureAwait(false);
-        }
-        finally
-        {
-            if (highest <= fromSequenceNr)
-            {
-                // No replay follows. Here, the number that Akka passes is the snapshot's.
-                _plugin.Recoveries.Take(persistenceId, fromSequenceNr);
-            }
-        }
+        return await Client.Events.ReadHighestAsync(persistenceId, cancellationToken).ConfigureAwait(false);
     }
 
     public override async Task ReplayMessagesAsync(
@@ -48,7 +40,7 @@ internal sealed class ReplicatedJournal(Config config) : AsyncWriteJournal
         long max,
         Action<IPersistentRepresentation> recoveryCallback)
     {
-        SnapshotRange? newer = _plugin.Recoveries.Take(persistenceId, fromSequenceNr - 1);
+        SnapshotRange? newer = _newerSnapshots.Value;
         IAsyncEnumerator<Page<StoredEvent>> pages = Client.Pages
             .EventsOf(persistenceId, fromSequenceNr, toSequenceNr, isLive: false, CancellationToken.None)
             .GetAsyncEnumerator(CancellationToken.None);
@@ -92,6 +84,24 @@ internal sealed class ReplicatedJournal(Config config) : AsyncWriteJournal
     public override async Task<PersistenceHealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken = default) =>
         await PluginHealth.CheckAsync(Client, await base.CheckHealthAsync(cancellationToken).ConfigureAwait(false), cancellationToken)
             .ConfigureAwait(false);
+
+    protected override bool AroundReceive(Receive receive, object message)
+    {
+        if (message is not ReplayMessages replay)
+        {
+            return base.AroundReceive(receive, message);
+        }
+
+        _newerSnapshots.Value = _recoveries.Take(replay.PersistentActor, replay.PersistenceId, replay.FromSequenceNr - 1);
+        try
+        {
+            return base.AroundReceive(receive, message);
+        }
+        finally
+        {
+            _newerSnapshots.Value = null;
+        }
+    }
 
     protected override async Task<IImmutableList<Exception>> WriteMessagesAsync(
         IEnumerable<AtomicWrite> messages, CancellationToken cancellationToken)

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence;
 using Akka.Persistence.Snapshot;
@@ -11,6 +12,7 @@ namespace RaftActors.Persistence.Plugins;
 internal sealed class ReplicatedSnapshotStore(Config config) : SnapshotStore
 {
     private readonly PluginClient _plugin = new(Context, config);
+    private readonly OpenRecoveries _recoveries = OpenRecoveries.Of(Context.System);
     private readonly ConditionalWeakTable<SnapshotMetadata, object?> _failedSaves = [];
 
     private JournalClient Client => _plugin.Journal;
@@ -22,6 +24,7 @@ internal sealed class ReplicatedSnapshotStore(Config config) : SnapshotStore
     protected override async Task<SelectedSnapshot> LoadAsync(
         string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken)
     {
+        IActorRef actor = Sender;
         await _plugin.OnlyVoterStarted.WaitAsync(cancellationToken).ConfigureAwait(false);
         SnapshotRange range = RangeOf(persistenceId, criteria);
         SelectedSnapshot? found = null;
@@ -31,7 +34,7 @@ internal sealed class ReplicatedSnapshotStore(Config config) : SnapshotStore
             found = new SelectedSnapshot(metadata, _plugin.Serializer.Deserialize(record.Payload, bytes));
         }
 
-        _plugin.Recoveries.Add(range, found?.Metadata.SequenceNr ?? 0);
+        _recoveries.Add(actor, range, found?.Metadata.SequenceNr ?? 0);
         return found!;
     }
 
