@@ -63,26 +63,9 @@ public static class RaftBootstrap
             throw new BootstrapException(options.Id, options.NodeId, e.Message, e);
         }
 
-        TaskCompletionSource done = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
         // The streams of this actor system may come long after this.
         system.ActorOf(DispatcherKeeper.Props(NodeEnvironment.Consensus));
-        system.ActorOf(DispatcherKeeper.Props(NodeEnvironment.UserCode));
-        Props props = Props.Create(() => new BootstrapActor(options, membership, stream, databases, done, cancellationToken));
-        IActorRef actor = system.ActorOf(props.WithDispatcher(NodeEnvironment.UserCode));
-        try
-        {
-            if (await Task.WhenAny(done.Task, system.WhenTerminated).WaitAsync(cancellationToken).ConfigureAwait(false) != done.Task)
-            {
-                throw new BootstrapException(options.Id, options.NodeId, "the actor system has terminated");
-            }
-
-            await done.Task.ConfigureAwait(false);
-        }
-        finally
-        {
-            system.Stop(actor);
-        }
+        await new MemberBootstrap(system, options, membership, stream, databases).RunAsync(cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using Akka.Actor;
 using RaftActors.Administration;
 using RaftActors.Internal.Backup;
-using RaftActors.Internal.Log;
+using RaftActors.Internal.Bootstrap;
 using RaftActors.Internal.MemberState;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Tests.Shared;
@@ -115,11 +115,12 @@ public sealed class BackupSpec
         await using BackupSite site = new();
         ActorSystem system = site.Node(1);
         RaftStreams streams = RaftStreams.Get(system);
-        IActorRef journal = system.ActorOf(
-            RestoreJournal.Props(LogActor.Props(BackupSite.Stream, new NodeId(1), streams.Environment, streams.Settings.StreamDefaults)));
+        IActorRef journal = system.ActorOf(OfflineJournal.Props(
+            BackupSite.Stream, new NodeId(1), new(system, streams.Settings), streams.Settings.StreamDefaults,
+            (reason, cause) => new IOException(reason, cause)));
         RaftEvent[] events = [Batch(1, 1, "abXX"), Batch(2, 4, "YY"), Batch(3, 3, "cdZ"), Batch(4, 5, "ef"), Batch(5, 6, "GH")];
-        await journal.Ask<RestoreJournal.Contents>(new RestoreJournal.Inspect());
-        await journal.Ask<Akka.Done>(new RestoreJournal.Write(events));
+        await journal.Ask<OfflineJournal.Contents>(new OfflineJournal.Inspect());
+        await journal.Ask<Akka.Done>(new OfflineJournal.Write(events));
 
         string id = PersistenceIds.Of(BackupSite.Stream, new NodeId(1));
         using CommittedLog log = new(system, streams.Environment.JournalPlugin, id, new LogIndex(1), new LogIndex(5));

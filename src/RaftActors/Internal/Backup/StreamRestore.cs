@@ -2,10 +2,10 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using Akka.Actor;
 using RaftActors.Configuration;
+using RaftActors.Internal.Bootstrap;
 using RaftActors.Internal.Databases;
 using RaftActors.Internal.Log;
 using RaftActors.Internal.MemberState;
-using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.Streams;
 
@@ -54,7 +54,7 @@ internal sealed class StreamRestore(
     /// <summary>False when the storage holds anything of this stream but an interrupted restore. Changes nothing.</summary>
     public async Task<bool> IsFreeAsync(CancellationToken cancellation)
     {
-        RestoreJournal.Contents contents = await OpenAsync(cancellation).ConfigureAwait(false);
+        OfflineJournal.Contents contents = await OpenAsync(cancellation).ConfigureAwait(false);
         _mustErase = contents.Founding?.Node == Unfinished;
         return _mustErase || (contents.IsEmpty
             && (!HasSnapshot || await Snapshots.NewestBelowAsync(SnapshotStorage.Highest).ConfigureAwait(false) == LogIndex.Zero));
@@ -136,6 +136,8 @@ internal sealed class StreamRestore(
         }
     }
 
+    private static BackupException Failure(string reason, Exception? cause) => new($"The restore failed: {reason.TrimEnd('.')}.", cause);
+
     private Founding FoundingOf(NodeId owner) =>
         new(owner, new(membership.Members, default, membership.Quorum), IsExact: true, Joins: false);
 
@@ -154,12 +156,10 @@ internal sealed class StreamRestore(
             : throw new BackupException(error);
     }
 
-    private Task<RestoreJournal.Contents> OpenAsync(CancellationToken cancellation)
+    private Task<OfflineJournal.Contents> OpenAsync(CancellationToken cancellation)
     {
-        (StreamId id, string journal, string snapshots) = (backup.Id, databases.JournalPlugin, databases.SnapshotPlugin);
-        Props log = Props.Create(() => new LogActor(id, node, journal, snapshots, settings, new ReplayTurns()));
-        _journal = system.ActorOf(RestoreJournal.Props(log.WithDispatcher(NodeEnvironment.Consensus)));
-        return AskAsync<RestoreJournal.Contents>(new RestoreJournal.Inspect(), cancellation);
+        _journal = system.ActorOf(OfflineJournal.Props(backup.Id, node, databases, settings, Failure));
+        return AskAsync<OfflineJournal.Contents>(new OfflineJournal.Inspect(), cancellation);
     }
 
     private Task FlushAsync(CancellationToken cancellation)
@@ -171,7 +171,7 @@ internal sealed class StreamRestore(
 
         List<RaftEvent> events = _pending;
         (_pending, _pendingBytes) = ([], 0);
-        return events.Count == 0 ? Task.CompletedTask : AskAsync<Akka.Done>(new RestoreJournal.Write(events), cancellation);
+        return events.Count == 0 ? Task.CompletedTask : AskAsync<Akka.Done>(new OfflineJournal.Write(events), cancellation);
     }
 
     private async Task<T> AskAsync<T>(object request, CancellationToken cancellation)
@@ -180,6 +180,6 @@ internal sealed class StreamRestore(
         Task<T> answer = _journal.Ask<T>(request, Timeout.InfiniteTimeSpan, cancellation);
         return await Task.WhenAny(answer, system.WhenTerminated).ConfigureAwait(false) == answer
             ? await answer.ConfigureAwait(false)
-            : throw new BackupException("The restore failed: the actor system has terminated.");
+            : throw Failure("the actor system has terminated", null);
     }
 }

@@ -43,7 +43,6 @@ internal sealed record NodeEnvironment(
     public ICoreWatcher? Watcher { get; set; }
 
     public const string Consensus = "raft-actors.dispatchers.consensus";
-    public const string UserCode = "raft-actors.dispatchers.user-code";
     public const string TwoLanes = "raft-actors.mailboxes.two-lanes";
 
     public const string Urgent = "raft-actors.mailboxes.urgent";

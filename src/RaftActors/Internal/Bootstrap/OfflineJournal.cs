@@ -1,16 +1,19 @@
 using Akka.Actor;
+using RaftActors.Configuration;
+using RaftActors.Internal.Databases;
+using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.Log;
 using RaftActors.Internal.Node;
 using RaftActors.Internal.NodeServices;
 
-namespace RaftActors.Internal.Backup;
+namespace RaftActors.Internal.Bootstrap;
 
-/// <summary>Lets a restore write a member's journal through the same <see cref="LogActor"/> as a running stream.</summary>
+/// <summary>Lets a bootstrap or a restore write a journal through the same <see cref="LogActor"/> as a running stream.</summary>
 /// <remarks>
 /// A <see cref="Write"/> is answered when its events are durable, and <see cref="Inspect"/> with the <see cref="Contents"/> that the
 /// journal had before. One request at a time.
 /// </remarks>
-internal sealed class RestoreJournal(Props log) : UntypedActor
+internal sealed class OfflineJournal(Props log, Func<string, Exception?, Exception> error) : UntypedActor
 {
     private IActorRef _log = ActorRefs.Nobody;
     private IActorRef? _asker;
@@ -19,8 +22,13 @@ internal sealed class RestoreJournal(Props log) : UntypedActor
     private Status.Failure? _failure;
     private bool _isRecovered;
 
-    public static Props Props(Props log) =>
-        Akka.Actor.Props.Create(() => new RestoreJournal(log)).WithDispatcher(NodeEnvironment.Consensus);
+    public static Props Props(
+        StreamId id, NodeId node, StreamDatabases databases, StreamSettings settings, Func<string, Exception?, Exception> error)
+    {
+        Props log = ActorProps.Of(() => new LogActor(id, node, databases.JournalPlugin, databases.SnapshotPlugin, settings, new()))
+            .WithDispatcher(NodeEnvironment.Consensus);
+        return ActorProps.Of(() => new OfflineJournal(log, error)).WithDispatcher(NodeEnvironment.Consensus);
+    }
 
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(cause =>
     {
@@ -83,7 +91,7 @@ internal sealed class RestoreJournal(Props log) : UntypedActor
 
     private void Fail(string reason, Exception? cause)
     {
-        _failure ??= new Status.Failure(new BackupException($"The restore failed: {reason.TrimEnd('.')}.", cause));
+        _failure ??= new Status.Failure(error(reason, cause));
         Answer(_failure);
     }
 
