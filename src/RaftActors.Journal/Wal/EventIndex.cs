@@ -87,30 +87,9 @@ internal sealed class EventIndex
     }
 
     // The last run that begins at or before the number; -1 when none does.
-    private int FindRun(long sequenceNr)
-    {
-        int low = 0;
-        int high = _runs.Count - 1;
-        if (high >= 0 && _runs[high].Start <= sequenceNr)
-        {
-            return high;
-        }
-
-        while (low <= high)
-        {
-            int middle = (low + high) >>> 1;
-            if (_runs[middle].Start <= sequenceNr)
-            {
-                low = middle + 1;
-            }
-            else
-            {
-                high = middle - 1;
-            }
-        }
-
-        return high;
-    }
+    private int FindRun(long number) => _runs is [.., var last] && last.Start <= number
+        ? _runs.Count - 1
+        : (int)Bisection.First(0, _runs.Count, (_runs, number), static (at, i) => at._runs[(int)i].Start > at.number) - 1;
 
     private sealed class Run(long start)
     {

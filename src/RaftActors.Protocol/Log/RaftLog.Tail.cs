@@ -51,7 +51,8 @@ internal sealed partial class RaftLog
     public LogIndex FirstWithin(LogIndex last, long maxBytes)
     {
         long least = EndAt(last) - maxBytes;
-        return new(Bisect(Base.Index.Value, last.Value, (Log: this, least), static (at, i) => at.Log.EndAt(new LogIndex(i)) >= at.least));
+        return new(Bisection.First(
+            Base.Index.Value, last.Value, (Log: this, least), static (at, i) => at.Log.EndAt(new LogIndex(i)) >= at.least));
     }
 
     /// <summary>
@@ -185,7 +186,7 @@ internal sealed partial class RaftLog
     private LogIndex FirstOf(int run) => run == 0 ? Base.Index.Next : _stored[run - 1].Last.Next;
 
     private int RunOf(LogIndex index) =>
-        (int)Bisect(0, _stored.Count - 1, (_stored, index), static (at, i) => at._stored[(int)i].Last >= at.index);
+        (int)Bisection.First(0, _stored.Count - 1, (_stored, index), static (at, i) => at._stored[(int)i].Last >= at.index);
 
     private LogIndex? FirstStoredOf(Term term)
     {

@@ -337,26 +337,7 @@ internal sealed partial class RaftLog
     }
 
     private int FirstSlotWhere<T>(Func<EntryBatch, T, bool> reached, T wanted) =>
-        (int)Bisect(0, _slots.Count, (_slots, reached, wanted), static (at, i) => at.reached(at._slots[(int)i].Batch, at.wanted));
-
-    /// <summary>The first position in the range that has reached what is wanted; <paramref name="high"/> if none before it has.</summary>
-    private static long Bisect<TState>(long low, long high, TState state, Func<TState, long, bool> reached)
-    {
-        while (low < high)
-        {
-            long middle = low + ((high - low) / 2);
-            if (reached(state, middle))
-            {
-                high = middle;
-            }
-            else
-            {
-                low = middle + 1;
-            }
-        }
-
-        return low;
-    }
+        (int)Bisection.First(0, _slots.Count, (_slots, reached, wanted), static (at, i) => at.reached(at._slots[(int)i].Batch, at.wanted));
 
     // End: where the batch ends when the bytes of all batches are counted from the first on.
     private readonly record struct Slot(EntryBatch Batch, JournalMark Mark, long End);

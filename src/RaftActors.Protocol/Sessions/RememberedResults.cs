@@ -53,21 +53,7 @@ internal sealed class RememberedResults
     }
 
     /// <summary>How many have a lower serial.</summary>
-    private int PositionOf(ulong serial)
-    {
-        ReadOnlySpan<RememberedResult> values = Values;
-        if (values.IsEmpty || values[^1].Serial < serial)
-        {
-            return values.Length;
-        }
-
-        (int low, int high) = (0, values.Length - 1);
-        while (low < high)
-        {
-            int middle = (low + high) / 2;
-            (low, high) = values[middle].Serial < serial ? (middle + 1, high) : (low, middle);
-        }
-
-        return low;
-    }
+    private int PositionOf(ulong serial) => Count == 0 || Values[^1].Serial < serial
+        ? Count
+        : (int)Bisection.First(0, Count, (All: this, serial), static (at, i) => at.All.Values[(int)i].Serial >= at.serial);
 }

@@ -57,24 +57,10 @@ internal sealed class JournalIndex
     public IReadOnlyList<JournalPlace> Find(LogIndex first, LogIndex last, long maxBytes)
     {
         using Lock.Scope held = _gate.EnterScope();
-        int low = 0;
-        int high = _live.Count;
-        while (low < high)
-        {
-            int middle = low + ((high - low) / 2);
-            if (_live[middle].Last >= first)
-            {
-                high = middle;
-            }
-            else
-            {
-                low = middle + 1;
-            }
-        }
-
+        int start = (int)Bisection.First(0, _live.Count, (_live, first), static (at, i) => at._live[(int)i].Last >= at.first);
         List<JournalPlace> found = [];
         long bytes = 0;
-        for (int i = low; i < _live.Count && _live[i].First <= last; i++)
+        for (int i = start; i < _live.Count && _live[i].First <= last; i++)
         {
             JournalPlace place = _live[i];
             bool joins = found.Count == 0
