@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
+using System.Text.Unicode;
 
 namespace RaftActors.Protocol;
 
@@ -70,16 +71,7 @@ public static class MembershipCodec
         return bytes;
     }
 
-    private static int SizeOf(ImmutableArray<Member> members)
-    {
-        int size = 2;
-        foreach (Member member in members)
-        {
-            size += MemberSize + Strict.GetByteCount(member.Address);
-        }
-
-        return size;
-    }
+    private static int SizeOf(ImmutableArray<Member> members) => 2 + members.Sum(m => MemberSize + Strict.GetByteCount(m.Address));
 
     private static int Write(byte[] bytes, int at, ImmutableArray<Member> members)
     {
@@ -129,22 +121,12 @@ public static class MembershipCodec
             int priority = BinaryPrimitives.ReadInt32LittleEndian(bytes[5..]);
             int length = BinaryPrimitives.ReadUInt16LittleEndian(bytes[9..]);
             bytes = bytes[MemberSize..];
-            if (id.IsNone || kind > MemberKind.LogOnly || length > bytes.Length || !seen.Add(id))
+            if (id.IsNone || kind > MemberKind.LogOnly || length > bytes.Length || !seen.Add(id) || !Utf8.IsValid(bytes[..length]))
             {
                 return false;
             }
 
-            string address;
-            try
-            {
-                address = Strict.GetString(bytes[..length]);
-            }
-            catch (DecoderFallbackException)
-            {
-                return false;
-            }
-
-            read.Add(new Member(id, kind, address) { Priority = priority });
+            read.Add(new Member(id, kind, Strict.GetString(bytes[..length])) { Priority = priority });
             bytes = bytes[length..];
         }
 

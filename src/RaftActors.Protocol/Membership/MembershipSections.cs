@@ -31,11 +31,6 @@ internal static class MembershipSections
     {
         bool hasQuorums = !membership.Quorum.IsMajority || !membership.OutgoingQuorum.IsMajority;
         bool hasGroups = membership.Members.Any(m => m.Group != 0) || membership.Outgoing.Any(m => m.Group != 0);
-        if (!hasQuorums && !hasGroups && membership.Recovery is null && membership.Tenures.IsEmpty && !membership.Identity.IsGiven)
-        {
-            return [];
-        }
-
         List<byte> bytes = [];
         if (hasQuorums)
         {
@@ -81,12 +76,7 @@ internal static class MembershipSections
         StreamIdentity identity = default;
         while (!bytes.IsEmpty)
         {
-            if (bytes.Length < Head)
-            {
-                return false;
-            }
-
-            int length = BinaryPrimitives.ReadInt32LittleEndian(bytes[1..]);
+            int length = bytes.Length < Head ? -1 : BinaryPrimitives.ReadInt32LittleEndian(bytes[1..]);
             if (length < 0 || length > bytes.Length - Head)
             {
                 return false;

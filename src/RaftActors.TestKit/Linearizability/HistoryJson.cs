@@ -1,73 +1,51 @@
 using System.Globalization;
-using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 
 namespace RaftActors.TestKit.Linearizability;
 
 /// <summary>One operation as one line of JSON.</summary>
 internal static class HistoryJson
 {
-    private static readonly JsonWriterOptions Writing = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonSerializerOptions Writing = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly string[] Optional = ["key", "value", "expected", "note"];
 
     /// <summary>Reads a line.</summary>
     public static HistoryOperation Parse(string text, int line)
     {
-        JsonDocument document;
         try
         {
-            document = JsonDocument.Parse(text);
+            return Read(JsonElement.Parse(text), line);
         }
         catch (JsonException e)
         {
             throw new HistoryException($"Line {line}: not JSON: {e.Message}", line, e);
-        }
-
-        using (document)
-        {
-            return Read(document.RootElement, line);
         }
     }
 
     /// <summary>Writes a line, without its end.</summary>
     public static string Format(HistoryOperation operation)
     {
-        using MemoryStream bytes = new();
-        using (Utf8JsonWriter json = new(bytes, Writing))
+        JsonObject json = new()
         {
-            json.WriteStartObject();
-            json.WriteString("client", operation.Client);
-            json.WriteString("op", operation.Name);
-            WriteUnlessNull(json, "key", operation.Key);
-            WriteUnlessNull(json, "value", operation.Value);
-            WriteUnlessNull(json, "expected", operation.Expected);
-            json.WriteNumber("call_ns", operation.CallNs);
-            if (operation.ReturnNs is { } returned)
-            {
-                json.WriteNumber("return_ns", returned);
-            }
-            else
-            {
-                json.WriteNull("return_ns");
-            }
-
-            json.WriteString("outcome", operation.Outcome switch
-            {
-                OperationOutcome.Completed => "completed",
-                OperationOutcome.Failed => "failed",
-                _ => "unknown",
-            });
-            json.WritePropertyName("result");
-            WriteValue(json, operation.Result);
-            if (operation.Note is { } note)
-            {
-                json.WriteString("note", note);
-            }
-
-            json.WriteEndObject();
+            ["client"] = operation.Client,
+            ["op"] = operation.Name,
+            ["key"] = NodeOf(operation.Key),
+            ["value"] = NodeOf(operation.Value),
+            ["expected"] = NodeOf(operation.Expected),
+            ["call_ns"] = operation.CallNs,
+            ["return_ns"] = operation.ReturnNs,
+            ["outcome"] = operation.Outcome.ToString().ToLowerInvariant(),
+            ["result"] = NodeOf(operation.Result),
+            ["note"] = operation.Note,
+        };
+        foreach (string absent in Optional.Where(name => json[name] is null))
+        {
+            json.Remove(absent);
         }
 
-        return Encoding.UTF8.GetString(bytes.GetBuffer(), 0, (int)bytes.Length);
+        return json.ToJsonString(Writing);
     }
 
     private static HistoryOperation Read(JsonElement root, int line)
@@ -172,31 +150,7 @@ internal static class HistoryJson
         _ => throw Wrong(line, $"'{name}' must be a whole number of nanoseconds, not {element.GetRawText()}"),
     };
 
-    private static void WriteUnlessNull(Utf8JsonWriter json, string name, HistoryValue value)
-    {
-        if (!value.IsNull)
-        {
-            json.WritePropertyName(name);
-            WriteValue(json, value);
-        }
-    }
-
-    private static void WriteValue(Utf8JsonWriter json, HistoryValue value)
-    {
-        if (!value.IsList)
-        {
-            json.WriteStringValue(value.Text);
-            return;
-        }
-
-        json.WriteStartArray();
-        foreach (string? item in value.Items)
-        {
-            json.WriteStringValue(item);
-        }
-
-        json.WriteEndArray();
-    }
+    private static JsonNode? NodeOf(HistoryValue value) => value.IsList ? new JsonArray([.. value.Items]) : (JsonNode?)value.Text;
 
     private static HistoryException Wrong(int line, string what) => new($"Line {line}: {what}.", line);
 }

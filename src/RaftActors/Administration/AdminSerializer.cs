@@ -28,54 +28,40 @@ internal sealed class AdminSerializer(ExtendedActorSystem system) : SerializerWi
     };
 
     /// <inheritdoc/>
-    public override byte[] ToBinary(object obj)
+    public override byte[] ToBinary(object obj) => obj switch
     {
-        switch (obj)
-        {
-            case AdminRequest request:
-                return Encoding.UTF8.GetBytes(request.Verb);
-            case AdminReply reply:
-                using (MemoryStream bytes = new(SizeOf(reply)))
-                {
-                    Span<byte> number = stackalloc byte[4];
-                    bytes.WriteByte(reply.Accepted ? (byte)1 : (byte)0);
-                    BinaryPrimitives.WriteInt32LittleEndian(number, reply.Lines.Count);
-                    bytes.Write(number);
-                    foreach (string line in reply.Lines)
-                    {
-                        byte[] text = Encoding.UTF8.GetBytes(line);
-                        BinaryPrimitives.WriteInt32LittleEndian(number, text.Length);
-                        bytes.Write(number);
-                        bytes.Write(text);
-                    }
-
-                    if (!reply.Data.IsEmpty)
-                    {
-                        BinaryPrimitives.WriteInt32LittleEndian(number, reply.Data.Length);
-                        bytes.Write(number);
-                        bytes.Write(reply.Data.Span);
-                    }
-
-                    return bytes.GetBuffer();
-                }
-
-            default:
-                throw new ArgumentException($"{nameof(AdminSerializer)} does not serialize {obj.GetType()}.", nameof(obj));
-        }
-    }
+        AdminRequest request => Encoding.UTF8.GetBytes(request.Verb),
+        AdminReply reply => WriteReply(reply),
+        _ => throw new ArgumentException($"{nameof(AdminSerializer)} does not serialize {obj.GetType()}.", nameof(obj)),
+    };
 
     /// <inheritdoc/>
-    public override object FromBinary(byte[] bytes, string manifest)
+    public override object FromBinary(byte[] bytes, string manifest) => manifest switch
     {
-        switch (manifest)
+        RequestManifest when bytes.Length <= MaxVerbBytes => new AdminRequest(Encoding.UTF8.GetString(bytes)),
+        ReplyManifest => ReadReply(bytes),
+        _ => throw new SerializationException($"{nameof(AdminSerializer)}: manifest '{manifest}' with {bytes.Length} bytes is not known."),
+    };
+
+    private static byte[] WriteReply(AdminReply reply)
+    {
+        byte[] bytes = new byte[SizeOf(reply)];
+        using BinaryWriter writer = new(new MemoryStream(bytes));
+        writer.Write(reply.Accepted);
+        writer.Write(reply.Lines.Count);
+        foreach (byte[] line in reply.Lines.Select(Encoding.UTF8.GetBytes))
         {
-            case RequestManifest when bytes.Length <= MaxVerbBytes:
-                return new AdminRequest(Encoding.UTF8.GetString(bytes));
-            case ReplyManifest:
-                return ReadReply(bytes);
-            default:
-                throw new SerializationException($"{nameof(AdminSerializer)}: manifest '{manifest}' with {bytes.Length} bytes is not known.");
+            writer.Write(line.Length);
+            writer.Write(line);
         }
+
+        if (!reply.Data.IsEmpty)
+        {
+            writer.Write(reply.Data.Length);
+            writer.Write(reply.Data.Span);
+        }
+
+        return bytes;
     }
 
     // Exact, so that the buffer needs no copy.

@@ -88,34 +88,19 @@ public static class LinearizabilityChecker
 
     private static List<(string Name, HistoryOperation[] Operations)> Partition<TState>(History history, ISequentialModel<TState> model)
     {
-        Dictionary<string, List<HistoryOperation>> partitions = new(StringComparer.Ordinal);
-        bool whole = false;
-        for (int i = 0; i < history.Operations.Count; i++)
+        foreach (HistoryOperation operation in history.Operations)
         {
-            HistoryOperation operation = history.Operations[i];
             if (model.WhyRefused(operation) is { } reason)
             {
                 throw new HistoryException($"Operation '{operation}': {reason}.");
             }
-
-            // A failed operation had no effect. If it had one after all, the others cannot be explained without it.
-            if (operation.Outcome == OperationOutcome.Failed)
-            {
-                continue;
-            }
-
-            string? name = model.PartitionOf(operation);
-            whole |= name is null;
-            if (!partitions.TryGetValue(name ?? "", out List<HistoryOperation>? members))
-            {
-                partitions.Add(name ?? "", members = []);
-            }
-
-            members.Add(operation);
         }
 
-        return whole
-            ? [("", history.Operations.Where(o => o.Outcome != OperationOutcome.Failed).ToArray())]
-            : [.. partitions.OrderBy(p => p.Key, StringComparer.Ordinal).Select(p => (p.Key, p.Value.ToArray()))];
+        // A failed operation had no effect. If it had one after all, the others cannot be explained without it.
+        HistoryOperation[] effective = [.. history.Operations.Where(o => o.Outcome != OperationOutcome.Failed)];
+        ILookup<string?, HistoryOperation> partitions = effective.ToLookup(model.PartitionOf, StringComparer.Ordinal);
+        return partitions.Contains(null)
+            ? [("", effective)]
+            : [.. partitions.OrderBy(p => p.Key, StringComparer.Ordinal).Select(p => (p.Key!, p.ToArray()))];
     }
 }

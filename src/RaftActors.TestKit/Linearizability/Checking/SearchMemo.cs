@@ -8,7 +8,9 @@ namespace RaftActors.TestKit.Linearizability;
 /// <remarks>The set of completed operations is held as a random 128-bit hash: at 10^9 configurations the chance of a collision is below 10^-20.</remarks>
 internal sealed class SearchMemo<TState>(IEqualityComparer<TState> states)
 {
-    private readonly Dictionary<Place, List<ulong[]>?> _seen = new(new PlaceComparer(states));
+    private readonly Dictionary<Place, List<ulong[]>?> _seen = new(EqualityComparer<Place>.Create(
+        (x, y) => x.Placed == y.Placed && states.Equals(x.State, y.State),
+        place => HashCode.Combine((ulong)place.Placed, place.State is null ? 0 : states.GetHashCode(place.State))));
 
     /// <summary>Notes a configuration; false when it was known.</summary>
     /// <param name="placed">Hash of the completed operations that are placed.</param>
@@ -70,11 +72,4 @@ internal sealed class SearchMemo<TState>(IEqualityComparer<TState> states)
     }
 
     private readonly record struct Place(UInt128 Placed, TState State);
-
-    private sealed class PlaceComparer(IEqualityComparer<TState> states) : IEqualityComparer<Place>
-    {
-        public bool Equals(Place x, Place y) => x.Placed == y.Placed && states.Equals(x.State, y.State);
-
-        public int GetHashCode(Place place) => HashCode.Combine((ulong)place.Placed, place.State is null ? 0 : states.GetHashCode(place.State));
-    }
 }

@@ -23,7 +23,8 @@ internal sealed class ValueBook<TState>
 
     public ValueBook(ISequentialModel<TState> model, IReadOnlyList<HistoryOperation> operations, IEqualityComparer<TState> states)
     {
-        _ids = new Dictionary<Boxed, int>(new BoxedComparer(states));
+        _ids = new Dictionary<Boxed, int>(EqualityComparer<Boxed>.Create(
+            (x, y) => states.Equals(x.State, y.State), boxed => boxed.State is null ? 0 : states.GetHashCode(boxed.State)));
         _required = new int[operations.Count];
         _produced = new int[operations.Count];
         for (int i = 0; i < operations.Count; i++)
@@ -109,11 +110,4 @@ internal sealed class ValueBook<TState>
 
     // A state may be null, which a dictionary does not take as a key.
     private readonly record struct Boxed(TState State);
-
-    private sealed class BoxedComparer(IEqualityComparer<TState> states) : IEqualityComparer<Boxed>
-    {
-        public bool Equals(Boxed x, Boxed y) => states.Equals(x.State, y.State);
-
-        public int GetHashCode(Boxed boxed) => boxed.State is null ? 0 : states.GetHashCode(boxed.State);
-    }
 }
