@@ -154,7 +154,7 @@ public sealed partial class RaftStream : IStreamOperator
     public Task<MembershipAnswer> AddMemberAsync(Member member, TimeSpan? timeout = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(member);
-        return ChangeAsync(new MembershipChange.Add(member), timeout, cancellationToken);
+        return ChangeMembershipAsync(new MembershipChange.Add(member), timeout, cancellationToken);
     }
 
     /// <summary>Removes a member, which may be this one or a dead one, or withdraws one that is being added.</summary>
@@ -162,14 +162,14 @@ public sealed partial class RaftStream : IStreamOperator
     /// <param name="timeout">How long to wait for the outcome; null for twice <c>catch-up-timeout</c>.</param>
     /// <param name="cancellationToken">Stops waiting, not the change.</param>
     public Task<MembershipAnswer> RemoveMemberAsync(NodeId id, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        ChangeAsync(new MembershipChange.Remove(id), timeout, cancellationToken);
+        ChangeMembershipAsync(new MembershipChange.Remove(id), timeout, cancellationToken);
 
     /// <summary>Replaces the stream's members, by joint consensus if more than one vote changes.</summary>
     /// <param name="members">All members of the new membership.</param>
     /// <param name="timeout">How long to wait for the outcome; null for twice <c>catch-up-timeout</c>.</param>
     /// <param name="cancellationToken">Stops waiting, not the change.</param>
     public Task<MembershipAnswer> ChangeMembersAsync(ImmutableArray<Member> members, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        ChangeAsync(new MembershipChange.Replace(members), timeout, cancellationToken);
+        ChangeMembershipAsync(new MembershipChange.Replace(members), timeout, cancellationToken);
 
     /// <summary>Promotes a learner or log-only member to a voter, once it has caught up.</summary>
     /// <param name="id">The member.</param>
@@ -185,7 +185,7 @@ public sealed partial class RaftStream : IStreamOperator
     /// <param name="timeout">How long to wait for the outcome; null for twice <c>catch-up-timeout</c>.</param>
     /// <param name="cancellationToken">Stops waiting, not the change.</param>
     public Task<MembershipAnswer> ChangeMemberAsync(NodeId id, MemberKind kind, int? priority = null, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        ChangeAsync(new MembershipChange.ChangeKind(id, kind, priority), timeout, cancellationToken);
+        ChangeMembershipAsync(new MembershipChange.ChangeKind(id, kind, priority), timeout, cancellationToken);
 
     /// <summary>
     /// Changes the quorum sizes, and the groups that every commit must include (NuRaft: custom quorum sizes; DCF: MAJORITY_GROUPS).
@@ -194,7 +194,7 @@ public sealed partial class RaftStream : IStreamOperator
     /// <param name="timeout">How long to wait for the outcome; null for twice <c>catch-up-timeout</c>.</param>
     /// <param name="cancellationToken">Stops waiting, not the change.</param>
     public Task<MembershipAnswer> ChangeQuorumAsync(QuorumRule rule, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        ChangeAsync(new MembershipChange.ChangeQuorum(rule), timeout, cancellationToken);
+        ChangeMembershipAsync(new MembershipChange.ChangeQuorum(rule), timeout, cancellationToken);
 
     /// <summary>Makes any membership change, optionally together with a new quorum rule.</summary>
     /// <param name="change">The change.</param>
@@ -203,7 +203,7 @@ public sealed partial class RaftStream : IStreamOperator
     public Task<MembershipAnswer> ChangeMembershipAsync(MembershipChange change, TimeSpan? timeout = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(change);
-        return ChangeAsync(change, timeout, cancellationToken);
+        return AskAsync(new PendingMembershipChange(change), timeout ?? _link.Settings.CatchUpTimeout * 2, cancellationToken);
     }
 
     /// <summary>
@@ -266,24 +266,16 @@ public sealed partial class RaftStream : IStreamOperator
     /// lead.
     /// </summary>
     /// <param name="cancellationToken">Stops waiting.</param>
-    public Task TriggerElectionAsync(CancellationToken cancellationToken = default)
-    {
-        PendingElection request = new() { Deadline = _clock.Now + _link.Settings.ClientTimeout };
-        _link.Gate.Submit(request);
-        return request.Task.WaitAsync(cancellationToken);
-    }
+    public Task TriggerElectionAsync(CancellationToken cancellationToken = default) =>
+        AskAsync(new PendingElection(), _link.Settings.ClientTimeout, cancellationToken);
 
     /// <summary>
     /// Makes the leader step down at once, and asks the most up-to-date voter to take over; does nothing on other members. Clients that
     /// wait for an uncommitted entry are told that the outcome is unknown.
     /// </summary>
     /// <param name="cancellationToken">Stops waiting.</param>
-    public Task StepDownAsync(CancellationToken cancellationToken = default)
-    {
-        PendingStepDown request = new() { Deadline = _clock.Now + _link.Settings.ClientTimeout };
-        _link.Gate.Submit(request);
-        return request.Task.WaitAsync(cancellationToken);
-    }
+    public Task StepDownAsync(CancellationToken cancellationToken = default) =>
+        AskAsync(new PendingStepDown(), _link.Settings.ClientTimeout, cancellationToken);
 
     /// <summary>
     /// Takes a snapshot of this member's state machine now, and compacts the log that it covers. Other members take their own. A call that
@@ -357,9 +349,6 @@ public sealed partial class RaftStream : IStreamOperator
     private static async Task<ProposalAnswer> Cancelled(CancellationToken cancellationToken) =>
         throw new ProposalCanceledException(isCertainlyNotProposed: true, cancellationToken);
 #pragma warning restore CS1998
-
-    private Task<MembershipAnswer> ChangeAsync(MembershipChange change, TimeSpan? timeout, CancellationToken cancellationToken) =>
-        AskAsync(new PendingMembershipChange(change), timeout ?? _link.Settings.CatchUpTimeout * 2, cancellationToken);
 
     /// <summary>Has a request answered by the stream's actors, within this time.</summary>
     internal Task<TAnswer> AskAsync<TAnswer>(PendingRequest<TAnswer> request, TimeSpan limit, CancellationToken cancellationToken)

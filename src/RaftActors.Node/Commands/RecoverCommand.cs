@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 using RaftActors.Protocol;
 
 namespace RaftActors.Node.Commands;
@@ -31,11 +30,11 @@ internal static class RecoverCommand
             Dictionary<NodeId, string> named = [];
             foreach (string word in parsed.GetValue(survivors)!)
             {
-                string[] parts = word.Split('=', 2);
-                if (parts.Length != 2 || !OptionRules.IsAddress(parts[1]) || !uint.TryParse(parts[0], NumberStyles.None, CultureInfo.InvariantCulture, out uint id) || id == 0 || !named.TryAdd(new NodeId(id), parts[1]))
+                if (word.Split('=', 2) is not [var id, var address] || !OptionRules.IsAddress(address)
+                    || !MembershipWords.TryNode(id, out NodeId node) || !named.TryAdd(node, address))
                 {
-                    await Console.Error.WriteLineAsync($"raftactors: '{word}' is not ID=HOST:PORT, or appears twice").ConfigureAwait(false);
-                    return ExitCode.Usage;
+                    return await ExitCode.FailAsync($"'{word}' is not ID=HOST:PORT, or appears twice", ExitCode.Usage)
+                        .ConfigureAwait(false);
                 }
             }
 

@@ -10,7 +10,8 @@ namespace RaftActors.Administration;
 /// One request to a node, from the asking until there is an answer or nobody left to give one. What changes something may take a minute, and its answer is lost with the connection or with the node:
 /// the asker is told at once, not at the deadline.
 /// </summary>
-internal sealed class AdminQuestion : UntypedActor, IWithTimers
+internal sealed class AdminQuestion(
+    ActorSelection node, Address peer, string verb, TimeSpan timeout, TaskCompletionSource<AdminReply> answer) : UntypedActor, IWithTimers
 {
     /// <summary>How long a node that is silent, although its connection stands, is believed to be there.</summary>
     public static readonly TimeSpan LongestSilence = TimeSpan.FromSeconds(5);
@@ -19,21 +20,7 @@ internal sealed class AdminQuestion : UntypedActor, IWithTimers
 
     private static readonly TimeSpan SignOfLifeEvery = TimeSpan.FromSeconds(1);
 
-    private readonly ActorSelection _node;
-    private readonly Address _peer;
-    private readonly string _verb;
-    private readonly TimeSpan _timeout;
-    private readonly TaskCompletionSource<AdminReply> _answer;
     private IActorRef _answering = ActorRefs.Nobody;
-
-    public AdminQuestion(ActorSelection node, Address peer, string verb, TimeSpan timeout, TaskCompletionSource<AdminReply> answer)
-    {
-        _node = node;
-        _peer = peer;
-        _verb = verb;
-        _timeout = timeout;
-        _answer = answer;
-    }
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -48,17 +35,17 @@ internal sealed class AdminQuestion : UntypedActor, IWithTimers
     protected override void PreStart()
     {
         RemotingEvents.Subscribe(Context.System, Self);
-        Timers.StartSingleTimer(Signal.Deadline, Signal.Deadline, _timeout);
+        Timers.StartSingleTimer(Signal.Deadline, Signal.Deadline, timeout);
         Timers.StartPeriodicTimer(Signal.AskForLife, Signal.AskForLife, SignOfLifeEvery);
         HasSpoken();
-        _node.Tell(new AdminRequest(_verb), Self);
-        _node.Tell(new Identify(_verb), Self);
+        node.Tell(new AdminRequest(verb), Self);
+        node.Tell(new Identify(verb), Self);
     }
 
     protected override void PostStop()
     {
         RemotingEvents.Unsubscribe(Context.System, Self);
-        _answer.TrySetException(new NodeUnreachableException($"This actor system ended before {_peer} answered; {Unknown}."));
+        answer.TrySetException(new NodeUnreachableException($"This actor system ended before {peer} answered; {Unknown}."));
     }
 
     protected override void OnReceive(object message)
@@ -66,23 +53,23 @@ internal sealed class AdminQuestion : UntypedActor, IWithTimers
         switch (message)
         {
             case AdminReply reply:
-                _answer.TrySetResult(reply);
+                answer.TrySetResult(reply);
                 Context.Stop(Self);
                 break;
             case ActorIdentity identity:
                 Identified(identity.Subject);
                 break;
             case Signal.AskForLife:
-                _node.Tell(new Identify(_verb), Self);
+                node.Tell(new Identify(verb), Self);
                 break;
             case Signal.Silence:
-                GiveUp($"{_peer} has been silent for {Seconds(LongestSilence)} s");
+                GiveUp($"{peer} has been silent for {Seconds(LongestSilence)} s");
                 break;
             case Signal.Deadline:
-                GiveUp($"{_peer} did not answer within {Seconds(_timeout)} s");
+                GiveUp($"{peer} did not answer within {Seconds(timeout)} s");
                 break;
-            case RemotingLifecycleEvent change when RemotingEvents.Interpret(change, _peer) == PeerConnectionChange.Lost:
-                GiveUp($"the connection to {_peer} was lost before there was an answer");
+            case RemotingLifecycleEvent change when RemotingEvents.Interpret(change, peer) == PeerConnectionChange.Lost:
+                GiveUp($"the connection to {peer} was lost before there was an answer");
                 break;
         }
     }
@@ -93,7 +80,7 @@ internal sealed class AdminQuestion : UntypedActor, IWithTimers
         bool isKnown = !_answering.IsNobody();
         if (isKnown && subject?.Path.Uid != _answering.Path.Uid)
         {
-            GiveUp(subject is null ? $"{_peer} terminated before it answered" : $"{_peer} was restarted before it answered");
+            GiveUp(subject is null ? $"{peer} terminated before it answered" : $"{peer} was restarted before it answered");
         }
         else if (subject is not null)
         {
@@ -106,7 +93,7 @@ internal sealed class AdminQuestion : UntypedActor, IWithTimers
 
     private void GiveUp(string reason)
     {
-        _answer.TrySetException(new NodeUnreachableException($"{reason}; {Unknown}."));
+        answer.TrySetException(new NodeUnreachableException($"{reason}; {Unknown}."));
         Context.Stop(Self);
     }
 

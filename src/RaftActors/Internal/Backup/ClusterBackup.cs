@@ -2,6 +2,7 @@ using System.IO.Pipelines;
 using Akka.Actor;
 using RaftActors.Configuration;
 using RaftActors.Internal.NodeServices;
+using RaftActors.Internal.Timing;
 
 namespace RaftActors.Internal.Backup;
 
@@ -108,7 +109,7 @@ internal sealed class ClusterBackup
     private async Task CopyAllAsync(List<Wanted> open, BackupWriter writer, CancellationToken cancellation)
     {
         TimeSpan? deadline = null;
-        for (TimeSpan pause = FirstPause; ; pause = pause < LongestPause / 2 ? 2 * pause : LongestPause)
+        for (TimeSpan pause = FirstPause; ; pause = Backoff.Doubled(pause, LongestPause))
         {
             foreach (Wanted stream in open)
             {
