@@ -142,6 +142,8 @@ public sealed class JournalCopySpec : IAsyncLifetime, IDisposable
     [Fact]
     public async Task An_export_must_keep_the_gap_of_a_restore_out_of_the_first_batch_of_offsets_that_has_a_gap()
     {
+        // Its read journal would count through the gap, and keep a core busy until the test host exits.
+        await _old.StopAsync();
         await ChangeAsync("UPDATE journal SET ordering = 67000000000000 WHERE persistence_id = 'b'");
         await Import().FinishAsync();
         await using SqlSide back = await OpenAsync("new");

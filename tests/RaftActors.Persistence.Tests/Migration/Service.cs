@@ -19,6 +19,8 @@ internal sealed class Service(ActorSystem system, IReadJournal queries)
 
     public static Service OnSql(ActorSystem system) => new(system, system.ReadJournalFor<SqlReadJournal>(SqlReadJournal.Identifier));
 
+    public Task StopAsync() => system.Terminate();
+
     /// <summary>Returns the number of the last entry.</summary>
     public Task<long> WriteAsync(string id, params string[] entries) => AskAsync<long>(id, entries);
 
