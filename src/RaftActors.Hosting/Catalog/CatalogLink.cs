@@ -38,6 +38,8 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
 
     public RaftStreams Streams => field ??= RaftStreams.Get(system);
 
+    public bool IsShuttingDown => Streams.IsShuttingDown;
+
     public uint Self => Streams.Settings.NodeId.Value;
 
     public TimeProvider Time { get; } = ITimerSource.Of(system.Scheduler);

@@ -108,7 +108,7 @@ internal sealed class Reconciler(CatalogLink catalog, LocalReplicas replicas, St
         }
         catch (Exception e)
         {
-            if (!stopping.IsCancellationRequested)
+            if (!stopping.IsCancellationRequested && !catalog.IsShuttingDown)
             {
                 CatalogLogLines.StepFailed(catalog.Log, catalog.Name, new StreamId(stream), e.Message);
             }
