@@ -118,7 +118,7 @@ internal sealed class CheckedLoad(KvCluster cluster, int clients, int keysPerCli
                 }
                 else if (_isGentle)
                 {
-                    await Task.Delay(50);
+                    await Task.Delay(250);
                 }
             }
         }

@@ -17,6 +17,7 @@ public sealed class SessionKillSpec(ITestOutputHelper output)
         await using TestCluster cluster = await TestCluster.StartAsync(3, "raft-actors.stream-defaults { snapshot-every-entries = 50, snapshot-reserved-entries = 5 }");
         ConcurrentBag<long> numbers = [];
         long repeated = 0;
+        Task start = Task.CompletedTask;
         using CancellationTokenSource stop = new();
         Task[] clients = [.. Enumerable.Range(0, 4).Select(i => Task.Run(() => CountAsync(i)))];
         for (int kill = 0; kill < Kills; kill++)
@@ -25,7 +26,7 @@ public sealed class SessionKillSpec(ITestOutputHelper output)
             int leader = await cluster.Nodes.WaitForLeaderAsync(TestCluster.Patience);
             await cluster.Nodes.KillAsync(leader);
             await Task.Delay(random.Next(0, 700)); // Real time: how long the node is gone.
-            await cluster.Nodes.StartAsync(leader, TestCluster.Patience);
+            await (start = cluster.Nodes.StartAsync(leader, TestCluster.Patience));
         }
 
         await ProgressAsync(50);
@@ -45,6 +46,7 @@ public sealed class SessionKillSpec(ITestOutputHelper output)
                 Outcome outcome = await session.ExecuteAsync(CancellationToken.None, "INCR", "counter").WaitAsync(TestCluster.Patience);
                 Assert.True(outcome.IsAcknowledged, outcome.Reason);
                 numbers.Add(outcome.Reply!.Integer);
+                await Task.Delay(start.IsCompleted ? 0 : 200); // Leaves processor time to a node that starts.
             }
 
             Interlocked.Add(ref repeated, session.Repeated);

@@ -10,7 +10,7 @@ internal sealed class TestProject(string file, string configuration)
 
     private static readonly string[] ProcessorBound = ["Analyzers", "LifeCycle", "Mutants", "Protocol", "TestKit"];
 
-    private static readonly TimeSpan SampleInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan SampleInterval = TimeSpan.FromSeconds(1);
 
     private readonly string _folder = Path.GetDirectoryName(file)!;
 
@@ -55,10 +55,12 @@ internal sealed class TestProject(string file, string configuration)
 
     private ProcessStartInfo Command(string filter, string results)
     {
+        // Linux shares the processor between sessions (autogroups), so the many threads of one project cannot starve another.
+        // Tests in virtual time get a smaller share, because they have no timeouts to meet.
+        string nice = IsProcessorBound ? "echo 5 2>/dev/null >/proc/self/autogroup; " : "";
         string[] words =
         [
-            // Linux shares the processor equally between sessions (autogroups), so the many threads of one project cannot starve another.
-            .. OperatingSystem.IsLinux() ? ["setsid"] : Array.Empty<string>(),
+            .. OperatingSystem.IsLinux() ? ["setsid", "sh", "-c", $"{nice}exec \"$@\"", "sh"] : Array.Empty<string>(),
             "dotnet", "test", Path.Combine(_folder, "bin", configuration, "net10.0", $"{Name}.dll"), "--nologo",
             "--results-directory", results, "--logger", $"trx;LogFileName={Name}.trx", "--logger", "console;verbosity=quiet",
             "--blame-hang-timeout", "10m",

@@ -66,7 +66,7 @@ internal sealed class Customers : IAsyncDisposable
                 }
             }
 
-            await Task.Delay(random.Next(50)); // Real time: leaves the processors to the nodes.
+            await Task.Delay(random.Next(250)); // Real time: leaves the processors to the nodes.
         }
     }
 

@@ -8,6 +8,7 @@ using Xunit.Abstractions;
 namespace RaftActors.FaultInjection.Tests.Upgrades;
 
 /// <summary>Nodes of two versions form one cluster, and each can take over from the other on the same data.</summary>
+[Trait("Tier", "Extended")]
 public sealed class UpgradeSpec(ITestOutputHelper output)
 {
     // Snapshots so often that a node which changes its version gets one from a node of the other.

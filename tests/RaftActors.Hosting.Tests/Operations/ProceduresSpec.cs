@@ -13,6 +13,7 @@ namespace RaftActors.Hosting.Tests.Operations;
 /// The procedures of OPERATIONS.md, MEMBERSHIP.md and BACKUP.md on separate hosts. The operator and one client are behind NAT in the
 /// office; from outside, they have only a port that is forwarded to node 1.
 /// </summary>
+[Collection(Alone.Name)]
 public sealed class ProceduresSpec(ITestOutputHelper output) : IAsyncLifetime
 {
     private const string Forwarded = $"--node {Datacenter.ForwardedPort}";
@@ -214,7 +215,7 @@ public sealed class ProceduresSpec(ITestOutputHelper output) : IAsyncLifetime
 
     private async Task<TimeSpan> WriteAsync(TestProcess client, Task until)
     {
-        using PeriodicTimer pace = new(TimeSpan.FromMilliseconds(50));
+        using PeriodicTimer pace = new(TimeSpan.FromMilliseconds(150));
         List<TimeSpan> times = [];
         do
         {

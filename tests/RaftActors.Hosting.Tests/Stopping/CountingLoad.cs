@@ -17,6 +17,7 @@ internal sealed class CountingLoad : IAsyncDisposable
     private readonly Stopwatch _clock = Stopwatch.StartNew();
     private readonly List<Task> _clients = [];
     private volatile bool _isStopped;
+    private volatile bool _isGentle;
 
     public ConcurrentQueue<string> Failures { get; } = new();
 
@@ -32,12 +33,20 @@ internal sealed class CountingLoad : IAsyncDisposable
     /// <summary>Starts a client. It keeps asking its server, whether that is ready, stopping or down.</summary>
     public void Add(int port, string counter) => _clients.Add(Task.Run(async () =>
     {
-        for (int count = Counts[counter] = 0; !_isStopped; await Task.Delay(Pause))
+        for (int count = Counts[counter] = 0; !_isStopped; await Task.Delay(_isGentle ? 25 * Pause : Pause))
         {
             Counts[counter] = count = await SendAsync(HttpMethod.Post, port, $"{counter}/1", count + 1) ?? count;
             await SendAsync(HttpMethod.Get, port, counter, count);
         }
     }));
+
+    /// <summary>Waits for a node that starts. The clients continue more slowly, or they would leave it little processor time.</summary>
+    public async Task LeaveRoomAsync(Task start)
+    {
+        _isGentle = true;
+        await start;
+        _isGentle = false;
+    }
 
     public Task StopAsync()
     {

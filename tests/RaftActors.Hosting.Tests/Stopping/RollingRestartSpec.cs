@@ -42,14 +42,14 @@ public sealed class RollingRestartSpec(ITestOutputHelper output) : IDisposable
             (await _servers[node].TerminateAsync()).MustBe(0);
             TimeSpan ended = load.Now;
             Start(node);
-            await ReadyAsync(node);
+            await load.LeaveRoomAsync(ReadyAsync(node));
             starts.Add((_servers.WebPortOf(node), ended, load.Now));
             _servers.Note(
                 $"node {node}: SIGTERM at {signalled.TotalSeconds:0.0} s, exit at {ended.TotalSeconds:0.0} s, "
                 + $"ready at {load.Now.TotalSeconds:0.0} s");
+            await ServeAsync(load);
         }
 
-        await ServeAsync(load);
         await load.StopAsync();
         CountingLoad.Request slowest = load.Answered.MaxBy(WaitOf)!;
         _servers.Note(
