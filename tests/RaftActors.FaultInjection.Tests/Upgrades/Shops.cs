@@ -13,6 +13,7 @@ internal sealed class Shops(int nodes, ITestOutputHelper output) : WebProcesses(
     public void Start(int node, string program) => Start(node, Application(node, program,
     [
         .. RaftArguments(node, Enumerable.Range(1, nodes)),
+        "--Logging:LogLevel:RaftActors=Information",
         $"--Raft:Hocon=raft-actors.stream-defaults {{ snapshot-every-entries = {SnapshotEvery}, snapshot-reserved-entries = 2 }}",
     ]));
 
