@@ -66,7 +66,7 @@ public sealed class BackupToolSpec
         IServiceProvider second = await fresh.StartAsync(akka =>
         {
             fresh.WithRaft(akka, 2);
-            akka.AddStartup((system, _) => RaftBackup.RestoreAsync(system, [file]))
+            akka.WithActors((system, _) => RaftBackup.RestoreAsync(system, [file]))
                 .WithRaftStream<Counter>("stock");
             akka.WithRaftStream<Tally>(Visits);
         });
