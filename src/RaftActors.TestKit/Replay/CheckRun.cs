@@ -1,4 +1,4 @@
-using System.Diagnostics;
+using Akka.Event;
 using RaftActors.Features.Commands;
 using RaftActors.Internal.Codecs;
 using RaftActors.Internal.TypedMachines;
@@ -59,7 +59,7 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
                     throw new StateMachineCheckException(types + NeverAccepted);
                 }
 
-                Trace.TraceWarning(types + NeverAccepted);
+                CheckLogLines.NeverAccepted(Logging.GetLogger(objects.System, _running[0].Machine.GetType()), types + NeverAccepted);
             }
 
             if (folder is not null)

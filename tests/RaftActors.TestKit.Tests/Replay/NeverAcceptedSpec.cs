@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text;
 
 namespace RaftActors.TestKit.Tests.Replay;
@@ -53,16 +52,16 @@ public sealed class NeverAcceptedSpec : IDisposable
     [Fact]
     public async Task Check_that_is_not_strict_must_report_the_type_and_pass()
     {
-        using StringWriter report = new();
-        using TextWriterTraceListener listener = new(report);
-        Trace.Listeners.Add(listener);
+        // Akka's default logger. The writer stays open, because another test may be in the middle of a line.
+        (TextWriter console, StringWriter report) = (Console.Out, new StringWriter());
+        Console.SetOut(report);
         try
         {
             await StateMachineCheck.RunAsync(() => new Desk(systemClock: false), [new Borrow(), new Extend()], samples: _samples);
         }
         finally
         {
-            Trace.Listeners.Remove(listener);
+            Console.SetOut(console);
         }
 
         Assert.Contains("No Extend was ever accepted", report.ToString());
