@@ -1,4 +1,5 @@
 using Microsoft.Data.Sqlite;
+using RaftActors.Storage;
 
 namespace RaftActors.Sqlite.Native;
 
@@ -44,5 +45,5 @@ internal static class ResultCodes
         : e;
 
     public static SqliteException ExceptionOf(int code, string? message) =>
-        new($"SQLite Error {code & 0xFF}: '{message}'.", code & 0xFF, code);
+        new($"{SqliteRejection.Tag}{code & 0xFF}: '{message}'.", code & 0xFF, code);
 }

@@ -1,5 +1,4 @@
 using System.Reflection;
-using System.Text;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
@@ -31,7 +30,7 @@ public sealed class ProblemDetailsSpec
             (Refused(RefusalCode.SessionExpired), "503 outcome-unknown unknown -"),
             (Refused(RefusalCode.SessionResultForgotten), "500 internal-error applied -"),
             (Refused(RefusalCode.VersionNotEffective), "503 upgrading not-applied 5"),
-            (ReplyReasons.Refusal(RefusalCode.VersionNotEffective, "the idempotency key 'k' is in use"u8),
+            (Record.Exception(() => ObjectCodec.ThrowIfFailure(ObjectCodec.EncodeRefusal(RefusalCode.VersionNotEffective, Secret))),
                 "409 idempotency-key-in-use unknown 5"),
             (New<ProposalCanceledException>(true, CancellationToken.None), "503 unavailable not-applied 1"),
             (New<ProposalCanceledException>(false, CancellationToken.None), "503 outcome-unknown unknown -"),
@@ -40,7 +39,7 @@ public sealed class ProblemDetailsSpec
             (New<LogCompactedException>(Secret, new LogIndex(1), new LogIndex(9)), "410 position-gone - -"),
             (New<SessionNotOpenedException>(new StreamId(1), Secret, null), "503 unavailable not-applied 1"),
             (New<RaftSerializationException>(Secret, null), "500 internal-error not-applied -"),
-            (ReplyReasons.Rejection(Encoding.UTF8.GetBytes($"SQLite Error 19: 'UNIQUE constraint failed: {Secret}'.")),
+            (ObjectCodec.DecodeRejection(ObjectCodec.EncodeRejection($"SQLite Error 19: 'UNIQUE constraint failed: {Secret}'.")),
                 "422 rejected not-applied -"),
             (new RaftActorsException(Secret), "503 unavailable - 1"),
             (new RaftConfigurationException("key", Secret, "must not"), "500 internal-error - -"),

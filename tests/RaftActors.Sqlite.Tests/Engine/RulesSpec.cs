@@ -106,6 +106,10 @@ public sealed class RulesSpec : IDisposable
         "too many", _store.Apply($"SELECT 1 IN (?{string.Concat(Enumerable.Repeat(",?", 33_000))})"), StringComparison.Ordinal);
 
     [Fact]
+    public void Expression_that_is_too_deep_must_reject_the_command() => Assert.Contains(
+        "is too large", _store.Apply($"SELECT 1{string.Concat(Enumerable.Repeat(" + 1", 2_000))}"), StringComparison.Ordinal);
+
+    [Fact]
     public void Only_a_command_may_write()
     {
         const string Insert = "INSERT INTO t (v) VALUES (random())";

@@ -25,7 +25,7 @@ public sealed class HandlerStyleSpec
         Assert.Equal([1, 2], cluster.Propose(leader, new Add(["a", "b"])));
 
         Exception rejection = Assert.Throws<CommandRejectedException>(() => cluster.Propose(leader, new Add(["c", "a"])));
-        Assert.Contains("UNIQUE constraint failed", rejection.Message, StringComparison.Ordinal);
+        Assert.Equal("SQLite Error 19: 'UNIQUE constraint failed: names.name'.", rejection.Message);
         Assert.All(cluster.Members, member => Assert.Equal(2, cluster.Query(member, new Count())));
     }
 

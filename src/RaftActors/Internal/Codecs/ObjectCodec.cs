@@ -2,6 +2,7 @@ using System.Text;
 using Akka.Actor;
 using RaftActors.Features.Commands;
 using RaftActors.Internal.Values;
+using RaftActors.Storage;
 
 namespace RaftActors.Internal.Codecs;
 
@@ -38,6 +39,12 @@ internal sealed class ObjectCodec(ExtendedActorSystem system)
 
     public static bool IsRejection(ReadOnlySpan<byte> reply) => reply is [Rejection, ..];
 
+    public static CommandRejectedException DecodeRejection(ReadOnlySpan<byte> reply)
+    {
+        CommandRejectedException rejection = new(Encoding.UTF8.GetString(reply[1..]));
+        return rejection.Message.StartsWith(SqliteRejection.Tag, StringComparison.Ordinal) ? OwnFailure.Mark(rejection) : rejection;
+    }
+
     public static CommandRejectedException? RejectionIn(Exception? failure) =>
         failure is null ? null : failure as CommandRejectedException ?? RejectionIn(failure.InnerException);
 
@@ -48,7 +55,11 @@ internal sealed class ObjectCodec(ExtendedActorSystem system)
             case [Failure, .. var reason]:
                 throw new RaftSerializationException(Encoding.UTF8.GetString(reason)) { IsApplied = true };
             case [Refusal, var code, .. var reason]:
-                throw ReplyReasons.Refusal((RefusalCode)code, reason);
+                // Versions are checked before the log, so in the reply to an entry this code has no other cause.
+                throw new ProposalFailedException(new ProposalRefused((RefusalCode)code, Encoding.UTF8.GetString(reason)))
+                {
+                    IsKeyInUse = (RefusalCode)code == RefusalCode.VersionNotEffective,
+                };
             case [Overload, .. var reason]:
                 throw new ProposalFailedException(new Overloaded(Encoding.UTF8.GetString(reason)));
         }
@@ -109,7 +120,7 @@ internal sealed class ObjectCodec(ExtendedActorSystem system)
         ThrowIfFailure(reply.Span);
         if (IsRejection(reply.Span))
         {
-            throw ReplyReasons.Rejection(reply.Span[1..]);
+            throw DecodeRejection(reply.Span);
         }
 
         try
