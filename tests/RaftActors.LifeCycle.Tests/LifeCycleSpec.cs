@@ -1,12 +1,12 @@
+using RaftActors.LifeCycle.Tests.Driver;
 using RaftActors.Tests.Shared;
-using RaftActors.Tests.Shared.Processes;
 
 namespace RaftActors.LifeCycle.Tests;
 
-public sealed class LifeCycleSpec
+public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess>
 {
     [Fact]
-    public Task Until_a_deployment_is_finalized_the_previous_build_can_take_over() => RunPlansAsync(
+    public Task Until_a_deployment_is_finalized_the_previous_build_can_take_over() => lives.RunAsync(
         "1 3 automatic 100000 DeployTypesOnly:0 RollBack:0",
         "2 3 automatic 100000 DeployTypesOnly:1 Snapshot RollBack:0",
         "3 3 automatic 100000 DeployBrokenBuild",
@@ -14,18 +14,18 @@ public sealed class LifeCycleSpec
         "5 4 manual 25 Deploy:3+Churn Snapshot Backup RollBack:0 FinishDeployment Restore:0");
 
     [Fact]
-    public Task A_backup_from_any_node_restores_the_whole_cluster_on_any_nodes() => RunPlansAsync(
+    public Task A_backup_from_any_node_restores_the_whole_cluster_on_any_nodes() => lives.RunAsync(
         "6 4 automatic 100000 Backup:0 Restore:1",
         "7 3 automatic 100000 Restore:1",
         "8 3 automatic 25 Backup+Churn Backup+Churn Backup+Churn Backup+Churn Restore:3");
 
     [Fact]
-    public Task Terms_tokens_and_positions_never_repeat() => RunPlansAsync(
+    public Task Terms_tokens_and_positions_never_repeat() => lives.RunAsync(
         "9 3 automatic 100000 Backup Restart:64 Restart:64 Restart:64 Restore:4 Restore:4",
         "10 3 automatic 100000 Recover");
 
     [Fact]
-    public Task Readers_and_operators_get_through_changes_of_nodes() => RunPlansAsync(
+    public Task Readers_and_operators_get_through_changes_of_nodes() => lives.RunAsync(
         "11 3 automatic 25 Wait ReaderLeaves Wait Replace:0 Rebuild Restore:0 ReaderReturns",
         "12 5 automatic 100000 LoseTwoNodes:0",
         "13 3 automatic 100000 Skip:0 Skip:1",
@@ -33,31 +33,20 @@ public sealed class LifeCycleSpec
         "15 1 automatic 25 Add Add LoseDisk:60");
 
     [Fact]
-    public Task A_state_on_disk_gets_through_deployments_repairs_and_the_loss_of_its_stores() => RunPlansAsync(
+    public Task A_state_on_disk_gets_through_deployments_repairs_and_the_loss_of_its_stores() => lives.RunAsync(
         "16 4 manual 25 disk Deploy:3+Churn Backup RollBack:0 FinishDeployment Skip:0 Replace:0 Rebuild Restore:4 "
         + "LoseStores:0 LoseStores:5+Crash LoseStores:10 LoseStores:15+Churn");
 
     [Fact]
-    public Task Persistent_actors_and_their_projection_get_through_restores_and_a_forced_recovery() => RunPlansAsync(
+    public Task Persistent_actors_and_their_projection_get_through_restores_and_a_forced_recovery() => lives.RunAsync(
         "18 3 automatic 25 disk Backup Restart:62+Partition Restore:0 Restore:4 Recover");
 
     [Fact]
-    public Task A_service_keeps_its_promises_through_random_lives() =>
-        RunAsync("--seed", $"{TestSeed.Or(1)}", "--seeds", $"{TestSeed.CountOr(2)}");
+    public Task A_service_keeps_its_promises_through_random_lives() => RunSeedsAsync(first: 1, count: 2);
 
     [Fact]
     [Trait("Tier", "Extended")]
-    public Task A_service_keeps_its_promises_through_more_random_lives() =>
-        RunAsync("--seed", $"{TestSeed.Or(3)}", "--seeds", $"{TestSeed.CountOr(8)}");
+    public Task A_service_keeps_its_promises_through_more_random_lives() => RunSeedsAsync(first: 3, count: 8);
 
-    private static Task RunPlansAsync(params string[] plans) => RunAsync([.. plans.SelectMany(plan => (string[])["--plan", plan])]);
-
-    private static async Task RunAsync(params string[] arguments)
-    {
-        string traces = Path.Combine(Repository.Root, "artifacts", "simulation");
-        TestProgram lives = TestProgram.Dotnet(typeof(Program).Assembly.Location, ["--keep-going", "--out", traces, .. arguments]);
-
-        // RAFT_SEEDS may ask for hours.
-        (await lives.LongRunning(Timeout.InfiniteTimeSpan).RunAsync()).MustBe(0);
-    }
+    private Task RunSeedsAsync(int first, int count) => lives.RunAsync(TestSeed.Range(first, count).Select(seed => $"{Plan.Draw(seed)}"));
 }

@@ -15,11 +15,15 @@ internal static class Program
         Option<string[]> plans = new("--plan") { Description = "Run this plan, as a failure prints it, instead of seeds." };
         Option<string> traces = new("--out") { Description = "Where traces go.", DefaultValueFactory = _ => "artifacts/simulation" };
         Option<bool> keepGoing = new("--keep-going") { Description = "Go on after a failure, and do not shrink it." };
-        RootCommand command = new("Takes a service through its whole life, in virtual time.") { seed, seeds, plans, traces, keepGoing };
+        Option<bool> fromInput = new("--plans-from-input") { Description = "Read a plan from each line, up to an empty one." };
+        RootCommand command = new("Takes a service through its whole life, in virtual time.")
+        {
+            seed, seeds, plans, fromInput, traces, keepGoing,
+        };
         command.SetAction(parsed =>
         {
-            Plan[] all = parsed.GetValue(plans) is { Length: > 0 } texts
-                ? [.. texts.Select(Plan.Parse)]
+            IEnumerable<Plan> all = parsed.GetValue(fromInput) ? ReadPlans()
+                : parsed.GetValue(plans) is { Length: > 0 } texts ? [.. texts.Select(Plan.Parse)]
                 : [.. Enumerable.Range(parsed.GetValue(seed), parsed.GetValue(seeds)).Select(Plan.Draw)];
 
             // Creating an actor system blocks a thread until its actors have run.
@@ -29,9 +33,17 @@ internal static class Program
         return command.Parse(args).Invoke(new InvocationConfiguration { ProcessTerminationTimeout = null, Error = Console.Error });
     }
 
-    private static async Task<int> RunAsync(Plan[] plans, string folder, bool keepGoing)
+    private static IEnumerable<Plan> ReadPlans()
     {
-        int passed = 0;
+        while (Console.ReadLine() is { Length: > 0 } line)
+        {
+            yield return Plan.Parse(line);
+        }
+    }
+
+    private static async Task<int> RunAsync(IEnumerable<Plan> plans, string folder, bool keepGoing)
+    {
+        (int passed, int failed) = (0, 0);
         foreach (Plan plan in plans)
         {
             long began = Stopwatch.GetTimestamp();
@@ -45,6 +57,7 @@ internal static class Program
                 continue;
             }
 
+            failed++;
             await ReportAsync(plan, outcome, folder);
             if (!keepGoing)
             {
@@ -55,8 +68,8 @@ internal static class Program
             }
         }
 
-        await Console.Out.WriteLineAsync($"{passed} of {plans.Length} lives passed.");
-        return passed == plans.Length ? 0 : 1;
+        await Console.Out.WriteLineAsync($"{passed} of {passed + failed} lives passed.");
+        return failed == 0 ? 0 : 1;
     }
 
     private static async Task ReportAsync(Plan plan, Life.Outcome outcome, string folder)
