@@ -52,7 +52,7 @@ internal abstract class ClientTasks(KvCluster cluster, int clients)
         }
         catch (SocketException)
         {
-            await Task.Delay(10);
+            await Task.Delay(50);
             return null;
         }
     }

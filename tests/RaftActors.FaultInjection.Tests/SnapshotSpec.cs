@@ -7,22 +7,63 @@ namespace RaftActors.FaultInjection.Tests;
 /// <summary>Snapshots and compaction with processes that are killed under load.</summary>
 public sealed class SnapshotSpec(ITestOutputHelper output)
 {
+    // Takes five seconds to send.
+    private const int BallastBytes = 320 << 10;
+
     private const string Often = """
         raft-actors.stream-defaults {
           snapshot-every-entries = 40
           snapshot-reserved-entries = 5
           snapshot-block-bytes = 4KiB
+          snapshot-bytes-per-second = 64KiB
         }
         """;
 
     [Fact]
-    public async Task Cluster_must_lose_nothing_when_nodes_are_killed_while_they_take_and_install_snapshots()
+    public Task Cluster_must_lose_nothing_when_nodes_are_killed_during_a_transfer_and_amid_frequent_snapshots() => KillAsync(atRandom: 3);
+
+    [Fact]
+    [Trait("Tier", "Extended")]
+    public Task Cluster_must_lose_nothing_in_a_long_series_of_such_kills() => KillAsync(atRandom: 16);
+
+    private static async Task KillDuringTransferAsync(TestCluster cluster, CheckedLoad load, int victim)
+    {
+        await cluster.Nodes.KillAsync(victim);
+        await using RespClient client = await cluster.ConnectAsync((victim % 3) + 1);
+        await client.AcknowledgedAsync("SET", "ballast", new string('x', BallastBytes));
+        await CompactedAsync();
+        await load.LeaveRoomAsync(cluster.Nodes.StartAsync(victim, TestCluster.Patience));
+        await Poll.UntilAsync(() => SnapshotBytes() > BallastBytes / 8);
+        await cluster.Nodes.KillAsync(victim);
+        Assert.True(SnapshotBytes() < BallastBytes, "The transfer had ended before the kill.");
+
+        await client.AcknowledgedAsync("DEL", "ballast");
+        await CompactedAsync();
+        await load.LeaveRoomAsync(cluster.Nodes.StartAsync(victim, TestCluster.Patience));
+
+        // The first snapshot may have begun earlier, and the log keeps a few entries before each.
+        async Task CompactedAsync()
+        {
+            Dictionary<int, int> before = cluster.Nodes.NodeIds.Except([victim]).ToDictionary(node => node, SnapshotsOf);
+            await Poll.UntilAsync(() => before.All(node => SnapshotsOf(node.Key) >= node.Value + 2));
+        }
+
+        int SnapshotsOf(int node) => cluster.LogOf(node).AsSpan().Count("snapshot of entry");
+
+        long SnapshotBytes() => new DirectoryInfo(cluster.SettingsOf(victim).DataFolder)
+            .EnumerateDirectories("snapshots", SearchOption.AllDirectories)
+            .SelectMany(folder => folder.EnumerateFiles("*", SearchOption.AllDirectories))
+            .Sum(file => file.Exists ? file.Length : 0);
+    }
+
+    private async Task KillAsync(int atRandom)
     {
         Random random = new(TestSeed.Fresh());
         await using TestCluster cluster = await TestCluster.StartAsync(3, Often);
         CheckedLoad load = new(cluster.Nodes, clients: 4);
         load.Start();
-        for (int i = 0; i < 8; i++)
+        await KillDuringTransferAsync(cluster, load, random.Next(1, 4));
+        for (int i = 0; i < atRandom; i++)
         {
             int victim = random.Next(1, 4);
             await load.ProgressAsync(random.Next(1, 300), TestCluster.Patience);

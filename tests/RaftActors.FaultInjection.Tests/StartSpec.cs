@@ -78,7 +78,7 @@ public sealed class StartSpec
     [Fact]
     public async Task Data_folder_of_another_node_or_cluster_must_be_refused_untouched()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(3);
+        await using TestCluster cluster = await TestCluster.StartAsync(3, withSql: 2);
         await Task.WhenAll(cluster.Nodes.NodeIds.Select(cluster.Nodes.KillAsync));
         string[] before = Files(DataOf(cluster));
         KvNodeSettings settings = cluster.SettingsOf(1) with { NodeId = 2 };
@@ -138,7 +138,7 @@ public sealed class StartSpec
     [Fact]
     public async Task Journal_that_is_gone_or_another_nodes_must_be_refused_untouched()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(3);
+        await using TestCluster cluster = await TestCluster.StartAsync(3, withSql: 2);
 
         // The others can elect without node 2. It says this when its first event is on disk: only then its journal has its name.
         await cluster.LoggedAsync("leader -: started", 2);

@@ -18,6 +18,11 @@ internal sealed class TestCluster : IAsyncDisposable
     /// <summary>For tests in which the leader must not change, however busy the machine is.</summary>
     public const string OneLeader = "raft-actors.stream-defaults { election-timeout-min = 4s, election-timeout-max = 5s }";
 
+    private const string WriteAheadLog = """
+        akka.persistence.journal.plugin = ""
+        raft-actors.journal.wal { segment-size = 1m, spare-segments = 1 }
+        """;
+
     private const string Settings = """
         raft-actors.stream-defaults {
           election-timeout-min = 400ms
@@ -55,9 +60,14 @@ internal sealed class TestCluster : IAsyncDisposable
     }
 
     /// <summary>Makes a cluster and waits until it has a leader.</summary>
-    public static async Task<TestCluster> StartAsync(int count, string settings = "")
+    /// <param name="count">How many nodes.</param>
+    /// <param name="settings">HOCON for all of them.</param>
+    /// <param name="withSql">
+    /// So many of the first nodes have KvServer's SQL journal. The others have the write-ahead log, and start in half the time.
+    /// </param>
+    public static async Task<TestCluster> StartAsync(int count, string settings = "", int withSql = 1)
     {
-        TestCluster cluster = Prepare(count, settings);
+        TestCluster cluster = Prepare(count, settings, own: node => node <= withSql ? "" : WriteAheadLog);
         try
         {
             await cluster.Nodes.StartAllAsync(Patience);

@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Processes;
 
@@ -65,9 +66,21 @@ internal sealed class EarlierVersion(string commit)
             File.Copy(file, Path.Combine(today, Path.GetFileName(file)), overwrite: true);
         }
 
+        Array.ForEach(Directory.GetFiles(today, "*.dll"), UsePrecompiled);
+
         // .NET loads only the assemblies that this file lists. A package update would add the new ones to it.
         File.Delete(Path.Combine(today, "RaftApp.deps.json"));
         return (earlier, Path.Combine(today, "RaftApp.dll"));
+    }
+
+    /// <summary>The build names what it has precompiled by the hash of the original, so this replaces only identical libraries.</summary>
+    private static void UsePrecompiled(string library)
+    {
+        string hash = Convert.ToHexString(SHA256.HashData(File.ReadAllBytes(library)));
+        if (Path.Combine(Repository.Root, "artifacts", "precompiled", $"{hash}.dll") is var compiled && File.Exists(compiled))
+        {
+            File.Copy(compiled, library, overwrite: true);
+        }
     }
 
     private async Task ExtractAsync()
@@ -99,6 +112,7 @@ internal sealed class EarlierVersion(string commit)
                 "-p:RunAnalyzers=false", "-p:TreatWarningsAsErrors=false",
             ];
             (await new TestProgram([TestProgram.DotnetHost, .. build]).In(Source).AsBuild().RunAsync()).MustBe(0);
+            Array.ForEach(Directory.GetFiles(output, "*.dll"), UsePrecompiled);
             await File.WriteAllTextAsync(built, "");
         }
 
