@@ -51,7 +51,7 @@ Task("Precompile").IsDependentOn("Build").WithCriteria(all || extended).Does(() 
 {
     // Not every library: the compiler does not finish LanguageExt.Core, and test assemblies run only once.
     var wanted = new Regex(@"^(RaftActors|KvServer|Akka|DotNetty|Google\.Protobuf|Newtonsoft|linq2db|Npgsql|Microsoft\.Data\.Sqlite|Spectre"
-        + @"|System\.(CommandLine|Configuration))(?!.*Tests)");
+        + @"|SQLitePCLRaw|Dapper|System\.(CommandLine|Configuration))(?!.*Tests)");
     var folder = System.IO.Path.GetFullPath("artifacts/precompiled");
     CleanDirectory(folder);
     var sdk = Capture("dotnet", "msbuild", "src/RaftActors.Protocol", "-restore", "-t:ResolveFrameworkReferences;ResolveReadyToRunCompilers",

@@ -36,7 +36,7 @@ public sealed class MutantSpec(ITestOutputHelper output) : IDisposable
     public void The_simulator_catches_it_within_500_seeds(Mutant mutant)
     {
         Protocol.Mutants.Active = mutant;
-        for (ulong seed = 1; seed <= Seeds; seed++)
+        foreach (ulong seed in SeedsFor(mutant))
         {
             if (Simulator.Run(SimulationSchedule.Of(seed, WorldOf(mutant))).Failure is { } failure
                 && failure.Invariant == OfFeatures.GetValueOrDefault(mutant, failure.Invariant))
@@ -47,6 +47,22 @@ public sealed class MutantSpec(ITestOutputHelper output) : IDisposable
         }
 
         Assert.Fail($"{mutant} survived {Seeds} seeds");
+    }
+
+    /// <summary>All seeds, but first the one that is known to catch a rare mutant. An outdated hint only costs time.</summary>
+    private static IEnumerable<ulong> SeedsFor(Mutant mutant)
+    {
+        int hint = mutant switch
+        {
+            Mutant.LeaseIgnoresDrift => 425,
+            Mutant.LeaseSurvivesTransfer => 340,
+            Mutant.VoteComparesLengthFirst or Mutant.ReadWithoutQuorum => 124,
+            Mutant.LostJournalsCount => 121,
+            Mutant.TransferIgnoresBacklog => 118,
+            Mutant.GroupsIgnored => 91,
+            _ => 1,
+        };
+        return Enumerable.Range(1, Seeds).OrderBy(seed => seed != hint).Select(seed => (ulong)seed);
     }
 
     /// <summary>Most are caught in a world of everything; what happens once in a stream's life needs a world of its own.</summary>
@@ -71,7 +87,7 @@ public sealed class MutantSpec(ITestOutputHelper output) : IDisposable
     public void A_failure_shrinks_to_a_small_run_with_a_picture(Mutant mutant)
     {
         Protocol.Mutants.Active = mutant;
-        SimulationResult failed = Enumerable.Range(1, Seeds).Select(seed => Simulator.Run(SimulationSchedule.Of((ulong)seed))).First(r => r.Failure is not null);
+        SimulationResult failed = SeedsFor(mutant).Select(seed => Simulator.Run(SimulationSchedule.Of(seed))).First(r => r.Failure is not null);
         FailureReport report = FailureReport.Of(failed);
         foreach (string line in report.Describe().Concat(report.MinimalTrace().TakeLast(60)))
         {

@@ -119,9 +119,10 @@ public sealed class ClusterUnderLoadSpec(ITestOutputHelper output) : IAsyncLifet
         }
     }
 
-    private Task WhileWritingAsync(Task work) => Task.WhenAll(work, LoadAsync(until: () => work.IsCompleted));
+    // Without pauses, the clients would take the processors from the work that they accompany.
+    private Task WhileWritingAsync(Task work) => Task.WhenAll(work, LoadAsync(until: () => work.IsCompleted, pauseMilliseconds: 50));
 
-    private Task LoadAsync(Func<bool> until) => Task.WhenAll(Enumerable.Range(0, Clients).Select(async _ =>
+    private Task LoadAsync(Func<bool> until, int pauseMilliseconds = 0) => Task.WhenAll(Enumerable.Range(0, Clients).Select(async _ =>
     {
         do
         {
@@ -129,6 +130,7 @@ public sealed class ClusterUnderLoadSpec(ITestOutputHelper output) : IAsyncLifet
             long acknowledged = Interlocked.Increment(ref _acknowledged);
             ReadCompleted read = Assert.IsType<ReadCompleted>(await StreamAt(2).Ask<ReadAnswer>(new Query(default), Poll.Limit));
             Assert.InRange(BitConverter.ToInt64(read.Result.Span), acknowledged, long.MaxValue);
+            await Task.Delay(pauseMilliseconds);
         }
         while (!until());
     }));

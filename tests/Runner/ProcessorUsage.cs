@@ -8,6 +8,9 @@ internal sealed class ProcessorUsage(int session)
     private const double TicksPerSecond = 100;
 
     private readonly List<(DateTimeOffset From, DateTimeOffset To, double Seconds)> _samples = [];
+
+    // No process can join an existing session, so those of others are read only once.
+    private readonly HashSet<string> _strangers = [];
     private DateTimeOffset _sampled = DateTimeOffset.UtcNow;
 
     public static bool IsMeasured => OperatingSystem.IsLinux();
@@ -21,7 +24,9 @@ internal sealed class ProcessorUsage(int session)
             return;
         }
 
-        double total = Math.Max(Seconds, Directory.EnumerateDirectories("/proc").Sum(TicksOf) / TicksPerSecond);
+        string[] processes = Directory.GetDirectories("/proc");
+        _strangers.IntersectWith(processes);
+        double total = Math.Max(Seconds, processes.Except(_strangers).Sum(TicksOf) / TicksPerSecond);
         DateTimeOffset now = DateTimeOffset.UtcNow;
         _samples.Add((_sampled, now, total - Seconds));
         (_sampled, Seconds) = (now, total);
@@ -61,7 +66,13 @@ internal sealed class ProcessorUsage(int session)
             // proc_pid_stat(5), counted from the field after the name: the session, then the times of the process and its ended children.
             string stat = File.ReadAllText(Path.Combine(process, "stat"));
             string[] fields = stat[(stat.LastIndexOf(')') + 2)..].Split(' ');
-            return fields[3] == $"{session}" ? fields[11..15].Sum(ticks => long.Parse(ticks, CultureInfo.InvariantCulture)) : 0;
+            if (fields[3] == $"{session}" || process == $"/proc/{session}")
+            {
+                return fields[11..15].Sum(ticks => long.Parse(ticks, CultureInfo.InvariantCulture));
+            }
+
+            _strangers.Add(process);
+            return 0;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

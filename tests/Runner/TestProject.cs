@@ -73,9 +73,10 @@ internal sealed class TestProject(string file, string configuration)
             RedirectStandardError = true,
             Environment =
             {
-                // Test processes, and the nodes that they start, spend much of their short lives in the JIT. The threshold is hexadecimal.
+                // Test processes, and the nodes that they start, spend much of their short lives in the JIT. The numbers are hexadecimal.
                 ["DOTNET_TieredPGO"] = "0",
                 ["DOTNET_TC_CallCountThreshold"] = "1000",
+                ["DOTNET_TC_CallCountingDelayMs"] = "100",
                 ["DOTNET_EnableWriteXorExecute"] = "0",
 
                 // A thread that spins for work takes the processor from another project.

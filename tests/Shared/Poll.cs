@@ -8,7 +8,6 @@ internal static class Poll
     /// <summary>The time limit of every wait that is expected to succeed. Only a failing test waits this long.</summary>
     public static readonly TimeSpan Limit = TimeSpan.FromSeconds(90);
 
-    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(10);
     private static readonly AsyncLocal<TimeProvider> Clock = new();
 
     /// <summary>The clock of the running test: real time, unless its collection sets another.</summary>
@@ -50,7 +49,7 @@ internal static class Poll
                 throw new TimeoutException($"Not true within {timeout ?? Limit}: {what}\nLast value: {last}");
             }
 
-            await Task.Delay(Interval, Time).ConfigureAwait(false);
+            await PauseAsync(started).ConfigureAwait(false);
         }
     }
 
@@ -67,8 +66,12 @@ internal static class Poll
             }
             catch (Exception e) when (!isLast && isTransient(e))
             {
-                await Task.Delay(Interval, Time).ConfigureAwait(false);
+                await PauseAsync(started).ConfigureAwait(false);
             }
         }
     }
+
+    // A long wait asks less often, because asking takes processor time from what it waits for.
+    private static Task PauseAsync(long started) =>
+        Task.Delay(TimeSpan.FromMilliseconds(Math.Clamp(Time.GetElapsedTime(started).TotalMilliseconds / 20, 10, 100)), Time);
 }

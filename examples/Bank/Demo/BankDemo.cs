@@ -43,7 +43,7 @@ internal sealed class BankDemo(Demonstration scene, string[] peers, string[] url
 
         // Half of the accounts get no further message, so only remember-entities can start them again.
         using CancellationTokenSource stop = new();
-        Task load = _customers.KeepDepositingAsync(Names[..6], stop.Token);
+        Task load = _customers.KeepDepositingAsync(Names[..6], TimeSpan.FromMilliseconds(50), stop.Token);
         await Task.Delay(scene.Load);
         NodeReport[] before = await UntilAsync("the journal has a leader", reports => reports.Any(report => report.LeadsJournal));
         scene.Say($"{_customers.Deposits} deposits; {Placement(before)}");

@@ -28,15 +28,16 @@ internal sealed class Customers(IReadOnlyList<string> urls, TimeSpan patience) :
         _acknowledged[account] = actual == expected ? actual : throw new InvalidDataException($"{account} has {actual}, not {expected}.");
     }
 
-    /// <summary>Each account gets up to 20 deposits a second. The last ones are finished after the stop.</summary>
-    public Task KeepDepositingAsync(IEnumerable<string> accounts, CancellationToken stop) => Task.WhenAll(accounts.Select(async account =>
-    {
-        while (!stop.IsCancellationRequested)
+    /// <summary>Each account gets one deposit after the other. The last ones are finished after the stop.</summary>
+    public Task KeepDepositingAsync(IEnumerable<string> accounts, TimeSpan pause, CancellationToken stop) =>
+        Task.WhenAll(accounts.Select(async account =>
         {
-            await DepositAsync(account);
-            await Task.Delay(50, CancellationToken.None);
-        }
-    }));
+            while (!stop.IsCancellationRequested)
+            {
+                await DepositAsync(account);
+                await Task.Delay(pause, CancellationToken.None);
+            }
+        }));
 
     /// <summary>Where the accounts, or the ledger, which may lag, differ from what was acknowledged.</summary>
     public async Task<List<string>> CompareAsync()

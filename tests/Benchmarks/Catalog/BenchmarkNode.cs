@@ -60,9 +60,10 @@ internal sealed class BenchmarkNode(RaftCatalog<Deposit> catalog, int streams)
                 return await EachAsync(async n => (await catalog.CreateAsync($"a{n}")).Id.Value);
             case ["read"]:
                 return await EachAsync(async n => await (await catalog.FindAsync($"a{n}"))!.QueryAsync(new Balance()));
-            case ["load", var clients]:
+            case ["load", var clients, .. var rest]:
+                int pause = rest is [var milliseconds] ? int.Parse(milliseconds) : 0;
                 _isLoading = true;
-                _load = Task.WhenAll(Enumerable.Range(0, int.Parse(clients)).Select(_ => Task.Run(WriteAsync)));
+                _load = Task.WhenAll(Enumerable.Range(0, int.Parse(clients)).Select(_ => Task.Run(() => WriteAsync(pause))));
                 return true;
             case ["phase"]:
                 double[] latencies = [.. Enumerable.Range(0, _latencies.Count).Select(_ => _latencies.TryDequeue(out double ms) ? ms : 0)];
@@ -99,9 +100,9 @@ internal sealed class BenchmarkNode(RaftCatalog<Deposit> catalog, int streams)
         return results;
     }
 
-    private async Task WriteAsync()
+    private async Task WriteAsync(int pauseMilliseconds)
     {
-        while (_isLoading)
+        for (; _isLoading; await Task.Delay(pauseMilliseconds))
         {
             int n = Random.Shared.Next(streams);
             long began = Stopwatch.GetTimestamp();

@@ -24,7 +24,7 @@ public sealed class NodeReplacementSpec(ITestOutputHelper output) : IDisposable
     {
         await StartAsync(1, 2, 3, 4, 5);
         await AskAsync<long[]>(1, "create");
-        await Task.WhenAll(Writers.Select(node => AskAsync<bool>(node, "load 1")));
+        await Task.WhenAll(Writers.Select(node => AskAsync<bool>(node, "load 1 20")));
         await Poll.UntilAsync(() => AskAsync<long[]>(1, "read"), balances => balances.Sum() > 0);
 
         await _nodes.KillAsync(3);

@@ -119,7 +119,7 @@ public sealed class EditedConfigurationSpec(ITestOutputHelper output) : IDisposa
             while (!enough.IsCancellationRequested)
             {
                 writes.Enqueue((node, await _nodes.TryAddAsync(node, 1)));
-                await Task.Delay(10);
+                await Task.Delay(50);
             }
         }
 

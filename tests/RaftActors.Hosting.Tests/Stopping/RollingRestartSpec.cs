@@ -6,11 +6,10 @@ using Xunit.Abstractions;
 
 namespace RaftActors.Hosting.Tests.Stopping;
 
-/// <summary>The rolling restart of docs/OPERATIONS.md, with default settings. Each node restarts <c>RAFT_ROLLS</c> times.</summary>
+/// <summary>The rolling restart of docs/OPERATIONS.md, with default settings.</summary>
 [Collection(Alone.Name)]
 public sealed class RollingRestartSpec(ITestOutputHelper output) : IDisposable
 {
-    private static readonly int Rolls = int.Parse(Environment.GetEnvironmentVariable("RAFT_ROLLS") ?? "2", CultureInfo.InvariantCulture);
     private static readonly int[] Nodes = [1, 2, 3];
     private static readonly string[] Streams = ["stock", "shops/north", "shops/south"];
 
@@ -19,7 +18,14 @@ public sealed class RollingRestartSpec(ITestOutputHelper output) : IDisposable
     public void Dispose() => _servers.Dispose();
 
     [Fact]
-    public async Task No_accepted_request_must_fail_or_wait_2_seconds_and_the_state_must_be_exact()
+    public Task No_accepted_request_must_fail_or_wait_2_seconds_and_the_state_must_be_exact() => RestartAsync(rolls: 1);
+
+    [Fact]
+    [Trait("Tier", "Extended")]
+    public Task The_same_must_hold_when_each_node_restarts_several_times() =>
+        RestartAsync(int.Parse(Environment.GetEnvironmentVariable("RAFT_ROLLS") ?? "3", CultureInfo.InvariantCulture));
+
+    private async Task RestartAsync(int rolls)
     {
         Array.ForEach(Nodes, Start);
         await Task.WhenAll(Nodes.Select(ReadyAsync));
@@ -36,7 +42,7 @@ public sealed class RollingRestartSpec(ITestOutputHelper output) : IDisposable
 
         await ServeAsync(load);
         List<(int Port, TimeSpan From, TimeSpan Ready)> starts = [];
-        foreach (int node in Enumerable.Repeat(Nodes, Rolls).SelectMany(roll => roll))
+        foreach (int node in Enumerable.Repeat(Nodes, rolls).SelectMany(roll => roll))
         {
             TimeSpan signalled = load.Now;
             (await _servers[node].TerminateAsync()).MustBe(0);

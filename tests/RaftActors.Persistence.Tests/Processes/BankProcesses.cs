@@ -50,7 +50,7 @@ internal sealed partial class BankProcesses : WebProcesses
     {
         await UntilMembersAsync(nodes);
         await Task.WhenAll(Busy.Concat(Idle).Select(Customers.DepositAsync));
-        _load = Customers.KeepDepositingAsync(Busy, _stop.Token);
+        _load = Customers.KeepDepositingAsync(Busy, TimeSpan.FromMilliseconds(150), _stop.Token);
         await UntilServedByAsync(nodes);
 
         // On a busy machine, the first writes of cold processes can take longer than any election.

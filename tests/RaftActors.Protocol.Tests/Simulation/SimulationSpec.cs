@@ -16,7 +16,7 @@ public sealed class SimulationSpec(ITestOutputHelper output)
     private const int TraceLines = 150;
 
     [Fact]
-    public void A_cluster_keeps_its_promises_under_faults_and_recovers_when_they_end() => RunAllFaults(seeds: 300);
+    public void A_cluster_keeps_its_promises_under_faults_and_recovers_when_they_end() => RunAllFaults(seeds: 150);
 
     [Fact]
     [Trait("Tier", "Extended")]

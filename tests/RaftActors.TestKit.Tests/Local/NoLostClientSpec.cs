@@ -12,8 +12,6 @@ namespace RaftActors.TestKit.Tests.Local;
 /// </summary>
 public sealed class NoLostClientSpec
 {
-    private const int SeedsPerFault = 12;
-
     private const string Bomb = "bomb";
 
     private static readonly TimeSpan ElectionTimeoutMax = TimeSpan.FromSeconds(1);
@@ -31,9 +29,16 @@ public sealed class NoLostClientSpec
 
     [Theory]
     [MemberData(nameof(Faults))]
-    public void Every_request_must_be_answered_within_two_election_timeouts(string fault)
+    public void Every_request_must_be_answered_within_two_election_timeouts(string fault) => RunSeeds(fault, count: 3);
+
+    [Theory]
+    [MemberData(nameof(Faults))]
+    [Trait("Tier", "Extended")]
+    public void Every_request_must_be_answered_for_many_seeds(string fault) => RunSeeds(fault, count: 12);
+
+    private static void RunSeeds(string fault, int count)
     {
-        foreach (int seed in TestSeed.Range(fault.Length * 1000, SeedsPerFault))
+        foreach (int seed in TestSeed.Range(fault.Length * 1000, count))
         {
             Run(fault, seed);
         }

@@ -5,12 +5,6 @@ namespace RaftActors.Tests.Shared.Processes;
 /// <summary>A command line with its folder and environment. Every process of a test starts from one.</summary>
 internal sealed record TestProgram(params string[] Words)
 {
-    // Most processes live for seconds, and recompiling hot code would take half of their processor time. The numbers are hexadecimal.
-    private static readonly ImmutableDictionary<string, string?> ShortLived = ImmutableDictionary<string, string?>.Empty
-        .Add("DOTNET_TieredPGO", "0")
-        .Add("DOTNET_TC_CallCountThreshold", "1000")
-        .Add("DOTNET_TC_CallCountingDelayMs", "100");
-
     /// <summary>The <c>dotnet</c> that runs the tests.</summary>
     public static string DotnetHost { get; } =
         Environment.GetEnvironmentVariable("DOTNET_HOST_PATH") is { Length: > 0 } host ? host : "dotnet";
@@ -19,7 +13,7 @@ internal sealed record TestProgram(params string[] Words)
     public string? Folder { get; private init; }
 
     /// <summary>Changes to the inherited environment; null removes a variable.</summary>
-    public ImmutableDictionary<string, string?> Variables { get; private init; } = ShortLived;
+    public ImmutableDictionary<string, string?> Variables { get; private init; } = ImmutableDictionary<string, string?>.Empty;
 
     /// <summary>How long a test waits for it to exit.</summary>
     public TimeSpan Limit { get; private init; } = TimeSpan.FromMinutes(5);
@@ -38,8 +32,7 @@ internal sealed record TestProgram(params string[] Words)
 
     public TestProgram With(string variable, string? value) => this with { Variables = Variables.SetItem(variable, value) };
 
-    /// <summary>For programs that work for minutes: they get .NET's own compilation settings, and this time limit.</summary>
-    public TestProgram LongRunning(TimeSpan limit) => this with { Limit = limit, Variables = Variables.RemoveRange(ShortLived.Keys) };
+    public TestProgram LongRunning(TimeSpan limit) => this with { Limit = limit };
 
     /// <summary>For builds: they do not inherit the test runner's MSBuild settings, and leave no build nodes running.</summary>
     public TestProgram AsBuild() => Environment.GetEnvironmentVariables().Keys.Cast<string>()
