@@ -13,7 +13,7 @@ public static class StateMachineCheck
     /// Applies commands to several instances of a state machine, through the serialization that a stream uses. After each command, one
     /// instance restarts from a snapshot and one installs that snapshot over an older state. Results, answers and states must all agree.
     /// For a state on disk, each instance has a temporary store: one reopens it, and one replaces it with a copy.
-    /// A type of which every command is rejected is reported as a warning in Akka's log.
+    /// A type of which every command is rejected is reported as a warning to Akka's <c>stdout-logger-class</c>.
     /// </summary>
     /// <typeparam name="TCommand">The base type of all commands.</typeparam>
     /// <typeparam name="TResult">What a command returns.</typeparam>
@@ -24,7 +24,7 @@ public static class StateMachineCheck
     /// A folder for this state machine's samples, relative to the calling source file; null for none. Every sample in it must still load
     /// and replay. A new one is written when the types or the state machine version have changed: add it to source control.
     /// </param>
-    /// <param name="settings">Akka configuration, for the application's own serializers or another logger.</param>
+    /// <param name="settings">Akka configuration, if the application binds serializers of its own.</param>
     /// <param name="callerFile">Supplied by the compiler.</param>
     /// <exception cref="StateMachineCheckException">A check has failed.</exception>
     public static Task RunAsync<TCommand, TResult>(
@@ -66,8 +66,8 @@ public static class StateMachineCheck
         }
 
         string? folder = samples is null ? null : StoredSample.Locate(samples, callerFile);
-        Config own = "akka { loglevel = WARNING, log-serializer-override-on-start = off, actor.provider = local }";
-        ActorSystem system = ActorSystem.Create("check", own.WithFallback(settings ?? Config.Empty));
+        Config quiet = "akka { loglevel = OFF, stdout-loglevel = OFF, actor.provider = local }";
+        ActorSystem system = ActorSystem.Create("check", quiet.WithFallback(settings ?? Config.Empty));
         try
         {
             CheckRun<TCommand, TResult> run = new(stateMachine, new ObjectCodec((ExtendedActorSystem)system), [.. queries ?? []]);

@@ -1,3 +1,4 @@
+using Akka.Actor;
 using Akka.Event;
 using RaftActors.Features.Commands;
 using RaftActors.Internal.Codecs;
@@ -59,7 +60,9 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
                     throw new StateMachineCheckException(types + NeverAccepted);
                 }
 
-                CheckLogLines.NeverAccepted(Logging.GetLogger(objects.System, _running[0].Machine.GetType()), types + NeverAccepted);
+                // This logger is synchronous. The others are actors, and the system may end before they have written.
+                Warning warning = new(nameof(StateMachineCheck), typeof(StateMachineCheck), types + NeverAccepted);
+                objects.System.Settings.StdoutLogger.Tell(warning, ActorRefs.NoSender);
             }
 
             if (folder is not null)

@@ -49,15 +49,17 @@ public sealed class NeverAcceptedSpec : IDisposable
         Assert.Matches("(?s)^No Extend was.*No GiveBack was", await FailureAsync(systemClock: false, new Extend(), new GiveBack()));
     }
 
-    [Fact]
-    public async Task Check_that_is_not_strict_must_report_the_type_and_pass()
+    [Theory]
+    [InlineData("")]
+    [InlineData("akka.loggers = []")]
+    public async Task Check_that_is_not_strict_must_report_the_type_and_pass(string settings)
     {
-        // Akka's default logger. The writer stays open, because another test may be in the middle of a line.
+        // The writer stays open, because another test may be in the middle of a line.
         (TextWriter console, StringWriter report) = (Console.Out, new StringWriter());
         Console.SetOut(report);
         try
         {
-            await StateMachineCheck.RunAsync(() => new Desk(systemClock: false), [new Borrow(), new Extend()], samples: _samples);
+            await StateMachineCheck.RunAsync(() => new Desk(systemClock: false), [new Borrow(), new Extend()], null, _samples, settings);
         }
         finally
         {
