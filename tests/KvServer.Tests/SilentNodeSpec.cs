@@ -38,9 +38,16 @@ public sealed class SilentNodeSpec
     {
         using Socket client = await listener.AcceptSocketAsync();
         byte[] command = new byte[1024];
-        while (await client.ReceiveAsync(command) > 0)
+        try
         {
-            await client.SendAsync(Encoding.ASCII.GetBytes(reply));
+            while (await client.ReceiveAsync(command) > 0)
+            {
+                await client.SendAsync(Encoding.ASCII.GetBytes(reply));
+            }
+        }
+        catch (SocketException e) when (e.SocketErrorCode is SocketError.ConnectionReset or SocketError.Shutdown)
+        {
+            // A client that closes with a read under way, or with a reply unread, resets the connection.
         }
     }
 }

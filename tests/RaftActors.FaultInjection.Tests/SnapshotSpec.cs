@@ -7,8 +7,8 @@ namespace RaftActors.FaultInjection.Tests;
 /// <summary>Snapshots and compaction with processes that are killed under load.</summary>
 public sealed class SnapshotSpec(ITestOutputHelper output)
 {
-    // Takes five seconds to send.
-    private const int BallastBytes = 320 << 10;
+    // Takes eight seconds to send.
+    private const int BallastBytes = 512 << 10;
 
     private const string Often = """
         raft-actors.stream-defaults {
@@ -33,7 +33,7 @@ public sealed class SnapshotSpec(ITestOutputHelper output)
         await client.AcknowledgedAsync("SET", "ballast", new string('x', BallastBytes));
         await CompactedAsync();
         await load.LeaveRoomAsync(cluster.Nodes.StartAsync(victim, TestCluster.Patience));
-        await Poll.UntilAsync(() => SnapshotBytes() > BallastBytes / 8);
+        await Poll.UntilAsync(() => SnapshotBytes() > BallastBytes / 16);
         await cluster.Nodes.KillAsync(victim);
         Assert.True(SnapshotBytes() < BallastBytes, "The transfer had ended before the kill.");
 

@@ -21,7 +21,12 @@ public sealed class LifeProcess : IDisposable
             {
                 TestProcess process = _process ??= Start();
                 string answer = await process.AskAsync(plan);
-                if (!answer.StartsWith("passed ", StringComparison.Ordinal))
+                while (answer.Split(' ')[0] is not ("passed" or "FAILED"))
+                {
+                    answer = await process.ReadLineAsync();
+                }
+
+                if (answer.StartsWith("FAILED", StringComparison.Ordinal))
                 {
                     await process.TypeAsync("\n");
                     Assert.Fail($"{answer}\n{await process.WaitAsync()}");
