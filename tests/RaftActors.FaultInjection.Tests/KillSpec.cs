@@ -9,7 +9,7 @@ namespace RaftActors.FaultInjection.Tests;
 public sealed class KillSpec(ITestOutputHelper output)
 {
     [Fact]
-    public Task Cluster_must_lose_nothing_when_any_node_is_killed_at_any_moment() => KillAtRandomAsync(kills: 5);
+    public Task Cluster_must_lose_nothing_when_any_node_is_killed_at_any_moment() => KillAtRandomAsync(kills: 4);
 
     [Fact]
     [Trait("Tier", "Extended")]

@@ -34,6 +34,7 @@ public sealed class ClusterUnderLoadSpec(ITestOutputHelper output) : IAsyncLifet
     [Theory]
     [InlineData(Wal)]
     [InlineData("""akka.persistence.journal.sql.connection-string = "Data Source=journal.db" """)]
+    [Trait("Tier", "Extended")]
     public async Task Every_node_must_replay_all_acknowledged_writes_after_a_stop_and_after_a_kill(string journal)
     {
         Array.ForEach(All, node => Start(node, journal));

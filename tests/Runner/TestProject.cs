@@ -7,7 +7,10 @@ internal sealed class TestProject(string file, string configuration)
 {
     /// <summary>These start first, in this order, so that the run does not end with one long project alone.</summary>
     private static readonly string[] Longest =
-        ["FaultInjection", "Hosting", "Persistence", "Node", "LifeCycle", "TestKit", "RaftActors.Tests", "Journal", "Coordination"];
+    [
+        "FaultInjection", "Hosting", "Persistence", "Node", "LifeCycle", "TestKit", "RaftActors.Tests", "Coordination", "Journal", "Sqlite",
+        "Dcf",
+    ];
 
     private static readonly string[] ProcessorBound = ["Analyzers", "LifeCycle", "Mutants", "Protocol", "TestKit"];
 

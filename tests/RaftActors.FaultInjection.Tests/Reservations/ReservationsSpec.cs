@@ -18,6 +18,7 @@ public sealed class ReservationsSpec(ITestOutputHelper output) : IAsyncLifetime
     public Task DisposeAsync() => _nodes.DisposeAsync().AsTask();
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public async Task Seats_must_be_sold_once_and_holds_expire_once_and_projections_equal_the_streams()
     {
         int seed = TestSeed.Fresh();

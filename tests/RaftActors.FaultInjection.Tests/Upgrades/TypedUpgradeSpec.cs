@@ -13,6 +13,7 @@ public sealed class TypedUpgradeSpec(ITestOutputHelper output)
     private readonly Dictionary<string, int> _stock = [];
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public async Task Nodes_of_both_versions_must_share_commands_and_snapshots_and_change_the_format_last()
     {
         (string earlier, string today) = await EarlierVersion.Release020.BuildTemplateAsync();
@@ -46,6 +47,7 @@ public sealed class TypedUpgradeSpec(ITestOutputHelper output)
 
     // The earlier version cannot start from the first of these keys, and merges the other two.
     [Fact]
+    [Trait("Tier", "Extended")]
     public async Task Snapshot_that_the_earlier_version_could_write_but_not_read_must_be_recovered()
     {
         (string earlier, string today) = await EarlierVersion.Release020.BuildTemplateAsync();

@@ -124,6 +124,7 @@ public sealed class PackagesSpec(PackagesFixture made, ITestOutputHelper log) : 
     }
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public async Task Application_must_run_three_nodes_with_the_repository_as_its_submodule()
     {
         string folder = Path.Combine(made.Folder, "Outer");
