@@ -32,6 +32,9 @@ internal static class RaftMeter
     private static readonly Counter<long> ProposalErrors = Meter.CreateCounter<long>(
         "raftactors.proposal.errors", "{proposal}", "Proposals that were refused or whose outcome is unknown, by reason.");
 
+    private static readonly Counter<long> CommandFailures = Meter.CreateCounter<long>(
+        "raftactors.command.failures", "{command}", "Commands that this member has left out because their handler threw.");
+
     private static readonly Histogram<double> JournalWriteDuration = Meter.CreateHistogram(
         "raftactors.journal.write.duration", "s", "From handing a write to the journal to its confirmation that it is on disk.", null, Seconds);
 
@@ -43,7 +46,7 @@ internal static class RaftMeter
     private static readonly Counter<long> LeaderChanges = Meter.CreateCounter<long>("raftactors.leader.changes", "{change}", "How often this member learned of a new leader.");
 
     private static readonly SeriesLimit ProposalSeries = new(), ErrorSeries = new(), JournalSeries = new();
-    private static readonly SeriesLimit SnapshotSeries = new(), LeaderSeries = new();
+    private static readonly SeriesLimit SnapshotSeries = new(), LeaderSeries = new(), CommandSeries = new();
 
     /// <summary>Where other parts of the library publish their instruments, such as a <see cref="StreamGauge"/>.</summary>
     public static MeterParts Parts { get; } = new(Meter, TimeProvider.System);
@@ -71,6 +74,15 @@ internal static class RaftMeter
         if (ProposalErrors.Enabled)
         {
             Failed(member, ProposalMeasure.ErrorOf(answer));
+        }
+    }
+
+    /// <summary>This member leaves out a command whose handler has thrown.</summary>
+    public static void CommandFailed(StreamContext member)
+    {
+        if (CommandFailures.Enabled)
+        {
+            CommandFailures.Add(1, CommandSeries.TagsOf(member));
         }
     }
 
