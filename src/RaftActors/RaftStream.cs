@@ -361,6 +361,7 @@ public sealed partial class RaftStream : IStreamOperator
     private Task<ReadAnswer> ReadAsync(LocalRead read, CancellationToken cancellationToken)
     {
         read.Deadline = _clock.Now + _link.Settings.ClientTimeout;
+        read.Cancellation = cancellationToken;
         _link.Gate.Submit(read);
         return cancellationToken.CanBeCanceled ? read.Task.WaitAsync(cancellationToken) : read.Task;
     }

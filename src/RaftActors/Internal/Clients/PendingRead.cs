@@ -5,6 +5,8 @@ namespace RaftActors.Internal.Clients;
 /// <summary>A read and the client that waits for its answer.</summary>
 internal abstract class PendingRead(ReadOnlyMemory<byte> request, bool isBarrier, ReadConsistency consistency) : ClientRequest
 {
+    private volatile bool _hasStarted;
+
     public ReadOnlyMemory<byte> Request { get; } = request;
 
     /// <summary>True when only the applied index matters and no query is run.</summary>
@@ -20,6 +22,13 @@ internal abstract class PendingRead(ReadOnlyMemory<byte> request, bool isBarrier
     /// <summary>It has failed once and is being tried again.</summary>
     public bool IsStalled { get; set; }
 
+    /// <summary>Nobody waits for the result: it has timed out, or was cancelled or abandoned. Cheap, and for any thread.</summary>
+    public virtual bool IsCallerGone => IsAnswered;
+
+    /// <summary>Precedes the query. False if it must not run. A query that moves to another thread may ask again.</summary>
+    public bool TryStart() => !IsCallerGone && (_hasStarted = true);
+
+    /// <summary>For any thread. The first answer counts.</summary>
     public void Answer(ReadAnswer answer)
     {
         if (Claim())
@@ -49,8 +58,10 @@ internal abstract class PendingRead(ReadOnlyMemory<byte> request, bool isBarrier
 
     public override void Abandon(string reason, RefusalCode code) => Answer(Refusal(reason, code, LastLeader));
 
-    public override void TimeOut() =>
-        Answer(new ReadFailed(LastReason ?? "the read could not be confirmed in time", LastLeader, CanRetry: true));
+    public override void TimeOut() => Answer(new ReadFailed(
+        _hasStarted ? "the query timed out while it was running" : LastReason ?? "the read could not be confirmed in time",
+        LastLeader,
+        CanRetry: true));
 
     public override void Overload(string reason) => Answer(new ReadFailed(reason, NodeId.None, CanRetry: true));
 
@@ -70,6 +81,10 @@ internal sealed class LocalRead(ReadOnlyMemory<byte> request, bool isBarrier, Re
     public Task<ReadAnswer> Task => _client.Task;
 
     public override bool IsAwaited => together;
+
+    public CancellationToken Cancellation { get; set; }
+
+    public override bool IsCallerGone => IsAnswered || Cancellation.IsCancellationRequested;
 
     public override void DeliverLater()
     {

@@ -77,7 +77,7 @@ internal sealed class QueryRunner(CallerContext context, GuardedMachine machine,
     {
         foreach (PendingRead read in reads)
         {
-            if (read.IsAnswered)
+            if (!read.TryStart())
             {
                 continue;
             }
