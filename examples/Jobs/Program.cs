@@ -8,7 +8,14 @@ WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 builder.Services.AddAkka("jobs", akka => akka.WithRaft(builder.Configuration.GetSection("Raft")));
 builder.Services.AddRaftCatalog<JobQueue, IQueueCommand>("queues");
 builder.Services.AddRaftReader<DeadLetterOutbox>("queues", "outbox");
-builder.Services.ConfigureHttpJsonOptions(json => json.SerializerOptions.Converters.Add(new JsonStringEnumConverter()));
+
+// A body with a missing or null field gets status 400, and never becomes a command.
+builder.Services.ConfigureHttpJsonOptions(json =>
+{
+    json.SerializerOptions.RespectRequiredConstructorParameters = true;
+    json.SerializerOptions.RespectNullableAnnotations = true;
+    json.SerializerOptions.Converters.Add(new JsonStringEnumConverter());
+});
 
 WebApplication app = builder.Build();
 RaftCatalog<IQueueCommand> queues = app.Services.GetRequiredService<RaftCatalog<IQueueCommand>>();

@@ -24,14 +24,9 @@ public sealed class JobsExampleSpec(ITestOutputHelper output)
 
         // A lease whose outcome was unknown makes the job a dead letter too, when it expires.
         Task<WebReply?> leasing = web.TrySendAsync(2, HttpMethod.Post, "/q/acme/lease?worker=w&wait=80&seconds=1");
-        await Poll.UntilAsync(async () =>
-        {
-            using HttpRequestMessage request = new(HttpMethod.Post, web.UrlOf(3, "/q/acme/jobs"));
-            request.Headers.Add("Idempotency-Key", "k1");
-            request.Content = JsonContent.Create(new { payload = "hello", maxAttempts = 1 });
-            using HttpResponseMessage response = await web.Http.SendAsync(request);
-            return response.IsSuccessStatusCode;
-        });
+        Assert.Equal(HttpStatusCode.BadRequest, await EnqueueAsync(new { maxAttempts = 1 }));
+        Assert.Equal(HttpStatusCode.BadRequest, await EnqueueAsync(new { payload = (string?)null }));
+        await Poll.UntilAsync(async () => await EnqueueAsync(new { payload = "hello", maxAttempts = 1 }) == HttpStatusCode.OK);
         Assert.Equal("hello", (string?)JsonNode.Parse((await leasing)!.Body)!["payload"]);
         await web.GetAsync(1, "/q/acme", "\"dead\":1");
         await web.SendAsync(1, HttpMethod.Post, "/q/acme/jobs/1/ack?token=late", r => r.Status == HttpStatusCode.UnprocessableEntity);
@@ -41,6 +36,15 @@ public sealed class JobsExampleSpec(ITestOutputHelper output)
         Directory.CreateDirectory(outbox);
         await StartAsync();
         await Poll.UntilAsync(() => Directory.GetFiles(outbox).Any(file => File.ReadAllText(file).Contains("lease expired")));
+
+        async Task<HttpStatusCode> EnqueueAsync(object job)
+        {
+            using HttpRequestMessage request = new(HttpMethod.Post, web.UrlOf(3, "/q/acme/jobs"));
+            request.Headers.Add("Idempotency-Key", "k1");
+            request.Content = JsonContent.Create(job);
+            using HttpResponseMessage response = await web.Http.SendAsync(request);
+            return response.StatusCode;
+        }
 
         Task StartAsync()
         {

@@ -158,8 +158,19 @@ public sealed class PackagesSpec(PackagesFixture made, ITestOutputHelper log) : 
         await server.GetAsync(1, "/health/ready");
         Assert.Equal(5, await server.TryAddAsync(1, 5, "/stock/nails"));
         Assert.Equal(HttpStatusCode.UnprocessableEntity, (await server.TrySendAsync(1, HttpMethod.Post, "/stock/nails/-6"))?.Status);
+        Assert.Equal(HttpStatusCode.BadRequest, await PostAsync("""{"by":1}"""));
+        Assert.Equal(HttpStatusCode.BadRequest, await PostAsync("""{"item":null,"by":1}"""));
+        Assert.Equal(HttpStatusCode.BadRequest, await PostAsync("""{"item":"nails"}"""));
+        Assert.Equal(HttpStatusCode.OK, await PostAsync("""{"item":"nails","by":1}"""));
         string program = await File.ReadAllTextAsync(Path.Combine(project, "Program.cs"));
         Assert.Contains("AddAkka(\"my-shop-2\"", program, StringComparison.Ordinal);
+
+        async Task<HttpStatusCode> PostAsync(string json)
+        {
+            using StringContent body = new(json, Encoding.UTF8, "application/json");
+            using HttpResponseMessage response = await server.Http.PostAsync(server.UrlOf(1, "/stock"), body);
+            return response.StatusCode;
+        }
     }
 
     // The README's program, as it is printed.

@@ -11,8 +11,16 @@ builder.Services.AddAkka("SYSTEM-NAME", akka => akka
     .WithRaftStream<Stock>("stock"));
 builder.Services.AddRaftStream<IStockCommand>("stock").AddHealthChecks();
 
+// A body with a missing or null field gets status 400, and never becomes a command.
+builder.Services.ConfigureHttpJsonOptions(json =>
+{
+    json.SerializerOptions.RespectRequiredConstructorParameters = true;
+    json.SerializerOptions.RespectNullableAnnotations = true;
+});
+
 WebApplication app = builder.Build();
 app.UseRaftProblemDetails();
+app.MapPost("/stock", (Change change, RaftStream<IStockCommand> stock) => stock.ProposeAsync(change));
 app.MapPost("/stock/{item}/{by}", (string item, int by, RaftStream<IStockCommand> stock) => stock.ProposeAsync(new Change(item, by)));
 app.MapGet("/stock/{item}", (string item, RaftStream<IStockCommand> stock) => stock.QueryAsync(new CountOf(item)));
 app.MapDelete("/stock/{item}", (string item, RaftStream<IStockCommand> stock) => stock.ProposeAsync(new Discontinue(item)));
