@@ -4,10 +4,10 @@
 A row is KIND:COUNT, such as records:1m, or KIND:COUNT:BUILD for one build only. The kinds are records (in a Dictionary), classes
 (mutable, in a Dictionary) and sorted (records in a SortedDictionary). docs/PERFORMANCE.md describes the method. Progress goes to stderr.
 """
-import argparse, fcntl, glob, hashlib, os, re, shutil, subprocess, sys, tempfile
+import argparse, re, sys
 
 sys.dont_write_bytecode = True
-from service import HERE, ROOT, Failure, Service, build, dotnet_build, duration, run_main, say, size, table
+from service import CACHE, Failure, Service, build, build_against, duration, run_main, say, size, table
 
 THIS, RELEASE = "this", "0.3.0"
 RELEASE_COMMIT = "bfc5b92c6ce6aae447439f146ae5f0c6bf1a217f"
@@ -26,50 +26,16 @@ def row(text):
 
 
 def options():
-    cache = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "raftactors-bench")
     a = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     a.add_argument("--rows", type=row, nargs="*", default=[row(text) for text in ROWS], help=f"default: {' '.join(ROWS)}; none only builds")
     a.add_argument("--builds", nargs="+", choices=[THIS, RELEASE], default=[THIS, RELEASE])
     a.add_argument("--warm-up", type=float, default=15, help="the least seconds of writes before the window, for the JIT compiler")
     a.add_argument("--seconds", type=float, default=8, help="the shortest window; it lasts until every member has taken a snapshot")
     a.add_argument("--limit", type=float, default=300, help="seconds after which a phase is cut off")
-    a.add_argument("--cache", default=cache, help=f"where the build of {RELEASE} is kept; default: %(default)s")
+    a.add_argument("--cache", default=CACHE, help=f"where the build of {RELEASE} is kept; default: %(default)s")
     a.add_argument("--data", help="a folder on the disk to measure; the default is the temporary folder")
     a.add_argument("--no-build", action="store_true", help="use this build's node as it was last built")
     return a.parse_args()
-
-
-def build_release(cache):
-    """Today's application, built against the release's libraries from the history of this repository."""
-    patterns = ["MemoryNode/*.cs*", "Shared/*", "../Peers/Shared/Load*.cs"]
-    files = sorted(os.path.normpath(file) for pattern in patterns for file in glob.glob(os.path.join(glob.escape(HERE), pattern)))
-    digest = hashlib.sha256()
-    for file in files:
-        with open(file, "rb") as content:
-            digest.update(content.read())
-    folder = os.path.join(os.path.abspath(cache), RELEASE_COMMIT[:7])
-    source, output = os.path.join(folder, "source"), os.path.join(folder, digest.hexdigest()[:12])
-    os.makedirs(folder, exist_ok=True)
-
-    # Several clones may share the cache. Folders get their names when they are complete.
-    with open(os.path.join(folder, "lock"), "w") as lock, tempfile.TemporaryDirectory(dir=folder) as work:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if not os.path.exists(source):
-            archive, extracted = os.path.join(work, "source.tar"), os.path.join(work, "source")
-            if subprocess.run(["git", "-C", ROOT, "archive", "--output", archive, RELEASE_COMMIT]).returncode != 0:
-                raise Failure(f"This clone lacks release {RELEASE}. Run 'git fetch --unshallow', or pass --builds {THIS}.")
-            shutil.unpack_archive(archive, extracted)
-            os.rename(extracted, source)
-        if not os.path.exists(output):
-            application = os.path.join(source, os.path.relpath(HERE, ROOT))
-            shutil.rmtree(application, ignore_errors=True)
-            for file in files:
-                copy = os.path.join(source, os.path.relpath(file, ROOT))
-                os.makedirs(os.path.dirname(copy), exist_ok=True)
-                shutil.copyfile(file, copy)
-            dotnet_build(os.path.join(application, "MemoryNode"), "-o", os.path.join(work, "output"))
-            os.rename(os.path.join(work, "output"), output)
-    return os.path.join(output, "MemoryNode.dll")
 
 
 def measure(program, kind, records, o):
@@ -158,7 +124,8 @@ def report(results):
 
 def main():
     o = options()
-    programs = {which: build("MemoryNode", o.no_build) if which == THIS else build_release(o.cache) for which in o.builds}
+    programs = {which: build("MemoryNode", o.no_build) if which == THIS else build_against(RELEASE_COMMIT, "MemoryNode", o.cache)
+                for which in o.builds}
     results, failed = {}, False
     try:
         for kind, records, only in o.rows:

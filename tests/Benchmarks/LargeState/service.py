@@ -1,8 +1,10 @@
-"""What memory.py and disk.py share: three processes of the order service, and the output. Linux only."""
-import concurrent.futures, contextlib, http.client, json, os, random, shutil, signal, socket, subprocess, sys, tempfile, threading, time
+"""What the scripts here share: three processes of the order service, and the output. Linux only."""
+import concurrent.futures, contextlib, fcntl, glob, hashlib, http.client, json, os, random, shutil, signal, socket, subprocess, sys
+import tempfile, threading, time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.normpath(os.path.join(HERE, "..", "..", ".."))
+CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "raftactors-bench")
 CLIENTS = 64
 MB = 1e6
 BEGAN = time.monotonic()
@@ -56,6 +58,39 @@ def build(name, skip):
     elif not os.path.exists(program):
         raise Failure(f"{program} is missing. Run without --no-build.")
     return program
+
+
+def build_against(commit, name, cache):
+    """Today's application, built against a commit's libraries from the history of this repository."""
+    patterns = [f"{name}/*.cs*", "Shared/*", "../Peers/Shared/*Load*.cs"]
+    files = sorted(os.path.normpath(file) for pattern in patterns for file in glob.glob(os.path.join(glob.escape(HERE), pattern)))
+    digest = hashlib.sha256()
+    for file in files:
+        with open(file, "rb") as content:
+            digest.update(content.read())
+    folder = os.path.join(os.path.abspath(cache), commit[:7])
+    source, output = os.path.join(folder, "source"), os.path.join(folder, digest.hexdigest()[:12])
+    os.makedirs(folder, exist_ok=True)
+
+    # Several clones may share the cache. Folders get their names when they are complete.
+    with open(os.path.join(folder, "lock"), "w") as lock, tempfile.TemporaryDirectory(dir=folder) as work:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not os.path.exists(source):
+            archive, extracted = os.path.join(work, "source.tar"), os.path.join(work, "source")
+            if subprocess.run(["git", "-C", ROOT, "archive", "--output", archive, commit]).returncode != 0:
+                raise Failure(f"This clone lacks commit {commit}. Run 'git fetch --unshallow', or measure only this build.")
+            shutil.unpack_archive(archive, extracted)
+            os.rename(extracted, source)
+        if not os.path.exists(output):
+            application = os.path.join(source, os.path.relpath(HERE, ROOT))
+            shutil.rmtree(application, ignore_errors=True)
+            for file in files:
+                copy = os.path.join(source, os.path.relpath(file, ROOT))
+                os.makedirs(os.path.dirname(copy), exist_ok=True)
+                shutil.copyfile(file, copy)
+            dotnet_build(os.path.join(application, name), "-o", os.path.join(work, "output"))
+            os.rename(os.path.join(work, "output"), output)
+    return os.path.join(output, name + ".dll")
 
 
 def free_ports(count):

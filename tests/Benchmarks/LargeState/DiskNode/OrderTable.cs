@@ -9,9 +9,16 @@ namespace LargeState;
 /// <summary>Adds an order, and returns its ID.</summary>
 public sealed record Place(Order Order) : IOrderCommand, ICommand<long>;
 
+/// <summary>A short query: one row by its key.</summary>
+public sealed record ItemsOf(int Id) : IQuery<int>;
+
+/// <summary>A long query: it scans the table once for each of the first orders, to rank them.</summary>
+public sealed record Report(int Orders) : IQuery<long>;
+
 /// <summary>Orders in SQLite. postgresql.py has the same table and statements.</summary>
 public sealed class OrderTable
-    : SqliteStateMachine, IStateMachine<IOrderCommand>, IApply<Place, long>, IApply<Change, bool>, IApply<Fill, bool>, IAnswer<LastId, long>
+    : SqliteStateMachine, IStateMachine<IOrderCommand>, IApply<Place, long>, IApply<Change, bool>, IApply<Fill, bool>, IApply<MoveItem, bool>,
+    IAnswer<LastId, long>, IAnswer<ItemCount, long>, IAnswer<ItemsOf, int>, IAnswer<Report, long>
 {
     // With it, four rows fill a page of 4 KiB.
     private const int DetailsLength = 900;
@@ -42,6 +49,21 @@ public sealed class OrderTable
             """;
         return Connection.Execute(Sql, new { command.FirstId, command.Count, details, DetailsLength }) == command.Count;
     }
+
+    public bool Apply(MoveItem command)
+    {
+        const string Sql = "UPDATE orders SET items = items + @By WHERE id = @Id RETURNING items";
+        Connection.QuerySingle<int>(Sql, new { Id = command.From, By = -1 });
+        Connection.QuerySingle<int>(Sql, new { Id = command.To, By = 1 });
+        return true;
+    }
+
+    public long Answer(ItemCount query) => Connection.ExecuteScalar<long>("SELECT sum(items) FROM orders");
+
+    public int Answer(ItemsOf query) => Connection.QuerySingle<int>("SELECT items FROM orders WHERE id = @Id", query);
+
+    public long Answer(Report query) => Connection.ExecuteScalar<long>(
+        "SELECT sum((SELECT count(*) FROM orders b WHERE b.total > a.total)) FROM orders a WHERE a.id <= @Orders", query);
 
     public long Answer(LastId query) => Connection.ExecuteScalar<long>("SELECT coalesce(max(id), 0) FROM orders");
 

@@ -16,5 +16,7 @@ await OrderService.RunAsync(
         "insert" => orders.ProposeAsync(new Place(Order.From(Random.Shared))),
         "update" => orders.ProposeAsync(OrderService.RandomChange(records)),
         "keyed" => orders.ProposeOnceAsync(Guid.NewGuid().ToString(), new Place(Order.From(Random.Shared))),
-        _ => throw new ArgumentException("The loads are insert, update and keyed."),
+        "lookup" => orders.QueryAsync(new ItemsOf(Random.Shared.Next(1, records + 1))),
+        "report" => orders.QueryAsync(new Report(records)),
+        _ => throw new ArgumentException("The loads are insert, update, keyed, lookup and report."),
     });

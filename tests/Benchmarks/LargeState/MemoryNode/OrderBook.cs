@@ -4,7 +4,8 @@ namespace LargeState;
 
 /// <summary>Orders in memory, saved as the template teaches.</summary>
 public abstract class OrderBook<TState, TOrder>
-    : IStateMachine<IOrderCommand>, ISnapshotOf<TState>, IApply<Change, bool>, IApply<Fill, bool>, IAnswer<LastId, long>
+    : IStateMachine<IOrderCommand>, ISnapshotOf<TState>, IApply<Change, bool>, IApply<Fill, bool>, IApply<MoveItem, bool>,
+    IAnswer<LastId, long>, IAnswer<ItemCount, long>
     where TState : IDictionary<int, TOrder>, new()
 {
     protected TState Orders { get; private set; } = new();
@@ -26,28 +27,51 @@ public abstract class OrderBook<TState, TOrder>
         return true;
     }
 
+    public bool Apply(MoveItem command)
+    {
+        AddItems(command.From, -1);
+        AddItems(command.To, 1);
+        return true;
+    }
+
+    public long Answer(ItemCount query) => Orders.Values.Sum(order => (long)Read(order).Items);
+
     public long Answer(LastId query) => Orders.Count;
 
     public TState Save() => Orders;
 
     public void Load(TState state) => Orders = state;
 
+    protected abstract Order Read(TOrder stored);
+
     protected abstract void Put(int id, Order order);
+
+    private void AddItems(int id, int count)
+    {
+        Order order = Read(Orders[id]);
+        Put(id, order with { Items = order.Items + count });
+    }
 }
 
 public sealed class RecordOrders : OrderBook<Dictionary<int, Order>, Order>
 {
+    protected override Order Read(Order stored) => stored;
+
     protected override void Put(int id, Order order) => Orders[id] = order;
 }
 
 public sealed class SortedOrders : OrderBook<SortedDictionary<int, Order>, Order>
 {
+    protected override Order Read(Order stored) => stored;
+
     protected override void Put(int id, Order order) => Orders[id] = order;
 }
 
 /// <summary>Changes its orders in place, so a snapshot can share only their strings with the live state.</summary>
 public sealed class MutableOrders : OrderBook<Dictionary<int, MutableOrder>, MutableOrder>
 {
+    protected override Order Read(MutableOrder stored) => new(stored.Customer, stored.Total, stored.Items, stored.Address);
+
     protected override void Put(int id, Order order)
     {
         if (!Orders.TryGetValue(id, out MutableOrder? stored))

@@ -14,11 +14,11 @@ internal static class OrderService
     /// <summary>Runs until the input is closed, so that no node outlives its benchmark.</summary>
     /// <param name="args">The configuration.</param>
     /// <param name="addStream">Declares the stream.</param>
-    /// <param name="write">Makes one write of the named load, given the number of orders that it may change.</param>
+    /// <param name="request">Makes one request of the named load, given the number of orders that it may use.</param>
     public static async Task RunAsync(
         string[] args,
         Action<AkkaConfigurationBuilder, IConfiguration> addStream,
-        Func<RaftStream<IOrderCommand>, string, int, Task> write)
+        Func<RaftStream<IOrderCommand>, string, int, Task> request)
     {
         using SnapshotCounter snapshots = new();
         WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
@@ -26,20 +26,26 @@ internal static class OrderService
         builder.Services.AddRaftStream<IOrderCommand>(StreamName).AddHealthChecks();
 
         await using WebApplication app = builder.Build();
+#if PROBLEM_DETAILS
+        app.UseRaftProblemDetails();
+#endif
         app.MapRaftHealthChecks("/health");
         app.MapGet("/status", (RaftStream<IOrderCommand> orders) => StatusAsync(orders, snapshots));
         app.MapGet("/last-id", (RaftStream<IOrderCommand> orders) => orders.QueryAsync(new LastId(), ReadConsistency.Stale));
+        app.MapGet("/items", (RaftStream<IOrderCommand> orders) => orders.QueryAsync(new ItemCount(), ReadConsistency.Stale));
+        app.MapPost("/move", (int from, int to, RaftStream<IOrderCommand> orders) => orders.ProposeAsync(new MoveItem(from, to)));
         app.MapPost("/fill", (int first, int count, RaftStream<IOrderCommand> orders) =>
             orders.ProposeAsync(new Fill(first, count), TimeSpan.FromMinutes(2)));
         app.MapPost("/snapshot", async (RaftStream<IOrderCommand> orders) =>
             await orders.Stream.TakeSnapshotAsync() is SnapshotFailed failed ? Results.Problem($"{failed}") : Results.Ok(true));
         app.MapPost("/live-heap", LiveHeap);
 
+        using HttpClient http = new(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = new Uri(app.Configuration["urls"]!) };
         Load? load = null;
         Task<string>? result = null;
         app.MapPost("/load/start", (string kind, int clients, int records, RaftStream<IOrderCommand> orders) =>
         {
-            load = new Load(() => () => new ValueTask(write(orders, kind, records)), double.MaxValue, 0);
+            load = new Load(() => () => new ValueTask(RequestAsync(orders, kind, records)), double.MaxValue, 0);
             result = load.RunAsync(clients);
             return true;
         });
@@ -48,6 +54,8 @@ internal static class OrderService
             load!.Stop();
             return result!;
         });
+        app.MapPost("/load/fixed", (string kind, double rate, double seconds, int records, RaftStream<IOrderCommand> orders) =>
+            new FixedRateLoad(() => new ValueTask(RequestAsync(orders, kind, records)), rate, seconds).RunAsync());
 
         new Thread(() =>
         {
@@ -56,9 +64,24 @@ internal static class OrderService
         })
         { IsBackground = true }.Start();
         await app.RunAsync();
+
+        Task RequestAsync(RaftStream<IOrderCommand> orders, string kind, int records) => kind switch
+        {
+            "move" => orders.ProposeAsync(new MoveItem(RandomId(records), RandomId(records))),
+            "http-move" => PostAsync(http, $"/move?from={RandomId(records)}&to={RandomId(records)}"),
+            _ => request(orders, kind, records),
+        };
     }
 
-    public static Change RandomChange(int records) => new(Random.Shared.Next(1, records + 1), Order.From(Random.Shared));
+    public static Change RandomChange(int records) => new(RandomId(records), Order.From(Random.Shared));
+
+    private static int RandomId(int records) => Random.Shared.Next(1, records + 1);
+
+    private static async Task PostAsync(HttpClient http, string path)
+    {
+        using HttpResponseMessage response = await http.PostAsync(new Uri(path, UriKind.Relative), null);
+        response.EnsureSuccessStatusCode();
+    }
 
     private static async Task<object> StatusAsync(RaftStream<IOrderCommand> orders, SnapshotCounter snapshots)
     {

@@ -19,6 +19,12 @@ public sealed record Order(string Customer, decimal Total, int Items, string Add
 /// <summary>Replaces an order.</summary>
 public sealed record Change(int Id, Order Order) : IOrderCommand, ICommand<bool>;
 
+/// <summary>Takes an item from one order, then adds it to another. Its handlers have a bug: they throw if an ID is unknown.</summary>
+public sealed record MoveItem(int From, int To) : IOrderCommand, ICommand<bool>;
+
+/// <summary>The items of all orders. Only half a <see cref="MoveItem"/> would change their number.</summary>
+public sealed record ItemCount : IQuery<long>;
+
 /// <summary>Adds orders that every member generates from the same seed, which is much faster than sending them.</summary>
 public sealed record Fill(int FirstId, int Count) : IOrderCommand, ICommand<bool>;
 
