@@ -17,6 +17,7 @@ public sealed class CommittedEntries : IEnumerable<CommittedEntry>
     private readonly IProposalResult?[]? _waiters;
     private readonly LogIndex _firstWaiter;
     private readonly bool[]? _skipped;
+    private long _reached;
 
     internal CommittedEntries(EntryBatch batch, LogIndex from, LogIndex to, int count, IProposalResult?[]? waiters, LogIndex firstWaiter, bool[]? skipped = null)
     {
@@ -34,7 +35,7 @@ public sealed class CommittedEntries : IEnumerable<CommittedEntry>
     {
         get
         {
-            Enumerator entries = GetEnumerator();
+            Enumerator entries = new(this, isTracked: false);
             entries.MoveNext();
             return entries.Current.Index;
         }
@@ -46,9 +47,9 @@ public sealed class CommittedEntries : IEnumerable<CommittedEntry>
         get
         {
             LogIndex last = LogIndex.Zero;
-            foreach (CommittedEntry entry in this)
+            for (Enumerator entries = new(this, isTracked: false); entries.MoveNext();)
             {
-                last = entry.Index;
+                last = entries.Current.Index;
             }
 
             return last;
@@ -72,6 +73,9 @@ public sealed class CommittedEntries : IEnumerable<CommittedEntry>
 
     /// <summary>Why.</summary>
     internal Exception? RollbackError { get; private set; }
+
+    /// <summary>The entry that was enumerated last, or else the first. Thread-safe.</summary>
+    internal LogIndex Reached => Volatile.Read(ref _reached) is > 0 and var index ? new LogIndex(index) : First;
 
     internal bool IsOver { get; set; }
 
@@ -136,7 +140,7 @@ public sealed class CommittedEntries : IEnumerable<CommittedEntry>
     }
 
     /// <summary>Walks the entries without allocating.</summary>
-    public Enumerator GetEnumerator() => new(this);
+    public Enumerator GetEnumerator() => new(this, isTracked: true);
 
     IEnumerator<CommittedEntry> IEnumerable<CommittedEntry>.GetEnumerator() => GetEnumerator();
 
@@ -176,11 +180,13 @@ public sealed class CommittedEntries : IEnumerable<CommittedEntry>
     public struct Enumerator : IEnumerator<CommittedEntry>
     {
         private readonly CommittedEntries _entries;
+        private readonly bool _isTracked;
         private EntryBatch.Enumerator _batch;
 
-        internal Enumerator(CommittedEntries entries)
+        internal Enumerator(CommittedEntries entries, bool isTracked)
         {
             _entries = entries;
+            _isTracked = isTracked;
             _batch = entries._batch.GetEnumerator();
         }
 
@@ -202,6 +208,11 @@ public sealed class CommittedEntries : IEnumerable<CommittedEntry>
 
                 if (entry.Kind == EntryKind.Normal && entry.Id.Index >= _entries._from && !_entries.IsSkipped(entry.Id.Index))
                 {
+                    if (_isTracked)
+                    {
+                        Volatile.Write(ref _entries._reached, entry.Id.Index.Value);
+                    }
+
                     Current = new CommittedEntry(entry, _entries.Waiter(entry.Id.Index));
                     return true;
                 }

@@ -3,7 +3,7 @@ using RaftActors.Internal.MemberState;
 
 namespace RaftActors.Internal.Clients;
 
-/// <summary>A member's context with its two mutable parts, for the handles and actors that need those.</summary>
+/// <summary>A member's context with its mutable parts, for the handles and actors that need those.</summary>
 internal sealed class StreamLink : StreamContext
 {
     public StreamLink(StreamDefinition definition, StreamSettings settings)
@@ -16,4 +16,10 @@ internal sealed class StreamLink : StreamContext
     public RequestGate Gate { get; }
 
     public PublishedStatus Status { get; }
+
+    /// <summary>That of the newest instance of the state machine.</summary>
+    public CallbackWatch? Calls { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+    /// <summary>The call that the state machine is in; null while it is idle. Thread-safe.</summary>
+    public MachineCall? CurrentCall => Calls?.Call;
 }

@@ -187,6 +187,7 @@ internal sealed class CommandRunner(
         if (entries is not null)
         {
             entries.EffectiveVersion = features.Rules.Version;
+            using CallbackWatch.Scope call = machine.Calls.During(MachineCallKind.Command, entries);
             machine.Instance.Apply(entries);
             entries.IsOver = true;
         }

@@ -30,7 +30,7 @@ internal sealed class FsmCallerActor : UntypedActor
     {
         ILoggingAdapter log = StreamLog.Of(Context, link.Definition);
         _context = new CallerContext(link, environment.Clock, log, Context.System.EventStream, Context.Parent, Self);
-        _callbacks = new CallbackWatch(link, environment.Clock);
+        _callbacks = link.Calls = new CallbackWatch(link, environment.Clock);
         _machine = new GuardedMachine(_context, new ObserverCalls(link.Definition, log, Context.System.Scheduler), _callbacks);
         _features = new MachineFeatures(_context, _machine, (entry, wasBegun) => _commands!.Try(entry, wasBegun));
         _sessions = new AppliedSessions(Context.Parent, environment.Watcher);
@@ -67,7 +67,12 @@ internal sealed class FsmCallerActor : UntypedActor
 
     protected override void OnReceive(object message)
     {
-        _callbacks.Enter();
+        _callbacks.Enter(message switch
+        {
+            CaptureSnapshot or RestoreSnapshot => MachineCallKind.Snapshot,
+            OpenStore => MachineCallKind.Store,
+            _ => MachineCallKind.Callback,
+        });
         try
         {
             Handle(message);

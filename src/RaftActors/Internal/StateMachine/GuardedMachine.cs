@@ -29,6 +29,8 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
     /// <summary>Null for a state in memory.</summary>
     public MemberStore? Store { get; private set; }
 
+    public CallbackWatch Calls => callbacks;
+
     public ObserverCalls Observer { get; } = observer;
 
     public LeadershipCalls Leadership { get; } = new(context.NodeId, observer, context.Link.Status.Leading, context.Events);

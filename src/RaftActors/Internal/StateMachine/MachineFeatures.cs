@@ -4,6 +4,7 @@ using RaftActors.Features.Comparison;
 using RaftActors.Features.Machines;
 using RaftActors.Features.Skips;
 using RaftActors.Features.Versions;
+using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.TypedMachines;
 using RaftActors.Internal.Values;
@@ -68,6 +69,7 @@ internal sealed class MachineFeatures(CallerContext context, GuardedMachine mach
 
     void IMachine.OnVersionRaised(int previous, int current, EntryId entry)
     {
+        using CallbackWatch.Scope call = machine.Calls.During(MachineCallKind.Migration);
         machine.Store?.BeginVersionRaise(entry, State.Tables!.Time);
         bool isRaised = false;
         try

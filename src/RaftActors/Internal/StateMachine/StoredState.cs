@@ -1,6 +1,7 @@
 using Akka.Actor;
 using RaftActors.Features.Tables;
 using RaftActors.Features.Versions;
+using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.Stores;
@@ -61,7 +62,11 @@ internal sealed class StoredState(CallerContext context, GuardedMachine machine,
     {
         try
         {
-            (machine.HasFailed ? null : machine.Store)?.BeginBatch();
+            if (!machine.HasFailed && machine.Store is { } store)
+            {
+                using CallbackWatch.Scope call = machine.Calls.During(MachineCallKind.Store);
+                store.BeginBatch();
+            }
         }
         catch (StoreFailedException e)
         {
@@ -90,6 +95,7 @@ internal sealed class StoredState(CallerContext context, GuardedMachine machine,
 
         try
         {
+            using CallbackWatch.Scope call = machine.Calls.During(MachineCallKind.Store);
             if (!ReferenceEquals(features.Rules, _storedRules))
             {
                 machine.Store.Put(RulesKey, (_storedRules = features.Rules).Encode());

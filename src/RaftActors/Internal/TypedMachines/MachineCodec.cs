@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
 using RaftActors.Features.Commands;
+using RaftActors.Internal.Clients;
 using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Values;
 using RaftActors.Internal.Versions;
@@ -79,9 +80,10 @@ internal sealed class MachineCodec
     /// <inheritdoc cref="FinalizedCodec.TranslateEvent"/>
     public byte[]? EncodeEvent(IRaftEvent emitted) => Finalized.TranslateEvent(_codec.Values.Encode(emitted, Shape.Any, ValueUse.Request));
 
-    public object DecodeCommand(ReadOnlyMemory<byte> command) => _codec.DecodeInstance(command, Command, ValueUse.Request);
+    public object DecodeCommand(ReadOnlyMemory<byte> command) =>
+        CallbackWatch.OnDecoded(_codec.DecodeInstance(command, Command, ValueUse.Request));
 
-    public object DecodeQuery(ReadOnlyMemory<byte> query) => _codec.Decode(query, Shape.Any, ValueUse.Request)!;
+    public object DecodeQuery(ReadOnlyMemory<byte> query) => CallbackWatch.OnDecoded(_codec.Decode(query, Shape.Any, ValueUse.Request)!);
 
     public object DecodeState(ReadOnlyMemory<byte> state) => _codec.DecodeInstance(state, _state, ValueUse.State);
 

@@ -1,0 +1,15 @@
+namespace RaftActors.Internal.Clients;
+
+internal enum MachineCallKind
+{
+    /// <summary>Anything else, such as a change of leader, the state hash or the observer.</summary>
+    Callback,
+    Command,
+    Query,
+    Snapshot,
+
+    /// <summary>Opening or closing a state on disk, and beginning or committing a batch.</summary>
+    Store,
+    Creation,
+    Migration,
+}
