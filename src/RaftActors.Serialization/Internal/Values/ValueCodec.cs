@@ -116,6 +116,15 @@ internal sealed class ValueCodec
     public CapturedState? Capture(object? state, Shape declared, bool withValues = true) =>
         state is not null && CanDigest(state.GetType()) ? CapturedState.Of(state, declared, _system, withValues) : null;
 
+    /// <summary>The state as a snapshot of it would be loaded. It shares nothing mutable with the original.</summary>
+    /// <exception cref="RaftSerializationException">A snapshot would lose something.</exception>
+    public object Copy(object state, Shape declared)
+    {
+        byte[] bytes = EncodeState(state, declared, exact: true, out Action? readBack);
+        readBack?.Invoke();
+        return Decode(bytes, declared, ValueUse.State)!;
+    }
+
     /// <summary>A command or query in the format of release 0.2.0; null if it is in that format already.</summary>
     /// <exception cref="RaftSerializationException">That format would change it.</exception>
     public byte[]? ToLegacy(ReadOnlyMemory<byte> request, Shape declared) => request.Span switch
