@@ -77,6 +77,7 @@ public sealed partial class RaftStreams : IExtension
                 StateDirectory = StoreFolder.RootOf(system, Settings, _databases.SnapshotPlugin),
                 Journal = new(() => JournalAccesses.Of(system, Settings, _databases.JournalPlugin)),
             };
+            new ResourceWatch(system, Environment, _log).Start();
             Builds = LocalBuilds.Of(system);
             Backups = new BackupRequests(system, this);
             Environment.AskSnapshotStore = Backups.Pins.Guard(Environment.AskSnapshotStore);
@@ -148,7 +149,7 @@ public sealed partial class RaftStreams : IExtension
         await RunningRestores.Of(_system).WaitAsync(definition, cancellationToken).ConfigureAwait(false);
         await PrepareDatabasesAsync(definition, cancellationToken).ConfigureAwait(false);
         Interlocked.CompareExchange(ref _nodeId, definition.NodeId.Value, 0);
-        StreamLink link = new(definition, settings);
+        StreamLink link = new(definition, settings) { Resources = Environment.Resources };
         TaskCompletionSource started = new(TaskCreationOptions.RunContinuationsAsynchronously);
         Supervisor.Tell(new AddStream(link, started), ActorRefs.NoSender);
         await EndedOr(started.Task, cancellationToken).ConfigureAwait(false);

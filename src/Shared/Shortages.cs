@@ -6,8 +6,8 @@ internal static class Shortages
 {
     private const int NoMemory = 12;
     private const int SystemOutOfFiles = 23;
-    private const int ProcessOutOfFiles = 24;
-    private const int NoSpace = 28;
+    public const int ProcessOutOfFiles = 24;
+    public const int NoSpace = 28;
     private const int NoQuotaMacOs = 69;
     private const int NoQuotaLinux = 122;
     private const int TooManyFilesWindows = unchecked((int)0x80070004);

@@ -54,6 +54,7 @@ public sealed class RaftSettings
             _ => throw root.Bad("finalize", "must be automatic or manual"),
         };
         StateDirectory = root.Text("state-directory");
+        MinFreeDiskSpace = root.Text("min-free-disk-space") == "auto" ? null : root.Size("min-free-disk-space", 0, 1L << 50, true);
         PublishCommits = root.Switch("publish-commits");
         BalanceLeaders = root.Switch("balance-leaders");
         CalendarClock = root.Text("clock").ToLowerInvariant() switch
@@ -129,6 +130,9 @@ public sealed class RaftSettings
 
     /// <summary><c>state-directory</c>; empty for the default.</summary>
     internal string StateDirectory { get; }
+
+    /// <summary><c>min-free-disk-space</c>; null for <c>auto</c>.</summary>
+    internal long? MinFreeDiskSpace { get; }
 
     /// <summary><c>finalize</c>: true for <c>manual</c>.</summary>
     internal bool HoldsFinalization { get; }

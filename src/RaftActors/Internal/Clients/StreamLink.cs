@@ -1,5 +1,6 @@
 using RaftActors.Configuration;
 using RaftActors.Internal.MemberState;
+using RaftActors.Internal.NodeServices;
 
 namespace RaftActors.Internal.Clients;
 
@@ -12,6 +13,9 @@ internal sealed class StreamLink : StreamContext
         Gate = new RequestGate(this);
         Status = new PublishedStatus(this);
     }
+
+    /// <summary>Those of its node.</summary>
+    public NodeResources Resources { get; init; } = new();
 
     public RequestGate Gate { get; }
 

@@ -32,6 +32,8 @@ internal sealed record NodeEnvironment(
     /// <summary>Who is missed, by any stream.</summary>
     public MissingAddresses Missing { get; } = new(Settings.Remoting.LogInterval);
 
+    public NodeResources Resources { get; } = new();
+
     public LocalCatalogs Catalogs { get; } = new();
 
     /// <summary>Sends and receives the node heartbeats.</summary>
