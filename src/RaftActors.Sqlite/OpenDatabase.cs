@@ -11,6 +11,7 @@ internal sealed class OpenDatabase
     private readonly Database _db;
     private readonly CancellationTokenSource _closing;
     private readonly Vacuum _vacuum;
+    private readonly RedoLog _redo;
     private readonly nint _begin;
     private readonly nint _commit;
     private readonly nint _dataVersion;
@@ -26,8 +27,9 @@ internal sealed class OpenDatabase
             _knownDataVersion = DataVersion();
             _vacuum = new Vacuum(_db);
             Digest = new ContentDigest(_db);
-            Session = new Session(_db, gate, Digest, failure);
-            Records = new RecordTable(_db);
+            _redo = new RedoLog($"{file}-redo", options.RedoBufferBytes);
+            Session = new WriteSession(_db, gate, Digest, _redo, options.MaxCommandSteps, failure, closing);
+            Records = new RecordTable(_db, _redo);
             Checkpointer = new Checkpointer(_db, file, options, failure);
             Scrubber = new Scrubber(file, options, failure, _closing.Token);
             Scrubber.OnOpened(Bytes());
@@ -44,7 +46,7 @@ internal sealed class OpenDatabase
 
     public ContentDigest Digest { get; }
 
-    public Session Session { get; }
+    public WriteSession Session { get; }
 
     public RecordTable Records { get; }
 
@@ -65,6 +67,7 @@ internal sealed class OpenDatabase
         Digest.Store();
         int releasedPages = _vacuum.Step();
         _db.Step(_commit);
+        _redo.Clear();
         Checkpointer.OnCommitted(releasedPages);
         Scrubber.StartIfDue();
     }
@@ -88,6 +91,7 @@ internal sealed class OpenDatabase
         _closing.Cancel();
         _closing.Dispose();
         Session.Dispose();
+        _redo.Dispose();
         Checkpointer.Dispose();
         if (mayCheckpoint && Checkpointer.MayCheckpointOnClose)
         {

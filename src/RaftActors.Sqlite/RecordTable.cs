@@ -1,17 +1,20 @@
 using RaftActors.Sqlite.Digests;
 using RaftActors.Sqlite.Native;
+using RaftActors.Sqlite.Sql;
 using static RaftActors.Sqlite.Native.Sqlite3;
 
 namespace RaftActors.Sqlite;
 
 /// <summary>The runtime's records.</summary>
-internal sealed class RecordTable(Database db)
+internal sealed class RecordTable(Database db, RedoLog redo)
 {
     private const string Table = TableSum.Records;
+    private const string PutSql = $"REPLACE INTO {Table} VALUES (?, ?)";
+    private const string DeleteSql = $"DELETE FROM {Table} WHERE key = ?";
 
     private readonly nint _get = db.Keep($"SELECT value FROM {Table} WHERE key = ?");
-    private readonly nint _put = db.Keep($"REPLACE INTO {Table} VALUES (?, ?)");
-    private readonly nint _delete = db.Keep($"DELETE FROM {Table} WHERE key = ?");
+    private readonly nint _put = db.Keep(PutSql);
+    private readonly nint _delete = db.Keep(DeleteSql);
 
     // A LIMIT with a parameter would make SQLite prepare the statement again for each call.
     private readonly nint _scan = db.Keep($"SELECT key, value FROM {Table} WHERE key >= ? AND key < ? ORDER BY key");
@@ -29,12 +32,14 @@ internal sealed class RecordTable(Database db)
         db.Bind(_put, 1, key);
         db.Bind(_put, 2, value);
         db.Step(_put);
+        redo.Add(PutSql, key, value);
     }
 
     public void Delete(ReadOnlySpan<byte> key)
     {
         db.Bind(_delete, 1, key);
         db.Step(_delete);
+        redo.Add(DeleteSql, key);
     }
 
     public List<KeyValuePair<byte[], byte[]>> Scan(ReadOnlySpan<byte> from, ReadOnlySpan<byte> before, int limit)

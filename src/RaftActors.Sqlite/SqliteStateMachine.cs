@@ -32,11 +32,22 @@ public abstract class SqliteStateMachine : IStateOnDisk
         ? _connection.Transaction
         : throw new InvalidOperationException("No command is being applied.");
 
+    /// <summary>
+    /// The work after which the SQL of a command or timer is interrupted, in steps of SQLite's virtual machine; a billion by default.
+    /// Statements, returned rows and written bytes count too. The command then fails like one that throws. Migrations have no limit.
+    /// </summary>
+    /// <remarks>Return a positive constant. A member stops at an entry that exceeds its limit and that others have applied.</remarks>
+    protected virtual long MaxCommandSteps => StoreOptions.Default.MaxCommandSteps;
+
     /// <summary>Creates or changes the schema, which nothing else may. Every member runs it once, at the same log index.</summary>
     /// <param name="previous">The version of the schema so far; 0 for an empty database.</param>
     /// <param name="current">The version that it must have afterwards.</param>
     public abstract void OnVersionRaised(int previous, int current);
 
     /// <inheritdoc/>
-    IStateStore IStateOnDisk.OpenStore(string directory) => new SqliteStore(directory, _connection, StoreOptions.Default);
+    IStateStore IStateOnDisk.OpenStore(string directory)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(MaxCommandSteps);
+        return new SqliteStore(directory, _connection, StoreOptions.Default with { MaxCommandSteps = MaxCommandSteps });
+    }
 }

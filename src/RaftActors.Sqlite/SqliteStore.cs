@@ -187,7 +187,7 @@ internal sealed class SqliteStore : IStateStore
             {
                 return call(this, _open, argument);
             }
-            catch (Exception e) when (e is SqliteException or OutOfMemoryException)
+            catch (Exception e) when (e is SqliteException or IOException or OutOfMemoryException)
             {
                 throw _failure.Record(e);
             }

@@ -1,11 +1,7 @@
-using System.Buffers;
 using System.Collections;
 using System.Data.Common;
-using System.Text;
 using Microsoft.Data.Sqlite;
-using RaftActors.Sqlite.Native;
 using RaftActors.Sqlite.Sql;
-using static RaftActors.Sqlite.Native.Sqlite3;
 
 namespace RaftActors.Sqlite.Ado;
 
@@ -67,7 +63,8 @@ internal sealed class StateParameters : DbParameterCollection
 
             try
             {
-                Bind(session.Database, statement.Handle, i + 1, value);
+                session.Database.BindValue(statement.Handle, i + 1, value);
+                statement.Values[i] = value;
             }
             catch (Exception e) when (e is SqliteException or OutOfMemoryException)
             {
@@ -84,32 +81,6 @@ internal sealed class StateParameters : DbParameterCollection
     protected override void SetParameter(int index, DbParameter value) => _items[index] = value;
 
     protected override void SetParameter(string parameterName, DbParameter value) => _items[Find(parameterName)] = value;
-
-    private static void Bind(Database db, nint statement, int index, object? value)
-    {
-        switch (value)
-        {
-            case string text:
-                byte[] buffer = ArrayPool<byte>.Shared.Rent(Encoding.UTF8.GetByteCount(text));
-                db.Bind(statement, index, buffer.AsSpan(0, Encoding.UTF8.GetBytes(text, buffer)), isText: true);
-                ArrayPool<byte>.Shared.Return(buffer);
-                break;
-            case byte[] bytes:
-                db.Bind(statement, index, bytes);
-                break;
-            case long number:
-                db.Check(sqlite3_bind_int64(statement, index, number));
-                break;
-            case double number:
-                db.Check(double.IsNaN(number)
-                    ? throw ResultCodes.ExceptionOf(ResultCodes.Mismatch, "NaN cannot be stored")
-                    : sqlite3_bind_double(statement, index, number));
-                break;
-            default:
-                db.Check(sqlite3_bind_null(statement, index));
-                break;
-        }
-    }
 
     // Parameters mostly come in the order of the text, so a long list takes linear time.
     private int IndexAfter(int previous, string name)

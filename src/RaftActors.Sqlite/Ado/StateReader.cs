@@ -241,11 +241,12 @@ internal sealed class StateReader : DbDataReader, IOpenReader
                 _nextStatement++;
                 _statement = statement;
                 _parameters.Bind(_session, statement);
+                _session.Start(statement);
                 if (!statement.Writes)
                 {
                     _isStepping = true;
                 }
-                else if (_session.Write(statement, out _buffered) is >= 0 and var changes)
+                else if (((WriteSession)_session).Write(statement, out _buffered) is >= 0 and var changes)
                 {
                     _changes = Math.Max(_changes, 0) + changes;
                 }
@@ -288,6 +289,7 @@ internal sealed class StateReader : DbDataReader, IOpenReader
         {
             _ = sqlite3_reset(_statement.Handle);
             _ = sqlite3_clear_bindings(_statement.Handle);
+            Array.Clear(_statement.Values);
         }
 
         (_statement, _first, _row, _buffered, _errorAfterBuffered, _isStepping) = (null, null, null, null, null, false);

@@ -39,6 +39,9 @@ internal sealed unsafe class ContentDigest
     /// <summary>The statement has written a row with the largest rowid, after which SQLite would choose rowids at random.</summary>
     public bool HasLargestRowid { get; private set; }
 
+    /// <summary>The bytes of texts and blobs by which rows have ever grown.</summary>
+    public long AddedBytes { get; private set; }
+
     public ulong Value
     {
         get
@@ -167,8 +170,10 @@ internal sealed unsafe class ContentDigest
         }
 
         HasLargestRowid |= operation != Delete && newRowid == long.MaxValue;
-        ulong? before = operation == Insert ? 0 : table.HashOfChanged(_db.Handle, isNew: false);
-        ulong? after = operation == Delete ? 0 : table.HashOfChanged(_db.Handle, isNew: true);
+        long growth = 0;
+        ulong? before = operation == Insert ? 0 : table.HashOfChanged(_db.Handle, isNew: false, ref growth);
+        ulong? after = operation == Delete ? 0 : table.HashOfChanged(_db.Handle, isNew: true, ref growth);
+        AddedBytes += Math.Max(growth, 0);
         _hasMissedRow |= before is null || after is null;
         _mayHaveStale |= table.IsStale;
         if (!IsNoted(table))

@@ -52,7 +52,7 @@ internal sealed class TableSum
         _columns.AsSpan().StartsWith(earlier._columns) && _columns.Skip(earlier._columns.Length).All(static c => c.Default is null);
 
     /// <summary>Within the pre-update hook, the hash of the row before or after the change. Null if memory has run out.</summary>
-    public unsafe ulong? HashOfChanged(nint db, bool isNew)
+    public unsafe ulong? HashOfChanged(nint db, bool isNew, ref long growth)
     {
         ulong hash = Seed;
         for (int i = 0; i < _columns.Length; i++)
@@ -67,6 +67,8 @@ internal sealed class TableSum
             // "INSERT INTO a SELECT * FROM b" copies rows as they are stored, so those that are older than a column lack its default.
             IsStale |= value == Absent && _columns[i].Default is not null;
             hash = RowHash.Add(hash, i, value);
+            int bytes = sqlite3_value_type(value) is Text or Blob ? sqlite3_value_bytes(value) : 0;
+            growth += isNew ? bytes : -bytes;
         }
 
         return hash;

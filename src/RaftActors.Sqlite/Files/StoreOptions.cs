@@ -1,12 +1,18 @@
 namespace RaftActors.Sqlite.Files;
 
-/// <summary>The constants of a store. Only tests change them.</summary>
+/// <summary>The constants of a store. Only tests change them, except for <see cref="MaxCommandSteps"/>.</summary>
 internal sealed record StoreOptions
 {
     public static StoreOptions Default { get; } = new();
 
     /// <summary>The name of SQLite's file system; null for the operating system's.</summary>
     public string? Vfs { get; init; }
+
+    /// <inheritdoc cref="SqliteStateMachine.MaxCommandSteps"/>
+    public long MaxCommandSteps { get; init; } = 1_000_000_000;
+
+    /// <summary>Beyond this size, the statements of a batch are kept in a file.</summary>
+    public int RedoBufferBytes { get; init; } = 32 << 20;
 
     /// <summary>A checkpoint starts at this many frames in the WAL of a small database, and up to eight times later in a large one.</summary>
     public int CheckpointFrames { get; init; } = 1024;

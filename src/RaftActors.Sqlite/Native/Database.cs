@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Runtime.InteropServices;
 using System.Text;
 using Microsoft.Data.Sqlite;
@@ -189,6 +190,40 @@ internal sealed unsafe class Database : IDisposable
             Check(isText
                 ? sqlite3_bind_text(statement, index, start, bytes.Length, Transient)
                 : sqlite3_bind_blob(statement, index, start, bytes.Length, Transient));
+        }
+    }
+
+    public void BindValue(nint statement, int index, object? value)
+    {
+        switch (value)
+        {
+            case string text:
+                byte[] buffer = ArrayPool<byte>.Shared.Rent(Encoding.UTF8.GetByteCount(text));
+                Bind(statement, index, buffer.AsSpan(0, Encoding.UTF8.GetBytes(text, buffer)), isText: true);
+                ArrayPool<byte>.Shared.Return(buffer);
+                break;
+            case byte[] bytes:
+                Bind(statement, index, bytes);
+                break;
+            case long number:
+                Check(sqlite3_bind_int64(statement, index, number));
+                break;
+            case double number:
+                Check(double.IsNaN(number)
+                    ? throw ResultCodes.ExceptionOf(ResultCodes.Mismatch, "NaN cannot be stored")
+                    : sqlite3_bind_double(statement, index, number));
+                break;
+            default:
+                Check(sqlite3_bind_null(statement, index));
+                break;
+        }
+    }
+
+    public void BindValues(nint statement, object?[] values)
+    {
+        for (int i = 0; i < values.Length; i++)
+        {
+            BindValue(statement, i + 1, values[i]);
         }
     }
 

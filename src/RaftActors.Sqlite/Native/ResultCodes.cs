@@ -34,6 +34,10 @@ internal static class ResultCodes
     public static bool IsOfStatement(SqliteException e) =>
         e.SqliteErrorCode is Error or Abort or Locked or TooBig or Constraint or Mismatch or Refused;
 
+    /// <summary>A virtual table may report the interruption of its own statements as another error.</summary>
+    public static bool MayBeInterruption(SqliteException e) =>
+        e.SqliteErrorCode == Interrupted || e.SqliteExtendedErrorCode == CorruptVirtualTable || IsOfStatement(e);
+
     /// <summary>The error as <see cref="IStateStore.Failure"/> reports it.</summary>
     /// <remarks>
     /// A wrong command to a full-text index makes it report corruption on every member. That must not make all of them discard their state.

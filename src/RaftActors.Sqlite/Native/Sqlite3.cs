@@ -78,6 +78,15 @@ internal static unsafe class Sqlite3
     [DllImport(Library, CallingConvention = Cdecl), SuppressGCTransition]
     public static extern void sqlite3_set_last_insert_rowid(nint db, long rowid);
 
+    [DllImport(Library, CallingConvention = Cdecl), SuppressGCTransition]
+    public static extern long sqlite3_last_insert_rowid(nint db);
+
+    [DllImport(Library, CallingConvention = Cdecl), SuppressGCTransition]
+    public static extern int sqlite3_stmt_status(nint statement, int counter, int reset);
+
+    [DllImport(Library, CallingConvention = Cdecl)]
+    public static extern byte* sqlite3_sql(nint statement);
+
     [DllImport(Library, CallingConvention = Cdecl)]
     public static extern void sqlite3_interrupt(nint db);
 

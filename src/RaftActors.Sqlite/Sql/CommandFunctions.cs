@@ -48,6 +48,20 @@ internal sealed unsafe class CommandFunctions
         }
     }
 
+    /// <summary>The bytes that <c>randomblob</c> has ever made.</summary>
+    public long RandomBytes { get; private set; }
+
+    /// <summary>All that the next results depend on.</summary>
+    public (ulong Seed, long Changes, long TotalChanges, long LastRowid) State
+    {
+        get => (_seed, _changes, _totalChanges, sqlite3_last_insert_rowid(_db.Handle));
+        set
+        {
+            (_seed, _changes, _totalChanges, long rowid) = value;
+            sqlite3_set_last_insert_rowid(_db.Handle, rowid);
+        }
+    }
+
     public void BeginCommand(EntryId id, DateTimeOffset now)
     {
         _seed = SplitMix64.Mix(SplitMix64.Mix(SplitMix64.Mix((ulong)id.Term.Value) ^ (ulong)id.Index.Value) ^ (ulong)now.UtcTicks);
@@ -77,6 +91,7 @@ internal sealed unsafe class CommandFunctions
         try
         {
             CommandFunctions functions = Of(context);
+            functions.RandomBytes += length;
             byte[] bytes = new byte[length + sizeof(ulong)];
             for (int at = 0; at < length; at += sizeof(ulong))
             {

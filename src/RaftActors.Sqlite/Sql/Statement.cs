@@ -7,6 +7,8 @@ internal sealed unsafe class Statement(nint handle, string verb)
 {
     public nint Handle { get; } = handle;
 
+    public string Text => field ??= StringOf(sqlite3_sql(Handle))!;
+
     /// <summary>Its first keyword.</summary>
     public string Verb { get; } = verb;
 
@@ -17,6 +19,9 @@ internal sealed unsafe class Statement(nint handle, string verb)
     /// <summary>With their prefixes; null for <c>?</c>.</summary>
     public string?[] Parameters { get; } =
         [.. Enumerable.Range(1, sqlite3_bind_parameter_count(handle)).Select(i => StringOf(sqlite3_bind_parameter_name(handle, i)))];
+
+    /// <summary>What is bound to the parameters while it runs.</summary>
+    public object?[] Values { get; } = new object?[sqlite3_bind_parameter_count(handle)];
 
     public string[] Columns { get; } =
         [.. Enumerable.Range(0, sqlite3_column_count(handle)).Select(i => StringOf(sqlite3_column_name(handle, i)) ?? "")];

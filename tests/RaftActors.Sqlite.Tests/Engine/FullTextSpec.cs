@@ -1,5 +1,6 @@
 using Dapper;
 using Microsoft.Data.Sqlite;
+using RaftActors.Internal.Stores;
 
 namespace RaftActors.Sqlite.Tests.Engine;
 
@@ -37,11 +38,11 @@ public sealed class FullTextSpec : IDisposable
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Command_that_catches_the_error_must_stop_the_member_but_keep_its_store(bool keep)
+    public void Command_that_catches_the_error_must_fail_all_the_same(bool keep)
     {
         _store.Engine.BeginBatch();
-        Assert.Throws<SqliteException>(() => _store.Command(() => Record.Exception(() => _store.Sql.Execute(DeleteUnknown)), keep));
-        Assert.IsType<SqliteException>(_store.Engine.Failure);
+        Assert.Throws<CommandAbortedException>(() => _store.Command(() => Record.Exception(() => _store.Sql.Execute(DeleteUnknown)), keep));
+        Assert.Null(_store.Engine.Failure);
     }
 
     public void Dispose() => _store.Dispose();

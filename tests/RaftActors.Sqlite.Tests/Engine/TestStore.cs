@@ -121,6 +121,11 @@ internal sealed class TestStore : IDisposable
         {
             reason = why;
         }
+        catch when (Engine.Failure is null)
+        {
+            Engine.EndCommand(keepChanges: false);
+            throw;
+        }
 
         Engine.EndCommand(keep && reason is null);
         return reason;

@@ -141,6 +141,7 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
     public string? RejectionFor(Exception exception) => Engine.RejectionFor(exception);
 
     /// <summary>Throws if the store has failed during the command, even if the state machine has caught that exception.</summary>
+    /// <exception cref="CommandAbortedException">The command is undone, and counts as one that has thrown.</exception>
     public void EndCommand(bool keepChanges)
     {
         ThrowIfFailed();
@@ -212,7 +213,7 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
         {
             call(engine, argument);
         }
-        catch (Exception e)
+        catch (Exception e) when (e is not CommandAbortedException)
         {
             throw new StoreFailedException(_failure ??= engine.Failure ?? e);
         }

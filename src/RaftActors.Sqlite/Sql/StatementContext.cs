@@ -1,0 +1,5 @@
+namespace RaftActors.Sqlite.Sql;
+
+/// <summary>What the outcome of a statement depends on, beside its parameters and the data.</summary>
+internal readonly record struct StatementContext(
+    DateTimeOffset Now, (ulong, long, long, long) Functions, bool IgnoresForeignKeys = false, bool IsLegacyAlter = false);

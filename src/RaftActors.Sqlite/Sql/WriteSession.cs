@@ -1,0 +1,285 @@
+using Microsoft.Data.Sqlite;
+using RaftActors.Internal.Stores;
+using RaftActors.Sqlite.Digests;
+using RaftActors.Sqlite.Native;
+using static RaftActors.Sqlite.Native.Sqlite3;
+
+namespace RaftActors.Sqlite.Sql;
+
+/// <summary>Runs the application's SQL on the store's connection. Each statement and each command is atomic.</summary>
+/// <remarks>Short queries use it too, and so share the page cache; a second connection would lose its cache at every batch.</remarks>
+internal sealed class WriteSession(
+    Database db, Lock gate, ContentDigest digest, RedoLog redo, long maxSteps, FailureLatch failure, CancellationToken closing)
+    : Session(db, gate, failure, closing)
+{
+    private readonly Savepoint _command = new(db, "command");
+    private readonly Savepoint _statement = new(db, "statement");
+    private ContentDigest.Mark _start;
+    private long _redoStart;
+    private int _thread;
+    private bool _hasWritten;
+    private bool _ignoresForeignKeys;
+    private bool _hasSuspendedForeignKeys;
+
+    // The corruption that a full-text index has reported in this command.
+    private SqliteException? _indexError;
+    private bool _isFatalErrorUncaught;
+
+    protected override long ProducedBytes => base.ProducedBytes + digest.AddedBytes;
+
+    /// <summary>An error that other members may not meet at the same point, so that no result may depend on it.</summary>
+    private Exception? FatalError => Interruption ?? _indexError;
+
+    public void Begin(Phase phase, EntryId id, DateTimeOffset now)
+    {
+        CloseReaders();
+        (Phase, Now, _thread, _hasWritten) = (phase, now, Environment.CurrentManagedThreadId, false);
+        (_indexError, _isFatalErrorUncaught) = (null, false);
+        (_start, _redoStart) = (digest.MarkCommand(), redo.Length);
+        Functions.BeginCommand(id, now);
+        Meter.Reset();
+    }
+
+    /// <exception cref="CommandAbortedException">The handler has caught an error that fails its command.</exception>
+    public void End(bool keepChanges)
+    {
+        CloseReaders();
+        bool isRaise = Phase == Phase.VersionRaise;
+        Exception? fatal = FatalError;
+        (Phase, Now, Interruption) = (Phase.Reading, null, null);
+        object? orphans = isRaise ? EndVersionRaise(keepChanges && fatal is null) : null;
+        if (!keepChanges || fatal is not null || orphans is not null)
+        {
+            Undo();
+        }
+        else if (_hasWritten)
+        {
+            Database.Step(_command.Release);
+        }
+
+        if (orphans is not null)
+        {
+            throw new InvalidOperationException($"OnVersionRaised has left rows in the table {orphans} that violate a foreign key.");
+        }
+
+        digest.ComputeStale();
+        if (fatal is not null && (keepChanges || !_isFatalErrorUncaught))
+        {
+            throw new CommandAbortedException(fatal.Message, fatal);
+        }
+    }
+
+    /// <summary>The command has thrown this.</summary>
+    public void OnUncaught(Exception exception) => _isFatalErrorUncaught |= exception == FatalError;
+
+    public override void CheckAccess()
+    {
+        if (Phase != Phase.Reading && _thread != Environment.CurrentManagedThreadId)
+        {
+            throw new InvalidOperationException(
+                "The connection was used from another thread while a command is applied. Use it only within Apply and queries.");
+        }
+
+        base.CheckAccess();
+    }
+
+    public override void Start(Statement statement)
+    {
+        base.Start(statement);
+        if (statement.SetsForeignKeys is { } isOn)
+        {
+            _hasSuspendedForeignKeys |= _ignoresForeignKeys = !isOn;
+            Database.EnforceForeignKeys(isOn);
+        }
+    }
+
+    /// <summary>Runs a statement to its end, so that its errors appear now, whatever becomes of the rows that it returns.</summary>
+    /// <returns>The number of changed rows; -1 for a change of the schema.</returns>
+    public int Write(Statement statement, out Queue<object[]>? rows)
+    {
+        // Without a savepoint, SQLite keeps part of a statement after some errors, and does not say which part.
+        Savepoint savepoint = _hasWritten ? _statement : _command;
+        Run(savepoint.Begin);
+        _hasWritten = true;
+        ContentDigest.Mark mark = digest.MarkStatement();
+        digest.IsPaused = statement.Verb == "ALTER";
+        try
+        {
+            bool isLegacyAlter = statement.ChangesSchema && Database.Number("PRAGMA legacy_alter_table") != 0;
+            StatementContext context = new(Now.GetValueOrDefault(), Functions.State, _ignoresForeignKeys, isLegacyAlter);
+            rows = null;
+            while (Read(statement) is { } row)
+            {
+                (rows ??= new()).Enqueue(row);
+            }
+
+            if (digest.HasLargestRowid)
+            {
+                throw Rejections.Refusal($"The rowid {long.MaxValue} cannot be used: after it, SQLite chooses rowids at random.");
+            }
+
+            int changes = statement.ChangesSchema ? -1 : sqlite3_changes(Database.Handle);
+            Complete(changes);
+            redo.Add(statement, context);
+            return changes;
+        }
+        catch (SqliteException) when (Failure.First is null)
+        {
+            // If the batch has changed the schema, a rollback aborts all readers, and batches differ between members.
+            Readers.ForEach(static reader => reader.Buffer());
+            Failure.ThrowIfSet();
+            Run(savepoint.RollBack);
+            digest.RollBack(mark);
+            Functions.OnChanged(0);
+            throw;
+        }
+        catch (Exception e) when (e is OutOfMemoryException or IOException or UnauthorizedAccessException)
+        {
+            Failure.Record(e);
+            throw;
+        }
+        finally
+        {
+            digest.IsPaused = false;
+            if (savepoint == _statement && Failure.First is null && Interruption is null)
+            {
+                Run(savepoint.Release);
+            }
+        }
+    }
+
+    public override void Classify(Exception error)
+    {
+        switch (error)
+        {
+            case var _ when Phase != Phase.Reading && !Database.IsInTransaction:
+                Failure.Record(error);
+                break;
+            case SqliteException { SqliteErrorCode: ResultCodes.Full } full when digest.HasLargestRowid:
+                // AUTOINCREMENT reports a full disk for the row after the largest rowid.
+                Rejections.Marked(full);
+                break;
+            case SqliteException { SqliteExtendedErrorCode: ResultCodes.CorruptVirtualTable } ofIndex:
+                // Mostly a bug that every member meets. As the store's failure it would stop them all, with no entry to skip.
+                _indexError ??= ofIndex;
+                break;
+            default:
+                base.Classify(error);
+                break;
+        }
+    }
+
+    protected override Exception? WhyStop() => Phase == Phase.Command && Meter.Steps > maxSteps
+        ? new CommandAbortedException(
+            $"The command's SQL was interrupted after {maxSteps} steps. If it is not endless, split the command or raise MaxCommandSteps.")
+        : base.WhyStop();
+
+    private void Undo()
+    {
+        digest.RollBack(_start);
+        redo.Truncate(_redoStart);
+        if (!Database.IsInTransaction)
+        {
+            RedoBatch();
+        }
+        else if (_hasWritten)
+        {
+            Database.Step(_command.RollBack);
+            Database.Step(_command.Release);
+        }
+    }
+
+    /// <summary>Restores what the batch held before the interrupted command. The sums in memory still include it.</summary>
+    private void RedoBatch()
+    {
+        Database.Execute("BEGIN IMMEDIATE");
+        digest.IsPaused = true;
+        foreach ((string sql, StatementContext context, object?[] values) in redo.Statements())
+        {
+            Configure(context.IgnoresForeignKeys, context.IsLegacyAlter);
+            nint statement = Database.Prepare(sql);
+            try
+            {
+                Database.BindValues(statement, values);
+                Database.Step(_statement.Begin);
+                (ClockVfs.Now, Functions.State) = (context.Now, context.Functions);
+                while (Meter.Read(statement) is not null)
+                {
+                }
+
+                Database.Step(_statement.Release);
+            }
+            finally
+            {
+                _ = sqlite3_finalize(statement);
+            }
+        }
+
+        Configure(ignoresForeignKeys: false, isLegacyAlter: false);
+        digest.IsPaused = false;
+    }
+
+    private void Configure(bool ignoresForeignKeys, bool isLegacyAlter)
+    {
+        Database.Execute(isLegacyAlter ? "PRAGMA legacy_alter_table = ON" : "PRAGMA legacy_alter_table = OFF");
+        Database.EnforceForeignKeys(!ignoresForeignKeys);
+        _ignoresForeignKeys = ignoresForeignKeys;
+    }
+
+    private void Complete(int changes)
+    {
+        if (changes >= 0)
+        {
+            Functions.OnChanged(changes);
+            return;
+        }
+
+        Cache.Clear();
+        try
+        {
+            digest.OnSchemaChanged();
+        }
+        catch (SqliteException e)
+        {
+            Failure.Record(e);
+            throw;
+        }
+    }
+
+    /// <summary>Returns the name of a table that violates a foreign key, if there is one.</summary>
+    private object? EndVersionRaise(bool keepChanges)
+    {
+        Cache.Clear();
+        Configure(ignoresForeignKeys: false, isLegacyAlter: false);
+        bool mustCheck = keepChanges && _hasSuspendedForeignKeys;
+        _hasSuspendedForeignKeys = false;
+        if (mustCheck && Database.Query("SELECT \"table\" FROM pragma_foreign_key_check LIMIT 1") is [[var table]])
+        {
+            return table;
+        }
+
+        return null;
+    }
+
+    private void Run(nint own)
+    {
+        try
+        {
+            Database.Step(own);
+        }
+        catch (SqliteException e)
+        {
+            Failure.Record(e);
+            throw;
+        }
+    }
+
+    private sealed class Savepoint(Database db, string name)
+    {
+        public nint Begin { get; } = db.Keep($"SAVEPOINT {name}");
+
+        public nint RollBack { get; } = db.Keep($"ROLLBACK TO {name}");
+
+        public nint Release { get; } = db.Keep($"RELEASE {name}");
+    }
+}
