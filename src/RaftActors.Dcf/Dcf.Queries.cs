@@ -37,7 +37,8 @@ public sealed partial class Dcf
     /// <param name="stream">The stream.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
     public async Task<bool> NodeIsHealthyAsync(StreamId stream, CancellationToken cancellationToken = default) =>
-        (await GetStream(stream).GetStatusAsync(cancellationToken).ConfigureAwait(false)).Health == StreamHealth.Healthy;
+        (await GetStream(stream).GetStatusAsync(cancellationToken).ConfigureAwait(false)).Health
+            is StreamHealth.Healthy or StreamHealth.Degraded;
 
     /// <summary>Term and role of this node in a stream (DCF: <c>dcf_get_current_term_and_role</c>).</summary>
     /// <param name="stream">The stream.</param>

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Hosting;
 using RaftActors.Configuration;
+using RaftActors.Hosting.Health;
 using RaftActors.Transport;
 
 namespace RaftActors.Hosting;
@@ -10,7 +11,8 @@ public static class RaftClientExtensions
 {
     /// <summary>
     /// Starts a <see cref="StreamClient"/>: an actor that takes the commands of a stream, here or elsewhere. Ask for it as
-    /// <c>IRequiredActor&lt;TCommand&gt;</c>, or <c>ActorRegistry.Get&lt;TCommand&gt;()</c>.
+    /// <c>IRequiredActor&lt;TCommand&gt;</c>, or <c>ActorRegistry.Get&lt;TCommand&gt;()</c>. The health check "raft-clients" is degraded
+    /// while its calls fail.
     /// </summary>
     /// <typeparam name="TCommand">The base type of all commands.</typeparam>
     /// <param name="builder">The actor system's builder. The system needs remoting: <c>WithRaft</c>, <c>WithRemoting</c> or
@@ -29,6 +31,7 @@ public static class RaftClientExtensions
         configure?.Invoke(options);
         return builder
             .WithRaftRemoting(options.Tls)
+            .WithHealthCheck("raft-clients", RaftHealth.AreClientsServedAsync, tags: ["raft", "ready"])
             .WithActors((system, registry) => registry.Register<TCommand>(system.ActorOf(
                 StreamClient.Props<TCommand>(system, new StreamClientOptions
                 {

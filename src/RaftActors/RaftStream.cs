@@ -4,6 +4,7 @@ using Akka.Actor;
 using RaftActors.Configuration;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Health;
 
 namespace RaftActors;
 
@@ -109,7 +110,7 @@ public sealed partial class RaftStream : IStreamOperator
     /// </summary>
     /// <param name="cancellationToken">Stops waiting.</param>
     public Task<StreamStatus> GetStatusAsync(CancellationToken cancellationToken = default) =>
-        RequestStatus(computesHash: true).Task.WaitAsync(cancellationToken);
+        StatusSurvey.AskAsync(this).WaitAsync(cancellationToken);
 
     /// <summary>The status without the hash, for whatever polls: it runs none of the application's code.</summary>
     internal Task<StreamStatus> ProbeAsync(CancellationToken cancellationToken = default) =>

@@ -9,6 +9,7 @@ using RaftActors.Databases;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Databases;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Health;
 using RaftActors.Internal.Log;
 using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Stores;
@@ -150,6 +151,7 @@ public sealed partial class RaftStreams : IExtension
         await PrepareDatabasesAsync(definition, cancellationToken).ConfigureAwait(false);
         Interlocked.CompareExchange(ref _nodeId, definition.NodeId.Value, 0);
         StreamLink link = new(definition, settings) { Resources = Environment.Resources };
+        link.Gate.Outcomes = new CallOutcomes(Environment.Clock);
         TaskCompletionSource started = new(TaskCreationOptions.RunContinuationsAsynchronously);
         Supervisor.Tell(new AddStream(link, started), ActorRefs.NoSender);
         await EndedOr(started.Task, cancellationToken).ConfigureAwait(false);
@@ -212,12 +214,14 @@ public sealed partial class RaftStreams : IExtension
     /// <summary>The status of every stream on this node, ordered by ID.</summary>
     /// <param name="cancellationToken">Stops waiting.</param>
     public async Task<IReadOnlyList<StreamStatus>> GetStatusAsync(CancellationToken cancellationToken = default) =>
-        await Task.WhenAll(_members.Values.OrderBy(s => s.Id).ThenBy(s => s.NodeId).Select(s => s.GetStatusAsync(cancellationToken))).ConfigureAwait(false);
+        await StatusSurvey.AskAsync(Ordered, computesHash: true).WaitAsync(cancellationToken).ConfigureAwait(false);
 
     /// <inheritdoc cref="RaftStream.ProbeAsync"/>
     internal async Task<IReadOnlyList<StreamStatus>> ProbeAsync(CancellationToken cancellationToken = default) =>
-        await Task.WhenAll(_members.Values.OrderBy(s => s.Id).ThenBy(s => s.NodeId).Select(s => s.ProbeAsync(cancellationToken)))
-            .ConfigureAwait(false);
+        await StatusSurvey.AskAsync(Ordered, computesHash: false).WaitAsync(cancellationToken).ConfigureAwait(false);
+
+    /// <summary>All members in this process, which may have several of one stream.</summary>
+    internal RaftStream[] Ordered => [.. _members.Values.OrderBy(s => s.Id).ThenBy(s => s.NodeId)];
 
     internal IEnumerable<RaftStream> All => _streams.Values;
 

@@ -131,6 +131,9 @@ public sealed record StreamStatus
     /// </summary>
     public TimeSpan TimerLag { get; init; }
 
+    /// <summary>A restart of the process would cure what <see cref="HealthReason"/> says.</summary>
+    internal bool NeedsRestart { get; init; }
+
     /// <summary>Null for a byte state machine, and when the state machine was too busy to say.</summary>
     internal TableUsage? Timers { get; init; }
 
@@ -237,4 +240,13 @@ public enum StreamHealth
 
     /// <summary>The member serves, but as leader could not read or replace the snapshot or entries that a follower needed.</summary>
     UnreadableStorage = 16,
+
+    /// <summary>
+    /// For ten seconds the state machine has made no progress, or no read has succeeded. The member votes, but does not serve. This ends a
+    /// few seconds after its cause, also without requests.
+    /// </summary>
+    Stalled = 17,
+
+    /// <summary>The member serves, but something keeps failing or waiting, such as its writes, its snapshots or a durable reader.</summary>
+    Degraded = 18,
 }

@@ -65,6 +65,7 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
     {
         RaftStream stream = await _host.Start.StartAsync(streams => Link.DefineOwnStream(streams.Settings)).ConfigureAwait(false);
         Link.OnStarted(stream, why => End($"its stream {why}"), _stopping.Token);
+        Router.ReportTo(stream, _stopping.Token);
         Task loops = Task.WhenAll(
             RunAsync(() => _reconciler.RunAsync(stream, _stopping.Token)),
             RunAsync(() => CatalogLeader.RunAsync(Link, stream, _stopping.Token)));
@@ -107,7 +108,7 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
         try
         {
             await Link.View.UntilAsync(_ => WhyNotReady is null, limit.Token).ConfigureAwait(false);
-            return await call(limit.Token).ConfigureAwait(false);
+            return await Router.WatchAsync(call(limit.Token), what, late.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (!_ended.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {

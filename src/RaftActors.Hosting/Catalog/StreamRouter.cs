@@ -3,6 +3,7 @@ using Akka.Actor;
 using RaftActors.Internal.Catalogs;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Codecs;
+using RaftActors.Internal.MemberState;
 using RaftActors.Internal.Readers;
 using RaftActors.Internal.Sessions;
 
@@ -18,6 +19,7 @@ internal sealed class StreamRouter(CatalogLink catalog, Type commands)
 
     private readonly ConcurrentDictionary<uint, Client> _clients = new();
     private readonly ObjectCodec _codec = new((ExtendedActorSystem)catalog.System);
+    private readonly FailureStreak _ownCalls = new(catalog.Streams.Environment.Clock);
     private readonly Lock _gate = new();
     private long _updatedAt;
 
@@ -72,6 +74,48 @@ internal sealed class StreamRouter(CatalogLink catalog, Type commands)
         }
     }
 
+    /// <summary>
+    /// Failing calls degrade the catalog's own stream on this node. It is the only member here that can speak for a stream elsewhere.
+    /// </summary>
+    public void ReportTo(RaftStream own, CancellationToken stopping) => own.Link.Status.Work.Add(WhyCallsFail, stopping);
+
+    /// <summary>Lets a call of the catalog itself count too, such as the creation of a stream.</summary>
+    /// <param name="call">The call.</param>
+    /// <param name="what">What it does.</param>
+    /// <param name="late">Cancelled at its timeout.</param>
+    public async Task<T> WatchAsync<T>(Task<T> call, string what, CancellationToken late)
+    {
+        _ownCalls.OnBegun();
+        await ((Task)call).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (call.IsCompletedSuccessfully)
+        {
+            _ownCalls.OnServed();
+        }
+        else if (late.IsCancellationRequested)
+        {
+            _ownCalls.OnFailed($"it could not {what} in time");
+        }
+        else if (call.Exception?.InnerException is ProposalFailedException failed)
+        {
+            CallOutcomes.OnUnserved(_ownCalls, failed.Answer);
+        }
+        else
+        {
+            _ownCalls.OnDismissed();
+        }
+
+        return await call.ConfigureAwait(false);
+    }
+
+    private string? WhyCallsFail(StallCheck check)
+    {
+        (string Name, string? Why)[] failing =
+            [.. _clients.Select(client => (client.Value.Name, Why: client.Value.Caller.WhyFailing())).Where(c => c.Why is not null)];
+        return failing is [var (name, why), .. var more]
+            ? $"calls from this node to {catalog.Name}/{name}{(more.Length > 0 ? $" and {more.Length} more" : "")} fail: {why}"
+            : _ownCalls.WhyFailing("calls of the catalog", check.From);
+    }
+
     private bool IsDeleted(uint id) => catalog.View.State.Find(id) is null;
 
     private StreamNotFoundException WasDeleted(uint id, string name) =>
@@ -112,7 +156,7 @@ internal sealed class StreamRouter(CatalogLink catalog, Type commands)
                 WhyGone = () => IsDeleted(id) ? WasDeleted(id, name) : null,
             };
             caller.Start();
-            return _clients[id] = new Client(caller, NewWatch(id, name)) { Members = members };
+            return _clients[id] = new Client(name, caller, NewWatch(id, name)) { Members = members };
         }
     }
 
@@ -126,7 +170,7 @@ internal sealed class StreamRouter(CatalogLink catalog, Type commands)
         return [.. (up.Length > stream.Nodes.Length / 2 ? up : stream.Holders).Select(node => catalog.MemberOf(state.Nodes[node]).Address)];
     }
 
-    private sealed record Client(StreamCaller Caller, RemoteWatch Watch)
+    private sealed record Client(string Name, StreamCaller Caller, RemoteWatch Watch)
     {
         public required string[] Members { get; set; }
     }

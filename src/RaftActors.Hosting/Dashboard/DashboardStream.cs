@@ -63,7 +63,8 @@ internal sealed class DashboardStream
 
     // Members in these states do not serve clients, but they vote and store entries.
     private static bool Votes(MemberReport report) => report.IsReady
-        || report.KnownHealth is StreamHealth.Healthy or StreamHealth.NoLeader or StreamHealth.NeedsUpgrade or StreamHealth.Diverged;
+        || report.KnownHealth is StreamHealth.Healthy or StreamHealth.NoLeader or StreamHealth.NeedsUpgrade or StreamHealth.Diverged
+            or StreamHealth.Stalled;
 
     private IEnumerable<StreamProblem> FindProblems()
     {

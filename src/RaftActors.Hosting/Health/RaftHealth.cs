@@ -1,6 +1,9 @@
 using Akka.Actor;
 using Akka.Hosting;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using RaftActors.Internal.Health;
+using RaftActors.Internal.MemberState;
+using RaftActors.Internal.Sessions;
 using RaftActors.Transport;
 
 namespace RaftActors.Hosting.Health;
@@ -8,13 +11,17 @@ namespace RaftActors.Hosting.Health;
 /// <summary>What a load balancer or an orchestrator may act on. docs/MONITORING.md classifies every state.</summary>
 internal static class RaftHealth
 {
+    // The description is logged at each probe, and a thousand tenants may have the same problem.
+    private const int MaxReasons = 20;
+
     /// <summary>Fails when only a restart of the process cures a stream.</summary>
     public static async Task<HealthCheckResult> IsLiveAsync(ActorSystem system, ActorRegistry registry, CancellationToken cancellationToken)
     {
         RaftStreams streams = RaftStreams.Get(system);
-        IReadOnlyList<StreamStatus> all = await streams.ProbeAsync(cancellationToken).ConfigureAwait(false);
-        return streams.Liveness.Faults is { Count: > 0 } faults
-            ? HealthCheckResult.Unhealthy($"restart the process: {string.Join("; ", faults)}", data: DataOf(all))
+        IReadOnlyList<StreamStatus> all = await ProbeAsync(streams, cancellationToken).ConfigureAwait(false);
+        string[] faults = [.. streams.Liveness.Faults, .. all.Where(s => s.NeedsRestart && !IsPlaced(streams, s)).Select(Describe)];
+        return faults.Length > 0
+            ? HealthCheckResult.Unhealthy($"restart the process: {Join(faults)}", data: DataOf(all))
             : HealthCheckResult.Healthy($"{all.Count} streams answer", DataOf(all));
     }
 
@@ -28,27 +35,51 @@ internal static class RaftHealth
             return HealthCheckResult.Unhealthy("the node is shutting down");
         }
 
-        IReadOnlyList<StreamStatus> all = await streams.ProbeAsync(cancellationToken).ConfigureAwait(false);
+        IReadOnlyList<StreamStatus> all = await ProbeAsync(streams, cancellationToken).ConfigureAwait(false);
 
         // Streams of a catalog come and go, and other nodes route around a replica that cannot serve. They can only degrade a node,
         // unless its build is too old for them: that concerns all of them, and has to stop a rollback that comes too late.
-        bool IsPlaced(StreamStatus status) => streams.Environment.Catalogs.OwnerOf(status.Stream) is not null;
-        StreamStatus[] troubled = [.. all.Where(s => (!s.IsReady || s.Health != StreamHealth.Healthy) && !(IsPlaced(s) && IsInTransit(s)))];
+        bool TakesNodeOut(StreamStatus s) => !s.IsReady && (!IsPlaced(streams, s) || s.Health == StreamHealth.NeedsUpgrade);
+        StreamStatus[] troubled =
+        [
+            .. all.Where(s => !s.IsReady || s.Health != StreamHealth.Healthy)
+                .Where(s => !IsPlaced(streams, s) || !IsInTransit(s) || IsStuck(streams, s))
+                .OrderByDescending(TakesNodeOut),
+        ];
 
         // Even an expired certificate only degrades: open connections go on serving, and all nodes' certificates may expire together.
-        string[] reasons = [.. troubled.Select(Describe), .. RaftTransport.GetCertificateWarnings(system)];
+        string[] reasons =
+            [.. RaftTransport.GetCertificateWarnings(system), .. troubled.Select(Describe), .. WatchedClients.Problems(system)];
 
         // A stream whose actor has crashed has no status any more.
         string[] faults = [.. streams.Liveness.Faults, .. OutdatedCatalogs(streams)];
-        bool cannotServe = troubled.Any(s => !s.IsReady && (!IsPlaced(s) || s.Health == StreamHealth.NeedsUpgrade));
-        HealthStatus status = faults.Length > 0 || cannotServe ? HealthStatus.Unhealthy
+        HealthStatus status = faults.Length > 0 || troubled.Any(TakesNodeOut) ? HealthStatus.Unhealthy
             : reasons.Length > 0 ? HealthStatus.Degraded
             : HealthStatus.Healthy;
         string description = status == HealthStatus.Healthy
             ? $"{all.Count} streams are ready"
-            : string.Join("; ", reasons.Union(faults, StringComparer.Ordinal));
+            : Join([.. faults.Union(reasons, StringComparer.Ordinal)]);
         return new HealthCheckResult(status, description, data: DataOf(all));
     }
+
+    /// <summary>Never fails: the other instances of the application would reach the stream no better.</summary>
+    public static Task<HealthCheckResult> AreClientsServedAsync(ActorSystem system, ActorRegistry registry, CancellationToken token) =>
+        Task.FromResult(WatchedClients.Problems(system).ToArray() is [_, ..] problems
+            ? HealthCheckResult.Degraded(Join(problems))
+            : HealthCheckResult.Healthy("no client's calls are failing"));
+
+    private static Task<StreamStatus[]> ProbeAsync(RaftStreams streams, CancellationToken cancellationToken) =>
+        StatusSurvey.AskAsync(streams.Ordered, computesHash: false, isUrgent: true).WaitAsync(cancellationToken);
+
+    private static bool IsPlaced(RaftStreams streams, StreamStatus status) =>
+        streams.Environment.Catalogs.OwnerOf(status.Stream) is not null;
+
+    // A replica may never finish starting or catching up.
+    private static bool IsStuck(RaftStreams streams, StreamStatus status) => streams.TryGetStream(status.Stream, out RaftStream? stream)
+        && (stream.Link.CurrentCall?.Duration >= StallCheck.DefaultLimit || stream.Link.Gate.Outcomes?.WhyFailing(default) is not null);
+
+    private static string Join(string[] reasons) =>
+        string.Join("; ", reasons.Take(MaxReasons)) + (reasons.Length > MaxReasons ? $"; and {reasons.Length - MaxReasons} more" : "");
 
     private static IEnumerable<string> OutdatedCatalogs(RaftStreams node) =>
         from catalog in node.Environment.Catalogs.All

@@ -51,9 +51,9 @@ internal sealed class DurableReader<TCommand>([ServiceKey] LeaderServiceKey key,
                 await RecoverAsync(gap, cancellationToken).ConfigureAwait(false);
             }
         }
-        catch (Exception) when (!cancellationToken.IsCancellationRequested && Stream.LeadingTerm == leader.Term)
+        catch (Exception e) when (!cancellationToken.IsCancellationRequested && Stream.LeadingTerm == leader.Term)
         {
-            _measure.Failed();
+            _measure.Failed(e);
             throw;
         }
     }
@@ -123,7 +123,7 @@ internal sealed class DurableReader<TCommand>([ServiceKey] LeaderServiceKey key,
             }
             catch (Exception e) when (!cancellation.IsCancellationRequested)
             {
-                _measure.Failed();
+                _measure.Failed(e);
                 LeaderLogLines.ReaderFailed(_log, e, Name, _leader, entry.Index, backoff);
             }
 

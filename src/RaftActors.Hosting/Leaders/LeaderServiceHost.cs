@@ -99,8 +99,13 @@ internal sealed class LeaderServiceHost(ActorSystem system, IServiceScopeFactory
 
     private async Task LeadAsync(Run run, Task previous)
     {
+        ServiceProgress progress = new(key.Service.Name, run.Leader.Stream.Clock);
+        run.Leader.Stream.Link.Status.Work.Add(progress.WhyStuck, run.Lost);
         await previous.ConfigureAwait(false);
-        Task work = RepeatAsync(run.Leader, run.Lost);
+        progress.Clear();
+
+        // From here on a reader is judged by its position.
+        Task work = RepeatAsync(run.Leader, key.Reader is null ? progress : null, run.Lost);
 
         // A run that has returned stays in the table until its term ends, so that it is not started again.
         await Task.Delay(Timeout.Infinite, run.Lost).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -120,7 +125,7 @@ internal sealed class LeaderServiceHost(ActorSystem system, IServiceScopeFactory
         }
     }
 
-    private async Task RepeatAsync(LeaderContext leader, CancellationToken lost)
+    private async Task RepeatAsync(LeaderContext leader, ServiceProgress? progress, CancellationToken lost)
     {
         TimeSpan backoff = TimeSpan.Zero;
         while (!lost.IsCancellationRequested)
@@ -128,7 +133,9 @@ internal sealed class LeaderServiceHost(ActorSystem system, IServiceScopeFactory
             TimeSpan began = system.Scheduler.MonotonicClock;
             try
             {
+                progress?.OnStarted();
                 await Task.Run(() => RunOnceAsync(leader, lost), lost).ConfigureAwait(false);
+                progress?.Clear();
                 return;
             }
             catch (Exception e) when (e is OperationCanceledException or RaftActorsException && IsOver(leader, lost))
@@ -138,6 +145,7 @@ internal sealed class LeaderServiceHost(ActorSystem system, IServiceScopeFactory
             }
             catch (Exception e)
             {
+                progress?.OnFailed(e);
                 bool ranLong = system.Scheduler.MonotonicClock - began > MaxBackoff;
                 backoff = ranLong || backoff == TimeSpan.Zero ? MinBackoff : Backoff.Doubled(backoff, MaxBackoff);
                 LeaderLogLines.Failed(_log, e, key.Service.Name, leader, backoff);

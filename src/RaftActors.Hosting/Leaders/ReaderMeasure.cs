@@ -1,10 +1,11 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.MemberState;
 
 namespace RaftActors.Hosting.Leaders;
 
-/// <summary>The metrics of one durable reader during one term. They outlast the runs that fail. Thread-safe.</summary>
+/// <summary>The metrics and the progress of one durable reader during one term. They outlast the runs that fail. Thread-safe.</summary>
 internal sealed class ReaderMeasure
 {
     private static readonly ConcurrentDictionary<(string Reader, CancellationToken Term), ReaderMeasure> Running = new();
@@ -22,7 +23,11 @@ internal sealed class ReaderMeasure
 
     private readonly RaftStream _stream;
     private readonly KeyValuePair<string, object?> _name;
+
+    // Only the node's actor uses it.
+    private readonly Backlog _unhandled = new();
     private long _position = -1;
+    private volatile string? _failure;
 
     private ReaderMeasure(RaftStream stream, string reader) => (_stream, _name) = (stream, new("reader", reader));
 
@@ -35,14 +40,34 @@ internal sealed class ReaderMeasure
         if (measure == created)
         {
             term.Register(() => Running.TryRemove((reader, term), out _));
+            stream.Link.Status.Work.Add(measure.WhyStuck, term);
         }
 
         return measure;
     }
 
-    public void MoveTo(LogIndex position) => Volatile.Write(ref _position, position.Value);
+    public void MoveTo(LogIndex position)
+    {
+        if (Interlocked.Exchange(ref _position, position.Value) != position.Value)
+        {
+            _failure = null;
+        }
+    }
 
-    public void Failed() => Failures.Add(1, FailureSeries.TagsOf(_stream.Link, _name));
+    public void Failed(Exception cause)
+    {
+        _failure = cause.Message;
+        Failures.Add(1, FailureSeries.TagsOf(_stream.Link, _name));
+    }
+
+    private string? WhyStuck(StallCheck check)
+    {
+        long position = Volatile.Read(ref _position);
+        return check.Overdue(_unhandled.Note(position, position < _stream.Link.Status.AppliedIndex.Value, check.Now)) is { } seconds
+            ? $"reader {_name.Value} has handled nothing after entry {Math.Max(0, position)} for {seconds} s: "
+                + (_failure ?? "its handler has not returned, or it gets no entries")
+            : null;
+    }
 
     private IEnumerable<Reading> Read()
     {

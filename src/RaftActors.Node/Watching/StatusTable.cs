@@ -98,10 +98,10 @@ internal static class StatusTable
     private static bool IsWell(MemberReport member) => member.IsReady && member.KnownHealth == StreamHealth.Healthy;
 
     private static bool IsBad(MemberReport member) =>
-        member.KnownHealth is StreamHealth.Failed or StreamHealth.Diverged or StreamHealth.Disputed;
+        member.KnownHealth is StreamHealth.Failed or StreamHealth.Diverged or StreamHealth.Disputed or StreamHealth.Stalled;
 
     private static string HealthOf(MemberReport member) =>
-        member.HealthReason is { Length: > 0 } reason ? $"{member.Health}: {reason}"
+        (member.HealthReason ?? member.Failure) is { Length: > 0 } reason ? $"{member.Health}: {reason}"
         : member.IsReady ? member.Health
         : $"{member.Health}, not ready";
 

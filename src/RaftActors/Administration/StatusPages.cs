@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using RaftActors.Internal.Health;
 
 namespace RaftActors.Administration;
 
@@ -32,8 +33,8 @@ internal static class StatusPages
         List<string> lines = [];
         for (int i = 0; i < left.Length; i += StreamsAtATime)
         {
-            IEnumerable<Task<StreamStatus>> asked = left.Skip(i).Take(StreamsAtATime).Select(s => s.RequestStatus(withHashes).Task);
-            foreach (StreamStatus status in await Task.WhenAll(asked).ConfigureAwait(false))
+            RaftStream[] asked = [.. left.Skip(i).Take(StreamsAtATime)];
+            foreach (StreamStatus status in await StatusSurvey.AskAsync(asked, withHashes).ConfigureAwait(false))
             {
                 string line = StreamStatusJson.Write(status);
                 room -= Encoding.UTF8.GetByteCount(line) + sizeof(int);

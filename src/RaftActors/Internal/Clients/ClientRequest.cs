@@ -8,6 +8,7 @@ internal abstract class ClientRequest
 {
     private int _answered;
     private RequestGate? _counted;
+    private CallOutcomes? _outcomes;
 
     /// <summary>When the client stops waiting, on the scheduler's clock.</summary>
     public TimeSpan Deadline { get; set; }
@@ -57,6 +58,20 @@ internal abstract class ClientRequest
 
     internal virtual void CountedBy(RequestGate gate) => _counted = gate;
 
+    /// <summary>Its outcome will count for the member's health.</summary>
+    internal void WatchedBy(CallOutcomes? outcomes)
+    {
+        if (outcomes is not null && StreakIn(outcomes) is { } streak)
+        {
+            streak.OnBegun();
+            Volatile.Write(ref _outcomes, outcomes);
+            if (IsAnswered)
+            {
+                streak.OnDismissed();
+            }
+        }
+    }
+
     /// <summary>Answers that the node whose mailbox this request was in has ended, and why it did as far as known.</summary>
     internal void AbandonUnserved()
     {
@@ -68,9 +83,37 @@ internal abstract class ClientRequest
     protected virtual void Forget()
     {
         _counted = null;
+        _outcomes = null;
         _clientDeadline = null;
         Deadline = default;
         Volatile.Write(ref _answered, 0);
+    }
+
+    /// <summary>Null for a request that says nothing about what callers get.</summary>
+    protected virtual FailureStreak? StreakIn(CallOutcomes outcomes) => null;
+
+    /// <summary>For the caller that has claimed it.</summary>
+    /// <param name="failure">The answer; null for a success.</param>
+    /// <param name="counts">False if that says nothing about the member.</param>
+    protected void NoteOutcome(object? failure, bool counts = true)
+    {
+        if (_outcomes is not { } outcomes || StreakIn(outcomes) is not { } streak)
+        {
+            return;
+        }
+
+        if (!counts)
+        {
+            streak.OnDismissed();
+        }
+        else if (failure is null)
+        {
+            outcomes.OnServed(streak);
+        }
+        else
+        {
+            CallOutcomes.OnUnserved(streak, failure);
+        }
     }
 
     /// <summary>True for the one caller that may answer.</summary>

@@ -15,8 +15,10 @@ internal sealed class PendingStatus(StreamLink link) : PendingRequest<StreamStat
     /// <summary>What the state machine threw when it hashed its state for this request.</summary>
     public Exception? HashFailure { get; set; }
 
+    public void Answer(StreamHealth health, string? failure) => Answer(link.Status.Last = Known(health, failure));
+
     /// <summary>What is known without asking anybody.</summary>
-    public void Answer(StreamHealth health, string? failure) => Answer(new StreamStatus
+    public StreamStatus Known(StreamHealth health, string? failure) => new()
     {
         Stream = link.Id,
         Name = link.Definition.Name,
@@ -26,7 +28,7 @@ internal sealed class PendingStatus(StreamLink link) : PendingRequest<StreamStat
         FailureReason = failure,
         IsReadOnly = link.Status.IsReadOnly,
         LastPeerActivity = link.Status.LastPeerActivity,
-    });
+    };
 
     public override void Abandon(string reason, RefusalCode code)
     {

@@ -100,6 +100,7 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
         {
             _isCommitted = true;
             _measure?.Committed();
+            NoteAnswer(null);
             DeliverCommitted(index, term, _result);
         }
     }
@@ -114,6 +115,7 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
             _isDue = true;
             _isCommitted = true;
             _measure?.Committed();
+            NoteAnswer(null);
         }
     }
 
@@ -138,6 +140,7 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
         if (Claim())
         {
             _measure?.Answered(answer);
+            NoteAnswer(answer is ProposalCommitted ? null : answer);
             Deliver(answer);
         }
     }
@@ -158,6 +161,8 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
     }
 
     protected abstract void Deliver(ProposalAnswer answer);
+
+    protected override FailureStreak StreakIn(CallOutcomes outcomes) => outcomes.Writes;
 
     protected virtual void DeliverCommitted(LogIndex index, Term term, ReadOnlyMemory<byte> result) => Deliver(new ProposalCommitted(index, term, result));
 
@@ -185,6 +190,10 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
         _cancelled = false;
         Volatile.Write(ref _place, Queued);
     }
+
+    // Keep-alives that succeed must not hide that commands fail. A proposer that forbids forwarding expects to be redirected.
+    private void NoteAnswer(ProposalAnswer? failure) =>
+        NoteOutcome(failure, counts: failure is null ? Kind != EntryKind.Session : Forward || failure is not NotLeader);
 }
 
 /// <summary>Proposed through a <see cref="RaftStream"/> of this process, with a copy of the client's bytes.</summary>

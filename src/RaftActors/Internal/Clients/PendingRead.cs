@@ -25,6 +25,9 @@ internal abstract class PendingRead(ReadOnlyMemory<byte> request, bool isBarrier
     /// <summary>Nobody waits for the result: it has timed out, or was cancelled or abandoned. Cheap, and for any thread.</summary>
     public virtual bool IsCallerGone => IsAnswered;
 
+    /// <summary>Its query runs, and somebody waits for the result.</summary>
+    public bool IsRunning => _hasStarted && !IsCallerGone;
+
     /// <summary>Precedes the query. False if it must not run. A query that moves to another thread may ask again.</summary>
     public bool TryStart() => !IsCallerGone && (_hasStarted = true);
 
@@ -33,6 +36,7 @@ internal abstract class PendingRead(ReadOnlyMemory<byte> request, bool isBarrier
     {
         if (Claim())
         {
+            NoteOutcome(answer as ReadFailed);
             Deliver(answer);
         }
     }
@@ -46,6 +50,7 @@ internal abstract class PendingRead(ReadOnlyMemory<byte> request, bool isBarrier
         }
         else if (Claim())
         {
+            NoteOutcome(answer as ReadFailed);
             Later = answer;
         }
     }
@@ -66,6 +71,8 @@ internal abstract class PendingRead(ReadOnlyMemory<byte> request, bool isBarrier
     public override void Overload(string reason) => Answer(new ReadFailed(reason, NodeId.None, CanRetry: true));
 
     protected abstract void Deliver(ReadAnswer answer);
+
+    protected override FailureStreak StreakIn(CallOutcomes outcomes) => outcomes.Reads(Consistency);
 }
 
 /// <summary>Asked through a <see cref="RaftStream"/> of this process.</summary>

@@ -31,6 +31,9 @@ internal sealed class RequestGate(StreamContext context)
     /// <summary>Where its clients go on.</summary>
     public ClientThreads Clients { get; } = new();
 
+    /// <summary>What its callers get. Set before the stream starts.</summary>
+    public CallOutcomes? Outcomes { get; set; }
+
     public int OpenRequests => Volatile.Read(ref _open);
 
     /// <summary>Where a peer's frames go; null while there is no node.</summary>
@@ -124,6 +127,7 @@ internal sealed class RequestGate(StreamContext context)
                 RaftMeter.Failed(context, "overloaded");
             }
 
+            request.WatchedBy(Outcomes);
             request.Overload($"more than {context.Settings.MaxOpenRequests} requests are open (max-open-requests)");
             return false;
         }
@@ -146,6 +150,7 @@ internal sealed class RequestGate(StreamContext context)
     /// <summary>The same for requests that are not counted.</summary>
     public void Hand(ClientRequest request)
     {
+        request.WatchedBy(Outcomes);
         if (_run is { Closed: false } run)
         {
             run.Node.Tell(request, ActorRefs.NoSender);

@@ -6,6 +6,7 @@ using RaftActors.Internal.Clients;
 using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Log;
+using RaftActors.Internal.MemberState;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.StateMachine;
 using RaftActors.Internal.Versions;
@@ -32,6 +33,7 @@ internal sealed class SnapshotSchedule(
 
     private readonly List<PendingSnapshot> _requests = [];
     private readonly SnapshotThresholds _thresholds = new(node, applying, machine, randomness);
+    private readonly SnapshotTrouble _trouble = new(node);
 
     // What the state machine was told to load and has not: its blocks are read while it loads.
     private readonly Queue<LogIndex> _loading = new();
@@ -143,6 +145,18 @@ internal sealed class SnapshotSchedule(
         return false;
     }
 
+    /// <summary>Repeats a failed attempt now and then. Returns why snapshots or copies do not get done; null if they do.</summary>
+    public string? Review(StallCheck check)
+    {
+        if (_trouble.IsRetryDue(out bool isCopy) && node.Core.AppliedIndex >= Newest && _export?.InUse is null)
+        {
+            Begin(isRewriting: isCopy && node.Core.AppliedIndex == Newest, isExport: isCopy);
+            _export?.Watch();
+        }
+
+        return _trouble.Describe(check);
+    }
+
     /// <summary>Called when more is applied.</summary>
     public void TakeWhenDue()
     {
@@ -235,6 +249,7 @@ internal sealed class SnapshotSchedule(
     {
         LogIndex index = restored.Index;
         _thresholds.OnRestored(restored.Bytes);
+        _trouble.Forget(copies: true);
         node.Publish(new StreamSnapshotInstalled(node.Link.Id, node.Link.Self, index));
         stateMachine.Tell(new TellObserver(o => o.OnSnapshotInstalled(index)));
         LogLines.SnapshotInstalled(node.Log, node.Link.Id, node.Link.Self, index);
@@ -259,6 +274,7 @@ internal sealed class SnapshotSchedule(
         _isTaking = false;
         _captured = null;
         _underWay = LogIndex.Zero;
+        _trouble.OnEnded(answer, _export is { IsWriting: true });
         _export?.OnEnded(answer, node.Now - _begunAt);
         foreach (PendingSnapshot request in _requests)
         {
@@ -355,6 +371,7 @@ internal sealed class SnapshotSchedule(
         }
 
         _thresholds.Restart();
+        _trouble.OnWriting(captured);
         _export?.OnCaptured(captured);
         snapshots.Tell(new FinishSnapshot(info, captured.Content, captured.Written));
     }
@@ -387,6 +404,15 @@ internal sealed class SnapshotSchedule(
 
     private void OnNotTaken(SnapshotNotTaken notTaken)
     {
+        if (notTaken is { Never: false, Cause: not (null or NotFinalizedException or SnapshotMismatchException) })
+        {
+            _trouble.OnFailed(notTaken, _export is { IsWriting: true }, node.Now - _begunAt);
+        }
+        else
+        {
+            _trouble.Forget(_export is { IsWriting: true });
+        }
+
         End(new SnapshotFailed(notTaken.Reason) { IsNothingNew = notTaken is { Cause: null, Never: false } });
         _isUnsupported |= notTaken.Never;
         if (notTaken.Cause is SnapshotMismatchException mismatch)

@@ -2,6 +2,7 @@ using System.Diagnostics.Metrics;
 using RaftActors.Administration;
 using RaftActors.Features.Tables;
 using RaftActors.Internal.MemberState;
+using RaftActors.Internal.NodeServices;
 using Tag = System.Collections.Generic.KeyValuePair<string, object?>;
 
 namespace RaftActors.Internal.Diagnostics;
@@ -22,12 +23,17 @@ internal sealed class StatusGauges
     private readonly MeterParts _meters;
     private readonly Func<IEnumerable<WatchedMember>> _members;
     private readonly List<StreamGauge> _gauges = [];
-    private readonly Instrument _streams;
+    private readonly List<Instrument> _ofNodes = [];
 
     public StatusGauges(MeterParts meters, Func<IEnumerable<WatchedMember>> members)
     {
         (_meters, _members) = (meters, members);
-        _streams = meters.First.CreateObservableGauge("raftactors.streams", CountStreams, "{stream}", "The streams of a node, by health.");
+        AddForNodes("streams", "{stream}", "The streams of a node, by health.", CountStreams);
+        AddDisks("free", "By", "Free space on the disk of a data folder.", volume => volume.Usage?.Free);
+        AddDisks("low", "{disk}", "1 while that disk is nearly full, or full.", volume => volume.IsLow ? 1 : 0);
+        AddDisks("full", "{disk}", "1 while that disk counts as full.", volume => volume.Space != DiskSpace.Enough ? 1 : 0);
+        AddFiles("open", "File descriptors that the process has open.", usage => usage.Open);
+        AddFiles("limit", "File descriptors that the process may have open.", usage => usage.Limit);
 
         Add("role", "{member}", "1 for the role that this member has, 0 for the others.", m => Roles(m.Status));
         Add("health", "{member}", "1 for the health that this member has, 0 for the others.", m => Healths(m.Status));
@@ -55,7 +61,7 @@ internal sealed class StatusGauges
     }
 
     /// <summary>Somebody listens to one of them.</summary>
-    public bool Enabled => _streams.Enabled || _gauges.Exists(gauge => gauge.Enabled);
+    public bool Enabled => _ofNodes.Exists(gauge => gauge.Enabled) || _gauges.Exists(gauge => gauge.Enabled);
 
     private static Reading ProblemUnlessZero(long value) => Reading.Of(value, value != 0);
 
@@ -114,6 +120,28 @@ internal sealed class StatusGauges
     private void Add(string name, string unit, string description, Func<WatchedMember, IEnumerable<Reading>> read) =>
         _gauges.Add(new StreamGauge(
             _meters, $"raftactors.{name}", unit, description, () => _members().Select(m => new MemberReadings(m.Member, read(m)))));
+
+    private void AddForNodes(string name, string unit, string description, Func<IEnumerable<Measurement<long>>> read) =>
+        _ofNodes.Add(_meters.First.CreateObservableGauge($"raftactors.{name}", read, unit, description));
+
+    private void AddDisks(string name, string unit, string description, Func<Volume, long?> read) =>
+        AddForNodes($"disk.{name}", unit, description, () =>
+            from node in Nodes()
+            from volume in node.Resources.Volumes
+            let value = read(volume)
+            where value is not null
+            select new Measurement<long>(value.Value, node.Tag, new Tag("folder", volume.Kind)));
+
+    private void AddFiles(string name, string description, Func<FileUsage, long> read) =>
+        AddForNodes($"files.{name}", "{file}", description, () =>
+            from node in Nodes()
+            let usage = node.Resources.Files.Usage
+            where usage is not null
+            select new Measurement<long>(read(usage), node.Tag));
+
+    private IEnumerable<(Tag Tag, NodeResources Resources)> Nodes() => _members()
+        .Where(m => m.Resources is not null).DistinctBy(m => m.Resources)
+        .Select(m => (new Tag(StreamContext.NodeTag, (long)m.Member.Self.Value), m.Resources!));
 
     private IEnumerable<Measurement<long>> CountStreams() =>
         from node in _members().GroupBy(m => m.Member.Self)

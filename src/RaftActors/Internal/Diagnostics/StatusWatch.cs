@@ -89,7 +89,7 @@ internal sealed class StatusWatch
         RaftClock clock = _streams.Environment.Clock;
         TimeSpan heardSince = clock.Now - (member.Settings.ElectionTimeoutMax * SilentTimeouts);
         NodeId[] silent = [.. status.Peers.Select(p => p.Node).Where(peer => published.Peer(peer).HeardAt < heardSince)];
-        return new WatchedMember(member, status, clock.Date, silent);
+        return new WatchedMember(member, status, clock.Date, silent) { Resources = _streams.Environment.Resources };
     }
 
     private async Task RefreshAsync()

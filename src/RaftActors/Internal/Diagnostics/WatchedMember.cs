@@ -1,4 +1,5 @@
 using RaftActors.Internal.MemberState;
+using RaftActors.Internal.NodeServices;
 
 namespace RaftActors.Internal.Diagnostics;
 
@@ -7,4 +8,8 @@ namespace RaftActors.Internal.Diagnostics;
 /// <param name="Status">Its status.</param>
 /// <param name="Date">When that was, by the node's calendar.</param>
 /// <param name="Silent">On a leader, the peers that it has not heard from for several election timeouts.</param>
-internal sealed record WatchedMember(StreamContext Member, StreamStatus Status, DateTimeOffset Date, NodeId[] Silent);
+internal sealed record WatchedMember(StreamContext Member, StreamStatus Status, DateTimeOffset Date, NodeId[] Silent)
+{
+    /// <summary>Those of its node.</summary>
+    public NodeResources? Resources { get; init; }
+}

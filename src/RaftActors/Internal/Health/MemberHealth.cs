@@ -8,7 +8,7 @@ using Finding = (RaftActors.StreamHealth Health, string? Why);
 namespace RaftActors.Internal.Health;
 
 /// <summary>Whether this member takes part. Who looks at its status, its log or its answers must not take it for one that serves.</summary>
-internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk)
+internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk, MemberProgress progress)
 {
     /// <summary>The first that holds is reported, so those under which the member still <see cref="Serves"/> come last.</summary>
     private static readonly Func<MemberHealth, Finding?>[] Conditions =
@@ -16,6 +16,7 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
         member => member.StoppedApplying(),
         member => member.Removed(),
         member => member.LacksEntries(),
+        member => member.Stalled(),
         member => member.NoLeader(),
         member => member.DiskPreventsCatchingUp(),
         member => member.CatchingUp(),
@@ -23,6 +24,7 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
         member => member.ConflictingHistory(),
         member => member.DoubtfulState(),
         member => member.UnreadableStorage(),
+        member => member.Degraded(),
     ];
 
     private StreamHealth _logged = StreamHealth.Healthy;
@@ -57,7 +59,7 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
     /// </summary>
     public bool Serves(StreamHealth health) =>
         health is StreamHealth.Healthy or StreamHealth.Disputed or StreamHealth.SnapshotMismatch or StreamHealth.Conflict
-            or StreamHealth.UnreadableStorage
+            or StreamHealth.UnreadableStorage or StreamHealth.Degraded
         || (health == StreamHealth.SlowDisk && !disk.IsSilent);
 
     /// <summary>Another leader: what that one has committed is not known yet.</summary>
@@ -97,8 +99,18 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
         }
     }
 
+    /// <summary>Looks at the member's progress: periodically, and for each status.</summary>
+    public void Review()
+    {
+        bool mayApply = applying.Failure is null && !disk.IsSilent && _receiving <= node.Core.AppliedIndex;
+        progress.Review(!mayApply || node.Core.Leader.IsNone || IsFarBehind || !_hasCaughtUp || WhyItLacksEntries is not null, mayApply);
+    }
+
+    public void OnCommit() => progress.OnMoved();
+
     public void OnApplied()
     {
+        progress.OnMoved();
         NoteProgress();
         if (_logged == StreamHealth.CatchingUp)
         {
@@ -129,6 +141,10 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
         {
             LogLines.DiskIsSlow(node.Log, node.Link.Id, node.Link.Self, why!);
         }
+        else if (health == StreamHealth.Degraded)
+        {
+            HealthLogLines.Degraded(node.Log, node.Link.Id, node.Link.Self, why!);
+        }
         else if (health == StreamHealth.Healthy)
         {
             LogLines.TakesPartAgain(node.Log, node.Link.Id, node.Link.Self);
@@ -153,6 +169,14 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
         node.Core is { IsRemoved: true, HasLostJournal: false } && WhyItLacksEntries is { } why ? (StreamHealth.Removed, why) : null;
 
     private Finding? LacksEntries() => WhyItLacksEntries is { } why ? (StreamHealth.Failed, why) : null;
+
+    private Finding? Stalled() => progress.WhyStalled is { } why ? (StreamHealth.Stalled, why) : null;
+
+    private Finding? Degraded() => (Shortage() ?? progress.WhyDegraded) is { } why ? (StreamHealth.Degraded, why) : null;
+
+    // A catalog speaks for its tenants, which would all say the same.
+    private string? Shortage() => !node.Link.Definition.IsDeclared ? null
+        : node.Link.Resources.WhyDiskFull ?? (node.Link.Definition.IsCatalog ? node.Link.Resources.WhyFilesLow : null);
 
     private Finding? NoLeader() =>
         node.Core.Leader.IsNone ? (StreamHealth.NoLeader, WithConflicts(MembershipText.WhyNoLeader(node.Core, node.Link))) : null;

@@ -12,6 +12,7 @@ internal sealed class PublishedStatus(StreamContext stream)
     private int _readOnly;
     private long _lastPeerActivity;
     private long _applied;
+    private long _reviewedAt;
 
     /// <summary>Who leads, as far as this member knows; null before it has heard of anybody.</summary>
     public KnownLeader? Leader
@@ -26,6 +27,18 @@ internal sealed class PublishedStatus(StreamContext stream)
         get => new(Volatile.Read(ref _applied));
         set => Volatile.Write(ref _applied, value.Value);
     }
+
+    /// <summary>When the node's actor last looked at its health, which it does every <c>election-timeout-max</c>.</summary>
+    public TimeSpan ReviewedAt
+    {
+        get => new(Volatile.Read(ref _reviewedAt));
+        set => Volatile.Write(ref _reviewedAt, value.Ticks);
+    }
+
+    /// <summary>The status that the member gave last.</summary>
+    public StreamStatus? Last { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+    public WatchedWork Work { get; } = new();
 
     /// <summary>The term in which this member leads and serves.</summary>
     public LeaderTerm Leading { get; } = new(stream);

@@ -75,11 +75,11 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         JournalWrites writes = new(this, _peers.Traces);
         JournalReads journalReads = new(this, _children.Journal);
         DiskWatch disk = new(this, writes);
-        _health = new MemberHealth(this, applying, disk);
 
         MachineView machine = new();
         HeldLog held = new(this, applying, machine, stateMachine, storage, clock);
         SnapshotSchedule snapshots = new(this, applying, machine, stateMachine, _children.Snapshots, storage, environment.Randomness, held);
+        _health = new MemberHealth(this, applying, disk, new MemberProgress(this, writes, snapshots.Review));
         LocalBuilds builds = LocalBuilds.Of(Context.System);
         FeaturePorts ports = new(Self, stateMachine, _children.Snapshots, channels, applying, _health, snapshots, held, builds, storage);
         _features = new FeatureHost(this, environment, machine, ports);
@@ -92,8 +92,8 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         Reads reads = new(this, _health, applying, stateMachine);
         CommandPages pages = new(this, applying, machine, journalReads, held, stateMachine, clock);
         OperatorRequests operators = new(this, channels, snapshots, held);
-        StatusRequests statuses = new(this, _children, channels, _health, _timerLag, open, reads, writes, applying, _features);
         RequestDeadlines deadlines = new(this, open, writes, disk, _health);
+        StatusRequests statuses = new(this, _children, channels, _health, _timerLag, open, reads, writes, applying, _features, deadlines);
         _requests = new(Self, deadlines, open, proposals, reads, pages, statuses, operators, journalReads, snapshots, _features);
 
         FormerFollowers former = new(this, channels);
@@ -248,6 +248,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         }
 
         _drain.ShutDownIfAsked();
+        _health.Review();
         Link.Gate.Open(Self, _peers.Channels.Actors);
         _peers.Missing.Start();
         Context.Parent.Tell(new NodeStarted());
@@ -290,6 +291,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
                 break;
             case LookForMembers:
                 _peers.Missing.Look();
+                _health.Review();
                 _health.LogChange();
                 _requests.ReviewPages();
                 break;
@@ -370,6 +372,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
                 _peers.Send(send);
                 break;
             case Effect.Commit commit:
+                _health.OnCommit();
                 _apply.OnCommit(commit);
                 break;
             case Effect.StartTimer or Effect.StopTimer or Effect.BeginVoteRound or Effect.EndVoteRound:

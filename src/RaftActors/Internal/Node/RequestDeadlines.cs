@@ -22,6 +22,8 @@ internal sealed class RequestDeadlines(INode node, OpenProposals proposals, Jour
 
     public bool IsEmpty => _requests.Count == 0 && proposals.IsEmpty;
 
+    public bool AwaitsQuery => _requests.Exists(static request => request is PendingRead { IsRunning: true });
+
     public void Add(ClientRequest request)
     {
         EnsureSweep();

@@ -19,11 +19,19 @@ internal sealed class StatusRequests(
     Reads reads,
     JournalWrites writes,
     Applying applying,
-    FeatureHost features)
+    FeatureHost features,
+    RequestDeadlines deadlines)
 {
+    private static readonly TimeSpan EndlessQuery = TimeSpan.FromSeconds(30);
+
+    /// <summary>Unlike a command, a query does not come back after a restart. But one tenant is no reason to stop all the others.</summary>
+    private bool NeedsRestart => node.Link.Definition.IsDeclared
+        && node.Link.CurrentCall is { Kind: MachineCallKind.Query } query && query.Duration >= EndlessQuery && !deadlines.AwaitsQuery;
+
     public void Take(PendingStatus request)
     {
         RaftCore core = node.Core;
+        health.Review();
         (StreamHealth state, string? why) = health.Read();
         var peers = core.Peers.Select(p => new StreamPeerStatus(p.Id, p.Match, p.Next, p.State.ToString(), channels.IsReachable(p.Id)));
         request.SoFar = new StreamStatus
@@ -52,6 +60,7 @@ internal sealed class StatusRequests(
             Peers = [.. peers],
             Health = state,
             HealthReason = why,
+            NeedsRestart = state == StreamHealth.Stalled && NeedsRestart,
             FailureReason = state == StreamHealth.Failed ? why : null,
             IsReady = health.Serves(state) && !node.Link.Gate.IsShuttingDown && (core.Role != Role.Leader || core.IsReady),
             LastPeerActivity = node.Link.Status.LastPeerActivity,
@@ -69,7 +78,7 @@ internal sealed class StatusRequests(
                 Reads = reads.Count,
             },
         };
-        request.SoFar = features.Complete(request.SoFar);
+        node.Link.Status.Last = request.SoFar = features.Complete(request.SoFar);
         if (applying.HasEnded)
         {
             request.TimeOut();

@@ -45,6 +45,8 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
 
     public ClientFormat Format { get; } = new(codec, commands);
 
+    public ClientHealth Health { get; } = new(new RaftClock(codec.System.Scheduler, calendar: false));
+
     /// <summary>The error if the stream is known to be gone for good, and otherwise null.</summary>
     public Func<Exception?>? WhyGone { get; init; }
 
@@ -121,6 +123,9 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
     public void ChangeMembers(IReadOnlyList<string> members) =>
         Run((engine, now) => engine.OnMembersChanged(Resolve(members, codec.System), now));
 
+    /// <inheritdoc cref="ClientHealth.Review"/>
+    public string? WhyFailing() => Health.Review(this);
+
     /// <summary>Whatever becomes of the requests: a session that is not closed expires.</summary>
     public void CloseSessions() => Run((engine, now) => Array.ForEach([.. engine.Sessions], session => Close(session, now)));
 
@@ -145,6 +150,7 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
     protected override void Send(Attempt attempt)
     {
         Call call = attempt.Call;
+        Health.OnSent(call);
         ReadOnlyMemory<byte> data = call.UsesKey ? call.Keyed ??= WithKey(call.Data) : call.Data;
         if (call.Kind == CallKind.Command && !call.UsesKey && Format.Adapt(ref data) is { } refusal)
         {
@@ -176,6 +182,7 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
             NoteLocalLeader(Now);
         }
 
+        Health.OnAnswer(attempt.Call, answer);
         base.OnAnswer(attempt, attempt.Call.UsesKey ? RefusalIn(answer, attempt.Call) ?? answer : answer);
     }
 

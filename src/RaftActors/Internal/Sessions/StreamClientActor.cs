@@ -36,6 +36,7 @@ internal sealed class StreamClientActor : RetryActor
     {
         StreamClientActor actor = new(CallerOf(Context.Self) ?? create());
         Callers.AddOrUpdate(Context.Self, actor._caller);
+        WatchedClients.Add(actor._caller, Context.Self.Path.Name);
         return actor;
     });
 
@@ -48,6 +49,8 @@ internal sealed class StreamClientActor : RetryActor
         _arrived.Take(Submit);
         _answers.Take(Reply);
         _caller.CloseSessions();
+        _caller.Health.End();
+        WatchedClients.Remove(_caller);
         Context.System.EventStream.Unsubscribe(Self);
     }
 

@@ -1,0 +1,30 @@
+using RaftActors.Configuration;
+using RaftActors.Internal.MemberState;
+
+namespace RaftActors.Hosting.Leaders;
+
+/// <summary>Whether a leader service gets to run during one term. Its host writes, and the node's actor reads.</summary>
+internal sealed class ServiceProgress(string name, RaftClock clock)
+{
+    private volatile Outage? _outage = new(clock.Now, "its run of an earlier term hangs, and ignores its cancellation", null);
+
+    /// <summary>The earlier term's run has ended, or this term's has returned.</summary>
+    public void Clear() => _outage = null;
+
+    public void OnStarted() => _outage = _outage is { } outage ? outage with { RestartedAt = clock.Now } : null;
+
+    public void OnFailed(Exception cause) =>
+        _outage = new Outage(_outage is { } earlier && !earlier.IsOver(clock.Now) ? earlier.Since : clock.Now, cause.Message, null);
+
+    public string? WhyStuck(StallCheck check) =>
+        _outage is { } outage && !outage.IsOver(check.Now) && (outage.RestartedAt ?? check.Now) - outage.Since is var down
+            && down >= StallCheck.DefaultLimit
+            ? $"leader service {name} has not worked for {(long)down.TotalSeconds} s: {outage.Reason}"
+            : null;
+
+    private sealed record Outage(TimeSpan Since, string Reason, TimeSpan? RestartedAt)
+    {
+        // A service reports no success. It works when it has stopped throwing.
+        public bool IsOver(TimeSpan now) => now - RestartedAt >= StallCheck.DefaultLimit;
+    }
+}
