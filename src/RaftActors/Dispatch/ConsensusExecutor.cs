@@ -39,5 +39,6 @@ public sealed class ConsensusExecutor : ExecutorServiceConfigurator
     }
 
     /// <inheritdoc/>
-    public override ExecutorService Produce(string id) => new ConsensusThreads(id, _threads, ConsensusThreads.UsualTurn);
+    public override ExecutorService Produce(string id) =>
+        DirectExecutors.Add(Prerequisites, new ConsensusThreads(id, _threads, ConsensusThreads.UsualTurn));
 }

@@ -32,5 +32,6 @@ public sealed class UserCodeExecutor : ExecutorServiceConfigurator
     }
 
     /// <inheritdoc/>
-    public override ExecutorService Produce(string id) => new UserCodeThreads(id, _threads, TimeProvider.System);
+    public override ExecutorService Produce(string id) =>
+        DirectExecutors.Add(Prerequisites, new UserCodeThreads(id, _threads, TimeProvider.System));
 }

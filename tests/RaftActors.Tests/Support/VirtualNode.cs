@@ -71,7 +71,7 @@ internal sealed class VirtualNode(VirtualCluster cluster, LocalMember member)
     public void Receive(NodeId from, PeerFrame frame) => Streams.Supervisor.Tell(frame, LocalNetwork.ReturnPath(_run, from));
 
     /// <summary>Acts as if the state machine or the observer blocked its thread.</summary>
-    public void BlockStateMachine() => _run.Block(Child("node/fsm-caller"));
+    public void BlockStateMachine() => _run.Block(Stream);
 
     public void UnblockStateMachine() => _run.Unblock();
 

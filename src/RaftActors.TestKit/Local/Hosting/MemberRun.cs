@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Dispatch;
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.StateMachine;
 using RaftActors.Internal.Stores;
 
 namespace RaftActors.TestKit.Local;
@@ -18,8 +20,8 @@ internal sealed class MemberRun
 
     private readonly Lock _lock = new();
     private readonly List<IRunnable> _ready = [];
-    private IRunnable? _blocked;
-    private bool _blockedIsReady;
+    private CallbackWatch? _blocked;
+    private IRunnable? _withheld;
 
     public MemberRun(LocalCluster cluster, LocalMember member)
     {
@@ -74,9 +76,9 @@ internal sealed class MemberRun
                 return;
             }
 
-            if (work == _blocked)
+            if (IsBlocked(work))
             {
-                _blockedIsReady = true;
+                _withheld = work;
             }
             else
             {
@@ -85,14 +87,15 @@ internal sealed class MemberRun
         }
     }
 
-    /// <summary>Gives one actor no turn until <see cref="Unblock"/>, as if its thread were blocked.</summary>
-    public void Block(IActorRef actor)
+    /// <summary>Gives a stream's state machine no turn until <see cref="Unblock"/>, as if its thread were blocked.</summary>
+    public void Block(RaftStream stream)
     {
         lock (_lock)
         {
             Unblock();
-            _blocked = ((ActorCell)((ActorRefWithCell)actor).Underlying).Mailbox;
-            _blockedIsReady = _ready.Remove(_blocked!);
+            _blocked = stream.Link.Calls;
+            _withheld = _ready.Find(IsBlocked);
+            _ready.RemoveAll(IsBlocked);
         }
     }
 
@@ -100,12 +103,12 @@ internal sealed class MemberRun
     {
         lock (_lock)
         {
-            if (_blockedIsReady && Alive)
+            if (_withheld is not null && Alive)
             {
-                _ready.Add(_blocked!);
+                _ready.Add(_withheld);
             }
 
-            (_blocked, _blockedIsReady) = (null, false);
+            (_blocked, _withheld) = (null, null);
         }
     }
 
@@ -130,4 +133,6 @@ internal sealed class MemberRun
         Runs.TryRemove(Key, out _);
         Stores.ForEach(store => store.Close());
     }
+
+    private bool IsBlocked(IRunnable work) => work is MachineMailbox mailbox && mailbox.Calls == _blocked;
 }

@@ -1,5 +1,6 @@
 using Akka.Configuration;
 using Akka.Dispatch;
+using RaftActors.Internal.Dispatch;
 
 namespace RaftActors.TestKit.Local;
 
@@ -22,6 +23,8 @@ internal sealed class StepDispatcherConfigurator : MessageDispatcherConfigurator
             : base(configurator)
         {
             _run = run;
+            Id = nameof(StepDispatcher);
+            DirectExecutors.Add(configurator.Prerequisites, Id, run.Enqueue);
 
             // One message a turn: every order of messages of different actors can happen.
             Throughput = 1;

@@ -23,7 +23,13 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock)
     private TimeSpan _since;
     private CommittedEntries? _entries;
     private Type? _type;
+    private PendingRead? _read;
     private TimeSpan? _deadline;
+    private bool _isAwaiting;
+    private volatile bool _isAbandoned;
+
+    /// <summary>Nothing may follow the current call, which stays the current one even if it returns.</summary>
+    public bool IsAbandoned => _isAbandoned;
 
     /// <summary>Null while the state machine is idle.</summary>
     public MachineCall? Call
@@ -32,7 +38,10 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock)
         {
             lock (_gate)
             {
-                return _kind is { } kind ? new MachineCall(kind, clock.Now - _since, _entries?.Reached ?? LogIndex.Zero, _type) : null;
+                return _kind is not { } kind ? null : new MachineCall(kind, clock.Now - _since, _entries?.Reached ?? LogIndex.Zero, _type)
+                {
+                    IsCallerGone = kind == MachineCallKind.Query && _read is { IsCallerGone: true },
+                };
             }
         }
     }
@@ -70,12 +79,20 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock)
     }
 
     /// <summary>The previous call has returned, and this one begins.</summary>
+    /// <exception cref="CallAbandonedException">The previous one was abandoned.</exception>
     public void Begin(MachineCallKind kind, CommittedEntries? entries = null, Type? type = null)
     {
         lock (_gate)
         {
-            (_kind, _since, _entries, _type) = (kind, clock.Now, entries, type);
+            ThrowIfAbandoned();
+            (_kind, _since, _entries, _type, _isAwaiting) = (kind, clock.Now, entries, type, false);
         }
+    }
+
+    public void Begin(PendingRead read)
+    {
+        Begin(MachineCallKind.Query);
+        _read = read;
     }
 
     /// <summary>A call within another one, until the result is disposed.</summary>
@@ -85,18 +102,36 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock)
         return new Scope(this);
     }
 
-    /// <summary>Returns <see cref="HasBlocked"/>.</summary>
-    public bool Leave()
+    /// <param name="isAwaiting">The call is asynchronous, and has only given up its thread.</param>
+    public void Leave(bool isAwaiting)
     {
-        bool hasBlocked = HasBlocked;
-        _current = null;
-        _deadline = null;
+        (_current, _deadline) = (null, null);
         lock (_gate)
         {
-            (_kind, _entries) = (null, null);
+            _isAwaiting = isAwaiting;
+            if (!isAwaiting && !_isAbandoned)
+            {
+                (_kind, _entries, _read) = (null, null, null);
+            }
         }
+    }
 
-        return hasBlocked;
+    public void ThrowIfAbandoned()
+    {
+        if (_isAbandoned)
+        {
+            throw new CallAbandonedException();
+        }
+    }
+
+    /// <summary>Returns the call that is abandoned, now or earlier. One that only awaits does not hold up the last calls.</summary>
+    public MachineCall? AbandonIfHung()
+    {
+        lock (_gate)
+        {
+            _isAbandoned |= !_isAwaiting && Call is { IsHung: true };
+            return _isAbandoned ? Call : null;
+        }
     }
 
     internal readonly struct Scope(CallbackWatch watch) : IDisposable

@@ -25,6 +25,7 @@ internal sealed class PendingStatus(StreamLink link) : PendingRequest<StreamStat
         Node = link.Self,
         Membership = link.Definition.Join ? StreamMembership.Empty : link.Definition.InitialMembership,
         Health = health,
+        HealthReason = link.CurrentCall is { IsHung: true } call ? call.ToString() : null,
         FailureReason = failure,
         IsReadOnly = link.Status.IsReadOnly,
         LastPeerActivity = link.Status.LastPeerActivity,

@@ -22,7 +22,7 @@ internal sealed class SnapshotSchedule(
     INode node,
     Applying applying,
     MachineView machine,
-    IActorRef stateMachine,
+    MachineMailbox stateMachine,
     IActorRef snapshots,
     Lazy<SnapshotStorage> storage,
     RaftRandomness randomness,

@@ -17,7 +17,7 @@ internal sealed class UserCodeThreads(string id, int maxThreads, TimeProvider ti
     public override void Execute(IRunnable run)
     {
         // Mailboxes are given again and again; anything else runs once, and nothing is known about it.
-        if (run is Mailbox)
+        if (run is Mailbox or IRecurringWork)
         {
             MeasuredWork work = _measured.GetValue(run, r => new MeasuredWork(r, Queue, time));
             if (work.Pace.IsQuick && ConsensusThreads.Current?.TryAdd(work, last: true) == true)

@@ -12,7 +12,7 @@ namespace RaftActors.Internal.FeatureHosting;
 /// <summary>The actors and parts of a node through which the <see cref="FeatureHost"/> carries out effects.</summary>
 internal sealed record FeaturePorts(
     IActorRef Self,
-    IActorRef StateMachine,
+    MachineMailbox StateMachine,
     IActorRef SnapshotActor,
     MemberChannels Channels,
     Applying Applying,

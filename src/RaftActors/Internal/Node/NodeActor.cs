@@ -43,6 +43,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
     private readonly ApplyLoop _apply;
     private readonly RoleChanges _roles;
     private readonly NodeDrain _drain;
+    private readonly HungCalls _hangs;
     private readonly FeatureHost _features;
     private readonly MemberHealth _health;
     private readonly SessionTime _sessionTime;
@@ -51,7 +52,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
     private NodeStart? _start;
     private bool _isStepping;
 
-    public NodeActor(StreamLink link, NodeEnvironment environment)
+    public NodeActor(StreamLink link, NodeEnvironment environment, MachineMailbox stateMachine)
     {
         Link = link;
         Log = StreamLog.Of(Context, link.Definition);
@@ -63,8 +64,8 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
 
         RaftClock clock = environment.Clock;
         Lazy<SnapshotStorage> storage = SnapshotStorage.Of(link, environment, Context.System);
-        _children = new NodeChildren(Context, link, environment, storage);
-        IActorRef stateMachine = _children.StateMachine;
+        _children = new NodeChildren(Context, link, environment, stateMachine, storage);
+        _hangs = new HungCalls(this, stateMachine);
         _start = new NodeStart(this, environment, Self, stateMachine, _children.Snapshots, storage);
         _peers = new NodePeers(this, Self, environment, _children);
         MemberChannels channels = _peers.Channels;
@@ -118,8 +119,8 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
 
     public bool IsEnding { get; private set; }
 
-    public static Props Props(StreamLink link, NodeEnvironment environment) =>
-        ActorProps.Of(() => new NodeActor(link, environment))
+    public static Props Props(StreamLink link, NodeEnvironment environment, MachineMailbox stateMachine) =>
+        ActorProps.Of(() => new NodeActor(link, environment, stateMachine))
             .WithDispatcher(NodeEnvironment.Consensus)
             .WithMailbox(NodeEnvironment.TwoLanes);
 
@@ -172,6 +173,9 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
 
     protected override SupervisorStrategy SupervisorStrategy() => new NodeSupervision();
 
+    // Its timer also reports a state machine that hangs during the start.
+    protected override void PreStart() => _peers.Missing.Start();
+
     protected override void PostStop()
     {
         (string reason, RefusalCode code) = RequestGate.Closed;
@@ -215,6 +219,9 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         {
             case ClientRequest request:
                 request.Abandon("the stream's node is starting", RefusalCode.Stopping);
+                break;
+            case LookForMembers:
+                _hangs.Look();
                 break;
             case RecoveredEvents or RecoveryFinished or StateMachineReady or ISnapshotReport or ApplyFailed:
                 if (start.Take(message) is { } core)
@@ -290,6 +297,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
                 _drain.OnDrained(drained.Peer);
                 break;
             case LookForMembers:
+                _hangs.Look();
                 _peers.Missing.Look();
                 _health.Review();
                 _health.LogChange();
@@ -355,7 +363,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
             case EndTimedOut:
                 Context.Stop(Self);
                 break;
-            case Terminated terminated when terminated.ActorRef.Equals(_children.StateMachine):
+            case Terminated terminated when terminated.ActorRef.Equals(_children.Caller):
                 Context.Stop(Self);
                 break;
         }
@@ -431,8 +439,9 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         {
             Fail("the actor of the journal ended unexpectedly", null);
         }
-        else if (child.Equals(_children.StateMachine))
+        else if (child.Equals(_children.Caller))
         {
+            _children.StateMachine.Stop();
             _apply.OnActorEnded(_peers.Channels.Actors.Keys);
         }
         else

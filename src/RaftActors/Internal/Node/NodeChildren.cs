@@ -12,15 +12,20 @@ internal sealed class NodeChildren
 {
     private readonly IActorContext _context;
 
-    public NodeChildren(IActorContext context, StreamLink link, NodeEnvironment environment, Lazy<SnapshotStorage> storage)
+    public NodeChildren(
+        IActorContext context, StreamLink link, NodeEnvironment environment, MachineMailbox machine, Lazy<SnapshotStorage> storage)
     {
         _context = context;
-        StateMachine = Start(FsmCallerActor.Props(link, environment), NodeSupervision.StateMachine);
+        StateMachine = machine;
+        Caller = Start(FsmCallerActor.Props(link, environment, machine), NodeSupervision.StateMachine);
         Journal = Start(LogActor.Props(link.Id, link.Self, environment, link.Settings), NodeSupervision.Journal);
         Snapshots = Start(SnapshotActor.Props(link, environment.Clock, storage), NodeSupervision.Snapshots);
     }
 
-    public IActorRef StateMachine { get; }
+    public MachineMailbox StateMachine { get; }
+
+    /// <summary>The <see cref="FsmCallerActor"/>.</summary>
+    public IActorRef Caller { get; }
 
     public IActorRef Journal { get; }
 

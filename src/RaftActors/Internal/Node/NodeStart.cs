@@ -18,7 +18,8 @@ namespace RaftActors.Internal.Node;
 /// core of both.
 /// </summary>
 internal sealed class NodeStart(
-    INode node, NodeEnvironment environment, IActorRef self, IActorRef stateMachine, IActorRef snapshots, Lazy<SnapshotStorage> storage)
+    INode node, NodeEnvironment environment, IActorRef self, MachineMailbox stateMachine, IActorRef snapshots,
+    Lazy<SnapshotStorage> storage)
 {
     private const long TailBytes = 16 << 20;
 

@@ -1,4 +1,3 @@
-using Akka.Actor;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Health;
 using RaftActors.Internal.StateMachine;
@@ -9,7 +8,7 @@ namespace RaftActors.Internal.Node;
 /// Clients' reads. Those that wait together share one confirmation by the quorum. A read changes nothing, so it is tried again until its
 /// time is up.
 /// </summary>
-internal sealed class Reads(INode node, MemberHealth health, Applying applying, IActorRef stateMachine)
+internal sealed class Reads(INode node, MemberHealth health, Applying applying, MachineMailbox stateMachine)
 {
     private readonly List<PendingRead> _arrived = [];
     private readonly List<PendingRead> _failed = [];

@@ -1,4 +1,3 @@
-using Akka.Actor;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.FeatureHosting;
 using RaftActors.Internal.Health;
@@ -79,7 +78,7 @@ internal sealed class StatusRequests(
             },
         };
         node.Link.Status.Last = request.SoFar = features.Complete(request.SoFar);
-        if (applying.HasEnded)
+        if (applying.HasEnded || node.Link.CurrentCall?.Duration > request.Deadline - node.Now)
         {
             request.TimeOut();
         }

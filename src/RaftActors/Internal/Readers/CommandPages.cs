@@ -1,4 +1,3 @@
-using Akka.Actor;
 using RaftActors.Configuration;
 using RaftActors.Features.Commands;
 using RaftActors.Features.Readers;
@@ -12,7 +11,8 @@ namespace RaftActors.Internal.Readers;
 
 /// <summary>Serves subscriptions with applied entries, from memory or the journal. It keeps only their open requests.</summary>
 internal sealed class CommandPages(
-    INode node, Applying applying, MachineView machine, JournalReads journal, HeldLog held, IActorRef stateMachine, RaftClock clock)
+    INode node, Applying applying, MachineView machine, JournalReads journal, HeldLog held, MachineMailbox stateMachine,
+    RaftClock clock)
 {
     public const int PageBytes = 256 * 1024;
 

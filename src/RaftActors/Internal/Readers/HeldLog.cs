@@ -1,4 +1,3 @@
-using Akka.Actor;
 using RaftActors.Configuration;
 using RaftActors.Features.Readers;
 using RaftActors.Internal.Clients;
@@ -15,7 +14,7 @@ namespace RaftActors.Internal.Readers;
 /// That snapshot is the one at the log's base, and the base stays there while a reader needs it.
 /// </summary>
 internal sealed class HeldLog(
-    INode node, Applying applying, MachineView machine, IActorRef stateMachine, Lazy<SnapshotStorage> storage, RaftClock clock)
+    INode node, Applying applying, MachineView machine, MachineMailbox stateMachine, Lazy<SnapshotStorage> storage, RaftClock clock)
     : ILogHolder
 {
     private Task<HeldCommands?> _received = Task.FromResult<HeldCommands?>(null);

@@ -1,6 +1,6 @@
-using Akka.Actor;
 using RaftActors.Features.Readers;
 using RaftActors.Internal.Clients;
+using RaftActors.Internal.StateMachine;
 
 namespace RaftActors.Internal.Readers;
 
@@ -19,7 +19,7 @@ internal sealed class PendingCommandPage(LogIndex after, bool waits, PageContent
     public bool IsOfClient { get; init; }
 
     /// <summary>The state machine's actor, if the page has to pass it to get its events.</summary>
-    public IActorRef? EventSource { get; set; }
+    public MachineMailbox? EventSource { get; set; }
 
     /// <summary>Answers with these entries and their events.</summary>
     public void Deliver(CommandPage page)
@@ -30,7 +30,7 @@ internal sealed class PendingCommandPage(LogIndex after, bool waits, PageContent
         }
         else
         {
-            EventSource.Tell(new AttachEvents(this, page), ActorRefs.NoSender);
+            EventSource.Tell(new AttachEvents(this, page));
         }
     }
 

@@ -5,9 +5,9 @@ using RaftActors.Internal.Clients;
 
 namespace RaftActors.Internal.StateMachine;
 
-/// <summary>What the parts of one <see cref="FsmCallerActor"/> share. None of it changes.</summary>
+/// <summary>What the parts of one <see cref="MachineCaller"/> share. None of it changes.</summary>
 internal sealed record CallerContext(
-    StreamLink Link, RaftClock Clock, ILoggingAdapter Log, EventStream Events, IActorRef Node, IActorRef Self)
+    StreamLink Link, RaftClock Clock, ILoggingAdapter Log, EventStream Events, IActorRef Node, MachineMailbox Self)
 {
     public StreamId Id => Link.Id;
 

@@ -169,7 +169,7 @@ internal sealed class CommandRunner(
 
             return true;
         }
-        catch (Exception) when (entries?.RolledBackFrom is not null)
+        catch (Exception) when (entries?.RolledBackFrom is not null && !machine.Calls.IsAbandoned)
         {
             // It has said what does not count, and then thrown.
             return false;

@@ -1,170 +1,33 @@
+using System.Runtime.ExceptionServices;
 using Akka.Actor;
-using Akka.Event;
-using RaftActors.Features.Machines;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.NodeServices;
-using RaftActors.Internal.Snapshots;
-using RaftActors.Internal.Stores;
 
 namespace RaftActors.Internal.StateMachine;
 
 /// <summary>
-/// The only caller of a stream's user code: in order, one call at a time, on its own dispatcher. It passes each message to the part that
-/// owns the state for it.
+/// Stands for a <see cref="MachineMailbox"/> in the supervision tree, and holds its dispatcher. It runs no user code itself: Akka cannot
+/// stop an actor that is stuck in a message, nor any of its ancestors.
 /// </summary>
-internal sealed class FsmCallerActor : UntypedActor
+internal sealed class FsmCallerActor(StreamLink link, NodeEnvironment environment, MachineMailbox mailbox) : UntypedActor
 {
-    private readonly CallerContext _context;
-    private readonly CallbackWatch _callbacks;
-    private readonly GuardedMachine _machine;
-    private readonly MachineFeatures _features;
-    private readonly AppliedSessions _sessions;
-    private readonly StoredState _stored;
-    private readonly CommandRunner _commands;
-    private readonly QueryRunner _queries;
-    private readonly MachineSnapshots _snapshots;
-
-    public FsmCallerActor(StreamLink link, NodeEnvironment environment)
-    {
-        ILoggingAdapter log = StreamLog.Of(Context, link.Definition);
-        _context = new CallerContext(link, environment.Clock, log, Context.System.EventStream, Context.Parent, Self);
-        _callbacks = link.Calls = new CallbackWatch(link, environment.Clock);
-        _machine = new GuardedMachine(_context, new ObserverCalls(link.Definition, log, Context.System.Scheduler), _callbacks);
-        _features = new MachineFeatures(_context, _machine, (entry, wasBegun) => _commands!.Try(entry, wasBegun));
-        _sessions = new AppliedSessions(Context.Parent, environment.Watcher);
-        _stored = new StoredState(_context, _machine, _features, _sessions);
-        _commands = new CommandRunner(_context, _machine, _features, _sessions, _stored, environment.Settings.PublishCommits);
-        _queries = new QueryRunner(_context, _machine, _stored);
-        _snapshots = new MachineSnapshots(_context, _machine, _features, _sessions, _stored);
-        _machine.Failed += _queries.RunHeld;
-        _features.RulesAdopted += _snapshots.RetryDeferred;
-    }
-
-    public static Props Props(StreamLink link, NodeEnvironment environment) =>
-        ActorProps.Of(() => new FsmCallerActor(link, environment)).WithDispatcher(link.Settings.StateMachineDispatcher);
+    public static Props Props(StreamLink link, NodeEnvironment environment, MachineMailbox mailbox) =>
+        ActorProps.Of(() => new FsmCallerActor(link, environment, mailbox)).WithDispatcher(link.Settings.StateMachineDispatcher);
 
     protected override void PreStart()
     {
-        try
-        {
-            _machine.Create();
-            _features.Start();
-            Context.Parent.Tell(new StateMachineReady(_features.State.Traits, _machine.Typed));
-        }
-        catch (Exception e)
-        {
-            _machine.Fail("the state machine could not be created", e);
-        }
+        CallerContext context =
+            new(link, environment.Clock, StreamLog.Of(Context, link.Definition), Context.System.EventStream, Context.Parent, mailbox);
+        mailbox.Start(new MachineCaller(context, environment, Context.System.Scheduler), Context.Dispatcher, Self);
     }
 
-    protected override void PostStop()
-    {
-        _machine.Shutdown("the stream stops", null);
-        _queries.AbandonHeld();
-    }
+    protected override void PostStop() => mailbox.Close();
 
     protected override void OnReceive(object message)
     {
-        _callbacks.Enter(message switch
-        {
-            CaptureSnapshot or RestoreSnapshot => MachineCallKind.Snapshot,
-            OpenStore => MachineCallKind.Store,
-            _ => MachineCallKind.Callback,
-        });
-        try
-        {
-            Handle(message);
-            _stored.Check();
-            _features.Report();
-        }
-        catch (StoreFailedException e)
-        {
-            _machine.Fail("nothing more can be applied", e);
-        }
-        finally
-        {
-            if (_callbacks.Leave())
-            {
-                ReplicaLogLines.CallbackBlocked(_context.Log, _context.Id, _context.NodeId, CallbackWatch.Mistake);
-            }
-        }
-    }
-
-    private void Handle(object message)
-    {
-        switch (message)
-        {
-            case ApplyRuns apply:
-                _commands.Apply(apply.Runs);
-                _queries.RunHeld();
-                break;
-            case RunReads reads:
-                _queries.Submit(reads);
-                break;
-            case CompleteStatus status:
-                Complete(status.Request);
-                break;
-            case MachineRequest request:
-                request.Run(_features.State);
-                break;
-            case CaptureSnapshot capture:
-                Context.Parent.Tell(_snapshots.Capture(capture));
-                break;
-            case RestoreSnapshot restore:
-                Restore(restore);
-                break;
-            case OpenStore open:
-                _stored.Open(open);
-                break;
-            case StoreSyncFailed:
-                _stored.Check();
-                break;
-            case RoleNotice notice:
-                _machine.ChangeRole(notice);
-                break;
-            case UserMessageReceived received:
-                Deliver(received);
-                break;
-            case TellObserver tell:
-                _machine.Observer.Call(tell.Call);
-                break;
-            case ShutdownStateMachine shutdown:
-                _machine.Shutdown(shutdown.Reason, shutdown.Failure);
-                Context.Stop(Self);
-                break;
-            default:
-                Unhandled(message);
-                break;
-        }
-    }
-
-    private void Restore(RestoreSnapshot restore) => RunTask(async () =>
-    {
-        await _snapshots.RestoreAsync(restore).ConfigureAwait(true);
-        _queries.RunHeld();
-    });
-
-    private void Deliver(UserMessageReceived received)
-    {
-        _machine.Observer.Call(o => o.OnMessage(received.From, received.Data));
-        received.Room.Release(received.Data.Length);
-        _context.Events.Publish(new StreamMessageReceived(_context.Id, _context.NodeId, received.From, received.Data));
-    }
-
-    private void Complete(PendingStatus request)
-    {
-        if (request.SoFar is { } status)
-        {
-            request.Answer(status with
-            {
-                AppliedIndex = _machine.Applied,
-                StateHash = request.ComputesHash && !_machine.HasFailed ? _queries.HashFor(request) : 0,
-                Sessions = _sessions.Table.Count,
-                Timers = _features.State.TimerUsage(),
-                Keys = _features.State.KeyUsage(_context.Clock.Date.UtcTicks),
-            });
-        }
+        (message as ExceptionDispatchInfo)?.Throw();
+        Unhandled(message);
     }
 }

@@ -57,6 +57,7 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
     /// <summary>Makes a callback unless the state machine has failed. An exception fails it for the given reason.</summary>
     public void Call(Action<IStateMachine> call, string reason)
     {
+        callbacks.ThrowIfAbandoned();
         if (HasFailed)
         {
             return;
@@ -96,6 +97,7 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
 
     public void Stop(StreamHealth health, string why, Exception cause, ApplyRun? suspects = null, bool isExact = false)
     {
+        callbacks.ThrowIfAbandoned();
         if (HasFailed)
         {
             return;
@@ -129,13 +131,29 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
 
         Leadership.End(reason, LastCall);
         LastCall(static machine => machine.OnShutdown(), LogLines.ShutdownFailed);
-        LastCall(_ => CloseStore(), LogLines.ShutdownFailed);
+        callbacks.Begin(MachineCallKind.Store);
+        CloseStore();
+    }
+
+    /// <summary>Frees the store of an abandoned state machine, which gets no last calls. It may run beside the call that hangs.</summary>
+    public void Release()
+    {
+        HangLogLines.Abandoned(context.Log, context.Id, context.NodeId, $"{callbacks.Call}");
+        _ = _ending.CancelAsync();
+        CloseStore();
     }
 
     private void CloseStore()
     {
-        Store?.TryMarkDamaged(Store.Failure);
-        Store?.Close();
+        try
+        {
+            Store?.TryMarkDamaged(Store.Failure);
+            Store?.Close();
+        }
+        catch (Exception e)
+        {
+            LogLines.ShutdownFailed(context.Log, e, context.Id, context.NodeId);
+        }
     }
 
     private void LastCall(Action<IStateMachine> call) => LastCall(call, LogLines.ErrorCallbackFailed);
@@ -155,5 +173,7 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
         {
             logFailure(context.Log, e, context.Id, context.NodeId);
         }
+
+        callbacks.ThrowIfAbandoned();
     }
 }

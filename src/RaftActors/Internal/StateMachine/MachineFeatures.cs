@@ -115,7 +115,7 @@ internal sealed class MachineFeatures(CallerContext context, GuardedMachine mach
                 Exception? failure = done.Exception?.InnerException;
                 if (!machine.Ending.IsCancellationRequested)
                 {
-                    context.Self.Tell(new HashCompleted(report, failure, IsOfCurrentState: () => typed.Loads == loads), ActorRefs.NoSender);
+                    context.Self.Tell(new HashCompleted(report, failure, IsOfCurrentState: () => typed.Loads == loads));
                 }
             },
             CancellationToken.None,

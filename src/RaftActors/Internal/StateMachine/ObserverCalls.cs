@@ -1,17 +1,20 @@
 using Akka.Actor;
 using Akka.Event;
+using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
 
 namespace RaftActors.Internal.StateMachine;
 
 /// <summary>Calls the stream's observer, if it has one. What that throws is logged and changes nothing.</summary>
-internal sealed class ObserverCalls(StreamDefinition definition, ILoggingAdapter log, ITimeProvider clock)
+/// <remarks>All instances of the state machine share the observer, so one that was abandoned gets no further than this.</remarks>
+internal sealed class ObserverCalls(StreamDefinition definition, ILoggingAdapter log, ITimeProvider clock, CallbackWatch calls)
 {
     // It is told of every entry, and may throw each time.
     private readonly RateLimitedLog _failures = new(TimeSpan.FromSeconds(10));
 
     public void Call(Action<IStreamObserver> call)
     {
+        calls.ThrowIfAbandoned();
         if (definition.Observer is not { } observer)
         {
             return;
@@ -25,6 +28,8 @@ internal sealed class ObserverCalls(StreamDefinition definition, ILoggingAdapter
         {
             OnFailed(e);
         }
+
+        calls.ThrowIfAbandoned();
     }
 
     /// <summary>Tells of each entry.</summary>
@@ -54,6 +59,8 @@ internal sealed class ObserverCalls(StreamDefinition definition, ILoggingAdapter
             {
                 OnFailed(e);
             }
+
+            calls.ThrowIfAbandoned();
         }
     }
 

@@ -88,7 +88,7 @@ internal sealed class QueryRunner(CallerContext context, GuardedMachine machine,
                 continue;
             }
 
-            machine.Calls.Begin(MachineCallKind.Query);
+            machine.Calls.Begin(read);
             try
             {
                 read.AnswerForLater(new ReadCompleted(read.IsBarrier ? default : machine.Instance.Query(read.Request), machine.Applied));

@@ -7,6 +7,9 @@ using RaftActors.Internal.Wire;
 
 namespace RaftActors.Internal.StateMachine;
 
+/// <summary>The first message of a <see cref="MachineMailbox"/>.</summary>
+internal sealed record CreateStateMachine;
+
 /// <summary>To the state machine's actor: apply these, in order.</summary>
 internal sealed record ApplyRuns(IReadOnlyList<ApplyRun> Runs);
 

@@ -7,6 +7,7 @@ using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.Node;
 using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Sessions;
+using RaftActors.Internal.StateMachine;
 using RaftActors.Internal.Timing;
 
 namespace RaftActors.Internal.Streams;
@@ -18,6 +19,7 @@ namespace RaftActors.Internal.Streams;
 internal sealed partial class StreamActor : UntypedActor, IWithTimers
 {
     private static readonly object RestartKey = new();
+    private static readonly TimeSpan MachineCheckInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly StreamLink _link;
     private readonly NodeEnvironment _environment;
@@ -27,8 +29,10 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
     private StreamHealth _health = StreamHealth.Starting;
     private string? _failure;
     private IActorRef? _node;
+    private MachineMailbox? _machine;
     private TimeSpan _wait;
     private TimeSpan _startedAt;
+    private TimeSpan? _abandonedAt;
     private bool _restartsOnPurpose;
     private Exception? _crash;
     private bool _hasRun;
@@ -69,8 +73,12 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
         MakeNode();
     }
 
-    protected override void PostStop() =>
+    protected override void PostStop()
+    {
         _link.Gate.End(_failure ?? "the stream has stopped", _failure is null ? RefusalCode.Stopping : RefusalCode.StreamFailed);
+        _machine?.Stop(inline: true);
+        _machine?.ReleaseIfHung();
+    }
 
     protected override void OnReceive(object message)
     {
@@ -151,6 +159,9 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
             case Terminated terminated when terminated.ActorRef.Equals(_node):
                 NodeEnded();
                 break;
+            case MachineEndDue:
+                AwaitMachine();
+                break;
             default:
                 Unhandled(message);
                 break;
@@ -161,7 +172,8 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
     {
         _startedAt = Now;
         _isNodeStarting = true;
-        _node = Context.Watch(Context.ActorOf(NodeActor.Props(_link, _environment), "node"));
+        _machine = new MachineMailbox(_link.Calls = new CallbackWatch(_link, _environment.Clock));
+        _node = Context.Watch(Context.ActorOf(NodeActor.Props(_link, _environment, _machine), "node"));
     }
 
     private void Take(Propose propose)
@@ -265,13 +277,13 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
         _link.Gate.IsShuttingDown = _link.Gate.IsStopping = true;
         _link.Gate.Finish(null);
         Timers.Cancel(RestartKey);
-        if (_node is null)
+        if (_machine is null)
         {
             End();
         }
         else
         {
-            _node.Tell(new StopNode());
+            _node?.Tell(new StopNode());
         }
     }
 
@@ -281,6 +293,28 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
         _link.Gate.Close(_node!, "the node has ended", RefusalCode.Stopping);
         _node = null;
         CancelRebuild();
+        _machine!.Stop();
+        AwaitMachine();
+    }
+
+    /// <summary>The next state machine needs the store of this one. A stop does not wait for ever for a store that is stuck.</summary>
+    private void AwaitMachine()
+    {
+        _machine!.ReleaseIfHung();
+        _abandonedAt ??= _machine.Calls.IsAbandoned ? Now : null;
+        if (_machine.HasEnded || (_link.Gate.IsStopping && Now - _abandonedAt > MachineCall.HungAfter))
+        {
+            (_machine, _link.Calls, _abandonedAt) = (null, null, null);
+            EndOrRestart();
+        }
+        else
+        {
+            Timers.StartSingleTimer(nameof(MachineEndDue), new MachineEndDue(), MachineCheckInterval);
+        }
+    }
+
+    private void EndOrRestart()
+    {
         if (_link.Gate.IsStopping)
         {
             End();

@@ -26,3 +26,6 @@ internal sealed record RebuildDue;
 
 /// <summary>To the stream's actor itself: the wait after a crash is over.</summary>
 internal sealed record RestartNode;
+
+/// <summary>To the stream's actor itself: see whether the state machine of a node that has ended has had its last calls.</summary>
+internal sealed record MachineEndDue;

@@ -1,0 +1,38 @@
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.StateMachine;
+
+namespace RaftActors.Internal.Node;
+
+/// <summary>Looks after a state machine whose call does not return.</summary>
+internal sealed class HungCalls(INode node, MachineMailbox machine)
+{
+    private static readonly TimeSpan LogInterval = TimeSpan.FromMinutes(1);
+
+    private TimeSpan _logAt;
+    private LogIndex _logged;
+
+    public void Look()
+    {
+        if (machine.Calls.Call is not { IsHung: true } call)
+        {
+            return;
+        }
+
+        machine.DropAnsweredReads();
+        if (node.Now < _logAt && call.Entry == _logged)
+        {
+            return;
+        }
+
+        (_logAt, _logged) = (node.Now + LogInterval, call.Entry);
+        if (call.Kind == MachineCallKind.Command)
+        {
+            HangLogLines.CommandHangs(node.Log, node.Link.Id, node.Link.Self, call.ToString(), call.Entry);
+        }
+        else
+        {
+            HangLogLines.Hangs(node.Log, node.Link.Id, node.Link.Self, call.ToString());
+        }
+    }
+}

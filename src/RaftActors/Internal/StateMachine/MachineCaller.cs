@@ -1,0 +1,172 @@
+using Akka.Actor;
+using RaftActors.Features.Machines;
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.NodeServices;
+using RaftActors.Internal.Snapshots;
+using RaftActors.Internal.Stores;
+
+namespace RaftActors.Internal.StateMachine;
+
+/// <summary>
+/// The only caller of a stream's user code: in order, one call at a time, on its own dispatcher. It passes each message to the part that
+/// owns the state for it.
+/// </summary>
+internal sealed class MachineCaller
+{
+    private readonly CallerContext _context;
+    private readonly CallbackWatch _callbacks;
+    private readonly GuardedMachine _machine;
+    private readonly MachineFeatures _features;
+    private readonly AppliedSessions _sessions;
+    private readonly StoredState _stored;
+    private readonly CommandRunner _commands;
+    private readonly QueryRunner _queries;
+    private readonly MachineSnapshots _snapshots;
+
+    public MachineCaller(CallerContext context, NodeEnvironment environment, ITimeProvider time)
+    {
+        (_context, _callbacks) = (context, context.Self.Calls);
+        _machine = new GuardedMachine(_context, new ObserverCalls(context.Link.Definition, context.Log, time, _callbacks), _callbacks);
+        _features = new MachineFeatures(_context, _machine, (entry, wasBegun) => _commands!.Try(entry, wasBegun));
+        _sessions = new AppliedSessions(_context.Node, environment.Watcher);
+        _stored = new StoredState(_context, _machine, _features, _sessions);
+        _commands = new CommandRunner(_context, _machine, _features, _sessions, _stored, environment.Settings.PublishCommits);
+        _queries = new QueryRunner(_context, _machine, _stored);
+        _snapshots = new MachineSnapshots(_context, _machine, _features, _sessions, _stored);
+        _machine.Failed += _queries.RunHeld;
+        _features.RulesAdopted += _snapshots.RetryDeferred;
+    }
+
+    /// <summary>What a message counts as, until a part says more. A task is a step of loading a snapshot.</summary>
+    public static MachineCallKind KindOf(object message) => message switch
+    {
+        CreateStateMachine => MachineCallKind.Creation,
+        CaptureSnapshot or RestoreSnapshot or Task => MachineCallKind.Snapshot,
+        OpenStore => MachineCallKind.Store,
+        _ => MachineCallKind.Callback,
+    };
+
+    /// <summary>The call is the storage engine's, and not the application's. Thread-safe.</summary>
+    public bool IsInStore(MachineCall call) => _machine.Store is not null && call.Kind is MachineCallKind.Store or MachineCallKind.Snapshot;
+
+    /// <inheritdoc cref="GuardedMachine.Release"/>
+    public void Release() => _machine.Release();
+
+    public void End()
+    {
+        _machine.Shutdown("the stream stops", null);
+        _queries.AbandonHeld();
+    }
+
+    public void Receive(object message)
+    {
+        try
+        {
+            Handle(message);
+            _stored.Check();
+            _features.Report();
+        }
+        catch (StoreFailedException e)
+        {
+            _machine.Fail("nothing more can be applied", e);
+        }
+
+        if (_callbacks.HasBlocked)
+        {
+            ReplicaLogLines.CallbackBlocked(_context.Log, _context.Id, _context.NodeId, CallbackWatch.Mistake);
+        }
+    }
+
+    private void Create()
+    {
+        try
+        {
+            _machine.Create();
+            _features.Start();
+            _context.Node.Tell(new StateMachineReady(_features.State.Traits, _machine.Typed));
+        }
+        catch (Exception e)
+        {
+            _machine.Fail("the state machine could not be created", e);
+        }
+    }
+
+    private void Handle(object message)
+    {
+        switch (message)
+        {
+            case ApplyRuns apply:
+                _commands.Apply(apply.Runs);
+                _queries.RunHeld();
+                break;
+            case RunReads reads:
+                _queries.Submit(reads);
+                break;
+            case CompleteStatus status:
+                Complete(status.Request);
+                break;
+            case MachineRequest request:
+                request.Run(_features.State);
+                break;
+            case CaptureSnapshot capture:
+                _context.Node.Tell(_snapshots.Capture(capture));
+                break;
+            case RestoreSnapshot restore:
+                Restore(restore);
+                break;
+            case CreateStateMachine:
+                Create();
+                break;
+            case OpenStore open:
+                _stored.Open(open);
+                break;
+            case StoreSyncFailed:
+                _stored.Check();
+                break;
+            case RoleNotice notice:
+                _machine.ChangeRole(notice);
+                break;
+            case UserMessageReceived received:
+                Deliver(received);
+                break;
+            case TellObserver tell:
+                _machine.Observer.Call(tell.Call);
+                break;
+            case ShutdownStateMachine shutdown:
+                _machine.Shutdown(shutdown.Reason, shutdown.Failure);
+                _context.Self.Stop();
+                break;
+            default:
+                throw new RaftActorsException($"The message {message.GetType().Name} is not supported.");
+        }
+    }
+
+    private void Restore(RestoreSnapshot restore) => _context.Self.RunTask(async () =>
+    {
+        await _snapshots.RestoreAsync(restore).ConfigureAwait(true);
+        _queries.RunHeld();
+    });
+
+    private void Deliver(UserMessageReceived received)
+    {
+        _machine.Observer.Call(o => o.OnMessage(received.From, received.Data));
+        received.Room.Release(received.Data.Length);
+        _context.Events.Publish(new StreamMessageReceived(_context.Id, _context.NodeId, received.From, received.Data));
+    }
+
+    private void Complete(PendingStatus request)
+    {
+        if (request.SoFar is { } status)
+        {
+            request.Answer(status with
+            {
+                AppliedIndex = _machine.Applied,
+                StateHash = request.ComputesHash && !_machine.HasFailed ? _queries.HashFor(request) : 0,
+                Sessions = _sessions.Table.Count,
+                Timers = _features.State.TimerUsage(),
+                Keys = _features.State.KeyUsage(_context.Clock.Date.UtcTicks),
+            });
+        }
+    }
+}
