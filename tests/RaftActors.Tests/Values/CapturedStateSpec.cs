@@ -15,7 +15,7 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Values;
 
 /// <summary>
-/// A captured state gives the bytes, digest and refusals that encoding it at once gives, whatever happens to it afterwards.
+/// A captured or copied state gives the bytes, digest and refusals that encoding it at once gives, whatever happens to it afterwards.
 /// <see cref="Codecs.Copies"/> compares the two for all other samples.
 /// </summary>
 [Trait("Tier", "Quick")]
@@ -105,6 +105,7 @@ public sealed class CapturedStateSpec(Codecs codecs) : IClassFixture<Codecs>
 
             Enumerable.Range(0, 10 * round * round).ToList().ForEach(_ => Change());
             (byte[] bytes, ulong? digest) = (Codec.EncodeState(bank, exact: true), Codec.Digest(() => bank with { }));
+            object copy = codecs.Objects.Values.Copy(bank, Shape.Any);
             SavedState saved = Codec.SaveState(bank, exact: true);
             Func<CancellationToken, ulong?> digesting = Codec.BeginDigest(() => bank with { }, out bool isLarge);
             Task<(byte[], ulong?)> written = Task.Run(() => (Codecs.Finish(saved), digesting(default)));
@@ -115,6 +116,7 @@ public sealed class CapturedStateSpec(Codecs codecs) : IClassFixture<Codecs>
 
             (byte[] later, ulong? laterDigest) = await written;
             Assert.True(saved.IsLarge && isLarge && bytes.AsSpan().SequenceEqual(later) && digest == laterDigest, $"RAFT_SEED={seed}");
+            Assert.True(bytes.AsSpan().SequenceEqual(Codec.EncodeState(copy, exact: true)), $"RAFT_SEED={seed}");
         }
     }
 
@@ -168,6 +170,7 @@ public sealed class CapturedStateSpec(Codecs codecs) : IClassFixture<Codecs>
         Assert.All(states, state => Assert.Equal(
             Assert.Throws<RaftSerializationException>(() => Codec.EncodeState(state, exact: true)).Message,
             Assert.Throws<RaftSerializationException>(() => Codecs.Finish(Codec.SaveState(state, exact: true))).Message));
+        Assert.All(states, state => Assert.Throws<RaftSerializationException>(() => codecs.Objects.Values.Copy(state, Shape.Any)));
     }
 
     [Fact]
@@ -210,9 +213,11 @@ public sealed class CapturedStateSpec(Codecs codecs) : IClassFixture<Codecs>
         ulong?[] digests = [.. saves.Select(Codec.Digest)];
         SavedState saved = Codec.SaveState(boxed, exact: true);
         Func<CancellationToken, ulong?>[] digesting = [.. saves.Select(save => Codec.BeginDigest(save, out _))];
+        object copy = codecs.Objects.Values.Copy(boxed, Shape.Any);
 
         change(state);
 
+        Assert.Null(ValueFormat.Difference(bytes, copy, Shape.Any, Likeness.Exact, codecs.Actors));
         Assert.Equal(Encoding.UTF8.GetString(bytes), Encoding.UTF8.GetString(Codecs.Finish(saved)));
         Assert.Equal(digests, digesting.Select(digest => digest(default)));
     }

@@ -27,7 +27,7 @@ public sealed class Codecs : IAsyncLifetime
     /// <summary>What release 0.2.0 wrote for this value.</summary>
     public byte[] Released(object value) => new AkkaFormat(Actors).Encode(value, AkkaFormat.LegacyKind);
 
-    /// <summary>The value as it arrives as a command, query, result, answer and snapshot.</summary>
+    /// <summary>The value as it arrives as a command, query, result, answer, copied state and snapshot.</summary>
     public T[] Copies<T>(T value)
         where T : notnull
     {
@@ -41,6 +41,7 @@ public sealed class Codecs : IAsyncLifetime
             (T)codec.DecodeQuery(Objects.EncodeQuery(value)),
             Objects.DecodeReply<T>(codec.EncodeResult(value, command)),
             Objects.DecodeReply<T>(codec.EncodeAnswer(value, command)),
+            (T)Objects.Values.Copy(value, Declared<T>.Shape),
             (T)codec.DecodeState(snapshot),
         ];
     }

@@ -120,6 +120,11 @@ internal sealed class ValueCodec
     /// <exception cref="RaftSerializationException">A snapshot would lose something.</exception>
     public object Copy(object state, Shape declared)
     {
+        if (CanDigest(state.GetType()) && GraphCopy.Of(state, declared, _system) is { } copy)
+        {
+            return copy;
+        }
+
         byte[] bytes = EncodeState(state, declared, exact: true, out Action? readBack);
         readBack?.Invoke();
         return Decode(bytes, declared, ValueUse.State)!;

@@ -16,7 +16,7 @@ internal sealed class CapturePlan
     private CapturePlan(Type type)
     {
         Shape = Shape.OfInstance(type);
-        IsShared = CannotChange(type, isBoxed: true, []);
+        IsShared = IsImmutable(type);
         HoldsNoIdentity = HasNoIdentityInside(Shape, []);
         IsSupported = Shape is not ObjectShape { Callbacks.Packs: true }
             && (Shape is EnumShape or RefusedShape || !Shape.Parts.Any(part => Shape.Of(part.Type) is JsonNetShape))
@@ -63,6 +63,9 @@ internal sealed class CapturePlan
 
     public static CapturePlan Of(Type type) => Known.GetOrAdd(type, static type => new(type));
 
+    /// <inheritdoc cref="IsShared"/>
+    public static bool IsImmutable(Type type) => CannotChange(type, isBoxed: true, []);
+
     /// <summary>True if copying a field or item of this declared type preserves all that it leads to.</summary>
     public static bool IsFixed(Type declared) => IsFixed(declared, []);
 
@@ -71,7 +74,7 @@ internal sealed class CapturePlan
         shape is CollectionShape && shape.Type.Namespace is "System.Collections.Immutable" or "System.Collections.Frozen";
 
     // A method of a struct that is not read-only can assign "this", and with it the read-only fields.
-    private static bool CanBeAssigned(FieldInfo field) =>
+    public static bool CanBeAssigned(FieldInfo field) =>
         !field.IsInitOnly || (field.DeclaringType is { IsValueType: true } owner && !owner.IsDefined(typeof(IsReadOnlyAttribute)));
 
     private static bool IsFixed(Type declared, HashSet<Type> seen)

@@ -178,6 +178,16 @@ internal sealed class CollectionShape(Type type) : Shape(type)
         return collection;
     }
 
+    /// <summary>Fills a mutable collection, or checks one that was built from these items.</summary>
+    public void Complete(object collection, List<object?> items)
+    {
+        Fill?.Invoke(collection, items);
+        if (Finds?.Invoke(collection, items) == false)
+        {
+            throw new JsonException($"The keys of a {TypeNames.Display(Type)} are not distinct, or are part of a reference cycle.");
+        }
+    }
+
     private static void FillOrDefer(object collection, Action<object> fill, PendingWork? later)
     {
         if (later is null)
@@ -193,13 +203,4 @@ internal sealed class CollectionShape(Type type) : Shape(type)
     // A method of its own, so that the closure is allocated only when it is needed.
     private void Defer(object collection, List<object?> items, ValueReader reader) =>
         reader.Deferred.Add(collection, (_, _) => Complete(collection, items));
-
-    private void Complete(object collection, List<object?> items)
-    {
-        Fill?.Invoke(collection, items);
-        if (Finds?.Invoke(collection, items) == false)
-        {
-            throw new JsonException($"The keys of a {TypeNames.Display(Type)} are not distinct, or are part of a reference cycle.");
-        }
-    }
 }
