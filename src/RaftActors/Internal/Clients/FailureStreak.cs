@@ -29,7 +29,8 @@ internal sealed class FailureStreak(RaftClock clock)
         ? (Recent ?? new Failures(since, now, now, "no answer has come")) with { Last = now }
         : Recent;
 
-    private TimeSpan? WaitingSince => Volatile.Read(ref _waitingSince) is not Never and var ticks ? new TimeSpan(ticks) : null;
+    /// <summary>When the first call after the last answer began.</summary>
+    public TimeSpan? WaitingSince => Volatile.Read(ref _waitingSince) is not Never and var ticks ? new TimeSpan(ticks) : null;
 
     /// <summary>The end of this call must be reported.</summary>
     public void OnBegun()

@@ -10,12 +10,15 @@ namespace RaftActors.Internal.Health;
 /// </summary>
 internal sealed class MemberProgress(INode node, JournalWrites writes, Func<StallCheck, string?> whySnapshotsFail)
 {
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+
     private readonly Backlog _unapplied = new(), _uncommitted = new();
     private readonly HeldFinding _stalled = new(), _degraded = new();
     private Probe? _probe;
     private TimeSpan _awakeSince = node.Now;
     private TimeSpan _servesSince = node.Now;
     private TimeSpan _explainedUntil;
+    private TimeSpan? _tickedAt;
     private bool _wasUnready;
 
     /// <summary>Why the member answers no reads.</summary>
@@ -37,13 +40,15 @@ internal sealed class MemberProgress(INode node, JournalWrites writes, Func<Stal
     /// <param name="mayApply">False if a known cause explains that nothing is applied.</param>
     public void Review(bool isUnready, bool mayApply)
     {
-        (TimeSpan now, PublishedStatus status) = (node.Now, node.Link.Status);
+        (TimeSpan now, TimeSpan tick, PublishedStatus status) = (node.Now, node.Link.Settings.ElectionTimeoutMax, node.Link.Status);
 
         // Nothing could move while the whole process stood still.
-        bool wasPaused = now - status.ReviewedAt > (node.Link.Settings.ElectionTimeoutMax * 2) + TimeSpan.FromSeconds(1);
-        status.ReviewedAt = now;
+        bool wasPaused = now - _tickedAt > (tick * 2) + Interval && status.SilentSince == _tickedAt;
+        status.SilentSince = _tickedAt = Core.IsQuiescent ? null : now;
         _awakeSince = wasPaused || !mayApply ? now : _awakeSince;
-        _servesSince = wasPaused || isUnready || _wasUnready ? now : _servesSince;
+
+        // A known cause has ended between two reviews, at the latest when the stream quiesced.
+        _servesSince = wasPaused || isUnready ? now : !_wasUnready ? _servesSince : now < _servesSince + tick ? now : _servesSince + tick;
         _wasUnready = isUnready;
 
         string? stall = WhyMachineStalls(new StallCheck(now, _stalled.Limit, _awakeSince))
@@ -64,6 +69,12 @@ internal sealed class MemberProgress(INode node, JournalWrites writes, Func<Stal
         {
             node.Link.Gate.Hand(_probe = new Probe { Deadline = now + node.Link.Settings.ClientTimeout });
         }
+
+        // A quiesced stream has no other timer, and must recover although nobody asks.
+        if (((_stalled.Why ?? _degraded.Why) is not null || _probe is { IsAnswered: false }) && !node.Timers.IsTimerActive(this))
+        {
+            node.Timers.StartSingleTimer(this, new ReviewDue(), Interval);
+        }
     }
 
     private TimeSpan? NoteUnapplied(TimeSpan now) => _unapplied.Note(Core.AppliedIndex.Value, Core.CommitIndex > Core.AppliedIndex, now);
@@ -73,7 +84,8 @@ internal sealed class MemberProgress(INode node, JournalWrites writes, Func<Stal
         (MachineCall? call, TimeSpan? unapplied) = (node.Link.CurrentCall, NoteUnapplied(check.Now));
         return check.Overdue(check.Now - call?.Duration) is not null ? $"{call}{AdviceFor(call!.Value.Kind)}"
             : check.Overdue(unapplied) is { } seconds
-                ? $"the committed entries after {Core.AppliedIndex} have not been applied for {seconds} s{(call is null ? "" : $": {call}")}"
+                ? $"the committed entries after {Core.AppliedIndex} have not been applied for {seconds} s"
+                    + (call is null ? null : $": {call}")
             : null;
     }
 
@@ -95,6 +107,9 @@ internal sealed class MemberProgress(INode node, JournalWrites writes, Func<Stal
             : Outcomes?.WhyFailing(check.From);
         return (calls ?? snapshots ?? work) is null ? null : string.Join("; ", new[] { calls, snapshots, work }.OfType<string>());
     }
+
+    /// <summary>To the node itself.</summary>
+    internal sealed record ReviewDue;
 
     private sealed class Probe() : PendingRead(default, isBarrier: true, ReadConsistency.Linearizable)
     {

@@ -19,7 +19,12 @@ internal static class StatusSurvey
 
     private static PendingStatus[] Ask(RaftStream[] streams, bool computesHash, bool isUrgent)
     {
-        PendingStatus[] requests = Array.ConvertAll(streams, stream => stream.RequestStatus(computesHash));
+        PendingStatus[] requests = Array.ConvertAll(streams, stream =>
+        {
+            // A write that the actor had seen would have ended its quiescence.
+            stream.Link.Status.SilentSince ??= stream.Link.Gate.Outcomes?.Writes.WaitingSince ?? stream.Clock.Now;
+            return stream.RequestStatus(computesHash);
+        });
         _ = WatchAsync(streams, requests, isUrgent);
         return requests;
     }
@@ -44,7 +49,7 @@ internal static class StatusSurvey
     }
 
     private static bool IsSilent(RaftStream stream) =>
-        stream.Link.Gate.Node is not null && stream.Clock.Now - stream.Link.Status.ReviewedAt is var silence
+        stream.Link.Gate.Node is not null && stream.Clock.Now - stream.Link.Status.SilentSince is var silence
         && silence >= StallCheck.DefaultLimit && silence >= stream.Link.Settings.ElectionTimeoutMax * 2;
 
     private static void AnswerFor(RaftStream stream, PendingStatus request, bool isLost, bool isUrgent)

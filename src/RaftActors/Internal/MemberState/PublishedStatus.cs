@@ -12,7 +12,7 @@ internal sealed class PublishedStatus(StreamContext stream)
     private int _readOnly;
     private long _lastPeerActivity;
     private long _applied;
-    private long _reviewedAt;
+    private long _silentSince = -1;
 
     /// <summary>Who leads, as far as this member knows; null before it has heard of anybody.</summary>
     public KnownLeader? Leader
@@ -28,11 +28,14 @@ internal sealed class PublishedStatus(StreamContext stream)
         set => Volatile.Write(ref _applied, value.Value);
     }
 
-    /// <summary>When the node's actor last looked at its health, which it does every <c>election-timeout-max</c>.</summary>
-    public TimeSpan ReviewedAt
+    /// <summary>
+    /// Since when the node's actor owes a review of its health, as it does every <c>election-timeout-max</c>. Null while the stream is
+    /// quiesced and nobody has asked for its status.
+    /// </summary>
+    public TimeSpan? SilentSince
     {
-        get => new(Volatile.Read(ref _reviewedAt));
-        set => Volatile.Write(ref _reviewedAt, value.Ticks);
+        get => Volatile.Read(ref _silentSince) is >= 0 and var ticks ? new TimeSpan(ticks) : null;
+        set => Volatile.Write(ref _silentSince, value?.Ticks ?? -1);
     }
 
     /// <summary>The status that the member gave last.</summary>

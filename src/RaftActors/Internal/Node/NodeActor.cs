@@ -303,6 +303,10 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
                 _health.LogChange();
                 _requests.ReviewPages();
                 break;
+            case MemberProgress.ReviewDue:
+                _health.Review();
+                _health.LogChange();
+                break;
             case SweepRequests:
                 _requests.Sweep();
                 _drain.Continue();

@@ -83,6 +83,7 @@ internal sealed class NodePeers : IChannelHost
         {
             case Effect.Quiesced quiesced:
                 Heartbeats.OnQuiescence(quiesced);
+                _node.Link.Status.SilentSince = null;
                 if (quiesced.IsComplete)
                 {
                     Missing.Stop();
@@ -91,6 +92,7 @@ internal sealed class NodePeers : IChannelHost
                 return true;
             case Effect.Resumed:
                 Heartbeats.OnQuiescence(null);
+                _node.Link.Status.SilentSince = _node.Now;
                 if (!_node.IsEnding)
                 {
                     Missing.Start();

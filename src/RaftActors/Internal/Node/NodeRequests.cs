@@ -29,7 +29,8 @@ internal sealed class NodeRequests(
 
     public void Take(ClientRequest request)
     {
-        if (request.IsAnswered)
+        // A status that came too late still shows that this actor runs.
+        if (request.IsAnswered && request is not PendingStatus)
         {
             return;
         }
