@@ -24,6 +24,9 @@ internal sealed class FeatureCore
     /// <summary>Decides about clients' commands. They are too many to be inputs one by one.</summary>
     public CommandAdmission Admission { get; }
 
+    /// <summary>A decision has to be carried out as soon as it is committed, so the host reports <see cref="CommitAdvanced"/>.</summary>
+    public bool AwaitsCommit => _skips.AwaitsCommit;
+
     /// <summary>For queries; it must not be changed from outside.</summary>
     public T Get<T>()
         where T : Feature => _member.Get<T>();
@@ -49,7 +52,7 @@ internal sealed class FeatureCore
     }
 
     /// <summary>False while committed entries have to wait. Otherwise the result names those that must not be applied, if any.</summary>
-    public bool MayApply(EntryRun run, out LogIndex[]? skipped) => _skips.TryAdmit(run, out skipped);
+    public bool MayApply(EntryRun run, out SkippedEntry[]? skipped) => _skips.TryAdmit(run, out skipped);
 
     /// <summary>The host carries out all effects, in order, after each call.</summary>
     public FeatureEffect? TakeEffect() => _member.TakeEffect();

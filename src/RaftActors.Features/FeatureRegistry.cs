@@ -28,6 +28,7 @@ internal static class FeatureRegistry
         new(Node: [m => new TimerFiring(m)], Tables: [() => new TimerTable()]),
         new(Node: [_ => new KeyLimit()], Tables: [() => new IdempotencyTable()]),
         new(Node: [m => new HoldChecks(m)], Tables: [() => new ReaderTable()], Decode: HoldMessages.Decode),
+        new(Node: [m => new FailedCommand(m), m => new FailureJudge(m), m => new RepeatedFailures(m)], Decode: FailureMessages.Decode),
         new(
             Node: [m => new SkippedEntries(m), m => new SkipRequests(m)],
             Machine: [s => new EntryTrial(s)],

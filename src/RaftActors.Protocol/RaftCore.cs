@@ -289,11 +289,11 @@ public sealed partial class RaftCore
 
             case RaftInput.Applied applied:
                 _state.ReportApplied(applied.Index);
-                _follower.OnApplied();
+                _follower.OnApplied(applied.AwaitsLog);
                 break;
 
-            case RaftInput.TellCommits:
-                _leader.TellCommits();
+            case RaftInput.TellCommits tell:
+                _leader.TellCommits(tell);
                 break;
 
             case RaftInput.ReadIndex read:

@@ -112,4 +112,7 @@ public enum RefusalCode : byte
 
     /// <summary>The idempotency key was already used with another command. This command was not applied.</summary>
     IdempotencyKeyReused = 13,
+
+    /// <summary>The command's handler has thrown, and all that it had changed is undone. The log has the stack trace.</summary>
+    CommandFailed = 15,
 }

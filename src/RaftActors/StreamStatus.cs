@@ -66,6 +66,9 @@ public sealed record StreamStatus
     /// <summary>The last index at which this member's state was found equal to the majority's; 0 when none was since it started.</summary>
     public LogIndex VerifiedIndex { get; init; }
 
+    /// <inheritdoc cref="Features.Versions.RuleEntries.DecidedUpTo"/>
+    internal LogIndex DecidedIndex { get; init; }
+
     /// <summary>The <see cref="IStateMachine.StateMachineVersion"/> of this member's code.</summary>
     public int StateMachineVersion { get; init; }
 

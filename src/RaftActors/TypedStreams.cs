@@ -9,7 +9,7 @@ public static class TypedStreams
 {
     /// <summary>A typed state machine for <see cref="StreamDefinition.StateMachine"/>.</summary>
     /// <param name="system">The actor system whose serializers carry commands, results and snapshots.</param>
-    /// <param name="create">Creates an empty state machine; called each time the member starts.</param>
+    /// <param name="create">Creates an empty state machine; called each time the member starts, and after a command has thrown.</param>
     /// <typeparam name="TCommand">The base type of all commands.</typeparam>
     /// <typeparam name="TResult">The result type of all commands.</typeparam>
     public static Func<IStateMachine> StateMachineOf<TCommand, TResult>(ActorSystem system, Func<IStateMachine<TCommand, TResult>> create)
@@ -18,7 +18,7 @@ public static class TypedStreams
         ArgumentNullException.ThrowIfNull(system);
         ArgumentNullException.ThrowIfNull(create);
         ObjectCodec codec = new((ExtendedActorSystem)system);
-        return () => new TypedStateMachine<TCommand, TResult>(create(), codec);
+        return () => new TypedStateMachine<TCommand, TResult>(create(), codec, create);
     }
 
     /// <summary>The same for state machines whose type is known at run time only, such as those of a container.</summary>
@@ -32,7 +32,7 @@ public static class TypedStreams
         return () => create() switch
         {
             IStateMachine machine => machine,
-            object typed when TypedStateMachine.IsOne(typed.GetType()) => TypedStateMachine.Wrap(typed, (ExtendedActorSystem)system),
+            object typed when TypedStateMachine.IsOne(typed.GetType()) => TypedStateMachine.Wrap(typed, (ExtendedActorSystem)system, create),
             object other => throw new ArgumentException($"{other.GetType()} implements neither {nameof(IStateMachine)} nor IStateMachine<TCommand, TResult>.", nameof(create)),
         };
     }

@@ -120,6 +120,21 @@ public enum Mutant
     /// <summary>An entry is skipped although a member that does not answer may have applied it.</summary>
     SkipIgnoresSilentMembers,
 
+    /// <summary>A command that throws is skipped although an earlier leader may have acknowledged it.</summary>
+    FailureOfOldEntryIsSkipped,
+
+    /// <summary>The leader skips a command that has thrown on no other member.</summary>
+    LeaderJudgesFailureAlone,
+
+    /// <summary>A command is skipped although a voter has reported that it applied it.</summary>
+    FailureIgnoresVoterThatApplied,
+
+    /// <summary>A member goes on without a failed command before the decision is committed.</summary>
+    ResumesBeforeDecisionIsCommitted,
+
+    /// <summary>A member that catches up may apply a failed command before it has the decision.</summary>
+    FailureIsCommittedWithoutDecision,
+
     /// <summary>Members are compared with the leader, not with the majority.</summary>
     LeadersStateIsAlwaysRight,
 

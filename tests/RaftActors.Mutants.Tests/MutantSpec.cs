@@ -29,6 +29,16 @@ public sealed class MutantSpec(ITestOutputHelper output) : IDisposable
         [Mutant.RebuildEndsWithOwnSnapshot] = "RebuildsReplaceTheState",
     };
 
+    /// <summary>The same for commands that throw.</summary>
+    private static readonly Dictionary<Mutant, string> OfMistakes = new()
+    {
+        [Mutant.FailureOfOldEntryIsSkipped] = "AcknowledgedIsNotSkipped",
+        [Mutant.LeaderJudgesFailureAlone] = "OwnTroubleIsNotSkipped",
+        [Mutant.FailureIgnoresVoterThatApplied] = "AppliedIsNotSkipped",
+        [Mutant.ResumesBeforeDecisionIsCommitted] = "OnlyTheLogDecides",
+        [Mutant.FailureIsCommittedWithoutDecision] = "DecisionComesWithItsEntry",
+    };
+
     public static TheoryData<Mutant> All => [.. Enum.GetValues<Mutant>().Where(m => m != Mutant.None)];
 
     [Theory]
@@ -39,7 +49,7 @@ public sealed class MutantSpec(ITestOutputHelper output) : IDisposable
         foreach (ulong seed in SeedsFor(mutant))
         {
             if (Simulator.Run(SimulationSchedule.Of(seed, WorldOf(mutant))).Failure is { } failure
-                && failure.Invariant == OfFeatures.GetValueOrDefault(mutant, failure.Invariant))
+                && failure.Invariant == OfFeatures.GetValueOrDefault(mutant, OfMistakes.GetValueOrDefault(mutant, failure.Invariant)))
             {
                 output.WriteLine($"{mutant}: seed {seed}, {failure.Invariant}: {failure.Message}");
                 return;
@@ -77,7 +87,7 @@ public sealed class MutantSpec(ITestOutputHelper output) : IDisposable
         Mutant.SnapshotBeforeOwnDisk => "ahead",
         Mutant.StoppedLeaderStepsDownAtOnce or Mutant.SlowLeaderStays or Mutant.TransferIgnoresBacklog
             or Mutant.UnreadableStorageIsOnlyRetried => "unfit",
-        _ => OfFeatures.ContainsKey(mutant) ? "features" : "all",
+        _ => OfFeatures.ContainsKey(mutant) ? "features" : OfMistakes.ContainsKey(mutant) ? "mistakes" : "all",
     };
 
     [Theory]

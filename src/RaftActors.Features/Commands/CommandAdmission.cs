@@ -1,3 +1,4 @@
+using RaftActors.Features.Skips;
 using RaftActors.Features.Time;
 using RaftActors.Features.Versions;
 
@@ -16,6 +17,8 @@ internal sealed class CommandAdmission(FeatureContext member)
 
     private readonly VersionRaising _versions = member.Get<VersionRaising>();
     private readonly LeaderTime _time = member.Get<LeaderTime>();
+    private readonly FailureJudge _judge = member.Get<FailureJudge>();
+    private readonly RepeatedFailures _repeated = member.Get<RepeatedFailures>();
 
     /// <summary>What holds for an entry that is appended now.</summary>
     public LogRules Rules => member.Rules.AtEnd;
@@ -51,6 +54,12 @@ internal sealed class CommandAdmission(FeatureContext member)
     /// <summary>On the leader: true if the command needs the replicated time, and has to wait until that is known.</summary>
     public bool AwaitsTime(EntryKind kind, ReadOnlySpan<byte> command) =>
         NeedsTime(kind, command) && member.Failure is null && !_time.Prepare();
+
+    /// <summary>On the leader: true if the command has to wait for the outcome of an earlier one that fails.</summary>
+    public bool AwaitsOutcome(ReadOnlyMemory<byte> proposal) => _judge.HoldsCommands || _repeated.IsOnTrial(proposal);
+
+    /// <inheritdoc cref="RepeatedFailures.Admit"/>
+    public string? WhyNotAgain(ReadOnlyMemory<byte> proposal) => _repeated.Admit(proposal);
 
     /// <summary>The entry as the log gets it.</summary>
     public ProposedEntry Stamp(ProposedEntry entry)

@@ -23,6 +23,9 @@ internal interface IMachine
 
     void Stop(StopCause cause, string reason);
 
+    /// <inheritdoc cref="Skips.EndPause"/>
+    void EndPause(bool isSkipped, string reason);
+
     /// <summary>The hash of its state and the tables, at the applied index. May throw anything.</summary>
     /// <returns>Null if the state was only captured. A <see cref="HashCompleted"/> then follows.</returns>
     HashReport? Hash();

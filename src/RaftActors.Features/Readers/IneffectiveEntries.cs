@@ -30,6 +30,8 @@ internal sealed class IneffectiveEntries
         }
     }
 
+    public bool Contains(LogIndex index) => Array.BinarySearch(_indexes, 0, _count, index.Value) >= 0;
+
     public void Add(LogIndex index)
     {
         int position = ~Array.BinarySearch(_indexes, 0, _count, index.Value);

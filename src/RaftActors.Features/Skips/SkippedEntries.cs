@@ -6,21 +6,28 @@ namespace RaftActors.Features.Skips;
 internal sealed class SkippedEntries : Feature
 {
     private readonly FeatureContext _member;
+    private readonly FailedCommand _failed;
     private readonly FeatureTimer _check;
     private readonly HashSet<LogIndex> _withheld = [];
 
     // Decisions that arrived when the state machine had already been given their entry.
-    private readonly List<EntryId> _late = [];
+    private readonly List<RulesLogged> _late = [];
     private LogIndex _givenUpTo;
     private LogIndex _recordedSnapshot;
+    private bool _isBlocked;
+    private bool _awaitedLog;
 
-    public SkippedEntries(FeatureContext member) => (_member, _check) = (member, new FeatureTimer(member, ReplayIfNeeded));
+    public SkippedEntries(FeatureContext member) =>
+        (_member, _failed, _check) = (member, member.Get<FailedCommand>(), new FeatureTimer(member, CarryOutLate));
+
+    public bool AwaitsCommit => _late.Count > 0;
 
     /// <summary>False while the decision about one of the entries is not committed. The host asks again after each input.</summary>
-    public bool TryAdmit(EntryRun run, out LogIndex[]? skipped)
+    public bool TryAdmit(EntryRun run, out SkippedEntry[]? skipped)
     {
         skipped = null;
-        if (_member.Rules.MayHaveUnapplied && !TryMark(run, ref skipped))
+        _isBlocked = !TryMarkFailed(run, ref skipped) || (_member.Rules.MayHaveUnapplied && !TryMark(run, ref skipped));
+        if (_isBlocked)
         {
             Watch();
             return false;
@@ -32,45 +39,95 @@ internal sealed class SkippedEntries : Feature
 
     public override void Handle(IFeatureInput input)
     {
-        if (input is RulesLogged logged && logged.Added.Skipped.Any(entry => entry <= _givenUpTo && !_withheld.Contains(entry)))
+        switch (input)
         {
-            _late.Add(logged.Entry);
-            Watch();
+            case RulesLogged logged when logged.Added.Skipped.Any(entry => entry <= _givenUpTo && !_withheld.Contains(entry)):
+                _late.Add(logged);
+                Watch();
+                break;
+            case RoleChanged when _member is { Leads: true, Machine.IsTyped: true }:
+                LimitCommits();
+                break;
+            case StateReplaced:
+                _isBlocked = false;
+                break;
+            case SnapshotRecorded recorded:
+                _recordedSnapshot = recorded.Index;
+                RestartIfFailedEntryIsReplaced();
+                break;
+            case ApplyStopped or CommandThrew or CommitAdvanced:
+                _isBlocked &= input is not ApplyStopped;
+                ResumeIfDecided();
+                Watch();
+                RestartIfFailedEntryIsReplaced();
+                break;
         }
-        else if (input is SnapshotRecorded recorded)
+    }
+
+    /// <summary>A member that catches up with a fixed build would apply a failed command if it got it long before the decision.</summary>
+    private void LimitCommits()
+    {
+#if RAFT_MUTANTS
+        if (Protocol.Mutants.Active == Mutant.FailureIsCommittedWithoutDecision)
         {
-            _recordedSnapshot = recorded.Index;
-            RestartIfFailedEntryIsReplaced();
+            return;
         }
-        else if (input is ApplyStopped)
-        {
-            RestartIfFailedEntryIsReplaced();
-        }
+
+#endif
+        _member.Emit(new FeatureEffect.StepRaft(new RaftInput.TellCommits { Limit = _member.Rules.Failures.LimitOf }));
     }
 
     /// <summary>A member that lags never sees the decision if the leader has compacted it. It gets a snapshot instead.</summary>
     private void RestartIfFailedEntryIsReplaced()
     {
-        if (_member.Stopped?.Suspects?.From <= LogIndex.Min(_recordedSnapshot, _member.Raft.LogBase.Index))
+        if ((_failed.PausedAt ?? _member.Stopped?.Suspects?.From) <= LogIndex.Min(_recordedSnapshot, _member.Raft.LogBase.Index))
         {
             _member.Restart("the leader's snapshot has replaced the entry that stopped the state machine");
         }
     }
 
-    /// <summary>The state machine has to start over if it has seen, and perhaps half applied, an entry that is skipped.</summary>
-    private void ReplayIfNeeded()
+    private void ResumeIfDecided()
     {
+        if (_failed.PausedAt is not { } entry || _member.Rules.Failures.Find(entry, entry) is not { } decision)
+        {
+            return;
+        }
+
+        bool isCommitted = decision.Id.Index <= _member.Raft.CommitIndex;
+#if RAFT_MUTANTS
+        isCommitted |= Protocol.Mutants.Active == Mutant.ResumesBeforeDecisionIsCommitted;
+#endif
+        if (isCommitted)
+        {
+            _late.RemoveAll(late => late.Added.Failure is not null && late.Added.Skipped[0] == entry);
+            _failed.Resume(decision.Entry.Failure!);
+        }
+    }
+
+    /// <summary>Unless it has paused there, the state machine has to start over if it has seen an entry that is skipped.</summary>
+    private void CarryOutLate()
+    {
+        ResumeIfDecided();
+        bool awaitsLog = _isBlocked || _failed.PausedAt is not null;
+        if (awaitsLog || _awaitedLog)
+        {
+            _member.Emit(new FeatureEffect.StepRaft(new RaftInput.Applied(_member.Raft.AppliedIndex) { AwaitsLog = awaitsLog }));
+            _awaitedLog = awaitsLog;
+        }
+
         // A snapshot that has replaced the decision also covers the entry.
         RaftCore raft = _member.Raft;
-        _late.RemoveAll(id => id.Index > raft.LogBase.Index && raft.TermAt(id.Index) != id.Term);
-        if (_late.Exists(id => id.Index <= LogIndex.Min(raft.CommitIndex, raft.DurableIndex)))
+        _late.RemoveAll(late => late.Entry.Index > raft.LogBase.Index && raft.TermAt(late.Entry.Index) != late.Entry.Term);
+        if (_late.Find(late => late.Entry.Index <= LogIndex.Min(raft.CommitIndex, raft.DurableIndex) && !MayPause(late.Added)) is { } due)
         {
-            _member.Restart("an operator has skipped an entry");
+            _member.Restart(due.Added.Failure is null ? "an operator has skipped an entry" : "the others have skipped a failed command");
         }
-        else if (_late.Count > 0)
+        else if (_late.Count > 0 || awaitsLog)
         {
             Watch();
         }
+
+        bool MayPause(LogRules decided) => decided.Failure is not null && _failed.OutcomeOf(decided.Skipped[0]) == EntryOutcome.Pending;
     }
 
     private void Watch()
@@ -81,7 +138,22 @@ internal sealed class SkippedEntries : Feature
         }
     }
 
-    private bool TryMark(EntryRun run, ref LogIndex[]? skipped)
+    private bool TryMarkFailed(EntryRun run, ref SkippedEntry[]? skipped)
+    {
+        for (LogIndex from = run.From; _member.Rules.Failures.Find(from, run.To) is var (id, entry); from = entry.Index.Next)
+        {
+            if (id.Index > _member.Raft.CommitIndex)
+            {
+                return false;
+            }
+
+            skipped = [.. skipped ?? [], entry];
+        }
+
+        return true;
+    }
+
+    private bool TryMark(EntryRun run, ref SkippedEntry[]? skipped)
     {
         foreach ((EntryId id, LogRules decided) in _member.Rules.Unapplied)
         {
@@ -93,7 +165,7 @@ internal sealed class SkippedEntries : Feature
                 }
 
                 _withheld.Add(entry);
-                skipped = [.. skipped ?? [], entry];
+                skipped = [.. skipped ?? [], new(entry, null)];
             }
         }
 

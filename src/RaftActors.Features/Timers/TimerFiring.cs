@@ -1,5 +1,6 @@
 using RaftActors.Features.Commands;
 using RaftActors.Features.Messaging;
+using RaftActors.Features.Skips;
 using RaftActors.Features.Time;
 
 namespace RaftActors.Features.Timers;
@@ -10,6 +11,9 @@ namespace RaftActors.Features.Timers;
 /// </summary>
 internal sealed class TimerFiring : Feature
 {
+    // Each command that throws needs a decision of its own, and clients wait for the whole batch. So batches start small, and double.
+    private const int FirstBatch = 32;
+
     private static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan MinWait = TimeSpan.FromMilliseconds(1);
 
@@ -19,6 +23,7 @@ internal sealed class TimerFiring : Feature
     private TimersChanged _table = new(null, IsFull: false);
     private long? _plannedFor;
     private LogIndex? _appended;
+    private int _batch = FirstBatch;
     private bool _isFiring;
     private bool _isWithholding;
 
@@ -50,6 +55,9 @@ internal sealed class TimerFiring : Feature
             case RoleChanged:
                 // A new leader plans when it has applied the first entry of its term.
                 (_plannedFor, _appended) = (null, null);
+                break;
+            case CommandThrew:
+                _batch = FirstBatch;
                 break;
             case TimersCollected collected:
                 OnCollected(collected);
@@ -107,7 +115,9 @@ internal sealed class TimerFiring : Feature
         _isWithholding = collected.WhyWithheld is not null;
         if (MayFire && collected.Entries.Count > 0 && !_member.Conditions.IsReadOnly && _time.Prepare())
         {
-            _member.Append(this, Stamp(collected.Entries, _time.Now()));
+            List<byte[]> entries = [.. collected.Entries.Take(_batch)];
+            _batch = Math.Max(FirstBatch, 2 * entries.Count);
+            _member.Append(this, Stamp(entries, _time.Now()));
         }
         else
         {

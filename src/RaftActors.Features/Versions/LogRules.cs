@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Collections.Immutable;
+using System.Text;
 
 namespace RaftActors.Features.Versions;
 
@@ -9,13 +10,14 @@ namespace RaftActors.Features.Versions;
 /// <remarks>
 /// Little-endian, extend-only: version 4, format 1, number of skipped entries 4, their indexes 8 each; optionally the length of the
 /// schema 4, and the schema; after those, optionally the finalization: its number 8, the number of its builds 4, their keys 8 each. Release
-/// 0.3.0 ignores what is optional. A snapshot holds these bytes as a section.
+/// 0.3.0 ignores what is optional. After those, only in the log and ignored by 0.4.0: the length of the failure 4, and its UTF-8.
+/// A snapshot holds these bytes as a section.
 /// In the log they are the data of a no-op that is alone in its batch, after four zero bytes (no stream identity) and 0x56.
 /// Releases up to 0.2.0 ignore both.
 /// </remarks>
 /// <param name="Version">The effective state machine version.</param>
 /// <param name="Format">The typed format that every member reads; 0 is that of release 0.2.0.</param>
-/// <param name="Skipped">Entries that an operator has skipped.</param>
+/// <param name="Skipped">Entries that are left out.</param>
 internal sealed record LogRules(int Version, byte Format, ImmutableArray<LogIndex> Skipped)
 {
     public const byte CurrentFormat = 1;
@@ -30,6 +32,12 @@ internal sealed record LogRules(int Version, byte Format, ImmutableArray<LogInde
 
     /// <summary>The latest decision of the cluster that this stream has carried out.</summary>
     public Finalization Finalization { get; init; } = Finalization.None;
+
+    /// <summary>
+    /// What the command of the one skipped entry has thrown; null if an operator has decided. Such decisions may be very many, so they are
+    /// not merged: the rules in force list the entry only until its decision is applied.
+    /// </summary>
+    public string? Failure { get; init; }
 
     public bool IsNone => Version == 0 && Format == 0 && Skipped.IsEmpty && Schema.IsEmpty;
 
@@ -64,7 +72,8 @@ internal sealed record LogRules(int Version, byte Format, ImmutableArray<LogInde
         return length < 0 || length > rest.Length - sizeof(int) ? rules : rules with
         {
             Schema = [.. rest.Slice(sizeof(int), length)],
-            Finalization = DecodeFinalization(rest[(sizeof(int) + length)..]),
+            Finalization = DecodeFinalization(rest[(sizeof(int) + length)..], out rest),
+            Failure = count == 1 ? DecodeFailure(rest) : null,
         };
     }
 
@@ -88,13 +97,27 @@ internal sealed record LogRules(int Version, byte Format, ImmutableArray<LogInde
             BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(HeaderSize + (i * sizeof(long))), Skipped[i].Value);
         }
 
-        byte[] length = new byte[sizeof(int)];
-        BinaryPrimitives.WriteInt32LittleEndian(length, Schema.Length);
-        return Schema.IsEmpty && Finalization.Number == 0 ? bytes : [.. bytes, .. length, .. Schema, .. EncodeFinalization()];
+        byte[] rest = Failure is not null ? [.. EncodeFinalization(), .. WithLength(Encoding.UTF8.GetBytes(Failure))]
+            : Finalization.Number == 0 ? []
+            : EncodeFinalization();
+        return Schema.IsEmpty && rest.Length == 0 ? bytes : [.. bytes, .. WithLength(Schema.AsSpan()), .. rest];
     }
 
-    private static Finalization DecodeFinalization(ReadOnlySpan<byte> bytes)
+    private static byte[] WithLength(ReadOnlySpan<byte> content)
     {
+        byte[] bytes = [0, 0, 0, 0, .. content];
+        BinaryPrimitives.WriteInt32LittleEndian(bytes, content.Length);
+        return bytes;
+    }
+
+    private static string? DecodeFailure(ReadOnlySpan<byte> bytes) =>
+        BinaryPrimitives.TryReadInt32LittleEndian(bytes, out int length) && length > 0 && length <= bytes.Length - sizeof(int)
+            ? Encoding.UTF8.GetString(bytes.Slice(sizeof(int), length))
+            : null;
+
+    private static Finalization DecodeFinalization(ReadOnlySpan<byte> bytes, out ReadOnlySpan<byte> rest)
+    {
+        rest = [];
         int count = bytes.Length < FinalizationSize ? -1 : BinaryPrimitives.ReadInt32LittleEndian(bytes[sizeof(long)..]);
         if (count < 0 || count > (bytes.Length - FinalizationSize) / sizeof(long))
         {
@@ -107,16 +130,12 @@ internal sealed record LogRules(int Version, byte Format, ImmutableArray<LogInde
             builds[i] = BinaryPrimitives.ReadInt64LittleEndian(bytes[(FinalizationSize + (i * sizeof(long)))..]);
         }
 
+        rest = bytes[(FinalizationSize + (count * sizeof(long)))..];
         return new Finalization(BinaryPrimitives.ReadInt64LittleEndian(bytes), [.. builds]);
     }
 
     private byte[] EncodeFinalization()
     {
-        if (Finalization.Number == 0)
-        {
-            return [];
-        }
-
         byte[] bytes = new byte[FinalizationSize + (Finalization.Builds.Length * sizeof(long))];
         BinaryPrimitives.WriteInt64LittleEndian(bytes, Finalization.Number);
         BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(sizeof(long)), Finalization.Builds.Length);

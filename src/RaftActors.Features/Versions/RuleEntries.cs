@@ -1,3 +1,5 @@
+using RaftActors.Features.Skips;
+
 namespace RaftActors.Features.Versions;
 
 /// <summary>
@@ -10,6 +12,9 @@ internal sealed class RuleEntries
     private bool _hasCommands;
     private RaftCore _raft = null!;
 
+    /// <summary>They change no rule, and are in none of the other members.</summary>
+    public FailureDecisions Failures { get; } = new();
+
     /// <summary>What the state machine has applied, or loaded from a snapshot.</summary>
     public LogRules Applied { get; private set; } = LogRules.None;
 
@@ -19,20 +24,32 @@ internal sealed class RuleEntries
     /// <summary>The stream has no commands, no snapshot and no rules yet.</summary>
     public bool IsBlank => !_hasCommands && _raft.Snapshot is null && AtEnd.IsNone;
 
+    /// <summary>A copy of the log that ends here has the decision about each of its commands that is skipped.</summary>
+    public LogIndex DecidedUpTo => Failures.CutAtOrBefore(
+        Unapplied.SelectMany(e => e.Rules.Skipped).Select(entry => entry.Previous).Append(_raft.AppliedIndex).Min());
+
     public bool MayHaveUnapplied => _entries.Count > 0;
 
     /// <summary>Without entries that another leader or a snapshot has replaced.</summary>
     public IEnumerable<(EntryId Id, LogRules Rules)> Unapplied => _entries.Where(e => _raft.TermAt(e.Id.Index) == e.Id.Term);
 
     /// <summary>The journal has been read. Until then, only <see cref="OnAppended"/> may be used.</summary>
-    public void Attach(RaftCore raft) => _raft = raft;
+    public void Attach(RaftCore raft) => Failures.Attach(_raft = raft);
+
+    /// <summary>The log holds a decision to skip this entry, committed or not.</summary>
+    public bool Skips(LogIndex entry) => Failures.Find(entry, entry) is not null || AtEnd.Skipped.Contains(entry);
 
     /// <summary>Returns the rules that the batch adds, if any.</summary>
     public LogRules? OnAppended(EntryBatch batch)
     {
         _hasCommands = _hasCommands || batch.Any(static e => e.Kind == EntryKind.Normal);
         LogRules? rules = LogRules.Of(batch);
-        if (rules is not null)
+        Failures.OnAppended(batch);
+        if (rules is { Failure: not null })
+        {
+            Failures.Add(batch.LastId, new(rules.Skipped[0], rules.Failure));
+        }
+        else if (rules is not null)
         {
             _entries.Add((batch.LastId, rules));
         }

@@ -26,6 +26,12 @@ internal sealed class RulesInForce(AppliedState state)
             return false;
         }
 
+        if (added.Failure is not null)
+        {
+            Value = Value with { Skipped = Value.Skipped.Remove(added.Skipped[0]) };
+            return true;
+        }
+
         RequireSupport(added);
         if (added.Version > Value.Version)
         {
@@ -46,13 +52,14 @@ internal sealed class RulesInForce(AppliedState state)
     }
 
     /// <summary>The entry was withheld from the state machine. The decision comes later in the log, and finds it here.</summary>
-    public void OnSkipped(LogIndex entry)
+    public void OnSkipped(SkippedEntry entry)
     {
-        if (!Value.Skipped.Contains(entry))
+        if (entry.Failure is null && !Value.Skipped.Contains(entry.Index))
         {
-            Value = Value.Merge(LogRules.Skip(entry));
-            SkipLogLines.Skipped(state, entry);
+            SkipLogLines.Skipped(state, entry.Index);
         }
+
+        Value = Value.Merge(LogRules.Skip(entry.Index));
     }
 
     private void RequireSupport(LogRules rules)

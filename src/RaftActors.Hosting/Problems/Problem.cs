@@ -126,7 +126,7 @@ internal sealed record Problem(int Status, string Name, string Title)
         RefusalCode.ReadOnly => new(503, "read-only", "The service is temporarily read-only.") { RetryAfter = Later },
         RefusalCode.SessionExpired or RefusalCode.SessionSerialTooOld => Undecided,
         RefusalCode.SessionResultForgotten => Internal with { Outcome = Applied },
-        RefusalCode.Invalid => Internal,
+        RefusalCode.Invalid or RefusalCode.CommandFailed => Internal,
         _ => Unavailable,
     };
 

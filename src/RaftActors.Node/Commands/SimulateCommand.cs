@@ -27,8 +27,8 @@ internal static class SimulateCommand
         };
         actors.Validators.Add(r => OptionRules.Require(
             r,
-            !r.GetValueOrDefault<bool>() || r.GetResult(faults)?.Tokens is not [{ Value: "features" }],
-            "--faults features runs without --actors."));
+            !r.GetValueOrDefault<bool>() || r.GetResult(faults)?.Tokens is not [{ Value: "features" or "mistakes" }],
+            "--faults features runs without --actors, and so does --faults mistakes."));
         command.SetAction((parsed, cancellationToken) => RunAsync(
             new Request(
                 parsed.GetValue(seed) ?? 1,

@@ -53,13 +53,24 @@ public abstract partial record RaftInput
 
     /// <summary>The state machine has applied everything up to <paramref name="Index"/>.</summary>
     /// <param name="Index">The applied index; never goes back.</param>
-    public sealed record Applied(LogIndex Index) : RaftInput;
+    public sealed record Applied(LogIndex Index) : RaftInput
+    {
+        /// <summary>It cannot go on before a later entry is committed, so its backlog must not keep entries away.</summary>
+        internal bool AwaitsLog { get; init; }
+    }
 
     /// <summary>
     /// Clients that were answered have had time to propose again, so the commit index may now be sent to idle peers. Only for
     /// <see cref="RaftOptions.CommitNoticesAfterApply"/>.
     /// </summary>
-    public sealed record TellCommits : RaftInput;
+    public sealed record TellCommits : RaftInput
+    {
+        /// <summary>The leader's state machine waits for those of its peers, so nothing is kept back from them.</summary>
+        internal bool IsUrgent { get; init; }
+
+        /// <summary>For the rest of the term: the highest commit index to tell a peer whose log ends at an index; null for any.</summary>
+        internal Func<LogIndex, LogIndex?>? Limit { get; init; }
+    }
 
     /// <summary>
     /// A leader steps down at once and becomes a follower of the same term (shutdown, operator). The most up-to-date voter is asked to

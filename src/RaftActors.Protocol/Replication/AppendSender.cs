@@ -216,7 +216,7 @@ internal sealed class AppendSender(RaftState state, SendPolicy policy)
     }
 
     /// <summary>Somebody waits for this peer: it gets what was kept back from it.</summary>
-    private void SendKept(Leadership leadership, PeerProgress peer)
+    public void SendKept(Leadership leadership, PeerProgress peer)
     {
         if (state.Options.SpareAppendsBelow > 0 && peer.State == PeerState.Replicating)
         {
@@ -229,7 +229,8 @@ internal sealed class AppendSender(RaftState state, SendPolicy policy)
     {
         // A heartbeat to a peer that is far behind names no entry: it asks for nothing but an answer.
         EntryId before = previous < state.Log.Base.Index ? EntryId.Zero : state.Log.IdAt(previous);
-        AppendEntries message = new(state.Term, leadership.TakeToken(), before, state.CommitIndex, batches);
+        LogIndex limit = leadership.CommitLimit?.Invoke(batches.Count > 0 ? batches[^1].LastIndex : before.Index) ?? state.CommitIndex;
+        AppendEntries message = new(state.Term, leadership.TakeToken(), before, LogIndex.Min(state.CommitIndex, limit), batches);
         Send(peer, message);
         return message;
     }

@@ -4,13 +4,15 @@ namespace RaftActors.Protocol;
 internal sealed partial class FollowerReplication
 {
     private bool _isBusy;
+    private bool _awaitsLog;
     private (Term Term, ulong Token)? _heldUp;
 
     /// <summary>
     /// The state machine has applied something. A leader that was told to wait is told to go on, without being asked: otherwise it would learn it with the next heartbeat only.
     /// </summary>
-    public void OnApplied()
+    public void OnApplied(bool awaitsLog)
     {
+        _awaitsLog = awaitsLog;
         if (_heldUp is not { } heldUp || IsBusy())
         {
             return;
@@ -29,7 +31,7 @@ internal sealed partial class FollowerReplication
     private bool IsBusy()
     {
         _isBusy = _isBusy ? !_state.IsApplyQueueHalfEmpty : _state.IsApplyQueueFull;
-        return _isBusy;
+        return _isBusy && !_awaitsLog;
     }
 
     /// <summary>While busy, an append counts as a heartbeat: it is answered and tells what is committed, but its entries are not taken.</summary>

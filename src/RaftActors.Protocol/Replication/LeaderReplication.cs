@@ -92,8 +92,9 @@ internal sealed class LeaderReplication
     /// </summary>
     public void OnPropose(RaftInput.Propose proposal)
     {
+        // A no-op may carry the decision that the state machines are waiting for.
         string? reason = null;
-        if ((WhyRefuse(proposal) ?? _pacing.WhyTooFast(out reason)) is { } refusal)
+        if ((WhyRefuse(proposal) ?? (proposal.Entries is [{ Kind: EntryKind.NoOp }] ? null : _pacing.WhyTooFast(out reason))) is { } refusal)
         {
             _state.Emit(new Effect.ProposalRefused(proposal.Ticket, refusal, _state.Leader, reason));
             return;
@@ -327,16 +328,22 @@ internal sealed class LeaderReplication
     }
 
     /// <summary>What is applied is told to idle peers, unless entries that are under way to them have told it already.</summary>
-    public void TellCommits()
+    public void TellCommits(RaftInput.TellCommits tell)
     {
         if (_state.Leadership is not { } leadership)
         {
             return;
         }
 
-        leadership.MayBeTold = LogIndex.Max(leadership.MayBeTold, _state.AppliedIndex);
+        leadership.CommitLimit ??= tell.Limit;
+        leadership.MayBeTold = LogIndex.Max(leadership.MayBeTold, tell.IsUrgent ? _state.CommitIndex : _state.AppliedIndex);
         foreach (PeerProgress peer in leadership.Peers)
         {
+            if (tell.IsUrgent)
+            {
+                Sender.SendKept(leadership, peer);
+            }
+
             Sender.TellCommit(leadership, peer);
         }
     }

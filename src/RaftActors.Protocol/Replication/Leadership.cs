@@ -58,6 +58,9 @@ internal sealed class Leadership
     /// <summary>How much of what is committed idle peers may be told (<see cref="RaftOptions.CommitNoticesAfterApply"/>).</summary>
     public LogIndex MayBeTold { get; set; }
 
+    /// <inheritdoc cref="RaftInput.TellCommits.Limit"/>
+    public Func<LogIndex, LogIndex?>? CommitLimit { get; set; }
+
     /// <summary>What clients wait for.</summary>
     public UncommittedProposals Proposals { get; }
 

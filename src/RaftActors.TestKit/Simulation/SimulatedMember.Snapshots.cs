@@ -62,7 +62,7 @@ public sealed partial class SimulatedMember
 
     private void BeginSnapshot()
     {
-        if (Replica?.Failure is not null)
+        if (Replica is { IsUnsettled: true })
         {
             return;
         }

@@ -22,7 +22,7 @@ public sealed record SimulationProfile
     public static IReadOnlyList<string> Names { get; } =
     [
         "all", "calm", "network", "storage", "time", "crashes", "operators", "sessions", "quorums", "disasters", "losses", "leases",
-        "consensus", "ahead", "strangers", "edits", "unfit", "defaults", "restores", "features",
+        "consensus", "ahead", "strangers", "edits", "unfit", "defaults", "restores", "features", "mistakes",
     ];
 
     /// <summary>Members that vote and apply.</summary>
@@ -78,6 +78,9 @@ public sealed record SimulationProfile
 
     /// <summary>The members run the replicated features too.</summary>
     internal bool Features { get; init; }
+
+    /// <summary>With <see cref="Features"/>: commands throw all the time, on some or all members, and no operator skips them.</summary>
+    internal bool Mistakes { get; init; }
 
     /// <summary>How many decide at first.</summary>
     public QuorumRule Quorum { get; init; } = QuorumRule.Majority;
@@ -279,6 +282,7 @@ public sealed record SimulationProfile
             "strangers" => all with { Strangers = true, OldStarts = 0 },
             "edits" => all with { Edits = true, OldStarts = 0, StartsWithoutFounding = 0 },
             "features" => WithFeatures(all, random.Fork(351)),
+            "mistakes" => WithFeatures(all, random.Fork(351)) with { Mistakes = true },
             "unfit" => all with { Unfitness = true, OldStarts = 0 },
             "defaults" => WithDefaults(all),
             "consensus" => all with { Voters = Math.Max(3, all.Voters), FullConsensus = true },

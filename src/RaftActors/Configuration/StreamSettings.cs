@@ -294,6 +294,10 @@ public sealed record StreamSettings
     [Setting(Min = 0)]
     public TimeSpan StateCheckInterval { get; init; }
 
+    /// <summary><c>stop-on-exception</c>.</summary>
+    [Setting]
+    public bool StopOnException { get; init; }
+
     /// <summary><c>max-snapshot-transfers</c>.</summary>
     [Setting]
     public required int MaxSnapshotTransfers { get; init; }

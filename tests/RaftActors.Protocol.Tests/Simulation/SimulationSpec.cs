@@ -42,6 +42,7 @@ public sealed class SimulationSpec(ITestOutputHelper output)
     [InlineData("defaults")]
     [InlineData("restores")]
     [InlineData("features")]
+    [InlineData("mistakes")]
     public void A_cluster_keeps_its_promises_in_every_kind_of_bad_world(string faults) =>
         Run((ulong)TestSeed.Or(1), (ulong)TestSeed.CountOr(40), faults);
 
@@ -58,6 +59,7 @@ public sealed class SimulationSpec(ITestOutputHelper output)
     [InlineData(468, "features")]
     [InlineData(1184, "features")]
     [InlineData(7627, "features")]
+    [InlineData(152, "mistakes")]
     public void Seeds_that_failed_stay_good(ulong seed, string faults) => Run(seed, 1, faults);
 
     [Fact]
@@ -77,6 +79,12 @@ public sealed class SimulationSpec(ITestOutputHelper output)
                 "timers", "Obsolete", "KeyInUse", "Overloaded", "holds", "dropped events", "divergences", "rebuilds Done", "skips Done",
             });
     }
+
+    [Fact]
+    public void Runs_with_mistakes_reach_every_outcome() => Assert.Subset(
+        Enumerable.Range(1, 20)
+            .SelectMany(seed => Simulator.Run(SimulationSchedule.Of((ulong)seed, "mistakes")).Cluster.Features!.Seen.Keys).ToHashSet(),
+        new HashSet<string> { "resumed", "stopped: another member has applied it", "stopped: it may have been acknowledged" });
 
     [Fact]
     public void Sessions_are_used_in_earnest()

@@ -14,7 +14,7 @@ public sealed partial class StoreRepairSpec
     [Fact]
     public async Task Skip_must_undo_the_poison_and_keep_the_commands_of_its_batch()
     {
-        await using ShopCluster cluster = await ShopCluster.StartedAsync<Shop>(1);
+        await using ShopCluster cluster = await ShopCluster.StartedAsync<Shop>(1, "stop-on-exception = on");
         await cluster.SellAsync(1, 1);
         Propose(cluster, 1, new Sell(10), new Sell(100), new Sell(1000), new Poison());
         LogIndex entry = await FailedEntryAsync(cluster);
@@ -34,7 +34,7 @@ public sealed partial class StoreRepairSpec
     [Trait("Tier", "Full")]
     public async Task Skip_of_all_must_keep_nothing_of_its_trial()
     {
-        await using ShopCluster cluster = await ShopCluster.StartedAsync<Shop>(3);
+        await using ShopCluster cluster = await ShopCluster.StartedAsync<Shop>(3, "stop-on-exception = on");
         (int leader, int follower, int other) = await cluster.RolesAsync();
 
         // All are in the log before any is applied.

@@ -6,6 +6,8 @@ namespace RaftActors.TestKit.Tests.Replicas;
 /// <summary>Steps that the tests of this folder share.</summary>
 internal static class Clusters
 {
+    public const string StopOnException = "stop-on-exception = on";
+
     public static readonly NodeId One = new(1);
     public static readonly NodeId Two = new(2);
     public static readonly NodeId Three = new(3);

@@ -14,7 +14,7 @@ public sealed class SkipAllSpec
     [InlineData(true)]
     public void Failing_timers_must_go_and_healthy_ones_fire_once_whenever_they_became_due(bool restarts)
     {
-        using LocalCluster cluster = Open(1);
+        using LocalCluster cluster = Open(1, StopOnException);
         for (int i = 0; i < 5; i++)
         {
             cluster.Do(new Remind($"bad {i}", new Write("poison"), Seconds(2 + i)));
@@ -43,7 +43,7 @@ public sealed class SkipAllSpec
     [Fact]
     public void Thousands_of_timers_must_take_one_decision()
     {
-        using LocalCluster cluster = Open(2, members: 1);
+        using LocalCluster cluster = Open(2, StopOnException, members: 1);
         NodeId leader = cluster.Serving();
         for (int i = 0; i < 2500; i++)
         {
@@ -66,7 +66,7 @@ public sealed class SkipAllSpec
     public void Commands_in_the_log_must_be_skipped_by_fixed_code_too_unless_a_member_has_applied_them()
     {
         HashSet<NodeId> repaired = [];
-        using LocalCluster cluster = Start(3, id => new SavedLedger { IgnoresZero = repaired.Contains(id) });
+        using LocalCluster cluster = Start(3, id => new SavedLedger { IgnoresZero = repaired.Contains(id) }, StopOnException);
         cluster.Send(new Deposit(100));
         NodeId leader = cluster.Serving();
         LogIndex entry = cluster.Status(leader).LastEntry.Index.Next;
@@ -93,7 +93,7 @@ public sealed class SkipAllSpec
     [Fact]
     public void Local_cluster_must_find_the_leader_again_after_a_skip()
     {
-        using LocalCluster cluster = Start(4, _ => new SavedLedger());
+        using LocalCluster cluster = Start(4, _ => new SavedLedger(), StopOnException);
         cluster.Send(new Deposit(100));
         LogIndex entry = cluster.Status(cluster.Serving()).LastEntry.Index.Next;
         cluster.BeginPropose(cluster.Serving(), new Divide(0));

@@ -47,7 +47,7 @@ public sealed class SkipSpec
     [Fact]
     public void Member_that_gets_a_snapshot_instead_of_the_decision_must_continue_too()
     {
-        using LocalCluster cluster = Start(12, _ => new SavedLedger(), "snapshot-reserved-entries = 0, snapshot-reserved-bytes = 0");
+        using LocalCluster cluster = Start(12, _ => new SavedLedger(), $"{Tables.Diaries.NoReserve}, {StopOnException}");
         cluster.Send(new Deposit(100));
         LogIndex entry = Poison(cluster, new Divide(0), new Deposit(5));
         NodeId leader = cluster.UntilAny(s => s.Role == Role.Leader).Node;
@@ -137,7 +137,7 @@ public sealed class SkipSpec
 
     private LocalCluster Filled(ulong seed)
     {
-        LocalCluster cluster = Start(seed, id => new SavedLedger { IgnoresZero = _fixed.Contains(id) });
+        LocalCluster cluster = Start(seed, id => new SavedLedger { IgnoresZero = _fixed.Contains(id) }, StopOnException);
         cluster.Send(new Deposit(100));
         cluster.AssertBalance(100);
         return cluster;

@@ -174,7 +174,7 @@ public sealed class EventSpec
     [Fact]
     public async Task Waiter_must_end_when_it_is_cancelled_and_when_the_state_machine_fails()
     {
-        using LocalCluster cluster = Start(7, _ => new Bell(), members: 1);
+        using LocalCluster cluster = Start(7, _ => new Bell(), StopOnException, members: 1);
         RaftStream<IBellCommand> bell = cluster.Typed<IBellCommand>(cluster.Serving());
         using CancellationTokenSource cancellation = new();
         Task cancelled = bell.WaitForAsync(new Rings(), _ => false, cancellation.Token);

@@ -144,7 +144,7 @@ public sealed class IdempotencySpec
     [Fact]
     public void Repetition_of_a_skipped_command_must_be_rejected_and_stop_nobody()
     {
-        using LocalCluster cluster = Open(7);
+        using LocalCluster cluster = Open(7, StopOnException);
         cluster.Do(new Write("first"));
         NodeId leader = cluster.Serving();
         LogIndex entry = cluster.Status(leader).LastEntry.Index.Next;

@@ -54,7 +54,7 @@ public sealed class SubscriptionSpec
     [Fact]
     public async Task Subscription_must_continue_over_failovers_and_a_skipped_entry()
     {
-        using LocalCluster cluster = Open(2);
+        using LocalCluster cluster = Open(2, StopOnException);
         NodeId reader = cluster.Follower();
         Task<List<AppliedCommand<IDiaryCommand>>> taken = TakeAsync(cluster, reader, default, 3);
         cluster.Do(new Write("a"));

@@ -229,7 +229,7 @@ public sealed class TimerSpec
     [Fact]
     public void Skipped_timer_must_not_fire_again()
     {
-        using LocalCluster cluster = Open(10);
+        using LocalCluster cluster = Open(10, StopOnException);
         cluster.Remind("poison", 2);
         cluster.Remind("next", 2);
         LogIndex entry = cluster.Status(cluster.Serving()).LastEntry.Index.Next;

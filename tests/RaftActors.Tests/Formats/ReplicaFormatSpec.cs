@@ -22,6 +22,7 @@ public sealed class ReplicaFormatSpec
     private const string N2 = "0200000000000000";
     private const string N3 = "0300000000000000";
     private const string N7 = "0700000000000000";
+    private const string Minus7 = "F9FFFFFFFFFFFFFF";
     private const string FrozenRules = "02000000" + "01" + "01000000" + N7;
 
     private static readonly LogIndex Seven = new(7);
@@ -34,6 +35,9 @@ public sealed class ReplicaFormatSpec
         (new VersionReport(3, 2, 1) { SchemaHash = 7 }, "0204" + N3 + N2 + N1 + N7),
         (new SkipPoll(3, Seven), "0302" + N3 + N7),
         (new SkipReport(3, true, "a"), "0402" + N3 + N1 + "61"),
+        (new OutcomePoll(Seven), "0302" + Minus7 + N7),
+        (new OutcomeReport(Seven, EntryOutcome.Failed, [2, 3]), "0405" + Minus7 + "0000000000000000" + N1 + N2 + N3),
+        (new FailureVerdict(Seven, Undecided.AppliedElsewhere), "1002" + N7 + N2),
         (new HashPoll(Seven), "0501" + N7),
         (new HashReport(Seven, ulong.MaxValue, 2, TimeSpan.FromTicks(3)), "0604" + N7 + "FFFFFFFFFFFFFFFF" + N2 + N3),
         (new HashVerdict(Seven, 2, Agreement.Diverged, "a"), "0703" + N7 + N2 + "0D00000000000000" + "61"),
@@ -106,6 +110,17 @@ public sealed class ReplicaFormatSpec
             Assert.Equal(frozen, BodyOf(read));
             Assert.All(Enumerable.Range(0, body.Length), cut => Assert.False(ReplicaBody.TryDecode(body.AsMemory(0, cut), out _)));
         }
+    }
+
+    [Fact]
+    public void Decision_about_a_failed_command_must_stay_as_frozen_and_begin_like_an_operators()
+    {
+        string ofOperator = Convert.ToHexString(LogRules.Skip(Seven).Encode());
+        string frozen = ofOperator + "00000000" + "000000000000000000000000" + "01000000" + "61";
+
+        Assert.Equal(frozen, Convert.ToHexString((LogRules.Skip(Seven) with { Failure = "a" }).Encode()));
+        LogRules read = LogRules.Decode(Convert.FromHexString(frozen))!;
+        Assert.Equal((Seven, "a"), (read.Skipped.Single(), read.Failure));
     }
 
     [Theory]

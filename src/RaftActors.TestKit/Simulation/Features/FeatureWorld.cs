@@ -43,6 +43,11 @@ internal sealed class FeatureWorld(CoreCluster cluster)
     /// <summary>A fix is deployed: no command fails on a member that starts from now on.</summary>
     public bool IsFixed { get; set; }
 
+    /// <summary>A bad build is deployed: on a member that starts from now on, every command that can throw does.</summary>
+    public bool IsBroken { get; set; }
+
+    public FailureChecks Failures { get; } = new(cluster);
+
     /// <summary>How often each noteworthy thing has happened, so that tests can tell that runs reach it.</summary>
     public SortedDictionary<string, int> Seen { get; } = new(StringComparer.Ordinal);
 

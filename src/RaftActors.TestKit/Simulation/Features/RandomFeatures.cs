@@ -35,6 +35,7 @@ internal sealed class RandomFeatures(CoreCluster cluster, SimulationSchedule sch
     public void Begin()
     {
         (_trouble, _deploys) = (_random.Pick(Enum.GetValues<Trouble>()), _random.Chance(0.5));
+        _trouble = cluster.Profile.Mistakes ? Trouble.None : _trouble;
         SimulatedMember victim = _random.Pick(cluster.Members);
 
         // A single voter is its own majority, so time follows its date.
@@ -73,6 +74,14 @@ internal sealed class RandomFeatures(CoreCluster cluster, SimulationSchedule sch
         if (choice == 0 && leader is not null)
         {
             Hold(leader, $"reader {add.Value}");
+            return;
+        }
+
+        if (cluster.Profile.Mistakes && _random.Chance(0.15))
+        {
+            // Mostly a plain bug. Otherwise it passes everywhere until a bad build comes, or only on some members.
+            byte passesOn = _random.Pick<byte>([0, 0, 0, 0, 0, byte.MaxValue, byte.MaxValue, (byte)_random.Below(256)]);
+            leader?.Propose((add with { Operation = SimulatedOperation.Throw, Argument = passesOn }).Encode());
             return;
         }
 
@@ -125,6 +134,7 @@ internal sealed class RandomFeatures(CoreCluster cluster, SimulationSchedule sch
     private void CauseTrouble()
     {
         SimulatedMember victim = (_random.Chance(0.5) ? cluster.Leader : null) ?? _random.Pick(cluster.Members);
+        world.IsBroken = cluster.Profile.Mistakes && _random.Chance(0.5);
         if (_trouble == Trouble.Corruption)
         {
             victim.Replica?.Application.Corrupt();
@@ -154,7 +164,7 @@ internal sealed class RandomFeatures(CoreCluster cluster, SimulationSchedule sch
             Repair(member, failed.From);
         }
         else if (replica.Failure is not null || replica.IsDisputed
-            || (IsHostile && _trouble < Trouble.FailsEverywhere && _random.Chance(0.3)))
+            || (IsHostile && _trouble < Trouble.FailsEverywhere && !cluster.Profile.Mistakes && _random.Chance(0.3)))
         {
             replica.Ask(new RebuildRequest(), answer => world.Count($"rebuilds {answer.Outcome}"));
         }
@@ -162,12 +172,12 @@ internal sealed class RandomFeatures(CoreCluster cluster, SimulationSchedule sch
 
     private void Repair(SimulatedMember stopped, LogIndex entry)
     {
-        if (_trouble == Trouble.FailsOnAllButOne && !IsHostile)
+        if ((_trouble == Trouble.FailsOnAllButOne || cluster.Profile.Mistakes) && !IsHostile)
         {
             world.IsFixed = true;
             stopped.Restart();
         }
-        else
+        else if (!cluster.Profile.Mistakes)
         {
             Leader?.Ask(_random.Chance(0.5) ? new SkipRequest(entry, isConfirmed: true) : new SkipRequest(entry, _confirmation), answer =>
             {

@@ -19,15 +19,20 @@ internal sealed class SimulatedApplication : IMachine
 {
     private readonly FeatureWorld _world;
     private readonly NodeId _self;
+    private readonly RaftCore _raft;
     private readonly bool _isFixed;
+    private readonly bool _isBroken;
     private readonly StreamTables _tables = new();
     private readonly SortedDictionary<string, (ulong Value, long Due)> _timers = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, long> _keys = new(StringComparer.Ordinal);
+    private readonly List<LogIndex> _unacknowledged = [];
+    private EntryRun? _paused;
     private ulong _sum;
 
-    public SimulatedApplication(FeatureWorld world, NodeId self)
+    public SimulatedApplication(FeatureWorld world, RaftCore raft)
     {
-        (_world, _self, _isFixed) = (world, self, world.IsFixed);
+        NodeId self = raft.Options.Self;
+        (_world, _raft, _self, _isFixed, _isBroken) = (world, raft, self, world.IsFixed, world.IsBroken);
         MachineTraits traits = new()
         {
             Version = world.Upgraded.Contains(self) ? 2 : 1,
@@ -50,6 +55,11 @@ internal sealed class SimulatedApplication : IMachine
 
     public LogIndex AppliedIndex { get; private set; }
 
+    public bool IsPaused => _paused is not null;
+
+    /// <summary>The terms that this member has led since its start, and whose clients it answers.</summary>
+    public HashSet<Term> Led { get; } = [];
+
     public bool HasTimers => _timers.Count > 0;
 
     public ulong Digest => _sum + _tables.Digest;
@@ -57,24 +67,54 @@ internal sealed class SimulatedApplication : IMachine
     /// <summary>A bit flips in memory.</summary>
     public void Corrupt() => _sum ^= 1;
 
-    public void Apply(EntryRun run, LogIndex[]? skipped)
+    public void Apply(EntryRun run, SkippedEntry[]? skipped)
     {
-        foreach (LogEntry entry in run.Batch.Where(entry => run.Contains(entry.Id.Index)))
+        foreach (LogEntry entry in run.Batch.Where(entry => run.Contains(entry.Id.Index) && entry.Id.Index > AppliedIndex))
         {
             LogIndex index = entry.Id.Index;
-            if (HasFailed || (entry.Kind == EntryKind.NoOp && !State.Rules.TryApply(run.Batch)))
+            if (HasFailed || IsPaused || (entry.Kind == EntryKind.NoOp && !State.Rules.TryApply(run.Batch)))
             {
                 return;
             }
 
-            if (!TryApply(entry, isSkipped: skipped?.Contains(index) == true))
+            if (!TryApply(entry, isSkipped: skipped?.Any(other => other.Index == index) == true))
             {
-                Stopped = new ApplyStopped($"applying entry {index} failed", new EntryRun(run.Batch, index, index));
+                _paused = new EntryRun(run.Batch, index, index);
+                if (SimulatedCommand.Decode(CommandEnvelope.Read(entry.Data).Command.Span).Operation == SimulatedOperation.Throw)
+                {
+                    State.Post(new CommandThrew(index, "it threw"));
+                }
+                else
+                {
+                    EndPause(isSkipped: false, "it stops on exceptions");
+                }
+
                 return;
+            }
+
+            if (Led.Contains(entry.Id.Term))
+            {
+                _unacknowledged.ForEach(_world.Failures.OnAcknowledged);
+                _unacknowledged.Clear();
             }
 
             AppliedIndex = index;
             State.OnApplied();
+        }
+    }
+
+    public void EndPause(bool isSkipped, string reason)
+    {
+        (EntryRun entry, _paused) = (_paused!.Value, null);
+        _world.Count(isSkipped ? "resumed" : $"stopped: {reason}");
+        if (isSkipped)
+        {
+            LeaveOut(AppliedIndex = entry.From);
+            State.OnApplied();
+        }
+        else
+        {
+            Stopped = new ApplyStopped($"applying entry {entry.From} failed", entry);
         }
     }
 
@@ -133,6 +173,7 @@ internal sealed class SimulatedApplication : IMachine
         List<SnapshotSection> sections = [];
         _timers.Clear();
         _keys.Clear();
+        _unacknowledged.Clear();
         State.Rules.Restore(LogRules.Decode(from.ReadBlock())!, snapshot);
         ReadAll(from, () => sections.Add(new(from.ReadByte(), from.ReadBlock())));
         ReadAll(from, () => _timers.Add(from.ReadString(), (from.ReadUInt64(), from.ReadInt64())));
@@ -182,6 +223,11 @@ internal sealed class SimulatedApplication : IMachine
             return TryPass(entry.Id.Index, command, isSkipped);
         }
 
+        if (command.Operation == SimulatedOperation.Throw)
+        {
+            return TrySurvive(entry.Id.Index, command, isSkipped);
+        }
+
         if (envelope.Kind == EnvelopeKind.Idempotent)
         {
             bool isInUse = _keys.TryGetValue(envelope.Key, out long usedAt) && usedAt > _tables.Time - envelope.Number;
@@ -206,7 +252,7 @@ internal sealed class SimulatedApplication : IMachine
     {
         if (isSkipped)
         {
-            State.Rules.OnSkipped(index);
+            State.Rules.OnSkipped(new(index, null));
         }
         else if (!_isFixed && command.Argument != _self.Value)
         {
@@ -215,6 +261,28 @@ internal sealed class SimulatedApplication : IMachine
 
         _world.OnPassed(_self, index, isSkipped);
         return true;
+    }
+
+    private bool TrySurvive(LogIndex index, SimulatedCommand command, bool isSkipped)
+    {
+        bool passes = _isFixed || (!_isBroken && (command.Argument & (1 << (int)_self.Value)) != 0);
+        if (isSkipped)
+        {
+            LeaveOut(index);
+        }
+        else if (passes)
+        {
+            _unacknowledged.Add(index);
+            _sum = (_sum * 31) + command.Value;
+        }
+
+        return isSkipped || passes;
+    }
+
+    private void LeaveOut(LogIndex index)
+    {
+        _world.Failures.OnSkipped(_raft, index);
+        State.Rules.OnSkipped(new(index, "it threw"));
     }
 
     private void ChangeTimers(in LogEntry entry, SimulatedCommand command)

@@ -6,7 +6,7 @@ namespace RaftActors.TestKit.Simulation.Features;
 /// <param name="Operation">What it does.</param>
 /// <param name="Value">What it adds to the state.</param>
 /// <param name="Timer">The number of a timer.</param>
-/// <param name="Argument">A timer's delay in milliseconds, or the one member on which a failing command succeeds.</param>
+/// <param name="Argument">A timer's delay in milliseconds, or where a failing command succeeds.</param>
 internal readonly record struct SimulatedCommand(SimulatedOperation Operation, ulong Value, byte Timer = 0, byte Argument = 0)
 {
     public string TimerKey => $"timer {Timer}";
@@ -29,5 +29,10 @@ internal enum SimulatedOperation : byte
     Schedule,
     Cancel,
     Fire,
+
+    /// <summary>Stops the state machine.</summary>
     Fail,
+
+    /// <summary>Pauses the state machine, except on the members whose bits are set in the argument.</summary>
+    Throw,
 }

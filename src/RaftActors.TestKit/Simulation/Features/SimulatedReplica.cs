@@ -6,6 +6,7 @@ using RaftActors.Features.Machines;
 using RaftActors.Features.Messaging;
 using RaftActors.Features.Readers;
 using RaftActors.Features.Rebuilds;
+using RaftActors.Features.Skips;
 using RaftActors.Features.Versions;
 
 namespace RaftActors.TestKit.Simulation.Features;
@@ -22,6 +23,8 @@ internal sealed class SimulatedReplica : IKnownBuilds, INodeSurvey
     private readonly Finalizer _finalizer;
     private readonly Dictionary<FeatureRequest, Action<FeatureAnswer>> _requests = [];
     private readonly Dictionary<NodeId, int> _seenRuns = [];
+    private readonly List<(EntryRun Run, SkippedEntry[]? Skipped)> _admitted = [];
+    private readonly Queue<MachineRequest> _deferred = new();
     private (Role, Term, NodeId)? _role;
     private LogIndex _recorded;
     private LogIndex _ownSnapshot;
@@ -32,7 +35,7 @@ internal sealed class SimulatedReplica : IKnownBuilds, INodeSurvey
     public SimulatedReplica(SimulatedMember host, FeatureWorld world, RaftCore raft)
     {
         (_host, _world, _recorded) = (host, world, raft.Snapshot?.Last.Index ?? default);
-        Application = new SimulatedApplication(world, host.Id);
+        Application = new SimulatedApplication(world, raft);
         RuleEntries rules = new();
         MachineTraits traits = Application.State.Traits;
         _member = new FeatureContext(raft, FeatureWorld.Options, traits, new OwnBuild(traits, this), rules, Conditions);
@@ -49,6 +52,9 @@ internal sealed class SimulatedReplica : IKnownBuilds, INodeSurvey
     public Finalization Latest { get => field.Latest(_member.Rules.Applied.Finalization); private set; } = Finalization.None;
 
     public string? Failure => _member.Failure;
+
+    /// <summary>The state is not fit for a snapshot: it has failed, or is in the middle of a batch.</summary>
+    public bool IsUnsettled => Failure is not null || _admitted.Count > 0;
 
     public bool IsDisputed { get; private set; }
 
@@ -97,6 +103,11 @@ internal sealed class SimulatedReplica : IKnownBuilds, INodeSurvey
     {
         if (IsAlive)
         {
+            if (input is ReplicaEnvelope envelope)
+            {
+                _world.Failures.OnReceived(Raft, envelope);
+            }
+
             _core.Step(Conditions, input);
             RunEffects();
         }
@@ -105,6 +116,7 @@ internal sealed class SimulatedReplica : IKnownBuilds, INodeSurvey
     /// <summary>Within a step of the Raft core. The features' effects wait until it has ended.</summary>
     public void OnEffect(Effect effect)
     {
+        _world.Failures.OnEffect(Raft, effect);
         if (effect is Effect.Persist { Event: EntriesAppended appended })
         {
             _core.Step(Conditions, new EntriesLogged(appended.Batch));
@@ -113,6 +125,7 @@ internal sealed class SimulatedReplica : IKnownBuilds, INodeSurvey
         {
             _role = (change.Role, change.Term, change.Leader);
             _seenRuns.Clear();
+            Application.Led.UnionWith(change.Role == Role.Leader ? [change.Term] : []);
             _core.Step(Conditions, new RoleChanged());
         }
     }
@@ -129,6 +142,11 @@ internal sealed class SimulatedReplica : IKnownBuilds, INodeSurvey
         else if (input is RaftInput.Applied)
         {
             Step(EntriesApplied.Instance);
+        }
+
+        if (_core.AwaitsCommit)
+        {
+            Step(new CommitAdvanced());
         }
 
         if (_awaitedDecision != Versions.AwaitsDecision && (_awaitedDecision = !_awaitedDecision))
@@ -151,7 +169,8 @@ internal sealed class SimulatedReplica : IKnownBuilds, INodeSurvey
     {
         CommandAdmission admission = _core.Admission;
         bool isTaken = _member.Leads && Failure is null && admission.Begin(Conditions, _ => _host.Clock) == Intake.Pass
-            && !admission.AwaitsTime(EntryKind.Normal, command) && admission.WhyNot(command, out _) is null;
+            && !admission.AwaitsTime(EntryKind.Normal, command) && !admission.AwaitsOutcome(command)
+            && admission.WhyNot(command, out _) is null;
         EntryId? entry = isTaken ? Append([admission.Stamp(new ProposedEntry(EntryKind.Normal, command))]) : null;
         RunEffects();
         return entry;
@@ -173,19 +192,25 @@ internal sealed class SimulatedReplica : IKnownBuilds, INodeSurvey
     /// <summary>Applies committed entries as far as it can. False if they have to wait.</summary>
     public bool TryApply(IReadOnlyList<EntryBatch> batches, LogIndex first, LogIndex last)
     {
-        List<(EntryRun Run, LogIndex[]? Skipped)> admitted = [];
-        foreach (EntryBatch batch in batches)
+        foreach (EntryBatch batch in batches.Skip(_admitted.Count))
         {
             EntryRun run = new(batch, LogIndex.Max(first, batch.FirstIndex), LogIndex.Min(last, batch.LastIndex));
-            if (!_core.MayApply(run, out LogIndex[]? skipped))
+            if (!_core.MayApply(run, out SkippedEntry[]? skipped))
             {
-                return false;
+                break;
             }
 
-            admitted.Add((run, skipped));
+            _admitted.Add((run, skipped));
         }
 
-        admitted.ForEach(next => Application.Apply(next.Run, next.Skipped));
+        _admitted.ForEach(next => Application.Apply(next.Run, next.Skipped));
+        if (Application.IsPaused || (_admitted.Count < batches.Count && !Application.HasFailed))
+        {
+            Report();
+            return false;
+        }
+
+        _admitted.Clear();
         return true;
     }
 
@@ -285,13 +310,11 @@ internal sealed class SimulatedReplica : IKnownBuilds, INodeSurvey
             case FeatureEffect.StepRaft step:
                 _host.Take(step.Input);
                 break;
+            case FeatureEffect.AskMachine { Request: EndPause end }:
+                _host.Later(TimeSpan.Zero, () => RunOnMachine(end));
+                break;
             case FeatureEffect.AskMachine ask:
-                _host.AfterQueuedEntries(() =>
-                {
-                    ask.Request.Run(Application.State);
-                    Report();
-                    ReportFailure();
-                });
+                _host.AfterQueuedEntries(() => RunOnMachine(ask.Request));
                 break;
             case FeatureEffect.Post post:
                 Later(TimeSpan.Zero, post.Input);
@@ -313,6 +336,23 @@ internal sealed class SimulatedReplica : IKnownBuilds, INodeSurvey
             default:
                 RunSpecial(effect);
                 break;
+        }
+    }
+
+    private void RunOnMachine(MachineRequest request)
+    {
+        if (Application.IsPaused && request is not EndPause)
+        {
+            _deferred.Enqueue(request);
+            return;
+        }
+
+        request.Run(Application.State);
+        Report();
+        ReportFailure();
+        if (_deferred.TryDequeue(out MachineRequest? next))
+        {
+            RunOnMachine(next);
         }
     }
 

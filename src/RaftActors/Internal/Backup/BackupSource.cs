@@ -199,11 +199,11 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
     private async Task<Contents> FindAsync(
         RaftStream stream, Lazy<SnapshotStorage> storage, LogIndex needed, CancellationToken cancellation)
     {
-        StreamStatus status = await StatusAsync(stream, s => s.CommitIndex >= needed, cancellation).ConfigureAwait(false);
+        StreamStatus status = await StatusAsync(stream, s => s.DecidedIndex >= needed, cancellation).ConfigureAwait(false);
         LogIndex snapshot = status.SnapshotIndex;
 
-        // Up to the commit index, not the read index: the decision to skip an entry comes after that entry.
-        LogIndex last = snapshot >= needed ? snapshot : status.CommitIndex;
+        // Not just up to the read index: the decision to skip an entry comes after that entry.
+        LogIndex last = snapshot >= needed ? snapshot : status.DecidedIndex;
         await StatusAsync(stream, s => s.DurableIndex >= last, cancellation).ConfigureAwait(false);
         return new Contents(
             status,

@@ -1,4 +1,5 @@
 using RaftActors.Features;
+using RaftActors.Features.Skips;
 
 namespace RaftActors.Internal.Clients;
 
@@ -9,8 +10,8 @@ namespace RaftActors.Internal.Clients;
 /// <param name="Waiters">One per entry of the batch, from its first index on; null when nobody waits here.</param>
 internal sealed record ApplyRun(EntryBatch Batch, LogIndex From, LogIndex To, PendingProposal[]? Waiters)
 {
-    /// <summary>Entries that an operator has skipped; nearly always null.</summary>
-    public LogIndex[]? Skipped { get; init; }
+    /// <summary>Entries that are left out; nearly always null.</summary>
+    public SkippedEntry[]? Skipped { get; init; }
 
     public int Entries => (int)(To - From) + 1;
 

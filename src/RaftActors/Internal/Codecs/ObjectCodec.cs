@@ -39,6 +39,8 @@ internal sealed class ObjectCodec(ExtendedActorSystem system)
 
     public static bool IsRejection(ReadOnlySpan<byte> reply) => reply is [Rejection, ..];
 
+    public static bool IsCommandFailure(ReadOnlySpan<byte> reply) => reply is [Refusal, (byte)RefusalCode.CommandFailed, ..];
+
     public static CommandRejectedException DecodeRejection(ReadOnlySpan<byte> reply)
     {
         CommandRejectedException rejection = new(Encoding.UTF8.GetString(reply[1..]));

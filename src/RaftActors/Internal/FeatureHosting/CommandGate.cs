@@ -42,7 +42,8 @@ internal sealed class CommandGate(INode node, FeatureHost features, MachineView 
     }
 
     /// <summary>On the leader: true if the proposal has to stay queued for a moment.</summary>
-    public bool Holds(PendingProposal proposal) => IsHolding = features.Admission.AwaitsTime(proposal.Kind, proposal.Data.Span);
+    public bool Holds(PendingProposal proposal) =>
+        IsHolding = features.Admission.AwaitsTime(proposal.Kind, proposal.Data.Span) || features.Admission.AwaitsOutcome(proposal.Data);
 
     /// <summary>The entry as the log gets it.</summary>
     public ProposedEntry Stamp(ProposedEntry entry) => features.Admission.Stamp(entry);
@@ -60,7 +61,10 @@ internal sealed class CommandGate(INode node, FeatureHost features, MachineView 
             return new ProposalRefused(refusal.AwaitsFinalization ? RefusalCode.VersionNotEffective : RefusalCode.Invalid, refusal.Reason);
         }
 
-        return typed.WhyUnhandled(command) is { } why ? new ProposalRefused(RefusalCode.Invalid, why) : Forms.ToFinalized(proposal);
+        return typed.WhyUnhandled(command) is { } why ? new ProposalRefused(RefusalCode.Invalid, why)
+            : Forms.ToFinalized(proposal) is { } unreadable ? unreadable
+            : features.Admission.WhyNotAgain(proposal.Data) is { } failure ? new ProposalRefused(RefusalCode.CommandFailed, failure)
+            : null;
     }
 
     private void Convert(OpenProposals open)

@@ -5,6 +5,7 @@ using RaftActors.Features.Comparison;
 using RaftActors.Features.Deployments;
 using RaftActors.Features.Readers;
 using RaftActors.Features.Rebuilds;
+using RaftActors.Features.Skips;
 using RaftActors.Features.Versions;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
@@ -24,6 +25,7 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
     private readonly List<IFeatureInput> _beforeStart = [];
     private FeatureCore? _core;
     private BuildPublisher? _publisher;
+    private LogIndex _committed;
     private bool _isRunningEffects;
 
     /// <summary>Why the node has to restart with a new state machine; null when it need not.</summary>
@@ -111,6 +113,12 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
             Step(new RequestEnded(ended.Request));
         }
 
+        if (Core.AwaitsCommit && _committed != node.Core.CommitIndex)
+        {
+            _committed = node.Core.CommitIndex;
+            Core.Step(Conditions, new CommitAdvanced());
+        }
+
         RunEffects();
         if (_publisher!.Review() is { } news)
         {
@@ -119,10 +127,13 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
     }
 
     public ApplyRun? Admit(ApplyRun run) =>
-        !Core.MayApply(run.ToEntryRun(), out LogIndex[]? skipped) ? null : skipped is null ? run : run with { Skipped = skipped };
+        !Core.MayApply(run.ToEntryRun(), out SkippedEntry[]? skipped) ? null : skipped is null ? run : run with { Skipped = skipped };
 
-    public StreamStatus Complete(StreamStatus status) =>
-        _publisher!.Complete(status) with { VerifiedIndex = Core.Get<OwnVerdicts>().Verified };
+    public StreamStatus Complete(StreamStatus status) => _publisher!.Complete(status) with
+    {
+        VerifiedIndex = Core.Get<OwnVerdicts>().Verified,
+        DecidedIndex = machine.Traits.IsTyped ? _rules.DecidedUpTo : node.Core.CommitIndex,
+    };
 
     // An effect may lead to further inputs. Their effects queue up after those that are still waiting.
     private void RunEffects()

@@ -84,7 +84,8 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         LocalBuilds builds = LocalBuilds.Of(Context.System);
         FeaturePorts ports = new(Self, stateMachine, _children.Snapshots, channels, applying, _health, snapshots, held, builds, storage);
         _features = new FeatureHost(this, environment, machine, ports);
-        _storage = new NodeStorage(this, _children, writes, journalReads, snapshots, _features);
+        ReplaySource replay = new(this, stateMachine, journalReads, storage);
+        _storage = new NodeStorage(this, _children, writes, journalReads, snapshots, _features, replay);
 
         _sessionTime = new SessionTime(this);
         CommandGate gate = new(this, _features, machine);

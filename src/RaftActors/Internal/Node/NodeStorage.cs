@@ -7,12 +7,19 @@ using RaftActors.Internal.FeatureHosting;
 using RaftActors.Internal.Journaling;
 using RaftActors.Internal.Log;
 using RaftActors.Internal.Snapshots;
+using RaftActors.Internal.StateMachine;
 
 namespace RaftActors.Internal.Node;
 
 /// <summary>Carries out what the core wants from the journal and the snapshot store, and gives it their answers.</summary>
 internal sealed class NodeStorage(
-    INode node, NodeChildren children, JournalWrites writes, JournalReads reads, SnapshotSchedule snapshots, FeatureHost features)
+    INode node,
+    NodeChildren children,
+    JournalWrites writes,
+    JournalReads reads,
+    SnapshotSchedule snapshots,
+    FeatureHost features,
+    ReplaySource replay)
 {
     private readonly UnreadableStorage _unreadable = new(node, snapshots);
     private JournalTail? _tail;
@@ -50,7 +57,7 @@ internal sealed class NodeStorage(
         snapshots.OnDurable();
     }
 
-    /// <summary>Handles a message if it is the outcome of a read.</summary>
+    /// <summary>Handles a message if it asks for a read, or is the outcome of one.</summary>
     public bool Receive(object message)
     {
         switch (message)
@@ -60,6 +67,12 @@ internal sealed class NodeStorage(
                 return true;
             case JournalReadFailed failed:
                 reads.OnFailed(failed);
+                return true;
+            case ReplayWanted wanted:
+                replay.Take(wanted);
+                return true;
+            case ReplayFailed failed:
+                replay.Take(failed);
                 return true;
             case SnapshotUnreadable unreadable:
                 _unreadable.OnSnapshotUnreadable(unreadable);

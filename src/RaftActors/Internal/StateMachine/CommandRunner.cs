@@ -3,7 +3,9 @@ using RaftActors.Features;
 using RaftActors.Features.Skips;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Codecs;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Sessions;
+using RaftActors.Internal.TypedMachines;
 
 namespace RaftActors.Internal.StateMachine;
 
@@ -12,33 +14,48 @@ internal sealed class CommandRunner(
     CallerContext context, GuardedMachine machine, MachineFeatures features, AppliedSessions sessions, StoredState stored, bool publishes)
 {
     private LogIndex? _rolledBackTo;
+    private CommandFailure? _failure;
+
+    public event Action? BatchEnded;
+
+    /// <summary>A command has thrown in the middle of a batch. Nobody may look at the state.</summary>
+    public bool IsPaused => _failure is not null;
+
+    public StateRewind Rewind => field ??= new(context, machine, Resume);
 
     public void Apply(IReadOnlyList<ApplyRun> runs)
     {
-        LogIndex before = machine.Applied;
         stored.BeginBatch();
-        for (int i = 0; i < runs.Count; i++)
-        {
-            ApplyRun run = runs[i];
-            ApplyWithPauses(run);
-            if (machine.HasFailed)
-            {
-                run.Abandon("the entry is committed, but the state machine failed and its result is unknown", _rolledBackTo);
-            }
-        }
+        Continue(runs, machine.Applied);
+    }
 
-        stored.CommitBatch();
-        if (machine.Applied == before)
+    /// <inheritdoc cref="Features.Skips.EndPause"/>
+    public void EndPause(bool isSkipped, string reason)
+    {
+        if (_failure is not { Run.From: var entry } failure)
         {
             return;
         }
 
-        sessions.Publish();
-        features.Publish();
-        context.Node.Tell(new RaftInput.Applied(machine.Applied));
-        if (publishes)
+        if (isSkipped)
         {
-            context.Events.Publish(new StreamEntriesCommitted(context.Id, context.NodeId, before.Next, machine.Applied));
+            (failure.Reason, failure.DecidedAt) = (reason, context.Clock.Now);
+            FailureLogLines.Skipped(context.Log, failure.Cause, context.Id, context.NodeId, entry, reason);
+            RaftMeter.CommandFailed(context.Link);
+        }
+        else
+        {
+            string why = $"applying the entries {entry} to {entry} failed: {machine.Explain(failure.Cause)}";
+            machine.Stop(StreamHealth.Failed, $"{why} (not skipped, because {reason})", failure.Cause, failure.Run with { To = entry });
+        }
+
+        if (isSkipped && machine is { Store: null, Typed.FailedIn: ApplyStage.Handling })
+        {
+            Rewind.Begin();
+        }
+        else
+        {
+            Resume();
         }
     }
 
@@ -63,23 +80,111 @@ internal sealed class CommandRunner(
         }
     }
 
-    /// <summary>Applies a run in parts, if a feature has to see the state in the middle of it.</summary>
-    private void ApplyWithPauses(ApplyRun run)
+    /// <summary>Applies the runs, and ends their batch unless a command throws.</summary>
+    private void Continue(IReadOnlyList<ApplyRun> runs, LogIndex before)
     {
-        for (LogIndex from = run.From; from <= run.To && !machine.HasFailed; from = machine.Applied.Next)
+        for (int i = 0; i < runs.Count; i++)
+        {
+            ApplyRun run = runs[i];
+            ApplyInParts(run);
+            if (machine.HasFailed)
+            {
+                run.Abandon("the entry is committed, but the state machine failed and its result is unknown", _rolledBackTo);
+            }
+            else if (_failure?.Run.To < run.To)
+            {
+                _failure.Later.Add(run with { From = LogIndex.Max(run.From, _failure.Run.To.Next) });
+            }
+        }
+
+        if (_failure is null)
+        {
+            stored.CommitBatch();
+        }
+
+        if (machine.Applied != before)
+        {
+            Publish(before.Next);
+        }
+
+        if (_failure is null || machine.HasFailed)
+        {
+            BatchEnded?.Invoke();
+            return;
+        }
+
+        context.Self.Pause();
+        features.State.Post(new CommandThrew(_failure.Run.From, _failure.Reason));
+        features.Report();
+    }
+
+    private void Publish(LogIndex first)
+    {
+        sessions.Publish();
+        features.Publish();
+        context.Node.Tell(new RaftInput.Applied(machine.Applied));
+        if (publishes)
+        {
+            context.Events.Publish(new StreamEntriesCommitted(context.Id, context.NodeId, first, machine.Applied));
+        }
+    }
+
+    /// <summary>The failed command is undone, or the state machine has stopped.</summary>
+    private void Resume()
+    {
+        (CommandFailure failure, LogIndex before, _failure) = (_failure!, machine.Applied, null);
+        context.Self.Resume();
+        if (!machine.HasFailed)
+        {
+            (ApplyRun run, SessionPass? pass, _) = failure;
+            ApplyRun failed = run with { To = run.From };
+            CommittedEntry entry = Admit(failed, asksSessions: false, ref pass, out _)!.First();
+            SkippedEntry skipped = new(entry.Index, failure.Reason);
+            byte[] reply = ReplyTo(skipped);
+            machine.Typed!.Drop(entry, reply);
+            entry.Reply(reply);
+            features.State.Rules.OnSkipped(skipped);
+            features.State.Post(new CommandUndone(entry.Data, failure.Reason, failure.Cost + (context.Clock.Now - failure.DecidedAt)));
+            Complete(failed, null, pass);
+            if (run.From < run.To)
+            {
+                Apply(run with { From = run.From.Next }, pass, asksSessions: false);
+            }
+
+            OnPartApplied();
+        }
+
+        Continue(failure.Later, before);
+    }
+
+    /// <summary>Applies a run in parts, if a feature has to see the state in the middle of it.</summary>
+    private void ApplyInParts(ApplyRun run)
+    {
+        for (LogIndex from = run.From; from <= run.To && !machine.HasFailed && _failure is null; from = machine.Applied.Next)
         {
             // Skipping an entry changes the tables, which has to happen between its neighbors.
             LogIndex to = run.Skipped is not null && features.State.Tables is not null ? from : features.State.PauseWithin(from, run.To);
-            LogIndex[]? skipped = run.Skipped is null ? null : Within(run.Skipped, from, to);
-            Apply(from == run.From && to == run.To ? run : run with { From = from, To = to, Skipped = skipped });
-            features.State.OnApplied();
+            Apply(from == run.From && to == run.To && run.Skipped is null ? run : Part(run, from, to), null, asksSessions: true);
+            OnPartApplied();
         }
 
-        static LogIndex[]? Within(LogIndex[] all, LogIndex from, LogIndex to) =>
-            Array.FindAll(all, index => index >= from && index <= to) is [_, ..] some ? some : null;
+        static ApplyRun Part(ApplyRun run, LogIndex from, LogIndex to) => run with
+        {
+            From = from,
+            To = to,
+            Skipped = Array.FindAll(run.Skipped ?? [], entry => entry.Index >= from && entry.Index <= to) is [_, ..] some ? some : null,
+        };
     }
 
-    private void Apply(ApplyRun run)
+    private void OnPartApplied()
+    {
+        if (_failure is null)
+        {
+            features.State.OnApplied();
+        }
+    }
+
+    private void Apply(ApplyRun run, SessionPass? pass, bool asksSessions)
     {
         if (stored.LacksSchema && Count(run).Commands > 0)
         {
@@ -88,12 +193,11 @@ internal sealed class CommandRunner(
             return;
         }
 
-        SessionPass? pass = null;
         CommittedEntries? entries;
         bool hasNoOp;
         try
         {
-            entries = Admit(run, asksSessions: true, ref pass, out hasNoOp);
+            entries = Admit(run, asksSessions, ref pass, out hasNoOp);
         }
         catch (RaftActorsException e)
         {
@@ -103,13 +207,17 @@ internal sealed class CommandRunner(
         }
 
         entries = WithoutSkipped(entries, run);
-        if (TryRun(run, entries, hasNoOp))
+        if (TryRun(run, entries, pass, hasNoOp))
         {
             Complete(run, entries, pass);
         }
         else if (entries?.RolledBackFrom is not null)
         {
             RollBack(run, entries, pass);
+        }
+        else if (_failure is not null)
+        {
+            CompleteBefore(_failure.Run.From, run, pass);
         }
     }
 
@@ -130,24 +238,30 @@ internal sealed class CommandRunner(
     /// <summary>A skipped command of a session counts as answered, so that its client's retries are not applied either.</summary>
     private CommittedEntries? WithoutSkipped(CommittedEntries? entries, ApplyRun run)
     {
-        foreach (LogIndex index in run.Skipped ?? [])
+        foreach (SkippedEntry skipped in run.Skipped ?? [])
         {
-            byte[] reply = machine.Typed is not null ? ObjectCodec.EncodeRejection($"An operator has skipped entry {index}.") : [];
+            (LogIndex index, byte[] reply) = (skipped.Index, ReplyTo(skipped));
             if (machine.Typed is { } typed && entries?.First == index)
             {
                 typed.Skip(entries.First(), reply);
             }
 
             entries = entries?.Without(index, reply);
-            features.State.Rules.OnSkipped(index);
+            features.State.Rules.OnSkipped(skipped);
         }
 
         return entries;
     }
 
+    private byte[] ReplyTo(SkippedEntry skipped) =>
+        machine.Typed is null ? []
+        : skipped.Failure is { } failure ? ObjectCodec.EncodeRefusal(RefusalCode.CommandFailed, failure)
+        : ObjectCodec.EncodeRejection($"An operator has skipped entry {skipped.Index}.");
+
     /// <summary>Makes the run's calls to the state machine. False if that has failed, or has rolled entries back.</summary>
-    private bool TryRun(ApplyRun run, CommittedEntries? entries, bool hasNoOp)
+    private bool TryRun(ApplyRun run, CommittedEntries? entries, SessionPass? pass, bool hasNoOp)
     {
+        TimeSpan begin = context.Clock.Now;
         try
         {
             Call(entries);
@@ -176,11 +290,23 @@ internal sealed class CommandRunner(
         }
         catch (Exception e)
         {
+            if (entries?.FailedAt is { } entry && MayBeSkipped(e))
+            {
+                string reason = CommandFailure.Describe(e, machine.Explain(e));
+                _failure = new CommandFailure(run with { From = entry }, pass, e) { Reason = reason, Cost = context.Clock.Now - begin };
+                return false;
+            }
+
             ApplyRun suspects = entries?.FailedAt is { } at ? run with { From = at, To = at } : run;
             machine.Fail($"applying the entries {suspects.From} to {suspects.To} failed", e, suspects);
             return false;
         }
     }
+
+    // Typed format 0 means that a member may run release 0.2.0, which knows no skips.
+    private bool MayBeSkipped(Exception cause) =>
+        !context.Link.Settings.StopOnException && features.Rules.Format > 0 && machine.Typed is { FailedIn: not ApplyStage.None }
+        && machine.Store?.Failure is null && !CommandFailure.IsTroubleOfMember(cause);
 
     private void Call(CommittedEntries? entries)
     {
@@ -222,16 +348,20 @@ internal sealed class CommandRunner(
     private void RollBack(ApplyRun run, CommittedEntries entries, SessionPass? pass)
     {
         LogIndex cut = entries.RolledBackFrom!.Value;
+        CompleteBefore(cut, run, pass);
+        _rolledBackTo = cut.Previous;
+        string reason = $"the state machine rolled back the entries from {cut} on";
+        run.Abandon($"{reason}: {entries.RollbackError!.Message}", _rolledBackTo);
+        machine.Fail(reason, entries.RollbackError, run with { From = cut, To = entries.FailedAt ?? run.To }, isExact: true);
+    }
+
+    private void CompleteBefore(LogIndex cut, ApplyRun run, SessionPass? pass)
+    {
         if (cut > run.From)
         {
             ApplyRun kept = run with { To = cut.Previous };
             Complete(kept, WithoutSkipped(Admit(kept, asksSessions: false, ref pass, out _), kept), pass);
         }
-
-        _rolledBackTo = cut.Previous;
-        string reason = $"the state machine rolled back the entries from {cut} on";
-        run.Abandon($"{reason}: {entries.RollbackError!.Message}", _rolledBackTo);
-        machine.Fail(reason, entries.RollbackError, run with { From = cut, To = entries.FailedAt ?? run.To }, isExact: true);
     }
 
     private void TellMembership(ApplyRun run)

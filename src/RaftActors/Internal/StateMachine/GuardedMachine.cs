@@ -52,6 +52,14 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
         Store = Typed?.Store;
     }
 
+    /// <summary>Replaces the application's object of a typed state machine. False if its factory has returned the same one.</summary>
+    public bool Renew()
+    {
+        LastCall(Leadership.Dismiss);
+        LastCall(static machine => machine.OnShutdown(), LogLines.ShutdownFailed);
+        return Typed!.Renew();
+    }
+
     public void ChangeRole(RoleNotice notice) => Leadership.Change(notice, call => Call(call, "a callback of the state machine failed"));
 
     /// <summary>Makes a callback unless the state machine has failed. An exception fails it for the given reason.</summary>

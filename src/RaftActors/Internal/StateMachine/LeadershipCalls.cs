@@ -10,6 +10,7 @@ internal sealed class LeadershipCalls(NodeId self, ObserverCalls observer, Leade
 {
     private Term? _leading;
     private (NodeId Leader, Term Term)? _following;
+    private bool _isDismissed;
 
     /// <summary>What this member is, as far as the state machine's actor has come.</summary>
     public RoleNotice Now { get; private set; } = new(Role.Follower, Term.Zero, NodeId.None, string.Empty);
@@ -48,6 +49,26 @@ internal sealed class LeadershipCalls(NodeId self, ObserverCalls observer, Leade
         }
     }
 
+    /// <summary>The instance is being replaced. The member goes on leading, so the observer hears nothing.</summary>
+    public void Dismiss(IStateMachine machine)
+    {
+        if (_leading is { } term && !_isDismissed)
+        {
+            _isDismissed = true;
+            machine.OnLeaderStop(term, "the state is restored after a failed command");
+        }
+    }
+
+    /// <summary>The instance that replaces a dismissed one is up to date.</summary>
+    public void Introduce(IStateMachine machine)
+    {
+        _isDismissed = false;
+        if (_leading is { } term)
+        {
+            machine.OnLeaderStart(term);
+        }
+    }
+
     /// <summary>The state machine has failed or is shut down.</summary>
     /// <param name="reason">Why.</param>
     /// <param name="lastCall">Calls the state machine whatever has become of it.</param>
@@ -58,7 +79,7 @@ internal sealed class LeadershipCalls(NodeId self, ObserverCalls observer, Leade
             _leading = null;
             published.SetApplied(Term.Zero, events);
             observer.Call(o => o.OnLeaderStop(led));
-            lastCall(machine => machine.OnLeaderStop(led, reason));
+            lastCall(machine => (_isDismissed ? null : machine)?.OnLeaderStop(led, reason));
         }
 
         if (_following is { } old)

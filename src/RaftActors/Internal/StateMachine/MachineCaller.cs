@@ -1,5 +1,6 @@
 using Akka.Actor;
 using RaftActors.Features.Machines;
+using RaftActors.Features.Skips;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.NodeServices;
@@ -28,13 +29,16 @@ internal sealed class MachineCaller
     {
         (_context, _callbacks) = (context, context.Self.Calls);
         _machine = new GuardedMachine(_context, new ObserverCalls(context.Link.Definition, context.Log, time, _callbacks), _callbacks);
-        _features = new MachineFeatures(_context, _machine, (entry, wasBegun) => _commands!.Try(entry, wasBegun));
+        _features = new MachineFeatures(
+            _context, _machine, (entry, wasBegun) => _commands!.Try(entry, wasBegun), (skips, why) => _commands!.EndPause(skips, why));
         _sessions = new AppliedSessions(_context.Node, environment.Watcher);
         _stored = new StoredState(_context, _machine, _features, _sessions);
         _commands = new CommandRunner(_context, _machine, _features, _sessions, _stored, environment.Settings.PublishCommits);
         _queries = new QueryRunner(_context, _machine, _stored);
         _snapshots = new MachineSnapshots(_context, _machine, _features, _sessions, _stored);
         _machine.Failed += _queries.RunHeld;
+        _machine.Failed += context.Self.Resume;
+        _commands.BatchEnded += _queries.RunHeld;
         _features.RulesAdopted += _snapshots.RetryDeferred;
     }
 
@@ -46,6 +50,10 @@ internal sealed class MachineCaller
         OpenStore => MachineCallKind.Store,
         _ => MachineCallKind.Callback,
     };
+
+    /// <summary>All other messages wait while the state is half changed by a command that has thrown.</summary>
+    public static bool IsTakenInPause(object message) =>
+        message is EndPause or ReplayFromSnapshot or ReplayEntries or CompleteStatus or ShutdownStateMachine;
 
     /// <summary>The call is the storage engine's, and not the application's. Thread-safe.</summary>
     public bool IsInStore(MachineCall call) => _machine.Store is not null && call.Kind is MachineCallKind.Store or MachineCallKind.Snapshot;
@@ -98,7 +106,12 @@ internal sealed class MachineCaller
         {
             case ApplyRuns apply:
                 _commands.Apply(apply.Runs);
-                _queries.RunHeld();
+                break;
+            case ReplayFromSnapshot start:
+                _context.Self.RunTask(() => _commands.Rewind.StartFromAsync(start));
+                break;
+            case ReplayEntries entries:
+                _commands.Rewind.Replay(entries);
                 break;
             case RunReads reads:
                 _queries.Submit(reads);
@@ -162,7 +175,7 @@ internal sealed class MachineCaller
             request.Answer(status with
             {
                 AppliedIndex = _machine.Applied,
-                StateHash = request.ComputesHash && !_machine.HasFailed ? _queries.HashFor(request) : 0,
+                StateHash = request.ComputesHash && !_machine.HasFailed && !_commands.IsPaused ? _queries.HashFor(request) : 0,
                 Sessions = _sessions.Table.Count,
                 Timers = _features.State.TimerUsage(),
                 Keys = _features.State.KeyUsage(_context.Clock.Date.UtcTicks),

@@ -16,7 +16,8 @@ namespace RaftActors.Internal.StateMachine;
 /// The one seam to the replicated features: they see each applied run through <see cref="AppliedState"/>, and call the state machine
 /// through <see cref="IMachine"/>.
 /// </summary>
-internal sealed class MachineFeatures(CallerContext context, GuardedMachine machine, Func<EntryRun, bool, TrialResult> tryEntry) : IMachine
+internal sealed class MachineFeatures(
+    CallerContext context, GuardedMachine machine, Func<EntryRun, bool, TrialResult> tryEntry, Action<bool, string> endPause) : IMachine
 {
     // This much of a first hash may be the JIT compiler's and the analysis of types, which do not recur.
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(1);
@@ -93,6 +94,8 @@ internal sealed class MachineFeatures(CallerContext context, GuardedMachine mach
 
     void IMachine.Stop(StopCause cause, string reason) => machine.Stop(
         cause == StopCause.Diverged ? StreamHealth.Diverged : StreamHealth.CatchingUp, reason, new RaftActorsException(reason));
+
+    void IMachine.EndPause(bool isSkipped, string reason) => endPause(isSkipped, reason);
 
     HashReport? IMachine.Hash()
     {

@@ -17,6 +17,7 @@ internal sealed class MachineMailbox(CallbackWatch calls) : TaskScheduler, IRecu
     private readonly Lock _gate = new();
     private readonly Queue<Task> _continuations = new();
     private Queue<object> _messages = new([new CreateStateMachine()]);
+    private Queue<object>? _deferred;
     private MachineCaller? _caller;
     private MessageDispatcher? _dispatcher;
     private Action<IRunnable>? _execute;
@@ -59,7 +60,7 @@ internal sealed class MachineMailbox(CallbackWatch calls) : TaskScheduler, IRecu
         {
             if (_phase == Phase.Open)
             {
-                _messages.Enqueue(message);
+                (_deferred is null || MachineCaller.IsTakenInPause(message) ? _messages : _deferred).Enqueue(message);
             }
 
             if (!TryClaim())
@@ -74,6 +75,24 @@ internal sealed class MachineMailbox(CallbackWatch calls) : TaskScheduler, IRecu
     /// <summary>Within a message: takes no other until this work has ended. It continues here after each wait.</summary>
     public void RunTask(Func<Task> work) =>
         _awaited = Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.None, this).Unwrap();
+
+    /// <summary>Within a message: takes only what <see cref="MachineCaller.IsTakenInPause"/>, until <see cref="Resume"/>.</summary>
+    public void Pause()
+    {
+        lock (_gate)
+        {
+            ILookup<bool, object> byUse = _messages.ToLookup(MachineCaller.IsTakenInPause);
+            (_messages, _deferred) = (new(byUse[true]), new(byUse[false]));
+        }
+    }
+
+    public void Resume()
+    {
+        lock (_gate)
+        {
+            (_messages, _deferred) = (new([.. _deferred ?? [], .. _messages]), null);
+        }
+    }
 
     /// <summary>Reads that have timed out no longer count as open, so nothing else bounds them while a call hangs.</summary>
     public void DropAnsweredReads()
@@ -208,6 +227,7 @@ internal sealed class MachineMailbox(CallbackWatch calls) : TaskScheduler, IRecu
         {
             _phase = phase > _phase ? phase : _phase;
             _messages.Clear();
+            _deferred = null;
         }
     }
 

@@ -122,7 +122,7 @@ internal static class ExtensionSetup
         }
 
         return isTyped
-            ? () => TypedStateMachine.Wrap(Activator.CreateInstance(type, arguments)!, system)
+            ? TypedStreams.StateMachineOf(system, () => Activator.CreateInstance(type, arguments)!)
             : () => (IStateMachine)Activator.CreateInstance(type, arguments)!;
     }
 

@@ -21,6 +21,13 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
     private long? _time;
     private bool _areTimersFull;
     private bool _isApplying;
+    private bool _isReplaying;
+
+    /// <summary>Where the latest command has thrown.</summary>
+    public ApplyStage Stage { get; private set; }
+
+    /// <summary>The keys of the timers that the latest command could not schedule because the table was full; nearly always null.</summary>
+    public List<string>? RefusedTimers { get; private set; }
 
     public EntryId Id { get; private set; }
 
@@ -48,6 +55,7 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
         bool areTimersFull = false)
         where TCommand : notnull
     {
+        (Stage, RefusedTimers) = (ApplyStage.Decoding, _isReplaying ? RefusedTimers : null);
         TCommand command = (TCommand)codec.DecodeCommand(encoded);
         (Id, Version, _time, _areTimersFull) = (id, version, time, areTimersFull);
         _changes.Clear();
@@ -55,7 +63,7 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
         Events = null;
         store?.BeginCommand(id, time ?? 0);
         byte[]? reply = null;
-        _isApplying = true;
+        (_isApplying, Stage) = (true, ApplyStage.Handling);
         try
         {
             TResult result = !isTimed ? machine.Apply(command, id, version)
@@ -78,7 +86,8 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
             store?.EndCommand(keepChanges: reply is not null && !ObjectCodec.IsRejection(reply));
         }
 
-        if (_changes.Count > 0 && !ObjectCodec.IsRejection(reply))
+        Stage = ApplyStage.None;
+        if (_changes.Count > 0 && !_isReplaying && !ObjectCodec.IsRejection(reply))
         {
             ChangeTimers();
         }
@@ -86,6 +95,25 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
         Events = _events.Count > 0 && !ObjectCodec.IsRejection(reply) ? EmittedEvents.Join(_events) : null;
         return reply;
     }
+
+    /// <summary>Runs a command again, for the state machine alone: the timers have its changes already.</summary>
+    public void Replay<TCommand, TResult>(
+        IStateMachine<TCommand, TResult> machine, ReadOnlyMemory<byte> encoded, EntryId id, int version, long? time, List<string>? refused)
+        where TCommand : notnull
+    {
+        (_isReplaying, RefusedTimers) = (true, refused);
+        try
+        {
+            Apply(machine, encoded, id, version, isWanted: false, time);
+        }
+        finally
+        {
+            _isReplaying = false;
+        }
+    }
+
+    /// <summary>The command that has thrown is dealt with.</summary>
+    public void Reset() => Stage = ApplyStage.None;
 
     public void Emit(IRaftEvent emitted)
     {
@@ -108,6 +136,11 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
         }
 
         if (_areTimersFull && !timers.Contains(key))
+        {
+            (RefusedTimers ??= []).Add(key);
+        }
+
+        if (RefusedTimers?.Contains(key) == true)
         {
             throw Refusal(
                 key, $"the pending timers have reached max-timer-bytes. Wait, or {FeatureOptions.HowToRaiseLimit(timers.IsOnDisk)}.");

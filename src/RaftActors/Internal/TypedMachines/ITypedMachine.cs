@@ -31,7 +31,19 @@ internal interface ITypedMachine
     /// <summary>How often a snapshot has replaced the state of an <see cref="ISnapshotOf{TState}"/>.</summary>
     int Loads { get; }
 
-    /// <summary>An operator has skipped this entry. Its timer must not fire again, and its idempotency key gets this reply.</summary>
+    /// <summary>Where the command has thrown whose entry is <see cref="CommittedEntries.FailedAt"/>.</summary>
+    ApplyStage FailedIn { get; }
+
+    /// <summary>For a state in memory.</summary>
+    IRewindable Memory { get; }
+
+    /// <summary>Replaces the application's object with an empty one. False if its factory has returned the same again.</summary>
+    bool Renew();
+
+    /// <summary>The same as <see cref="Skip"/> for a command that has thrown, and so was let through by the tables already.</summary>
+    void Drop(in CommittedEntry entry, byte[] reply);
+
+    /// <summary>The log says to leave this entry out. Its timer must not fire again, and its idempotency key gets this reply.</summary>
     void Skip(in CommittedEntry entry, byte[] reply);
 
     /// <summary>

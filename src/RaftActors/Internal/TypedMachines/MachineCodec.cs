@@ -87,6 +87,8 @@ internal sealed class MachineCodec
 
     public object DecodeState(ReadOnlyMemory<byte> state) => _codec.DecodeInstance(state, _state, ValueUse.State);
 
+    public object CopyState(object state) => _codec.Values.Copy(state, _state);
+
     public byte[] EncodeResult(object? result, ReadOnlySpan<byte> command, Func<Exception, string?>? whyRejected = null) =>
         _codec.EncodeReply(
             result, _result, command, "The command was applied, but its result cannot be returned.", Finalized.Form, whyRejected);

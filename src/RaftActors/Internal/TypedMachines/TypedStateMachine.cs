@@ -13,15 +13,16 @@ using RaftActors.Threads;
 namespace RaftActors.Internal.TypedMachines;
 
 /// <summary>Turns the bytes of a stream into the objects of a typed state machine, and its results into bytes.</summary>
-internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TCommand, TResult> machine, ObjectCodec codec)
+internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TCommand, TResult> machine, ObjectCodec codec, Func<object> create)
     : IStateMachine, ITypedMachine
     where TCommand : notnull
 {
     private readonly MachineCodec _codec = new(codec, machine.GetType(), typeof(TCommand), typeof(TResult));
-    private readonly IObjectSnapshots? _snapshots = machine as IObjectSnapshots;
-    private readonly IStreamedSnapshots? _streamed = machine as IStreamedSnapshots;
     private readonly bool _hasHash = StateDigest.ImplementsStateHash(machine.GetType(), typeof(IStateMachine<TCommand, TResult>));
     private readonly bool _hasTimedHandlers = Handlers.IsTimed(machine.GetType());
+
+    /// <summary>The application's object. A rewind replaces it.</summary>
+    public IStateMachine<TCommand, TResult> Machine { get; private set; } = machine;
 
     public FinalizedCodec Finalized => _codec.Finalized;
 
@@ -33,15 +34,25 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
 
     public int Loads { get; private set; }
 
-    public Type MachineType => machine.GetType();
+    public Type MachineType => Machine.GetType();
 
-    public int StateMachineVersion => machine.StateMachineVersion;
+    public int StateMachineVersion => Machine.StateMachineVersion;
 
-    public bool CanDigest => _hasHash || Store is not null || (_streamed is null && _snapshots is not null && _codec.CanDigest);
+    public bool CanDigest => _hasHash || Store is not null || (Streamed is null && Snapshots is not null && _codec.CanDigest);
 
-    public bool HasOpaqueState => _streamed is not null || !_codec.CanDigest;
+    public bool HasOpaqueState => Streamed is not null || !_codec.CanDigest;
 
-    public bool SupportsSnapshots => Store is not null || _streamed is not null || _snapshots is not null;
+    public bool SupportsSnapshots => Store is not null || Streamed is not null || Snapshots is not null;
+
+    public ApplyStage FailedIn => Context.Stage;
+
+    IRewindable ITypedMachine.Memory => Memory;
+
+    private MemoryHistory<TCommand, TResult> Memory => field ??= new(this, Context, _codec, Ineffective);
+
+    private IObjectSnapshots? Snapshots => Machine as IObjectSnapshots;
+
+    private IStreamedSnapshots? Streamed => Machine as IStreamedSnapshots;
 
     private IneffectiveEntries Ineffective => field ??= Tables.Get<ReaderTable>().Ineffective;
 
@@ -49,6 +60,7 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
 
     public void Apply(CommittedEntries entries)
     {
+        Memory.Trim();
         foreach (CommittedEntry entry in entries)
         {
             try
@@ -69,7 +81,20 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
         }
     }
 
-    public void OnVersionRaised(int previous, int current) => machine.OnVersionRaised(previous, current);
+    public void OnVersionRaised(int previous, int current) => Machine.OnVersionRaised(previous, current);
+
+    public bool Renew()
+    {
+        (object previous, Machine) = (Machine, (IStateMachine<TCommand, TResult>)create());
+        return !ReferenceEquals(previous, Machine);
+    }
+
+    public void Drop(in CommittedEntry entry, byte[] reply)
+    {
+        Context.Reset();
+        Ineffective.Add(entry.Index);
+        EnvelopeRules.Remember(Tables, CommandEnvelope.Read(entry.Data), reply);
+    }
 
     public void Skip(in CommittedEntry entry, byte[] reply)
     {
@@ -85,10 +110,10 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
         ulong tables = Tables.Digest;
         if (_hasHash || Store is not null)
         {
-            return new(tables + (_hasHash ? machine.StateHash() : Store!.Digest));
+            return new(tables + (_hasHash ? Machine.StateHash() : Store!.Digest));
         }
 
-        Func<CancellationToken, ulong?> digest = _codec.BeginDigest(_snapshots!.SaveObject, out bool isLarge);
+        Func<CancellationToken, ulong?> digest = _codec.BeginDigest(Snapshots!.SaveObject, out bool isLarge);
         return isLarge && OwnThread.IsAllowed(_codec.System) ? new(OwnThread.Run(Complete)) : new(Complete());
 
         ulong Complete() =>
@@ -111,7 +136,7 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
         {
             return query.Span.SequenceEqual(ObjectCodec.SchemaQuery.Span)
                 ? Finalized.Rules.Schema.AsMemory()
-                : _codec.EncodeAnswer(machine.Query(_codec.DecodeQuery(query)), query.Span);
+                : _codec.EncodeAnswer(Machine.Query(_codec.DecodeQuery(query)), query.Span);
         }
         catch (CommandRejectedException e)
         {
@@ -119,20 +144,20 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
         }
     }
 
-    public ulong StateHash() => machine.StateHash();
+    public ulong StateHash() => Machine.StateHash();
 
     public async Task SaveSnapshotAsync(Stream destination, CancellationToken cancellationToken)
     {
-        if (_streamed is not null)
+        if (Streamed is not null)
         {
-            await _streamed.SaveSnapshotAsync(destination, cancellationToken).ConfigureAwait(false);
+            await Streamed.SaveSnapshotAsync(destination, cancellationToken).ConfigureAwait(false);
             return;
         }
 
         try
         {
             // Before the first await, in turn with the commands.
-            SavedState state = _codec.SaveState(_snapshots!.SaveObject(), exact: Finalized.Rules.Format > 0);
+            SavedState state = _codec.SaveState(Snapshots!.SaveObject(), exact: Finalized.Rules.Format > 0);
             await SnapshotBytes.WriteAsync(state, destination, _codec.System, cancellationToken).ConfigureAwait(false);
         }
         catch (RaftSerializationException e)
@@ -143,32 +168,33 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
 
     public async Task LoadSnapshotAsync(Stream source, CancellationToken cancellationToken)
     {
-        if (_streamed is not null)
+        Memory.DropCopy();
+        if (Streamed is not null)
         {
-            await _streamed.LoadSnapshotAsync(source, cancellationToken).ConfigureAwait(false);
+            await Streamed.LoadSnapshotAsync(source, cancellationToken).ConfigureAwait(false);
             return;
         }
 
-        if (_snapshots is null)
+        if (Snapshots is null)
         {
             throw new NewerVersionNeededException($"This version of {TypeNames.Display(MachineType)} has no snapshots.");
         }
 
         Loads++;
-        _snapshots.LoadObject(_codec.DecodeState(await SnapshotBytes.ReadAsync(source, cancellationToken).ConfigureAwait(false)));
+        Snapshots.LoadObject(_codec.DecodeState(await SnapshotBytes.ReadAsync(source, cancellationToken).ConfigureAwait(false)));
     }
 
-    public void OnLeaderStart(Term term) => machine.OnLeaderStart(term);
+    public void OnLeaderStart(Term term) => Machine.OnLeaderStart(term);
 
-    public void OnLeaderStop(Term term, string reason) => machine.OnLeaderStop(term, reason);
+    public void OnLeaderStop(Term term, string reason) => Machine.OnLeaderStop(term, reason);
 
-    public void OnShutdown() => machine.OnShutdown();
+    public void OnShutdown() => Machine.OnShutdown();
 
     private void Apply(in CommittedEntry entry, int version)
     {
         if (!CommandEnvelope.IsPresent(entry.Data.Span))
         {
-            Reply(entry, Context.Apply(machine, CommandVersion.Unwrap(entry.Data), new(entry.Term, entry.Index), version, entry.HasWaiter));
+            Reply(entry, Context.Apply(Machine, CommandVersion.Unwrap(entry.Data), new(entry.Term, entry.Index), version, entry.HasWaiter));
             return;
         }
 
@@ -181,7 +207,7 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
         }
 
         byte[] reply = Context.Apply(
-            machine,
+            Machine,
             CommandVersion.Unwrap(envelope.Command),
             new(entry.Term, entry.Index),
             version,
@@ -189,12 +215,18 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
             time: envelope.Time is null ? null : Tables.Time,
             areTimersFull: (envelope.Flags & CommandEnvelope.TimersFull) != 0);
         EnvelopeRules.Remember(Tables, envelope, reply);
-        Reply(entry, reply);
+        Reply(entry, reply, isStampOld: envelope.Time < Tables.Time);
     }
 
-    private void Reply(in CommittedEntry entry, byte[] reply)
+    private void Reply(in CommittedEntry entry, byte[] reply, bool isStampOld = false)
     {
-        if (ObjectCodec.IsRejection(reply))
+        bool isRejected = ObjectCodec.IsRejection(reply);
+        if ((isRejected || isStampOld || Context.RefusedTimers is not null) && Store is null)
+        {
+            Memory.Note(entry.Index, Tables.Time, Context.RefusedTimers);
+        }
+
+        if (isRejected)
         {
             Ineffective.Add(entry.Index);
         }
@@ -212,9 +244,9 @@ internal static class TypedStateMachine
 {
     public static bool IsOne(Type type) => InterfaceOf(type) is not null;
 
-    public static IStateMachine Wrap(object machine, ExtendedActorSystem system) =>
+    public static IStateMachine Wrap(object machine, ExtendedActorSystem system, Func<object> create) =>
         (IStateMachine)typeof(TypedStateMachine<,>).MakeGenericType(InterfaceOf(machine.GetType())!.GetGenericArguments())
-            .GetConstructors()[0].Invoke(BindingFlags.DoNotWrapExceptions, null, [machine, new ObjectCodec(system)], null);
+            .GetConstructors()[0].Invoke(BindingFlags.DoNotWrapExceptions, null, [machine, new ObjectCodec(system), create], null);
 
     private static Type? InterfaceOf(Type type) => type.GetInterfaces().FirstOrDefault(i => i.IsGenericType && i.GetGenericTypeDefinition() == typeof(IStateMachine<,>));
 }

@@ -1,0 +1,157 @@
+using RaftActors.Features.Messaging;
+
+namespace RaftActors.Features.Skips;
+
+/// <summary>
+/// On every member: tells the <see cref="FailureJudge"/> what became of an entry, and ends the pause after a command has thrown. Stopping
+/// is always safe, because a decision that comes later restarts the member.
+/// </summary>
+internal sealed class FailedCommand : Feature
+{
+    private const int MaxTerms = 64;
+
+    private readonly FeatureContext _member;
+    private readonly FeatureTimer _repeat;
+    private readonly List<long> _led = [];
+    private readonly LogIndex _recoveredUpTo;
+    private LogIndex? _asked;
+    private TimeSpan _heardAt;
+    private bool _isPaused;
+    private bool _isAppliedElsewhere;
+
+    public FailedCommand(FeatureContext member) =>
+        (_member, _repeat, _recoveredUpTo) = (member, new FeatureTimer(member, Repeat), member.Raft.LastEntry.Index);
+
+    /// <summary>The command at which the state machine has paused, or has stopped after a pause.</summary>
+    public CommandThrew? Current { get; private set; }
+
+    public LogIndex? PausedAt => _isPaused ? Current!.Entry : null;
+
+    /// <summary>The log holds the answer, or a snapshot has replaced the entry.</summary>
+    private bool IsSettled => _member.Rules.Skips(Current!.Entry) || Current.Entry <= _member.Raft.LogBase.Index;
+
+    public override void Handle(IFeatureInput input)
+    {
+        switch (input)
+        {
+            case CommandThrew threw:
+                (Current, _isPaused, _heardAt) = (threw, true, _member.Now);
+                AnswerIfKnown();
+                Repeat();
+                break;
+            case RoleChanged:
+                OnRoleChanged();
+                break;
+            case ApplyStopped:
+                Unpause();
+                AnswerIfKnown();
+                break;
+            case EntriesApplied:
+                AnswerIfKnown();
+                break;
+            case ReplicaEnvelope { Message: OutcomePoll poll } envelope when envelope.IsFromLeader(_member.Raft):
+                _asked = Report(poll.Entry) == EntryOutcome.Pending ? poll.Entry : null;
+                break;
+            case ReplicaEnvelope { Message: FailureVerdict verdict } envelope when envelope.IsFromLeader(_member.Raft):
+                OnVerdict(verdict);
+                break;
+        }
+    }
+
+    /// <summary>The decision is committed.</summary>
+    public void Resume(string reason)
+    {
+        Unpause();
+        Current = null;
+        _member.AskMachine(new EndPause(IsSkipped: true, reason));
+    }
+
+    public EntryOutcome OutcomeOf(LogIndex entry)
+    {
+        bool isInDoubt = _member is { Failure: not null, Stopped: null };
+        bool hasPassed = entry <= _member.Raft.AppliedIndex || entry < Current?.Entry || entry < _member.Stopped?.Suspects?.From;
+        return entry == Current?.Entry ? (_isAppliedElsewhere ? EntryOutcome.Applied : EntryOutcome.Failed)
+            : hasPassed && !isInDoubt ? EntryOutcome.Applied
+            : _member.Failure is null ? EntryOutcome.Pending
+            : EntryOutcome.Failed;
+    }
+
+    private void OnRoleChanged()
+    {
+        (_asked, _heardAt) = (null, _member.Now);
+        if (_member.Leads)
+        {
+            _led.Add((long)_member.Raft.Term.Value);
+            _led.RemoveRange(0, Math.Max(0, _led.Count - MaxTerms));
+        }
+    }
+
+    private void OnVerdict(FailureVerdict verdict)
+    {
+        if (verdict.Entry != Current?.Entry || IsSettled)
+        {
+            return;
+        }
+
+        _heardAt = _member.Now;
+        _isAppliedElsewhere |= verdict.Why == Undecided.AppliedElsewhere;
+        if (verdict.Why != Undecided.NotYet)
+        {
+            Stop(_isAppliedElsewhere ? "another member has applied it" : "it may have been acknowledged");
+        }
+    }
+
+    private void AnswerIfKnown()
+    {
+        if (_asked is { } entry && OutcomeOf(entry) != EntryOutcome.Pending)
+        {
+            _asked = null;
+            Report(entry);
+        }
+    }
+
+    private EntryOutcome Report(LogIndex entry)
+    {
+        // A member that has stopped for no entry in particular may have answered more than it has reported as applied.
+        EntryOutcome outcome = OutcomeOf(entry);
+        bool isExact = outcome == EntryOutcome.Pending || entry == Current?.Entry || entry >= _member.Stopped?.Suspects?.From;
+        _member.Peers.Send(_member.Raft.Leader, new OutcomeReport(entry, outcome, isExact ? [.. _led] : []));
+        return outcome;
+    }
+
+    private void Repeat()
+    {
+        // A partition says nothing about a new command. One from before the start is nearly always a bad deployment, which has to show.
+        bool hasLeader = !_member.Raft.Leader.IsNone;
+        if (IsSettled || (!hasLeader && Current!.Entry > _recoveredUpTo))
+        {
+            _heardAt = _member.Now;
+        }
+        else if (_member.Now - _heardAt >= _member.Options.LongestSilence)
+        {
+            Stop("no leader has decided about it");
+            return;
+        }
+        else if (hasLeader)
+        {
+            Report(Current!.Entry);
+        }
+
+        _repeat.Start(_member.Options.HeartbeatInterval);
+    }
+
+    private void Stop(string why)
+    {
+        if (_isPaused)
+        {
+            Unpause();
+            _member.AskMachine(new EndPause(IsSkipped: false, why));
+        }
+    }
+
+    private void Unpause()
+    {
+        _isPaused = false;
+        _repeat.Cancel();
+    }
+}

@@ -1,0 +1,223 @@
+using RaftActors.Features.Messaging;
+using RaftActors.Features.Versions;
+
+namespace RaftActors.Features.Skips;
+
+/// <summary>On the leader: decides without an operator to skip the command at which its own state machine has thrown.</summary>
+/// <remarks>
+/// A client learns of a command only from a leader that has applied an entry of its own term, at or after that command. So nothing was
+/// acknowledged if the leader of each term in the log from there on is stuck at it. The voters' reports add nothing to that: they tell a
+/// bad command from one member's trouble.
+/// </remarks>
+internal sealed class FailureJudge : Feature
+{
+    private readonly FeatureContext _member;
+    private readonly FailedCommand _own;
+    private readonly MemberPoll<OutcomeReport> _poll;
+    private readonly FeatureTimer _retry;
+
+    // Voters that were waited for in vain. One that is down would otherwise delay every decision.
+    private readonly HashSet<NodeId> _late = [];
+    private CommandThrew? _case;
+    private Undecided _verdict;
+    private TimeSpan _leaderHeardAt;
+    private TimeSpan? _quorumSince;
+
+    public FailureJudge(FeatureContext member)
+    {
+        (_member, _own, _retry) = (member, member.Get<FailedCommand>(), new FeatureTimer(member, Continue));
+        _poll = new(member, () => member.Peers.WithState, member.Peers.IsCurrent);
+    }
+
+    /// <summary>New commands wait until the last decision is applied, which keeps a decision close to its entry.</summary>
+    public bool HoldsCommands =>
+        _member.Failure is null && (_own.PausedAt is not null || _member.Raft.AppliedIndex < _member.Rules.Failures.Latest);
+
+    private RaftCore Raft => _member.Raft;
+
+    private bool IsOpen => _case is not null && _case == _own.Current && _member.Leads && !_member.Rules.Skips(_case.Entry)
+        && _case.Entry > Raft.LogBase.Index;
+
+    public override void Handle(IFeatureInput input)
+    {
+        switch (input)
+        {
+            case RoleChanged:
+                _late.Clear();
+                Begin();
+                break;
+            case CommandThrew:
+                Begin();
+                break;
+            case PeerSeen seen:
+                _late.Remove(seen.Peer);
+                break;
+            case ReplicaEnvelope { Message: OutcomeReport report } envelope when envelope.IsToLeader(Raft):
+                OnReport(envelope.From, report);
+                break;
+            case AppendEnded { Last: null } ended when ended.By == this:
+                _retry.Start(_member.Options.HeartbeatInterval);
+                break;
+        }
+    }
+
+    private void Begin()
+    {
+        (_case, _verdict, _leaderHeardAt, _quorumSince) = (_own.Current, Undecided.NotYet, _member.Now, null);
+        _poll.End();
+        _retry.Cancel();
+        if (IsOpen)
+        {
+            _member.Emit(new FeatureEffect.StepRaft(new RaftInput.TellCommits { IsUrgent = true }));
+            _poll.Begin(_case!.Entry.Value, new OutcomePoll(_case.Entry));
+            Continue();
+        }
+    }
+
+    private void Continue() => _poll.RepeatUntil(IsSettled, Decide);
+
+    private void OnReport(NodeId from, OutcomeReport report)
+    {
+        if (report.Entry == _case?.Entry && report.Outcome != EntryOutcome.Pending)
+        {
+            if (_poll.Age <= _member.Options.HeartbeatInterval)
+            {
+                _late.Remove(from);
+            }
+
+            _poll.Take(from, report.Entry.Value, report);
+        }
+        else if (report.Entry == _case?.Entry && report.Led is [.., var last] && last >= (long?)Raft.TermAt(report.Entry)?.Value)
+        {
+            _leaderHeardAt = _member.Now;
+        }
+
+        if (report is { Outcome: EntryOutcome.Failed, Led: not null } && VerdictFor(from, report.Entry) is { } why)
+        {
+            _member.Peers.Send(from, new FailureVerdict(report.Entry, why));
+        }
+    }
+
+    /// <summary>Null if the member gets the decision with the log, or this leader cannot tell.</summary>
+    private Undecided? VerdictFor(NodeId member, LogIndex entry) =>
+        entry <= Raft.LogBase.Index && Raft.Peers.Any(peer => peer.Id == member && peer.Match < Raft.LogBase.Index) ? Undecided.NotYet
+        : _member.Rules.Skips(entry) ? null
+        : entry == _case?.Entry && IsOpen ? _verdict
+        : _own.OutcomeOf(entry) switch
+        {
+            EntryOutcome.Applied => Undecided.AppliedElsewhere,
+            EntryOutcome.Pending => Undecided.NotYet,
+            _ => null,
+        };
+
+    /// <summary>The poll outlasts a verdict that the outcome is unknown: the member that knows may only be cut off.</summary>
+    private bool IsSettled()
+    {
+        if (!IsOpen)
+        {
+            return true;
+        }
+
+        if (IsAppliedByVoter())
+        {
+            Announce(Undecided.AppliedElsewhere);
+            return true;
+        }
+
+        bool isUnacknowledged = IsUnacknowledged();
+        if (isUnacknowledged && HasFailedOnQuorum())
+        {
+            return _poll.Silent.All(id => _late.Contains(id) || !Raft.Membership.IsVoter(id))
+                || _member.Now - (_quorumSince ??= _member.Now) >= _member.Options.ElectionTimeoutMin / 2;
+        }
+
+        bool isHopeless = !isUnacknowledged && _member.Now - _leaderHeardAt >= _member.Options.LongestSilence;
+        if (isHopeless || _poll.IsComplete || _poll.Age >= _member.Options.SnapshotTimeout)
+        {
+            Announce(Undecided.MayBeAcknowledged);
+        }
+
+        return _poll.IsComplete;
+    }
+
+    private void Decide()
+    {
+        if (IsOpen && !IsAppliedByVoter() && IsUnacknowledged() && HasFailedOnQuorum())
+        {
+            _late.UnionWith(_poll.Silent);
+            _member.Append(this, (LogRules.Skip(_case!.Entry) with { Failure = _case.Reason }).ToEntry());
+        }
+    }
+
+    private void Announce(Undecided verdict)
+    {
+        if (_verdict != verdict)
+        {
+            _verdict = verdict;
+            foreach (NodeId id in _poll.Reports.Where(r => r.Value.Led is not null).Select(r => r.Key))
+            {
+                _member.Peers.Send(id, new FailureVerdict(_case!.Entry, verdict));
+            }
+        }
+    }
+
+    private bool IsAppliedByVoter()
+    {
+#if RAFT_MUTANTS
+        if (Protocol.Mutants.Active == Mutant.FailureIgnoresVoterThatApplied)
+        {
+            return false;
+        }
+
+#endif
+        return _poll.Reports.Any(r => r.Value.Outcome == EntryOutcome.Applied && Raft.Membership.IsVoter(r.Key));
+    }
+
+    private bool HasFailedOnQuorum()
+    {
+#if RAFT_MUTANTS
+        if (Protocol.Mutants.Active == Mutant.LeaderJudgesFailureAlone)
+        {
+            return true;
+        }
+
+#endif
+        // A log-only voter has no opinion, and must not keep the others from deciding.
+        return JointQuorum.HighestReached(
+            Raft.Membership, QuorumKind.CommitWithoutGroups, _poll.Silent, static (silent, id) => silent.Contains(id) ? 0 : 1) > 0;
+    }
+
+    private bool IsUnacknowledged()
+    {
+#if RAFT_MUTANTS
+        if (Protocol.Mutants.Active == Mutant.FailureOfOldEntryIsSkipped)
+        {
+            return true;
+        }
+
+#endif
+        long[] vouched = [.. _poll.Reports.Values.Where(r => r.Outcome == EntryOutcome.Failed).SelectMany(r => r.Led ?? [])];
+        for (LogIndex index = _case!.Entry; Raft.TermAt(index) is { } term && term != Raft.Term; index = FirstAfter(term, index))
+        {
+            if (!vouched.Contains((long)term.Value))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    /// <summary>The first entry of a later term. The log ends with one of this leader's.</summary>
+    private LogIndex FirstAfter(Term term, LogIndex within)
+    {
+        LogIndex after = Raft.LastEntry.Index.Next;
+        while (within.Next < after)
+        {
+            LogIndex middle = within + ((after - within) / 2);
+            (within, after) = Raft.TermAt(Raft.EntryFrom(middle)) == term ? (middle, after) : (within, middle);
+        }
+
+        return Raft.EntryFrom(after);
+    }
+}

@@ -1,0 +1,78 @@
+using RaftActors.Features.Machines;
+using RaftActors.Features.Messaging;
+
+namespace RaftActors.Features.Skips;
+
+/// <summary>The state machine has paused at this entry, and waits for an <see cref="EndPause"/>.</summary>
+internal sealed record CommandThrew(LogIndex Entry, string Reason) : IFeatureInput;
+
+/// <summary>A state in memory was restored after the command in this entry had thrown.</summary>
+internal sealed record CommandUndone(ReadOnlyMemory<byte> Entry, string Reason, TimeSpan Cost) : IFeatureInput;
+
+/// <summary>The commit index may have risen. Given only while <see cref="FeatureCore.AwaitsCommit"/>.</summary>
+internal sealed record CommitAdvanced : IFeatureInput;
+
+/// <summary>The only request that a paused state machine takes.</summary>
+/// <param name="IsSkipped">True to go on without the command, false to stop at it.</param>
+/// <param name="Reason">For the caller of a skipped command, and otherwise for the operator.</param>
+internal sealed record EndPause(bool IsSkipped, string Reason) : MachineRequest
+{
+    public override void Run(AppliedState state) => state.Machine.EndPause(IsSkipped, Reason);
+}
+
+/// <summary>What an entry has led to on one member. The numbers are part of the wire format.</summary>
+internal enum EntryOutcome
+{
+    /// <summary>It has not got there yet.</summary>
+    Pending = 0,
+
+    /// <summary>The command has thrown, or the member had stopped serving before.</summary>
+    Failed = 1,
+    Applied = 2,
+}
+
+/// <summary>Releases up to 0.4.0 take it for a <see cref="SkipPoll"/>, whose own rounds have positive numbers.</summary>
+internal sealed record OutcomePoll(LogIndex Entry) : ReplicaMessage
+{
+    public override MessageFields Encode() => new(3, [-Entry.Value, Entry.Value]);
+}
+
+/// <summary>To the leader, when it asks and while the sender is paused.</summary>
+/// <param name="Entry">The command.</param>
+/// <param name="Outcome">What became of it.</param>
+/// <param name="Led">
+/// Terms that the sender has led with its present state machine. If that has failed, nothing from this entry on was acknowledged in them.
+/// Null from a release up to 0.4.0.
+/// </param>
+internal sealed record OutcomeReport(LogIndex Entry, EntryOutcome Outcome, long[]? Led) : ReplicaMessage
+{
+    public override MessageFields Encode() => new(4, [-Entry.Value, 0, (long)Outcome, .. Led ?? []]);
+}
+
+/// <summary>Why there is no decision in the log. The numbers are part of the wire format.</summary>
+internal enum Undecided
+{
+    NotYet = 0,
+    MayBeAcknowledged = 1,
+    AppliedElsewhere = 2,
+}
+
+/// <summary>The leader's answer to a member at which a command has failed, unless the log has the answer.</summary>
+internal sealed record FailureVerdict(LogIndex Entry, Undecided Why) : ReplicaMessage
+{
+    public override MessageFields Encode() => new(16, [Entry.Value, (long)Why]);
+}
+
+internal static class FailureMessages
+{
+    public static ReplicaMessage? Decode(MessageFields fields) => (fields.Kind, fields.Numbers) switch
+    {
+        (3, [< 0, > 0 and var entry, ..]) => new OutcomePoll(new(entry)),
+        (4, [< 0 and > long.MinValue and var poll, var hasStopped]) =>
+            new OutcomeReport(new(-poll), hasStopped == 1 ? EntryOutcome.Failed : EntryOutcome.Pending, null),
+        (4, [< 0 and > long.MinValue and var poll, _, >= 0 and <= 2 and var outcome, .. var led]) =>
+            new OutcomeReport(new(-poll), (EntryOutcome)outcome, led),
+        (16, [> 0 and var entry, >= 0 and <= 2 and var why, ..]) => new FailureVerdict(new(entry), (Undecided)why),
+        _ => null,
+    };
+}

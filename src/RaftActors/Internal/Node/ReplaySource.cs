@@ -1,0 +1,58 @@
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.Journaling;
+using RaftActors.Internal.Snapshots;
+using RaftActors.Internal.StateMachine;
+
+namespace RaftActors.Internal.Node;
+
+/// <summary>Feeds a <see cref="StateRewind"/>. A snapshot that was under way may compact the log meanwhile; it then starts over.</summary>
+internal sealed class ReplaySource(INode node, MachineMailbox stateMachine, JournalReads journal, Lazy<SnapshotStorage> storage)
+{
+    private const int MaxBytes = 4 << 20;
+
+    private LogIndex Newest => node.Core.Snapshot?.Last.Index ?? LogIndex.Zero;
+
+    public void Take(ReplayWanted wanted)
+    {
+        RaftCore core = node.Core;
+        if (Newest > wanted.UpTo)
+        {
+            Take(new ReplayFailed("the leader's snapshot has replaced its log"));
+        }
+        else if (wanted.After is not { } after || after < core.LogBase.Index)
+        {
+            stateMachine.Tell(new ReplayFromSnapshot(storage, Newest));
+        }
+        else if (after.Next < core.FirstInMemory)
+        {
+            journal.Read(
+                after.Next,
+                LogIndex.Min(wanted.UpTo, core.FirstInMemory.Previous),
+                MaxBytes,
+                batches => stateMachine.Tell(new ReplayEntries(batches)),
+                failed => Take(new ReplayFailed(failed.Reason, after, wanted.UpTo)));
+        }
+        else
+        {
+            List<EntryBatch> batches = [];
+            for (; after < wanted.UpTo; after = batches[^1].LastIndex)
+            {
+                batches.Add(core.BatchAt(after.Next)!);
+            }
+
+            stateMachine.Tell(new ReplayEntries(batches));
+        }
+    }
+
+    public void Take(ReplayFailed failed)
+    {
+        if (Newest > failed.Snapshot)
+        {
+            Take(new ReplayWanted(null, failed.UpTo));
+        }
+        else
+        {
+            node.Restart($"a failed command could not be undone: {failed.Reason}");
+        }
+    }
+}

@@ -1,0 +1,37 @@
+using System.Reflection;
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.Sessions;
+using RaftActors.Internal.Stores;
+using RaftActors.Internal.Values;
+
+namespace RaftActors.Internal.StateMachine;
+
+/// <summary>A command that has thrown, and where applying goes on once the log says to skip it.</summary>
+/// <param name="Run">The rest of the interrupted call, from that command on.</param>
+/// <param name="Pass">The sessions have seen all of that already.</param>
+/// <param name="Cause">The exception.</param>
+internal sealed record CommandFailure(ApplyRun Run, SessionPass? Pass, Exception Cause)
+{
+    // The reason goes into the log, and stays with sessions and idempotency keys.
+    private const int MaxReasonLength = 300;
+
+    /// <summary>The runs that follow in the same batch.</summary>
+    public List<ApplyRun> Later { get; } = [];
+
+    /// <summary>For the caller. The leader's text replaces this member's.</summary>
+    public required string Reason { get; set; }
+
+    /// <summary>How long the call took.</summary>
+    public required TimeSpan Cost { get; init; }
+
+    public TimeSpan DecidedAt { get; set; }
+
+    /// <summary>Memory, files and assemblies differ between members, so their failures say nothing about the command.</summary>
+    public static bool IsTroubleOfMember(Exception? cause) => cause is not null && (IsTroubleOfMember(cause.InnerException)
+        || cause is OutOfMemoryException or (IOException and not EndOfStreamException) or StoreFailedException or CallAbandonedException
+            or NewerVersionNeededException or TypeLoadException or TypeInitializationException or ReflectionTypeLoadException
+            or MissingMemberException or BadImageFormatException or InvalidProgramException or PlatformNotSupportedException);
+
+    public static string Describe(Exception cause, string message) =>
+        $"the command threw {cause.GetType().Name}: {(message.Length > MaxReasonLength ? $"{message[..MaxReasonLength]}..." : message)}";
+}

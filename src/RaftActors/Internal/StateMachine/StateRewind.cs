@@ -1,0 +1,135 @@
+using Akka.Actor;
+using RaftActors.Features;
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Snapshots;
+using RaftActors.Internal.TypedMachines;
+using RaftActors.Persistence;
+
+namespace RaftActors.Internal.StateMachine;
+
+/// <summary>
+/// Replaces a state in memory that a command may have half changed: a new instance loads an earlier state, and replays the log up to the
+/// applied index. Failures come in series, so it leaves a copy from which the next rewind is short.
+/// </summary>
+internal sealed class StateRewind(CallerContext context, GuardedMachine machine, Action onRewound)
+{
+    private LogIndex _at;
+    private int _version;
+    private RateLimitedLog _progress = null!;
+    private bool _cannotCopy;
+
+    private IRewindable Memory => machine.Typed!.Memory;
+
+    public void Begin()
+    {
+        _progress = RateLimitedLog.ForProgress(context.Clock.Now);
+        if (Memory.Copy is not { } copy || copy.Index < Memory.KnownAfter)
+        {
+            context.Node.Tell(new ReplayWanted(null, machine.Applied));
+            return;
+        }
+
+        Step(() =>
+        {
+            machine.Renew();
+            Memory.LoadCopy();
+            (_at, _version) = copy;
+        });
+    }
+
+    public async Task StartFromAsync(ReplayFromSnapshot start)
+    {
+        try
+        {
+            (_at, _version) = (start.Index, 0);
+            if (!machine.Renew() && _at == LogIndex.Zero)
+            {
+                machine.Fail("a failed command cannot be undone", new RaftActorsException(
+                    "The state machine's factory has returned the same object again. It has to create a new one each time."));
+                onRewound();
+                return;
+            }
+
+            if (_at > LogIndex.Zero)
+            {
+                StoredSnapshotHeader header = await start.Storage.Value.LoadHeaderAsync(_at).ConfigureAwait(true);
+                SnapshotReadStream source = new(start.Storage.Value, header);
+                await SnapshotContent.ReadPrefixAsync(source, rules => _version = rules.Version, []).ConfigureAwait(true);
+                await machine.Instance.LoadSnapshotAsync(source, machine.Ending).ConfigureAwait(true);
+            }
+        }
+        catch (Exception e) when (e is not CallAbandonedException)
+        {
+            // A newer snapshot may have replaced this one meanwhile.
+            context.Node.Tell(new ReplayFailed(e.Message, start.Index, machine.Applied));
+            return;
+        }
+
+        Continue();
+    }
+
+    public void Replay(ReplayEntries entries) => Step(() =>
+    {
+        foreach (EntryBatch batch in entries.Batches)
+        {
+            LogIndex to = LogIndex.Min(batch.LastIndex, machine.Applied);
+            (_version, _at) = (Memory.Replay(new EntryRun(batch, _at.Next, to), _version), to);
+        }
+
+        if (_progress.MayWrite(context.Clock.Now, out _))
+        {
+            FailureLogLines.Rewinding(context.Log, context.Id, context.NodeId, _at, machine.Applied);
+        }
+    });
+
+    private void Step(Action step)
+    {
+        try
+        {
+            step();
+        }
+        catch (Exception e) when (e is not CallAbandonedException)
+        {
+            context.Node.Tell(new ReplayFailed(e.Message));
+            return;
+        }
+
+        Continue();
+    }
+
+    private void Continue()
+    {
+        if (_at < Memory.KnownAfter)
+        {
+            context.Node.Tell(new ReplayFailed($"it no longer knows which entries after {_at} took effect", _at, machine.Applied));
+        }
+        else if (_at < machine.Applied)
+        {
+            context.Node.Tell(new ReplayWanted(_at, machine.Applied));
+        }
+        else
+        {
+            TakeCopy();
+            machine.Call(machine.Leadership.Introduce, "a callback of the state machine failed");
+            onRewound();
+        }
+    }
+
+    private void TakeCopy()
+    {
+        try
+        {
+            Memory.TakeCopy(_at, _version);
+        }
+        catch (Exception e)
+        {
+            // Copying changes nothing, so only the next rewind is slower.
+            if (!_cannotCopy)
+            {
+                _cannotCopy = true;
+                FailureLogLines.NotCopied(context.Log, e, context.Id, context.NodeId);
+            }
+        }
+    }
+}

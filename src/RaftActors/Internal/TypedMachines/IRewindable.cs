@@ -1,0 +1,22 @@
+using RaftActors.Features;
+
+namespace RaftActors.Internal.TypedMachines;
+
+/// <summary>Brings the application's state in memory back to an applied index. Sessions and tables stay as they are.</summary>
+internal interface IRewindable
+{
+    /// <summary>Entries can be replayed after this index.</summary>
+    LogIndex KnownAfter { get; }
+
+    /// <summary>Where the private copy of the state was taken; null if there is none.</summary>
+    (LogIndex Index, int Version)? Copy { get; }
+
+    /// <summary>Makes the copy the state, which uses it up.</summary>
+    void LoadCopy();
+
+    /// <summary>Keeps a copy of the state, if it is one object that can be copied.</summary>
+    void TakeCopy(LogIndex applied, int version);
+
+    /// <summary>Repeats the calls that these entries have led to. Returns the version after them.</summary>
+    int Replay(EntryRun run, int version);
+}

@@ -1,0 +1,75 @@
+using RaftActors.Features;
+using RaftActors.Features.Commands;
+using RaftActors.Features.Readers;
+using RaftActors.Features.Versions;
+
+namespace RaftActors.Internal.TypedMachines;
+
+/// <summary>What it takes, besides the log, to make exactly the same calls to a state machine again. Most commands add nothing.</summary>
+internal sealed class MemoryHistory<TCommand, TResult>(
+    TypedStateMachine<TCommand, TResult> adapter, ApplyContext context, MachineCodec codec, IneffectiveEntries ineffective) : IRewindable
+    where TCommand : notnull
+{
+    private Dictionary<LogIndex, (long Time, List<string>? RefusedTimers)> _notes = [];
+    private LogIndex _trimmedTo;
+    private object? _state;
+
+    public LogIndex KnownAfter => ineffective.KnownAfter;
+
+    public (LogIndex Index, int Version)? Copy { get; private set; }
+
+    /// <summary>The handler has run although the entry counts as ineffective, or has seen something that the entry does not say.</summary>
+    public void Note(LogIndex entry, long time, List<string>? refusedTimers) => _notes[entry] = (time, refusedTimers);
+
+    /// <summary>Forgets what has left the log.</summary>
+    public void Trim()
+    {
+        if (_trimmedTo != KnownAfter)
+        {
+            _trimmedTo = KnownAfter;
+            _notes = new(_notes.Where(note => note.Key > _trimmedTo));
+            if (Copy?.Index < _trimmedTo)
+            {
+                DropCopy();
+            }
+        }
+    }
+
+    public void DropCopy() => (Copy, _state) = (null, null);
+
+    public void LoadCopy()
+    {
+        ((IObjectSnapshots)adapter.Machine).LoadObject(_state!);
+        DropCopy();
+    }
+
+    public void TakeCopy(LogIndex applied, int version)
+    {
+        if (adapter.Machine is IObjectSnapshots snapshots and not IStreamedSnapshots)
+        {
+            (_state, Copy) = (codec.CopyState(snapshots.SaveObject()), (applied, version));
+        }
+    }
+
+    public int Replay(EntryRun run, int version)
+    {
+        if (LogRules.Of(run.Batch) is { Version: var raised } && raised > version)
+        {
+            adapter.OnVersionRaised(version, raised);
+            return raised;
+        }
+
+        foreach (LogEntry entry in run.Batch)
+        {
+            bool isNoted = _notes.TryGetValue(entry.Id.Index, out var note);
+            if (entry.Kind == EntryKind.Normal && run.Contains(entry.Id.Index) && (isNoted || !ineffective.Contains(entry.Id.Index)))
+            {
+                CommandEnvelope envelope = CommandEnvelope.Read(entry.Data);
+                long? time = isNoted && envelope.Time is not null ? note.Time : envelope.Time;
+                context.Replay(adapter.Machine, CommandVersion.Unwrap(envelope.Command), entry.Id, version, time, note.RefusedTimers);
+            }
+        }
+
+        return version;
+    }
+}
