@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 using RaftActors.Disk;
+using RaftActors.Storage;
 
 namespace RaftActors.Journal.Storage;
 
@@ -18,6 +19,8 @@ internal sealed class FileSystem : IFileSystem
     public void Rename(string from, string to) => File.Move(from, to, overwrite: true);
 
     public void Delete(string path) => File.Delete(path);
+
+    public long? FreeBytes(string directory) => DiskUsage.Of(directory)?.Free;
 
     public void SyncDirectory(string path)
     {

@@ -17,6 +17,9 @@ internal interface IFileSystem
     /// <summary>Makes creations, renames and deletions in the directory durable.</summary>
     void SyncDirectory(string path);
 
+    /// <summary>The free space of the directory's disk; null if it is not known.</summary>
+    long? FreeBytes(string directory) => null;
+
     /// <summary>Takes the advisory lock; null when somebody else has it.</summary>
     IDisposable? TryLock(string path);
 }

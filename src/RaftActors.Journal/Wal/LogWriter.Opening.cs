@@ -42,7 +42,7 @@ internal sealed partial class LogWriter
         _buffer.NextLsn = content.NextLsn;
         if (content.Last is null)
         {
-            Activate(_factory.Create(1, content.NextLsn, 0, _settings.SegmentSize, zeroed: true));
+            Activate(_factory.Create(1, content.NextLsn, 0, _factory.NextCapacity(), zeroed: true));
             _state.OldestSegment = 1;
             return;
         }

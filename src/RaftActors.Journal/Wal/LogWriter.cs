@@ -342,7 +342,7 @@ internal sealed partial class LogWriter
     private JournalException? Roll(long size)
     {
         long needed = size + SegmentHeader.Length + Reserve;
-        long capacity = Math.Max(_settings.SegmentSize, (needed + 4095) & ~4095L);
+        long capacity = Math.Max(_factory.NextCapacity(), (needed + 4095) & ~4095L);
         if (capacity > WalSettings.LargestSegment)
         {
             return new JournalException($"A write of {size} bytes does not fit into a segment.");

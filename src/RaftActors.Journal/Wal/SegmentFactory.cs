@@ -18,6 +18,11 @@ internal sealed class SegmentFactory(IFileSystem files, string directory, WalSet
     // Zeroes go to the disk in pieces: a sync of the log that comes in between waits for one of them, not for a whole segment.
     private const int ZeroesPerSync = 4 * 1024 * 1024;
 
+    // On a disk with space for fewer segments than this, the log grows in smaller steps and keeps no spare files. Otherwise it would take
+    // the last space in one piece, and compaction would not give any back.
+    private const int SegmentsInFreeSpace = 8;
+    private const int SmallestStep = 512 * 1024;
+
     // Who fills segments faster than this makes few large writes; zeroing ahead would only write everything twice then.
     private static readonly TimeSpan TooFastToZero = TimeSpan.FromSeconds(1);
 
@@ -59,6 +64,16 @@ internal sealed class SegmentFactory(IFileSystem files, string directory, WalSet
             {
                 files.Delete(path);
             }
+        }
+    }
+
+    /// <summary>The size of the next segment, unless a write needs more.</summary>
+    public int NextCapacity()
+    {
+        int affordable = AffordableCapacity();
+        lock (_sync)
+        {
+            return _spares.Count > 0 ? settings.SegmentSize : affordable;
         }
     }
 
@@ -138,10 +153,16 @@ internal sealed class SegmentFactory(IFileSystem files, string directory, WalSet
     public void Recycle(Segment segment)
     {
         segment.File.Dispose();
+        bool isScarce = AffordableCapacity() < settings.SegmentSize;
         bool keep;
         lock (_sync)
         {
-            keep = segment.Header.Capacity == settings.SegmentSize && _spares.Count < settings.SpareSegments;
+            while (isScarce && _spares.TryDequeue(out string? unused))
+            {
+                TryDelete(unused);
+            }
+
+            keep = !isScarce && segment.Header.Capacity == settings.SegmentSize && _spares.Count < settings.SpareSegments;
         }
 
         if (!keep)
@@ -178,6 +199,12 @@ internal sealed class SegmentFactory(IFileSystem files, string directory, WalSet
                 return;
             }
 
+            if (AffordableCapacity() < settings.SegmentSize)
+            {
+                _failedAt = Stopwatch.GetTimestamp();
+                return;
+            }
+
             Thread preparing = new(() => Prepare(zeroed)) { IsBackground = true, Name = "raft-wal-prepare" };
             try
             {
@@ -211,6 +238,10 @@ internal sealed class SegmentFactory(IFileSystem files, string directory, WalSet
         string name = Path.GetFileName(path);
         return name.StartsWith(SparePrefix, StringComparison.Ordinal) && name.EndsWith(SpareExtension, StringComparison.Ordinal);
     }
+
+    private int AffordableCapacity() => files.FreeBytes(directory) is { } free
+        ? (int)Math.Min(settings.SegmentSize, Math.Max(SmallestStep, (free / SegmentsInFreeSpace) & ~4095L))
+        : settings.SegmentSize;
 
     private void Prepare(bool zeroed)
     {

@@ -60,7 +60,8 @@ internal sealed class Checkpointer : IDisposable
     }
 
     /// <summary>False after a failure, and if a long read has let the WAL grow so far that copying it would take long.</summary>
-    public bool MayCheckpointOnClose => _failure.First is null && _frames - _copied <= _threshold + _options.FramesDuringCheckpoint;
+    public bool MayCheckpointOnClose =>
+        _failure.First is null && _frames - _copied <= _threshold + _options.FramesDuringCheckpoint && HasSpace();
 
     /// <summary>Called by the writer after each batch.</summary>
     /// <param name="releasedPages">By how many pages the batch has made the database smaller.</param>
@@ -83,7 +84,11 @@ internal sealed class Checkpointer : IDisposable
         _framesBefore = frames;
         if (_round is null)
         {
-            if (frames >= _startAt)
+            if (frames >= _startAt && !HasSpace())
+            {
+                _startAt = frames + (_threshold / 4);
+            }
+            else if (frames >= _startAt)
             {
                 // After a long export the backlog is large. Batches then go on at half the speed of the checkpoint.
                 _waitAt = frames + Math.Max(_options.FramesDuringCheckpoint, (frames - _copied) / 2);
@@ -95,7 +100,7 @@ internal sealed class Checkpointer : IDisposable
             // The reader that has held up a pass may have been the writer itself, at the end of a commit.
             bool isNear = _round.GetAwaiter().GetResult() || frames - _copied <= 2 * _options.FramesDuringCheckpoint;
             _round = null;
-            if (isNear && frames >= _startAt && _failure.First is null)
+            if (isNear && frames >= _startAt && _failure.First is null && HasSpace())
             {
                 _copied = _writer.Checkpoint()?.Copied ?? _copied;
             }
@@ -159,6 +164,23 @@ internal sealed class Checkpointer : IDisposable
         _startAt = _threshold = (int)Math.Clamp(pages / 4, _options.CheckpointFrames, 8L * _options.CheckpointFrames);
         _writer.Execute(FormattableString.Invariant(
             $"PRAGMA cache_size = {Math.Clamp(pages / 32, 256, 8192)}; PRAGMA journal_size_limit = {2L * _threshold * PageBytes}"));
+    }
+
+    // A checkpoint extends the main file by many batches at once. If that filled the disk, every member would stop before its node had
+    // begun to refuse writes, and again after each restart.
+    private bool HasSpace()
+    {
+        long affordable = _options.FreeBytes(_folder) / 2 ?? long.MaxValue;
+        try
+        {
+            return (long)_frames * PageBytes <= affordable
+                || (_writer.Number("PRAGMA page_count") * PageBytes) - _writer.MainBytes <= affordable;
+        }
+        catch (SqliteException)
+        {
+            // Closing must not throw, and the next batch meets the same error.
+            return false;
+        }
     }
 
     private bool CatchUp()

@@ -1,3 +1,5 @@
+using RaftActors.Storage;
+
 namespace RaftActors.Sqlite.Files;
 
 /// <summary>The constants of a store. Only tests change them, except for <see cref="MaxCommandSteps"/>.</summary>
@@ -16,6 +18,9 @@ internal sealed record StoreOptions
 
     /// <summary>A checkpoint starts at this many frames in the WAL of a small database, and up to eight times later in a large one.</summary>
     public int CheckpointFrames { get; init; } = 1024;
+
+    /// <summary>The free space of a folder's disk; null if it is not known.</summary>
+    public Func<string, long?> FreeBytes { get; init; } = static folder => DiskUsage.Of(folder)?.Free;
 
     /// <summary>Batches wait for a checkpoint once they have added this many frames since it started.</summary>
     public int FramesDuringCheckpoint { get; init; } = 16384;

@@ -26,7 +26,7 @@ public sealed class FailureSpec
     public async Task Full_disk_must_be_recognised_and_leave_what_was_committed(string step)
     {
         using SmallDisk disk = new(8 * 1024);
-        using TestStore store = new(Table, TestStore.Options with { Vfs = null, CheckpointFrames = 64 }, disk.Path);
+        using TestStore store = new(Table, TestStore.Options with { Vfs = null, CheckpointFrames = 64, FreeBytes = _ => null }, disk.Path);
         store.Apply("INSERT INTO t VALUES (0, 'kept')");
         Exception? failure;
         switch (step)
@@ -70,6 +70,17 @@ public sealed class FailureSpec
         store.Reopen();
         Assert.Equal("kept", store.Text("SELECT v FROM t WHERE id = 0"));
         Assert.Null(store.Apply(Fill));
+    }
+
+    [SmallDiskFact]
+    public void Checkpoint_must_not_take_the_last_disk_space()
+    {
+        using SmallDisk disk = new(3 * 1024);
+        using TestStore store = new(Table, TestStore.Options with { Vfs = null, CheckpointFrames = 64 }, disk.Path);
+        Assert.Null(store.Apply(Fill));
+        store.Reopen();
+        Assert.Null(store.Apply("INSERT INTO t VALUES (0, 'kept')"));
+        Assert.InRange(new DriveInfo(disk.Path).AvailableFreeSpace, 512 << 10, 3 << 20);
     }
 
     [Theory]
