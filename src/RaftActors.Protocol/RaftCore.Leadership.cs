@@ -6,6 +6,9 @@ public sealed partial class RaftCore
     /// <summary>How well this member could lead.</summary>
     public Fitness Fitness => _state.Fitness;
 
+    /// <summary>True for a leader that knows of a full disk, and can reach no quorum without one. It should get no commands.</summary>
+    public bool LacksDiskSpace => _state.Leadership is { } leadership && DiskQuorum.IsLacking(_state, leadership);
+
     /// <summary>True for a leader that can reach a voter whose state machine runs.</summary>
     public bool HasSuccessor => _state.Leadership is { } leadership && _succession.Best(leadership, _state.IsHeard) is not null;
 
@@ -15,18 +18,6 @@ public sealed partial class RaftCore
     /// <summary>True for a candidate that has not counted an answer of this member in the present round, and so has to ask again.</summary>
     /// <param name="member">The member.</param>
     public bool AwaitsVoteOf(NodeId member) => _state.Tally?.HasAnswerOf(member) == false;
-
-    private void ReviewLeadership(Leadership leadership)
-    {
-        if (leadership.Transfer is { } transfer)
-        {
-            _transfers.OnHeartbeat(leadership, transfer);
-        }
-        else
-        {
-            _review.OnHeartbeat(leadership);
-        }
-    }
 
     private void ContinueTransfer(Leadership leadership)
     {

@@ -356,6 +356,10 @@ public sealed partial class RaftCore
                 _snapshots.OnTruncate(truncate.FirstKept);
                 break;
 
+            case RaftInput.DiskSpaceChanged changed:
+                _state.DiskSpace = changed.Space;
+                break;
+
             case RaftInput.Tune tune:
                 _state.Tune(tune.Tuning);
                 _leader.OnTuned();
@@ -445,7 +449,7 @@ public sealed partial class RaftCore
 
             case RaftTimer.Heartbeat:
                 _leader.OnHeartbeatDue();
-                ReviewLeadership(_state.Leadership!);
+                _review.OnHeartbeat(_state.Leadership!);
                 if (_state.Leadership is { } leading)
                 {
                     _recovery.OnHeartbeat(leading);

@@ -101,6 +101,7 @@ public sealed class DurableOutbox
                     Applied = LogIndex.Max(one.Applied, other.Applied),
                     Busy = one.Token > other.Token ? one.Busy : other.Busy,
                     Fitness = one.Token > other.Token ? one.Fitness : other.Fitness,
+                    IsDiskFull = one.Token > other.Token ? one.IsDiskFull : other.IsDiskFull,
                 };
             }
 

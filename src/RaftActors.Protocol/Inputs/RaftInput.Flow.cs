@@ -34,6 +34,10 @@ public abstract partial record RaftInput
     /// <param name="Tuning">What changes.</param>
     public sealed record Tune(RaftTuning Tuning) : RaftInput;
 
+    /// <summary>The member's disk has filled up, or has space again.</summary>
+    /// <param name="Space">What is left.</param>
+    public sealed record DiskSpaceChanged(DiskSpace Space) : RaftInput;
+
     /// <summary>The state machine has failed and applies nothing any more. The member still stores the log and votes.</summary>
     public sealed record StateMachineFailed : RaftInput
     {

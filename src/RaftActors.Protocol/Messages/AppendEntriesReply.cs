@@ -27,4 +27,7 @@ public sealed record AppendEntriesReply(
 
     /// <summary>Accepted: how well the follower could lead.</summary>
     public Fitness Fitness { get; init; }
+
+    /// <summary>Accepted: the follower's <see cref="DiskSpace"/> is not enough. Releases up to 0.4.0 never say so.</summary>
+    public bool IsDiskFull { get; init; }
 }

@@ -1,11 +1,14 @@
 namespace RaftActors.Protocol;
 
-// Back-pressure: a follower whose state machine does not keep up takes no entries, and says so.
+// Back-pressure: a follower whose state machine does not keep up, or whose disk is exhausted, takes no entries, and says so.
 internal sealed partial class FollowerReplication
 {
     private bool _isBusy;
     private bool _awaitsLog;
     private (Term Term, ulong Token)? _heldUp;
+    private Term? _declinedIn;
+
+    private bool IsDiskFull => _state.DiskSpace != DiskSpace.Enough;
 
     /// <summary>
     /// The state machine has applied something. A leader that was told to wait is told to go on, without being asked: otherwise it would learn it with the next heartbeat only.
@@ -23,7 +26,7 @@ internal sealed partial class FollowerReplication
         {
             LogIndex known = LogIndex.Min(_state.MatchedThisTerm, _state.Log.DurableIndex);
             AppendEntriesReply reply = new(_state.Term, heldUp.Token, true, known, Applied: _state.ReportedApplied);
-            _state.Promise(JournalMark.Zero, _state.Leader, reply with { Fitness = _state.Fitness });
+            _state.Promise(JournalMark.Zero, _state.Leader, reply with { Fitness = _state.Fitness, IsDiskFull = IsDiskFull });
         }
     }
 
@@ -31,12 +34,25 @@ internal sealed partial class FollowerReplication
     private bool IsBusy()
     {
         _isBusy = _isBusy ? !_state.IsApplyQueueHalfEmpty : _state.IsApplyQueueFull;
-        return _isBusy && !_awaitsLog;
+        _declinedIn = _state.DiskSpace == DiskSpace.Exhausted ? _declinedIn : null;
+        return (_isBusy && !_awaitsLog) || _declinedIn == _state.Term;
+    }
+
+    /// <summary>Nobody can read until a new leader's first entry is committed, so the append that brings it is always taken.</summary>
+    private static bool CanWaitForSpace(AppendEntries message)
+    {
+        IEnumerable<EntryKind> kinds = message.Batches.SelectMany(static batch => batch).Select(static entry => entry.Kind);
+        return kinds.Contains(EntryKind.Normal) && !kinds.Contains(EntryKind.NoOp);
     }
 
     /// <summary>While busy, an append counts as a heartbeat: it is answered and tells what is committed, but its entries are not taken.</summary>
     private AppendEntries TakeWhatThereIsRoomFor(AppendEntries message)
     {
+        if (_state.DiskSpace == DiskSpace.Exhausted && CanWaitForSpace(message))
+        {
+            _declinedIn = _state.Term;
+        }
+
         if (message.Batches.Count == 0 || !IsBusy())
         {
             return message;

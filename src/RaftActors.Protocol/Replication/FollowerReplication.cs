@@ -122,6 +122,7 @@ internal sealed partial class FollowerReplication
         {
             MayQuiesce = HasEverythingOf(message),
             Fitness = _state.Fitness,
+            IsDiskFull = IsDiskFull,
         };
         _state.Promise(_state.Log.MarkOf(message.LastIndex), to, reply);
     }

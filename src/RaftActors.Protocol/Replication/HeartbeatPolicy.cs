@@ -69,7 +69,7 @@ internal sealed class HeartbeatPolicy(RaftState state, AppendSender sender)
         bool hasJustAnswered = peer.AnsweredToken >= leadership.FirstTokenSinceHeartbeat;
 
         // A stream that should have quiesced by now waits for something, perhaps for news from this peer.
-        bool hasNoNews = peer is { MayQuiesce: true, Flow.Fitness: Fitness.Fit }
+        bool hasNoNews = peer is { MayQuiesce: true, Flow: { Fitness: Fitness.Fit, IsDiskFull: false } }
             && peer.Match == state.Log.Last.Index
             && peer.Flow.LastApplied >= state.CommitIndex
             && state.Now - leadership.BusyAt < state.Options.QuiesceAfter;

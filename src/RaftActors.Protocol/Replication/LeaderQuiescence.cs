@@ -135,7 +135,8 @@ internal sealed class LeaderQuiescence(RaftState state, AppendSender sender)
         && state.Log.DurableIndex == state.CommitIndex
         && state.AppliedIndex == state.CommitIndex
         && !state.Options.LeaseReads
-        && state.Fitness == Fitness.Fit
+        && state is { Fitness: Fitness.Fit, DiskSpace: DiskSpace.Enough }
+        && !DiskQuorum.IsLacking(state, leadership)
         && leadership.Transfer is null
         && leadership.Change is null
         && leadership.Reads.Count == 0

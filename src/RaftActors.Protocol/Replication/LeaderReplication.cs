@@ -460,7 +460,7 @@ internal sealed class LeaderReplication
             if (peer.Flow.TimesUnreadable > 0)
             {
                 peer.Flow.TimesUnreadable = 0;
-                _state.ClearImpairment();
+                _state.Impair(TimeSpan.Zero);
             }
 
             TryCommit();

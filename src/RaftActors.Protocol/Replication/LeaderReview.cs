@@ -15,9 +15,15 @@ internal sealed class LeaderReview(RaftState state, Succession succession, Leade
     private TimeSpan _nextAttempt;
     private (LogIndex Index, TimeSpan Since)? _outrun;
 
-    /// <summary>With each heartbeat while no transfer is under way.</summary>
+    /// <summary>With each heartbeat.</summary>
     public void OnHeartbeat(Leadership leadership)
     {
+        if (leadership.Transfer is { } transfer)
+        {
+            transfers.OnHeartbeat(leadership, transfer);
+            return;
+        }
+
         if (_reviewed != leadership)
         {
             (_reviewed, _preferred, _outrun) = (leadership, NodeId.None, null);
@@ -37,7 +43,8 @@ internal sealed class LeaderReview(RaftState state, Succession succession, Leade
     /// <returns>True when a transfer has begun.</returns>
     public bool YieldIfUnfit(Leadership leadership)
     {
-        return state.Fitness != Fitness.Fit && leadership.Transfer is null && YieldToFitter(leadership);
+        return state is not { Fitness: Fitness.Fit, DiskSpace: DiskSpace.Enough }
+            && leadership.Transfer is null && YieldToFitter(leadership);
     }
 
     /// <summary>No successor can be brought up to date. The others hold every committed entry and do better without this leader.</summary>
@@ -52,7 +59,7 @@ internal sealed class LeaderReview(RaftState state, Succession succession, Leade
             peer.State == PeerState.Replicating && state.IsHeard(peer) && peer.Match >= state.CommitIndex),
         { IsShuttingDown: true } => Yield(leadership, "it is shutting down", peer =>
             peer.State == PeerState.Replicating && succession.CanServe(leadership, peer)),
-        _ => Yield(leadership, Unreadable, peer => succession.IsFit(leadership, peer)),
+        _ => Yield(leadership, state.IsImpaired ? Unreadable : "its disk is full", peer => succession.IsFit(leadership, peer)),
     };
 
     /// <summary>

@@ -28,6 +28,8 @@ internal sealed class PeerFlow
     /// <summary>How well it could lead, as it said then.</summary>
     public Fitness Fitness { get; private set; }
 
+    public bool IsDiskFull { get; private set; }
+
     /// <summary>It has more to apply than it may, and has said so.</summary>
     public bool IsBusy { get; private set; }
 
@@ -104,6 +106,7 @@ internal sealed class PeerFlow
             LastToken = reply.Token;
             LastApplied = reply.Applied;
             Fitness = reply.Fitness;
+            IsDiskFull = reply.IsDiskFull;
             IsBusy = reply.Busy;
         }
     }

@@ -67,7 +67,7 @@ internal sealed class StorageFeed(RaftState state, AppendSender sender)
     /// <summary>A new snapshot may be what a peer has waited for.</summary>
     public void OnSnapshotTaken()
     {
-        state.ClearImpairment();
+        state.Impair(TimeSpan.Zero);
         foreach (PeerProgress peer in state.Leadership is { } leadership ? leadership.Peers : [])
         {
             if (peer.Flow.TimesUnreadable > 0)

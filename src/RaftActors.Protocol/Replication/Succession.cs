@@ -13,7 +13,8 @@ internal sealed class Succession(RaftState state)
 
     /// <summary>It can serve, and nothing is known against it. Only such a member gets leadership from a leader that works.</summary>
     public bool IsFit(Leadership leadership, PeerProgress peer) =>
-        CanServe(leadership, peer) && peer is { State: PeerState.Replicating, Flow: { Fitness: Fitness.Fit, IsHeld: false } };
+        CanServe(leadership, peer)
+        && peer is { State: PeerState.Replicating, Flow: { Fitness: Fitness.Fit, IsHeld: false, IsDiskFull: false } };
 
     /// <summary>Its disk confirms appends about as quickly as those of the other voters, or within a heartbeat.</summary>
     public bool IsPrompt(Leadership leadership, PeerProgress peer)

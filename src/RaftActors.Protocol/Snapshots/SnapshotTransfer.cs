@@ -78,7 +78,7 @@ internal sealed class SnapshotTransfer
         foreach (PeerProgress peer in leadership.Peers)
         {
             if (peer is { IsLeaving: false, IsAnotherIncarnation: false, State: not PeerState.InstallingSnapshot }
-                && peer.Match >= _state.Log.Base.Index && _state.Log.BytesBehind(peer.Match) <= bound)
+                && HasSpaceFor(peer) && peer.Match >= _state.Log.Base.Index && _state.Log.BytesBehind(peer.Match) <= bound)
             {
                 target = LogIndex.Min(target, peer.Match);
             }
@@ -86,6 +86,9 @@ internal sealed class SnapshotTransfer
 
         return target;
     }
+
+    /// <summary>A peer with a full disk does not catch up, and the log that is kept for it would fill this disk too.</summary>
+    private bool HasSpaceFor(PeerProgress peer) => _state.DiskSpace == DiskSpace.Enough && !peer.Flow.IsDiskFull;
 
     /// <summary>
     /// A snapshot takes time to send, and the log goes on. If the log were then compacted to where the reserve ends, a member could be behind it each time that it has installed a snapshot, and get the next
@@ -115,7 +118,7 @@ internal sealed class SnapshotTransfer
             }
 
             bool isThere = _state.Now - peer.LastHeard <= _state.Options.ElectionTimeoutMax && peer is { IsLeaving: false, IsAnotherIncarnation: false };
-            if (isThere && behind >= _state.Log.Base.Index && _state.Log.BytesBehind(behind) <= bound)
+            if (isThere && HasSpaceFor(peer) && behind >= _state.Log.Base.Index && _state.Log.BytesBehind(behind) <= bound)
             {
                 needed = LogIndex.Min(needed, behind);
             }

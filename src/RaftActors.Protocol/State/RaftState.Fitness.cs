@@ -14,6 +14,8 @@ internal sealed partial class RaftState
     /// <summary>It still serves, but not for long.</summary>
     public bool IsShuttingDown { get; set; }
 
+    public DiskSpace DiskSpace { get; set; }
+
     public bool IsImpaired => Now < _impairedUntil;
 
     /// <summary>The state machine has not yet applied all that it was given.</summary>
@@ -22,6 +24,4 @@ internal sealed partial class RaftState
     public void EndServing() => _servingEnded = true;
 
     public void Impair(TimeSpan duration) => _impairedUntil = Now + duration;
-
-    public void ClearImpairment() => _impairedUntil = TimeSpan.MinValue;
 }
