@@ -30,6 +30,7 @@ public sealed class RaftCatalog<TCommand>
     /// <param name="cancellationToken">Stops waiting, not the creation.</param>
     /// <exception cref="ArgumentException">The name is not allowed.</exception>
     /// <exception cref="CommandRejectedException">The catalog is full.</exception>
+    /// <exception cref="RaftActorsException">Too few nodes have the file descriptors or the disk space for it.</exception>
     public Task<CatalogStream<TCommand>> CreateAsync(string name, CancellationToken cancellationToken = default) =>
         CreateAsync(name, [], cancellationToken);
 
@@ -51,8 +52,7 @@ public sealed class RaftCatalog<TCommand>
                     CatalogState state = await Link.ReadAsync(limit).ConfigureAwait(false);
                     if (state.Find(name) is null)
                     {
-                        CatalogCommand.Create create = new(name, Link.Options.MaxStreams, founders);
-                        state = await Link.WriteAsync(create, limit).ConfigureAwait(false);
+                        state = await Link.Capacities.CreateAsync(name, founders, limit).ConfigureAwait(false);
                     }
 
                     // Null if somebody has deleted it at once.

@@ -113,6 +113,9 @@ public enum RefusalCode : byte
     /// <summary>The idempotency key was already used with another command. This command was not applied.</summary>
     IdempotencyKeyReused = 13,
 
+    /// <summary>Too few members have disk space left. Reads continue, and writes resume by themselves when there is space.</summary>
+    DiskFull = 14,
+
     /// <summary>The command's handler has thrown, and all that it had changed is undone. The log has the stack trace.</summary>
     CommandFailed = 15,
 }

@@ -3,14 +3,14 @@ using RaftActors.Journal.Tests;
 
 namespace RaftActors.FaultInjection.Tests;
 
-/// <summary>The disk of a process is full for a while.</summary>
+/// <summary>The disk of a process is full for a while, and it learns that only when a write fails.</summary>
 public sealed class FullDiskSpec
 {
     [SmallDiskFact]
     public async Task Leader_whose_disk_was_full_must_go_on_by_itself_and_have_everything_acknowledged()
     {
         using Disks disks = new();
-        await using TestCluster cluster = TestCluster.Prepare(3);
+        await using TestCluster cluster = TestCluster.Prepare(3, "raft-actors.min-free-disk-space = 0");
         Assert.Null(disks.GiveTo(cluster));
         await cluster.Nodes.StartAllAsync(TestCluster.Patience);
         CheckedLoad load = new(cluster.Nodes, clients: 4);

@@ -102,7 +102,8 @@ public sealed class FullDiskSpec
         using TestFolder folder = new();
         await using ThreeNodes nodes = new(node => Plugins.Config(node == 1 ? disk.Path : Path.Combine(folder.Path, $"{node}")))
         {
-            Settings = "raft-actors { journal.wal.spare-segments = 0, stream-defaults.restart-backoff-max = 1s }",
+            // Without the checks ahead, as under a quota that the free space does not show.
+            Settings = "raft-actors { min-free-disk-space = 0, journal.wal.spare-segments = 0, stream-defaults.restart-backoff-max = 1s }",
         };
         SeenTexts[] machines = new SeenTexts[3];
         HashSet<string> acknowledged = [];
@@ -120,6 +121,8 @@ public sealed class FullDiskSpec
             },
             answer => answer is ProposalRefused { Code: RefusalCode.StreamFailed } refused
                 && refused.Reason.Contains("disk is full", StringComparison.Ordinal));
+
+        Assert.True(await small.ReadBarrierAsync() is ReadCompleted or ReadFailed { CanRetry: true });
 
         // The other two are a quorum: writes and reads go on.
         RaftStream leader = await LeaderAsync();

@@ -72,6 +72,12 @@ internal sealed class CatalogLeader(CatalogLink catalog, RaftStream stream, Term
         {
             List<Move> moves = MovePlanner.Plan(state, input.Free);
             _planned = moves.Count == 0 ? input : default;
+            if (moves.Count > 0)
+            {
+                await catalog.Capacities.RefreshAsync(stopping).ConfigureAwait(false);
+                moves = MovePlanner.Plan(catalog.View.State, input.Free, catalog.Capacities.MaxLoadOf);
+            }
+
             moves.ForEach(move => _moving[move.Stream] = catalog.Now);
             await Task.WhenAll(moves.Select(move => catalog.TryWriteAsync(move, _inTerm, stopping))).ConfigureAwait(false);
         }

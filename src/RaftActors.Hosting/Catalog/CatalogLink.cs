@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Text;
 using Akka.Actor;
 using Akka.Event;
+using RaftActors.Administration;
 using RaftActors.Configuration;
 using RaftActors.Features.Versions;
 using RaftActors.Hosting.Leaders;
@@ -36,6 +37,8 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
 
     public ILoggingAdapter Log { get; } = Logging.GetLogger(system, typeof(CatalogLink));
 
+    public NodeCapacities Capacities => LazyInitializer.EnsureInitialized(ref field, () => new NodeCapacities(this));
+
     public RaftStreams Streams => field ??= RaftStreams.Get(system);
 
     public bool IsShuttingDown => Streams.IsShuttingDown;
@@ -53,6 +56,10 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
 
     public static TimeSpan ElectionTimeoutOf(RaftStream stream) => stream.Link.Settings.ElectionTimeoutMax;
 
+    public static Exception DiskFull(string reason) => new ProposalFailedException(new ProposalRefused(RefusalCode.DiskFull, reason));
+
+    public static Exception OutOfFiles(string reason) => new RaftActorsException(reason, new OutOfFilesException(reason));
+
     /// <summary>Makes the catalog known to the runtime, before its stream starts.</summary>
     /// <param name="sample">A state machine of its streams, to learn the build from. It is shut down.</param>
     /// <param name="whyNotReady">Null once this node has started its replicas.</param>
@@ -66,7 +73,7 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
         sample.OnShutdown();
         CatalogKey key = CatalogKey.Of(name, FirstId);
         LocalCatalogs catalogs = Streams.Environment.Catalogs;
-        catalogs.Add(new LocalCatalog(key, build, whyNotReady, IsDrained, beginDrain));
+        catalogs.Add(new LocalCatalog(key, build, whyNotReady, IsDrained, beginDrain) { IsOnDisk = sample is ITypedMachine { Store: not null } });
 
         // Streams of the HOCON configuration may still be starting.
         foreach (StreamId id in Streams.Settings.Streams.Select(s => s.Id).Union(Streams.Streams).Where(key.Contains))
@@ -113,6 +120,25 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
 
     /// <summary>An operator has given the node another address since this node started.</summary>
     public bool HasMoved(CatalogNode node) => _firstAddresses.GetOrAdd(node.Id, node.Address) != node.Address;
+
+    /// <summary>Null if another node does not answer in time.</summary>
+    public async Task<NodeCapacity?> AskCapacityAsync(CatalogNode node, TimeSpan timeout)
+    {
+        string verb = $"{AdminVerbs.Capacity} {FirstId}";
+        string address = MemberOf(node).Address;
+        try
+        {
+            AdminReply? reply = node.Id == Self ? await AdminVerbs.RunAsync(Streams, verb).ConfigureAwait(false)
+                : !PeerAddress.IsValid(address) ? null
+                : await system.ActorSelection($"{PeerAddress.Resolve(address, Streams.ActorSystem.Provider.DefaultAddress)}/user/raft")
+                    .AskWithin<AdminReply>(new AdminRequest(verb), timeout, system).ConfigureAwait(false);
+            return reply is { Accepted: true } ? NodeCapacity.FromLines(reply.Lines) : NodeCapacity.Unlimited;
+        }
+        catch (AskTimeoutException)
+        {
+            return null;
+        }
+    }
 
     /// <summary>A linearizable read. Retries until it is cancelled.</summary>
     /// <exception cref="QueryFailedException">The actor system has stopped.</exception>

@@ -8,18 +8,19 @@ internal sealed class MovePlanner
     private readonly CatalogState _state;
     private readonly Dictionary<uint, int> _loads;
     private readonly CatalogNode[] _targets;
+    private readonly Func<uint, int>? _maxLoad;
 
-    private MovePlanner(CatalogState state)
+    private MovePlanner(CatalogState state, Func<uint, int>? maxLoad)
     {
-        _state = state;
+        (_state, _maxLoad) = (state, maxLoad);
         _loads = state.Nodes.Values.ToDictionary(n => n.Id, n => n.Load);
         _targets = [.. state.Nodes.Values.Where(n => n is { MayHold: true, IsUp: true })];
     }
 
     /// <summary>Moves that empty a node or restore the number of replicas come before those that even out the loads.</summary>
-    public static List<CatalogCommand.Move> Plan(CatalogState state, int maxMoves)
+    public static List<CatalogCommand.Move> Plan(CatalogState state, int maxMoves, Func<uint, int>? maxLoad = null)
     {
-        MovePlanner planner = new(state);
+        MovePlanner planner = new(state, maxLoad);
         List<CatalogCommand.Move> repairs = planner.Plan(planner.Repair, maxMoves);
         return repairs.Count > 0 || planner.IsBalanced ? repairs : planner.Plan(planner.Balance, maxMoves);
     }
@@ -73,10 +74,14 @@ internal sealed class MovePlanner
 
         uint from = stream.Nodes.MaxBy(id => _loads[id]);
         uint to = Candidates(stream).FirstOrDefault();
-        bool helps = to != 0 && _loads[from] > _loads[to] + 1;
+        bool helps = to != 0 && !IsFull(to) && _loads[from] > _loads[to] + 1;
         return helps ? [.. stream.Nodes.Replace(from, to)] : null;
     }
 
     private IEnumerable<uint> Candidates(Placement stream) =>
-        _targets.Where(n => !stream.Nodes.Contains(n.Id) && !n.Obsolete.Contains(stream.Id)).Select(n => n.Id).OrderBy(id => _loads[id]);
+        _targets.Where(n => !stream.Nodes.Contains(n.Id) && !n.Obsolete.Contains(stream.Id)).Select(n => n.Id)
+            .OrderBy(id => (IsFull(id), _loads[id]));
+
+    /// <summary>A repair takes such a node last. Its replica then waits, and says what it lacks.</summary>
+    private bool IsFull(uint node) => _loads[node] >= _maxLoad?.Invoke(node);
 }

@@ -1,4 +1,5 @@
 using RaftActors.Features.Commands;
+using RaftActors.Internal.NodeServices;
 
 namespace RaftActors.Hosting.Problems;
 
@@ -78,6 +79,12 @@ internal sealed record Problem(int Status, string Name, string Title)
         },
         RaftSerializationException failed => Internal with { Outcome = failed.IsApplied ? Applied : NotApplied },
         SessionNotOpenedException => Unavailable with { Outcome = NotApplied },
+        RaftActorsException { InnerException: OutOfFilesException } =>
+            new(503, "too-many-open-files", "The service has reached its limit on open files.")
+            {
+                Outcome = NotApplied,
+                RetryAfter = Later,
+            },
         StreamStartException => Unavailable,
         NodeUnreachableException { HasAnswered: false } => Unavailable,
 
@@ -124,6 +131,7 @@ internal sealed record Problem(int Status, string Name, string Title)
             RetryAfter = Later,
         },
         RefusalCode.ReadOnly => new(503, "read-only", "The service is temporarily read-only.") { RetryAfter = Later },
+        RefusalCode.DiskFull => new(503, "disk-full", "The service has no disk space for writes.") { RetryAfter = Later },
         RefusalCode.SessionExpired or RefusalCode.SessionSerialTooOld => Undecided,
         RefusalCode.SessionResultForgotten => Internal with { Outcome = Applied },
         RefusalCode.Invalid or RefusalCode.CommandFailed => Internal,

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json;
+using RaftActors.Internal.Catalogs;
+using RaftActors.Internal.NodeServices;
 
 namespace RaftActors.Administration;
 
@@ -34,6 +36,9 @@ internal static class AdminVerbs
     /// <summary>Answered with the number of the catalog's replicas that remain on the node.</summary>
     public const string Drain = "drain";
 
+    /// <summary>Asked by other nodes, and answered with a <see cref="NodeCapacity"/>.</summary>
+    public const string Capacity = "capacity";
+
     /// <summary>Has to stand at the end of a request for a recovery.</summary>
     public const string LossAccepted = "LOSS-ACCEPTED";
 
@@ -51,6 +56,7 @@ internal static class AdminVerbs
         new NodeVerb(AdminRequest.Probe, "[STREAM]", (node, words) => StatusPages.Read(node, words, withHashes: false)) { IsOpen = true },
         new NodeVerb(Addresses, "", (node, words) => words is [] ? AddressesAsync(node) : Malformed),
         new NodeVerb(Catalogs, "", OnCatalogs),
+        new NodeVerb(Capacity, "FIRST_ID", OnCapacity) { IsOpen = true },
         new NodeVerb(Drain, "FIRST_ID ID", OnDrain),
         new NodeVerb(FinalizeDeployment, "within MS", OnFinalize),
         new NodeVerb(BackupRequests.Verb, "begin|read|end ..", (node, words) => node.Backups.RunAsync(words)),
@@ -129,6 +135,25 @@ internal static class AdminVerbs
         words is [] && node.Environment.Catalogs.Keys is [_, ..] catalogs
             ? Task.FromResult(new AdminReply(true, [.. catalogs.Select(key => $"{key.First} {key.Last} {key.Name}")]))
             : Malformed;
+
+    private static Task<AdminReply> OnCapacity(RaftStreams node, string[] words) =>
+        words is [var first] && node.Environment.Catalogs.All.FirstOrDefault(c => $"{c.Key.First}" == first) is { } catalog
+            ? CapacityAsync(node, catalog)
+            : Malformed;
+
+    private static async Task<AdminReply> CapacityAsync(RaftStreams node, LocalCatalog catalog)
+    {
+        NodeResources resources = node.Environment.Resources;
+        NodeCapacity capacity = NodeCapacity.Unlimited with { WhyDiskFull = resources.WhyDiskFull ?? "" };
+        if (catalog.IsOnDisk && resources.Files is { Usage: not null } files)
+        {
+            long running = node.Links.Count(link => link.Definition.Catalog == catalog.Key.Name && link.Gate.HasRun);
+            await Task.Run(files.Update).ConfigureAwait(false);
+            capacity = capacity with { Replicas = (int)Math.Min(int.MaxValue, running + files.RoomForNewStores), Limit = $"{files}" };
+        }
+
+        return new AdminReply(true, [.. capacity.ToLines()]);
+    }
 
     private static Task<AdminReply> OnDrain(RaftStreams node, string[] words) =>
         words is [var first, var id] && MembershipWords.TryNode(id, out NodeId drained)

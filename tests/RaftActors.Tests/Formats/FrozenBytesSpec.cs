@@ -44,6 +44,7 @@ public sealed class FrozenBytesSpec : Akka.TestKit.Xunit2.TestKit
         Message("AppendEntries without entries", new AppendEntries(new Term(2), 8, new EntryId(new Term(1), new LogIndex(4)), new LogIndex(3), [])),
         Message("AppendEntries to rest", new AppendEntries(new Term(2), 8, new EntryId(new Term(1), new LogIndex(4)), new LogIndex(4), []) { Quiesces = true }),
         Message("AppendEntriesReply that may rest", new AppendEntriesReply(new Term(2), 8, true, new LogIndex(5)) { MayQuiesce = true }),
+        Message("AppendEntriesReply with a full disk", new AppendEntriesReply(new Term(2), 8, true, new(5)) { IsDiskFull = true }),
         Message("AppendEntriesReply", new AppendEntriesReply(new Term(2), 8, true, new LogIndex(5))),
         Message("AppendEntriesReply refused", new AppendEntriesReply(new Term(2), 8, false, new LogIndex(5), new EntryId(new Term(1), new LogIndex(4)))),
         Message("ReadIndexRequest", new ReadIndexRequest(new Term(2), 0x1122334455667788)),
@@ -152,6 +153,7 @@ public sealed class FrozenBytesSpec : Akka.TestKit.Xunit2.TestKit
             "EntryTooLarge", "TermChanged", "StreamNotFound", "Stopping", "StateMachineFailed", "Invalid", "StreamFailed", "Cancelled", "SessionExpired", "SessionSerialTooOld", "SessionResultForgotten", "ReadOnly",
             "VersionNotEffective",
             "IdempotencyKeyReused",
+            "DiskFull",
         ];
         Assert.Equal(frozen, Enum.GetNames<RefusalCode>());
         foreach (RefusalCode code in Enum.GetValues<RefusalCode>())

@@ -1,5 +1,7 @@
 using System.IO.Pipelines;
 using RaftActors.Disk;
+using RaftActors.Internal.NodeServices;
+using RaftActors.Storage;
 
 namespace RaftActors.Internal.Backup;
 
@@ -90,12 +92,18 @@ internal static class BackupFile
     }
 
     private static Task<BackupReader> CopyAsync(
-        Func<PipeWriter, CancellationToken, Task> produce, Stream to, IProgress<BackupProgress>? progress, CancellationToken token) =>
+        Func<PipeWriter, CancellationToken, Task> produce, FileStream to, IProgress<BackupProgress>? progress, CancellationToken token) =>
         BackupPipe.ReadAsync(
             produce,
             async bytes =>
             {
-                BackupReader reader = new(bytes, "The backup that arrived", progress, to);
+                // The file may share its disk with a node's data.
+                Volume disk = new("backup", Path.GetDirectoryName(to.Name)!, null, DiskUsage.Of);
+                long? keepFree = null;
+                BackupReader reader = new(bytes, "The backup that arrived", progress, to)
+                {
+                    OnStream = stream => keepFree = disk.Require(stream.Bytes, keepFree),
+                };
                 await reader.ReadToEndAsync(token).ConfigureAwait(false);
                 return reader;
             },

@@ -22,6 +22,9 @@ internal sealed class BackupReader(Stream source, string name, IProgress<BackupP
     // Null before the first stream, and after one that was discarded.
     private (long Position, uint Checksum)? _beforeStream;
 
+    /// <summary>Called before the content of each stream is read. What it throws ends the reading.</summary>
+    public Action<StreamBackup>? OnStream { get; init; }
+
     /// <summary>The streams so far. The last one is the stream of the current record.</summary>
     public IReadOnlyList<StreamBackup> Streams => _streams;
 
@@ -82,6 +85,11 @@ internal sealed class BackupReader(Stream source, string name, IProgress<BackupP
 
         Take(kind, payload);
         _beforeStream = kind == BackupFormat.StreamRecord ? (_recordAt, checksum) : _beforeStream;
+        if (kind == BackupFormat.StreamRecord)
+        {
+            OnStream?.Invoke(_streams[^1]);
+        }
+
         if (kind != BackupFormat.EndRecord)
         {
             progress?.Report(new BackupProgress(_streams[^1], _bytes));

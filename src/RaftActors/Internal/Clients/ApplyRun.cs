@@ -32,7 +32,9 @@ internal sealed record ApplyRun(EntryBatch Batch, LogIndex From, LogIndex To, Pe
         for (LogIndex index = From; index <= To; index = index.Next)
         {
             PendingProposal waiter = Waiters[index - Batch.FirstIndex];
-            waiter.Answer(index > appliedTo && !waiter.ConcernsSession ? new CommittedNotApplied(index, Batch.Term, reason) : new OutcomeUnknown(reason));
+            waiter.Answer(index > appliedTo && !waiter.ConcernsSession && !waiter.IsMemberRetrying
+                ? new CommittedNotApplied(index, Batch.Term, reason)
+                : new OutcomeUnknown(reason));
         }
     }
 }

@@ -40,6 +40,9 @@ internal abstract class ClientRequest
 
     public bool IsAnswered => Volatile.Read(ref _answered) != 0;
 
+    /// <inheritdoc cref="RequestGate.AwaitsResources"/>
+    public bool IsMemberRetrying => _counted is { AwaitsResources: true };
+
     /// <summary>Answers that anyone who should have answered is gone.</summary>
     public abstract void Abandon(string reason, RefusalCode code);
 

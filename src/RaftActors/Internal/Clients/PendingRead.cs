@@ -61,7 +61,8 @@ internal abstract class PendingRead(ReadOnlyMemory<byte> request, bool isBarrier
     public static ReadFailed Refusal(string reason, RefusalCode code, NodeId leader) =>
         new(reason, leader, CanRetry: code is not (RefusalCode.StreamFailed or RefusalCode.StateMachineFailed));
 
-    public override void Abandon(string reason, RefusalCode code) => Answer(Refusal(reason, code, LastLeader));
+    public override void Abandon(string reason, RefusalCode code) =>
+        Answer(IsMemberRetrying ? new ReadFailed(reason, LastLeader, CanRetry: true) : Refusal(reason, code, LastLeader));
 
     public override void TimeOut() => Answer(new ReadFailed(
         _hasStarted ? "the query timed out while it was running" : LastReason ?? "the read could not be confirmed in time",

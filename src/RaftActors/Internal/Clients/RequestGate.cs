@@ -1,5 +1,6 @@
 using System.Collections.Frozen;
 using Akka.Actor;
+using RaftActors.Internal.Databases;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.MemberState;
 
@@ -17,6 +18,7 @@ internal sealed class RequestGate(StreamContext context)
     private volatile StreamEnd? _end;
     private volatile bool _isStopping;
     private volatile bool _isShuttingDown;
+    private volatile bool _awaitsResources;
     private string? _whyFinished;
     private int _open;
 
@@ -48,6 +50,12 @@ internal sealed class RequestGate(StreamContext context)
     /// <summary>The node that ran last has failed for good.</summary>
     public bool HasFailed => WhyClosed.Code == RefusalCode.StreamFailed;
 
+    /// <summary>The member has failed for lack of something, such as disk space, and retries by itself.</summary>
+    public bool AwaitsResources => _awaitsResources;
+
+    /// <summary>A node has started, now or earlier.</summary>
+    public bool HasRun => _run is not null;
+
     /// <summary>No node will run again. The actors may stay for long: they end only when the state machine has returned.</summary>
     public bool IsStopping
     {
@@ -75,7 +83,11 @@ internal sealed class RequestGate(StreamContext context)
     public IActorRef? Node => _run is { Closed: false } run ? run.Node : null;
 
     /// <summary>From now on requests go straight to this node.</summary>
-    public void Open(IActorRef node, FrozenDictionary<NodeId, IActorRef> channels) => _run = new NodeRun(node, channels);
+    public void Open(IActorRef node, FrozenDictionary<NodeId, IActorRef> channels) =>
+        (_run, _awaitsResources) = (new NodeRun(node, channels), false);
+
+    /// <summary>The node or its state machine has failed. Called before any request is refused for that.</summary>
+    public void OnFailure(Exception? cause) => _awaitsResources = cause is not OutOfMemoryException && StorageTrouble.IsShortage(cause);
 
     /// <summary>
     /// That node takes nothing more. Called by the node when it ends, before its mailbox is emptied: anyone who put a request into it sees

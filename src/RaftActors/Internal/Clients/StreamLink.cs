@@ -17,6 +17,9 @@ internal sealed class StreamLink : StreamContext
     /// <summary>Those of its node.</summary>
     public NodeResources Resources { get; init; } = new();
 
+    /// <summary>A catalog's own entries are few and small, and deleting a stream needs them.</summary>
+    public DiskSpace DiskSpace => Resources.Space is not DiskSpace.Enough and var space && !Definition.IsCatalog ? space : DiskSpace.Enough;
+
     public RequestGate Gate { get; }
 
     public PublishedStatus Status { get; }

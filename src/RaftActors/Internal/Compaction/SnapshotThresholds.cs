@@ -11,6 +11,7 @@ internal sealed class SnapshotThresholds(INode node, Applying applying, MachineV
     private const double LogToState = 0.6;
     private const int LongLogEntries = 100_000;
     private const long LongLogBytes = 64 << 20;
+    private const long WorthFreeingBytes = 4 << 20;
 
     private long _appliedBytes;
     private double _draw;
@@ -30,8 +31,14 @@ internal sealed class SnapshotThresholds(INode node, Applying applying, MachineV
     public void OnRestored(long stateBytes) => (StateBytes, _appliedBytes) = (stateBytes, applying.AppliedBytes);
 
     /// <param name="entries">Applied since the newest snapshot.</param>
-    public bool IsDue(long entries) =>
-        IsDue(node.Link.Settings, entries, applying.AppliedBytes - _appliedBytes, machine.Traits.IsOnDisk ? 0 : StateBytes, _draw, Rank());
+    public bool IsDue(long entries)
+    {
+        (long bytes, long stateBytes) = (applying.AppliedBytes - _appliedBytes, machine.Traits.IsOnDisk ? 0 : StateBytes);
+
+        // Writes must not be refused for the sake of a log that a snapshot would free.
+        return IsDue(node.Link.Settings, entries, bytes, stateBytes, _draw, Rank())
+            || (node.Link.Resources.IsLow && node.Link.Settings.SnapshotEveryBytes > 0 && bytes >= Math.Max(WorthFreeingBytes, stateBytes));
+    }
 
     /// <param name="settings">The stream's.</param>
     /// <param name="entries">Applied since the newest snapshot.</param>

@@ -33,7 +33,8 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
 
     public CommandAdmission Admission => Core.Admission;
 
-    public Conditions Conditions => new(node.Now, environment.Clock.Date.UtcTicks, node.Link.Status.IsReadOnly);
+    public Conditions Conditions =>
+        new(node.Now, environment.Clock.Date.UtcTicks, node.Link.Status.IsReadOnly || node.Core is { LacksDiskSpace: true });
 
     private FeatureCore Core => _core ?? throw new InvalidOperationException("The node has not started.");
 

@@ -9,6 +9,7 @@ internal sealed class DiskWatch(INode node, JournalWrites writes)
 {
     private TimeSpan? _lacksSince;
     private LogIndex _expected;
+    private bool _lacksCommitted;
 
     /// <summary>The oldest write has not been confirmed for so long that clients should not wait for it.</summary>
     public bool IsSilent => writes.LongestWait >= Timeout;
@@ -28,6 +29,8 @@ internal sealed class DiskWatch(INode node, JournalWrites writes)
             ? $"the leader reports that this member had acknowledged entries up to {_expected}, but its log now ends at "
                 + $"{node.Core.LastEntry.Index}: it was restored from an old copy of its disk, or lost part of its data. "
                 + "Remove it, empty its data folder, and add it again"
+        : _lacksCommitted && node.Link.DiskSpace == DiskSpace.Exhausted
+            ? $"this member takes no entries, and the others go on without it: {node.Link.Resources.WhyDiskFull}"
             : null;
 
     public TimeSpan Timeout => node.Link.Settings.ElectionTimeoutMax * 1.5;
@@ -38,6 +41,7 @@ internal sealed class DiskWatch(INode node, JournalWrites writes)
     /// </summary>
     public void OnAppend(AppendEntries append)
     {
+        _lacksCommitted = append.Commit > node.Core.LastEntry.Index;
         if (append.Previous.Index <= node.Core.LastEntry.Index)
         {
             _lacksSince = null;

@@ -161,6 +161,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
     /// <summary>Nothing more is acknowledged, sent or written from here on.</summary>
     public void Fail(string reason, Exception? cause)
     {
+        Link.Gate.OnFailure(cause);
         Context.Parent.Tell(new NodeFailed(reason, cause));
         End($"the stream has failed here: {reason}", RefusalCode.StreamFailed, cause ?? new RaftActorsException(reason));
     }
@@ -199,6 +200,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         }
         else
         {
+            _storage.NoteDiskSpace();
             OnRunning(message);
         }
 

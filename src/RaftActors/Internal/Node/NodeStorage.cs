@@ -23,11 +23,22 @@ internal sealed class NodeStorage(
 {
     private readonly UnreadableStorage _unreadable = new(node, snapshots);
     private JournalTail? _tail;
+    private DiskSpace _space;
 
     public void Start(NodeStart start)
     {
         _tail = start.Tail;
         snapshots.Start(start.Snapshot, start.SnapshotBytes, start.IsNewestUnusable, start.MayHaveUnfinishedSnapshots);
+    }
+
+    /// <summary>Before each message, so that a member needs no timer to learn of a full disk.</summary>
+    public void NoteDiskSpace()
+    {
+        if (node.Link.DiskSpace is var space && space != _space)
+        {
+            node.Step(new RaftInput.DiskSpaceChanged(_space = space));
+            snapshots.TakeWhenDue();
+        }
     }
 
     public void Persist(Effect.Persist persist)

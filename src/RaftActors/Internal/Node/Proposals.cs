@@ -175,6 +175,10 @@ internal sealed class Proposals(
         long bytes = 0;
         List<ProposedEntry> entries = _entries ?? [];
 
+        // A leader without disk space is about to hand over to a member that has some, if a quorum has.
+        bool isExhausted = node.Link.DiskSpace == DiskSpace.Exhausted;
+        ProposalRefused? diskFull = node.Core.LacksDiskSpace || (isExhausted && !node.Core.HasSuccessor) ? DiskFullAnswer() : null;
+
         // One batch has one expected term and bounded size.
         while (_batch.Count < most && open.PeekArrived() is { } next)
         {
@@ -186,6 +190,14 @@ internal sealed class Proposals(
 
             open.TakeArrived();
             if (applying.Failure is not null && node.Core.HasSuccessor)
+            {
+                AwaitLeader(next);
+            }
+            else if (diskFull is not null && next.Kind == EntryKind.Normal)
+            {
+                next.Answer(diskFull);
+            }
+            else if (isExhausted && next.Kind == EntryKind.Normal)
             {
                 AwaitLeader(next);
             }
@@ -215,6 +227,12 @@ internal sealed class Proposals(
         traces.Proposed();
         _entries?.Clear();
     }
+
+    private ProposalRefused DiskFullAnswer() => new(
+        RefusalCode.DiskFull,
+        "too few members have disk space for writes. " + (node.Link.Resources.WhyDiskFull is { } own
+            ? $"On node {node.Link.Self}, {own}"
+            : $"The disk is full on a follower that node {node.Link.Self} needs for a quorum; that node's log names the folder"));
 
     /// <summary>Why a leader does not take it; null when it does.</summary>
     private ProposalRefused? WhyNot(PendingProposal proposal) =>

@@ -12,4 +12,8 @@ namespace RaftActors.Internal.NodeServices;
 /// <param name="IsDrained">True for a node that holds no replica and will get none.</param>
 /// <param name="BeginDrain">Starts draining a node unless that has been done, and returns how many replicas remain on it.</param>
 internal sealed record LocalCatalog(
-    CatalogKey Key, Build Build, Func<string?> WhyNotReady, Func<NodeId, bool> IsDrained, Func<NodeId, Task<int>> BeginDrain);
+    CatalogKey Key, Build Build, Func<string?> WhyNotReady, Func<NodeId, bool> IsDrained, Func<NodeId, Task<int>> BeginDrain)
+{
+    /// <summary>Its streams keep their state on disk.</summary>
+    public bool IsOnDisk { get; init; }
+}

@@ -8,6 +8,7 @@ internal sealed class NodeResources
     private readonly Lock _measuring = new();
     private ImmutableArray<Volume> _volumes = [];
     private volatile DiskSpace _space;
+    private volatile bool _isLow;
 
     /// <summary>The disks that are being watched.</summary>
     public ImmutableArray<Volume> Volumes => _volumes;
@@ -22,6 +23,9 @@ internal sealed class NodeResources
 
     /// <summary>The worst of the disks that writes need.</summary>
     public DiskSpace Space => _space;
+
+    /// <summary>One of the disks that writes need will soon be full, or is.</summary>
+    public bool IsLow => _isLow;
 
     /// <summary>Null while this node has the disk space for writes.</summary>
     public string? WhyDiskFull =>
@@ -56,6 +60,7 @@ internal sealed class NodeResources
                 worst = volume.IsNeededForWrites && volume.Space > worst ? volume.Space : worst;
             }
 
+            _isLow = Volumes.Any(static volume => volume is { IsNeededForWrites: true, IsLow: true });
             _space = worst;
         }
     }

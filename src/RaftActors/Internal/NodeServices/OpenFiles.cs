@@ -10,7 +10,8 @@ internal sealed class OpenFiles(Func<FileUsage?> measure)
     /// <summary>The folder's lock, and what SQLite holds for a writer, a checkpointer and a reader that has come and gone.</summary>
     public const int ForEachStore = 7;
 
-    private const int MaxReserve = 2048;
+    // A web host that has just started still loads assemblies for about a hundred.
+    private const int UsualReserve = 256;
 
     private readonly Lock _gate = new();
     private volatile FileUsage? _usage;
@@ -29,10 +30,10 @@ internal sealed class OpenFiles(Func<FileUsage?> measure)
     /// How many more stores may be created, as of the last count. They leave a larger reserve than <see cref="TryBeginOpening"/> does, so
     /// that a restart opens all of them again.
     /// </summary>
-    public int RoomForNewStores => _usage is { } usage ? StoresBeside(usage, ReserveOf(usage) * 3 / 2) : int.MaxValue;
+    public int RoomForNewStores => _usage is { } usage ? StoresBeside(usage, ReserveOf(usage) * 5 / 4) : int.MaxValue;
 
-    /// <summary>Whether one more store may be opened, as of the last count.</summary>
-    public bool HasRoom => _usage is not { } usage || StoresBeside(usage, ReserveOf(usage)) > Volatile.Read(ref _uncounted);
+    /// <summary>Whether one more tenant's store may be opened, as of the last count.</summary>
+    public bool HasRoom => HasRoomFor(isDeclared: false);
 
     /// <summary>Counts again.</summary>
     public void Update()
@@ -44,16 +45,17 @@ internal sealed class OpenFiles(Func<FileUsage?> measure)
     }
 
     /// <summary>Sets descriptors aside for a store until <see cref="EndOpening"/>, because a node opens many at the same time.</summary>
-    public bool TryBeginOpening()
+    /// <param name="isDeclared">It belongs to no catalog, and may use half of the reserve: tenants must not keep it out.</param>
+    public bool TryBeginOpening(bool isDeclared)
     {
         lock (_gate)
         {
-            if (!HasRoom)
+            if (!HasRoomFor(isDeclared))
             {
                 Update();
             }
 
-            if (!HasRoom)
+            if (!HasRoomFor(isDeclared))
             {
                 return false;
             }
@@ -76,7 +78,10 @@ internal sealed class OpenFiles(Func<FileUsage?> measure)
         $"the process may have {_usage?.Limit} open files and has {_usage?.Open}; each replica with a state on disk takes {ForEachStore}, "
         + "and some are kept for sockets and the journal. Raise the hard limit (ulimit -n, or LimitNOFILE of systemd), or add nodes";
 
-    private static int ReserveOf(FileUsage usage) => Math.Min(usage.Limit / 6, MaxReserve);
+    private bool HasRoomFor(bool isDeclared) =>
+        _usage is not { } usage || StoresBeside(usage, ReserveOf(usage) / (isDeclared ? 2 : 1)) > Volatile.Read(ref _uncounted);
+
+    private static int ReserveOf(FileUsage usage) => Math.Clamp(UsualReserve, usage.Limit / 16, usage.Limit / 4);
 
     private static int StoresBeside(FileUsage usage, int reserve) => Math.Max(0, usage.Limit - usage.Open - reserve) / ForEachStore;
 }

@@ -408,6 +408,7 @@ internal sealed class SnapshotActor(StreamContext member, RaftClock clock, Lazy<
             try
             {
                 SnapshotSink sink = incoming.Sink ??= new SnapshotSink(storage.Value, block.Snapshot.Last.Index);
+                sink.ExpectedBytes = block.TotalSize;
                 await sink.AppendAsync(block.Data).ConfigureAwait(false);
                 if (block.IsLast)
                 {
@@ -424,7 +425,7 @@ internal sealed class SnapshotActor(StreamContext member, RaftClock clock, Lazy<
             catch (Exception e)
             {
                 await DiscardAsync(incoming.Sink).ConfigureAwait(false);
-                return new BlockStored(store, incoming, StorageTrouble.Say(e));
+                return new BlockStored(store, incoming, StorageTrouble.Say(e)) { IsDiskFull = StorageTrouble.IsFull(e) };
             }
         }
 
@@ -446,7 +447,13 @@ internal sealed class SnapshotActor(StreamContext member, RaftClock clock, Lazy<
             // From the beginning: what is on disk is not known.
             LogLines.SnapshotNotReceived(_log, member.Id, member.Self, stored.Store.From, error);
             _incoming = null;
-            Context.Parent.Tell(new RaftInput.SnapshotBlockStored(stored.Store.From, block, Accepted: false, 0));
+
+            // After a refusal the leader starts again at once, and after silence only when snapshot-retry-interval is over.
+            if (!stored.IsDiskFull)
+            {
+                Context.Parent.Tell(new RaftInput.SnapshotBlockStored(stored.Store.From, block, Accepted: false, 0));
+            }
+
             return;
         }
 
@@ -485,5 +492,8 @@ internal sealed class SnapshotActor(StreamContext member, RaftClock clock, Lazy<
 
     private sealed record RepeatRequest;
 
-    private sealed record BlockStored(Effect.StoreSnapshotBlock Store, IncomingSnapshot Into, string? Error);
+    private sealed record BlockStored(Effect.StoreSnapshotBlock Store, IncomingSnapshot Into, string? Error)
+    {
+        public bool IsDiskFull { get; init; }
+    }
 }

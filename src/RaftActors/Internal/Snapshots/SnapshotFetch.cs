@@ -3,6 +3,7 @@ using Akka.Event;
 using RaftActors.Configuration;
 using RaftActors.Features.Messaging;
 using RaftActors.Features.Rebuilds;
+using RaftActors.Internal.Databases;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.MemberState;
 using RaftActors.Internal.Timing;
@@ -46,9 +47,10 @@ internal sealed class SnapshotFetch(FetchSnapshot request, StreamContext member,
     /// <summary>Ends, never with an exception, when nothing is being written any more.</summary>
     public async Task<SnapshotFetched> RunAsync(Lazy<SnapshotStorage> storage)
     {
+        SnapshotSink? sink = null;
         try
         {
-            SnapshotSink sink = new(storage.Value, Index);
+            sink = new(storage.Value, Index);
             Throttle throttle = new(member.Settings.SnapshotBytesPerSecond);
             StateBlock? block;
             do
@@ -63,6 +65,7 @@ internal sealed class SnapshotFetch(FetchSnapshot request, StreamContext member,
                     ReplicaLogLines.Rebuilding(log, member.Id, member.Self, request.Source, block.Block + 1, block.Blocks);
                 }
 
+                sink.ExpectedBytes = (block.Blocks - 1L) * block.Data.Length;
                 await sink.AppendAsync(block.Data).ConfigureAwait(false);
                 await throttle.WaitAsync(clock, block.Data.Length, _cancelled.Token).ConfigureAwait(false);
                 _cancelled.Token.ThrowIfCancellationRequested();
@@ -75,6 +78,11 @@ internal sealed class SnapshotFetch(FetchSnapshot request, StreamContext member,
         }
         catch (Exception e)
         {
+            if (sink is { Blocks: > 0 } && StorageTrouble.IsFull(e))
+            {
+                await sink.DiscardAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+
             return Failed(_cancelled.IsCancellationRequested
                 ? $"the copy from member {request.Source} was interrupted; repeat the request"
                 : $"the snapshot could not be stored: {e.GetBaseException().Message}");

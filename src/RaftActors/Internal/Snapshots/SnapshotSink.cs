@@ -9,6 +9,10 @@ namespace RaftActors.Internal.Snapshots;
 internal sealed class SnapshotSink(SnapshotStorage storage, LogIndex snapshot)
 {
     private readonly List<int> _blocks = [];
+    private long? _keepFree;
+
+    /// <summary>About how large it will be; 0 if that is not known. If that does not fit, the first block fails.</summary>
+    public long ExpectedBytes { get; set; }
 
     /// <summary>How many blocks were given to the store.</summary>
     public int Blocks => _blocks.Count;
@@ -18,6 +22,12 @@ internal sealed class SnapshotSink(SnapshotStorage storage, LogIndex snapshot)
 
     public async Task AppendAsync(ReadOnlyMemory<byte> data)
     {
+        if (storage.Disk is { } disk)
+        {
+            long bytes = Blocks == 0 && !storage.Compresses ? Math.Max(ExpectedBytes, data.Length) : data.Length;
+            _keepFree = await Task.Run(() => disk.Require(bytes, _keepFree)).ConfigureAwait(false);
+        }
+
         if (Blocks == 0)
         {
             await storage.BeginAsync(snapshot).ConfigureAwait(false);

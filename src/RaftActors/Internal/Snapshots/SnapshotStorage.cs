@@ -39,6 +39,12 @@ internal sealed class SnapshotStorage(
     private readonly ConditionalWeakTable<StoredSnapshotHeader, PiecedBytes> _composed = [];
     private readonly SnapshotNumbers _numbers = new(persistenceId);
 
+    /// <summary>Where the store keeps its files; null if that is not known.</summary>
+    public Volume? Disk { get; init; }
+
+    /// <summary>Blocks may take less space than their length.</summary>
+    public bool Compresses => compression is { Compression: not CompressionAlgorithm.Off };
+
     // An id of its own, because old snapshots are deleted by range. Akka's local store finds files by the beginning of the id.
     private string VerdictId => $"verdict-of-{persistenceId}";
 
@@ -47,7 +53,10 @@ internal sealed class SnapshotStorage(
     {
         IActorRef store = Akka.Persistence.Persistence.Instance.Apply(system).SnapshotStoreFor(environment.SnapshotPlugin);
         string id = IdOf(PersistenceIds.Of(member.Id, member.Self));
-        return new SnapshotStorage(store, id, member.Settings.SnapshotTimeout, environment.AskSnapshotStore, member.Settings);
+        return new SnapshotStorage(store, id, member.Settings.SnapshotTimeout, environment.AskSnapshotStore, member.Settings)
+        {
+            Disk = environment.Resources.Snapshots,
+        };
     });
 
     /// <summary>Under which name the snapshots of a member are stored.</summary>

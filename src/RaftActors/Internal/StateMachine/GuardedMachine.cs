@@ -112,6 +112,7 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
         }
 
         Failure = cause;
+        context.Link.Gate.OnFailure(cause);
         LastCall(machine => machine.OnError(cause));
         Leadership.End(why, LastCall);
         Observer.Call(o => o.OnException(cause));

@@ -114,6 +114,7 @@ internal sealed class MachineSnapshots(
         }
 
         SnapshotWriteStream content = capture.Open(machine.Applied);
+        content.Sink.ExpectedBytes = machine.Store!.Measure();
         SnapshotContent.WriteStorePrefix(content, features.Rules);
         Task exported = machine.Store!.ExportAsync(content, machine.Ending);
         return new SnapshotCaptured(machine.Applied, content, Task.WhenAll(exported, stored.SyncAsync()));

@@ -1,5 +1,6 @@
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Codecs;
+using RaftActors.Internal.Databases;
 
 namespace RaftActors.Internal.StateMachine;
 
@@ -97,7 +98,7 @@ internal sealed class QueryRunner(CallerContext context, GuardedMachine machine,
             {
                 // A query changes nothing, so its failure concerns only its client.
                 read.AnswerForLater(
-                    new ReadFailed($"the query failed: {machine.Explain(e)}", machine.Leadership.Now.Leader, CanRetry: false));
+                    new ReadFailed($"the query failed: {machine.Explain(e)}", machine.Leadership.Now.Leader, StorageTrouble.IsFull(e)));
             }
         }
 

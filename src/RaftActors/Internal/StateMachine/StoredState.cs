@@ -30,6 +30,7 @@ internal sealed class StoredState(CallerContext context, GuardedMachine machine,
         string? why;
         try
         {
+            store.Admit(context.Link);
             if (store.TryOpen(open.Folder, open.Journal, out why) is { } found)
             {
                 LoadRecords(found.At(found.Applied, open.Journal.Identity));

@@ -1,5 +1,7 @@
 using RaftActors.Features.Tables;
+using RaftActors.Internal.Clients;
 using RaftActors.Internal.Databases;
+using RaftActors.Internal.NodeServices;
 
 namespace RaftActors.Internal.Stores;
 
@@ -12,6 +14,8 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
     private IStateStore? _engine;
     private StoreFolder? _folder;
     private bool _isForeign;
+    private Volume? _disk;
+    private OpenFiles? _opening;
 
     // Also set where a sync ends, beside the actor.
     private volatile Exception? _failure;
@@ -24,11 +28,27 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
 
     public ulong Digest => Engine.Digest;
 
-    public string Description => $"the state store in {_folder!.Store}";
+    public string Description => _folder is null ? "the state store" : $"the state store in {_folder.Store}";
 
     private static ReadOnlySpan<byte> PositionKey => [RecordKeys.Position];
 
     private IStateStore Engine => _engine ?? throw new InvalidOperationException("The state store is not open.");
+
+    /// <summary>Before <see cref="TryOpen"/>: has the disk watched, and claims file descriptors.</summary>
+    /// <exception cref="OutOfFilesException">Too few are left.</exception>
+    public void Admit(StreamLink member)
+    {
+        member.Resources.Watch(_disk = member.Resources.States);
+
+        // A member that restarts has just given its descriptors back.
+        if (!member.Gate.HasRun)
+        {
+            OpenFiles files = member.Resources.Files;
+            _opening = files.TryBeginOpening(member.Definition.IsDeclared)
+                ? files
+                : throw new OutOfFilesException($"too many open files: {files}");
+        }
+    }
 
     /// <summary>Locks the member's folder until <see cref="Close"/>, and opens its store if that belongs to this journal.</summary>
     /// <returns>Null if the store cannot be used. It is then left as it is until there is a replacement.</returns>
@@ -69,10 +89,25 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
         }
 
         _folder!.Clear();
+        if (export is not null)
+        {
+            _disk?.Require(export.Length);
+        }
+
         Open(_folder.Store);
         if (export is not null)
         {
-            await ImportAsync(export, cancellation).ConfigureAwait(true);
+            try
+            {
+                await ImportAsync(export, cancellation).ConfigureAwait(true);
+            }
+            catch (Exception e) when (StorageTrouble.IsFull(e))
+            {
+                // Half a store is of no use, and other streams need the space.
+                Dispose();
+                StoreFolder.Delete(_folder.Store);
+                throw;
+            }
         }
 
         BeginBatch();
@@ -106,6 +141,7 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
     /// <summary>Closes the engine, and lets others into the folder.</summary>
     public void Close()
     {
+        EndOpening();
         using (_folder)
         {
             Dispose();
@@ -119,6 +155,7 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
         try
         {
             _engine = OpenEngine(directory);
+            EndOpening();
         }
         catch (Exception e)
         {
@@ -196,6 +233,8 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
         (IStateStore? engine, _engine, _failure) = (_engine, null, null);
         engine?.Dispose();
     }
+
+    private void EndOpening() => Interlocked.Exchange(ref _opening, null)?.EndOpening();
 
     private void ThrowIfFailed()
     {

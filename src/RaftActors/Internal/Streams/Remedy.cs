@@ -1,4 +1,5 @@
 using RaftActors.Internal.Databases;
+using RaftActors.Internal.NodeServices;
 
 namespace RaftActors.Internal.Streams;
 
@@ -20,10 +21,11 @@ internal static class Remedies
 {
     /// <summary>The node has stopped.</summary>
     /// <param name="cause">Why.</param>
-    /// <param name="hasRun">The stream has started before. If not, its caller gets the failure and nothing is retried.</param>
+    /// <param name="mayRetry">The stream has started before, or belongs to a catalog. If not, its caller gets the failure.</param>
     /// <param name="wasStarting">The node failed while it recovered, which a restart would only repeat.</param>
-    public static Remedy ForNode(Exception? cause, bool hasRun, bool wasStarting) =>
-        hasRun && StorageTrouble.IsShortage(cause) ? Remedy.Retry
+    public static Remedy ForNode(Exception? cause, bool mayRetry, bool wasStarting) =>
+        mayRetry && StorageTrouble.IsShortage(cause) ? Remedy.Retry
+        : cause is OutOfFilesException ? Remedy.Operator
         : cause is MemberFencedException or CommittedEntryDisputedException || StorageTrouble.IsDamage(cause) ? Remedy.Operator
         : !wasStarting || StorageTrouble.IsShortage(cause) || StorageTrouble.IsFailedAccess(cause) ? Remedy.Restart
         : Remedy.Operator;

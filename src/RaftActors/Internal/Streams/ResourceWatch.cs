@@ -38,7 +38,8 @@ internal sealed class ResourceWatch(ActorSystem system, NodeEnvironment environm
         Config config = system.Settings.Config;
         string journal = JournalInventory.PluginOf(config, environment.Settings);
         _resources.Watch(VolumeOf("journal", JournalInventory.IsWal(config, journal) ? config.GetString($"{journal}.directory") : null));
-        _resources.Snapshots = VolumeOf("snapshots", StoreFolder.OfSnapshots(system, environment.SnapshotPlugin), isNeededForWrites: false);
+        string store = environment.SnapshotPlugin is { Length: > 0 } own ? own : config.GetString(SqlPlugin.SnapshotStoreKey, "");
+        _resources.Snapshots = VolumeOf("snapshots", StoreFolder.OfSnapshots(system, store), isNeededForWrites: false);
         _resources.Watch(_resources.Snapshots);
         _resources.States = VolumeOf("state", environment.StateDirectory);
         _resources.Files = OpenFiles.OfProcess;

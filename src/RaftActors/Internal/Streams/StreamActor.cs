@@ -38,6 +38,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
     private bool _hasRun;
     private bool _isNodeStarting;
     private bool _retries;
+    private bool _lacksFiles;
     private int? _maxRemoteBytes;
 
     public StreamActor(StreamLink link, NodeEnvironment environment)
@@ -153,6 +154,10 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
             case StopStream:
                 Stop();
                 break;
+            case RestartNode when _lacksFiles && !_link.Resources.Files.HasRoom:
+                // Hundreds of replicas may wait, and each attempt would read a journal and log an error.
+                Timers.StartSingleTimer(RestartKey, message, _wait = Longer(_wait));
+                break;
             case RestartNode:
                 MakeNode();
                 break;
@@ -171,7 +176,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
     private void MakeNode()
     {
         _startedAt = Now;
-        _isNodeStarting = true;
+        (_isNodeStarting, _lacksFiles) = (true, false);
         _machine = new MachineMailbox(_link.Calls = new CallbackWatch(_link, _environment.Clock));
         _node = Context.Watch(Context.ActorOf(NodeActor.Props(_link, _environment, _machine), "node"));
     }
@@ -228,7 +233,8 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
         }
     }
 
-    private void OnNodeFailed(string reason, Exception? cause) => Fail(reason, cause, Remedies.ForNode(cause, _hasRun, _isNodeStarting));
+    private void OnNodeFailed(string reason, Exception? cause) =>
+        Fail(reason, cause, Remedies.ForNode(cause, _hasRun || _link.Definition.Catalog is not null, _isNodeStarting));
 
     private void OnStateMachineFailed(StateMachineFailed failed)
     {
@@ -249,6 +255,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
         _health = StreamHealth.Failed;
         _failure = reason;
         _retries = remedy == Remedy.Retry;
+        _lacksFiles = cause is OutOfFilesException;
         if (!_retries)
         {
             _link.Gate.Finish(reason);
@@ -326,7 +333,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
             return;
         }
 
-        if (!_hasRun)
+        if (!_hasRun && !_retries)
         {
             OnNodeFailed($"the node crashed while it started: {_crash?.Message ?? "it was stopped"}", _crash);
             return;

@@ -19,6 +19,7 @@ internal static class PeerBody
     private const long FlagReadsCompressed = 8;
     private const long FlagImpaired = 16;
     private const long FlagStopped = 32;
+    private const long FlagDiskFull = 64;
     private const int VoteSize = 9;
     private const int VoteSizeWithTenure = 25;
     private const byte FlagPreVote = 1;
@@ -265,7 +266,7 @@ internal static class PeerBody
 
     private static long FlagsOf(AppendEntriesReply reply, bool takesUnaddressed) =>
         (reply.Busy ? FlagBusy : 0) | (takesUnaddressed ? FlagTakesUnaddressed | FlagReadsCompressed : 0)
-        | (reply.MayQuiesce ? FlagMayQuiesce : 0)
+        | (reply.MayQuiesce ? FlagMayQuiesce : 0) | (reply.IsDiskFull ? FlagDiskFull : 0)
         | reply.Fitness switch { Fitness.Impaired => FlagImpaired, Fitness.Stopped => FlagStopped, _ => 0 };
 
     private static bool TryDecodeAppendReply(in PeerFrameHeader header, ReadOnlySpan<byte> body, [NotNullWhen(true)] out PeerMessage? message, [NotNullWhen(false)] out string? error)
@@ -288,6 +289,7 @@ internal static class PeerBody
         message = header.Accepted
             ? new AppendEntriesReply(header.Term, token, true, header.Index, Applied: new LogIndex(first), Busy: (second & FlagBusy) != 0)
             {
+                IsDiskFull = (second & FlagDiskFull) != 0,
                 MayQuiesce = (second & FlagMayQuiesce) != 0,
                 Fitness = (second & FlagStopped) != 0 ? Fitness.Stopped : (second & FlagImpaired) != 0 ? Fitness.Impaired : Fitness.Fit,
             }
