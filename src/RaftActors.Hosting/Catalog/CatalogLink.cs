@@ -70,10 +70,11 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
         Build build = sample is ITypedMachine typed
             ? new Build(sample.StateMachineVersion, LogRules.CurrentFormat, typed.Finalized.Schema.Bytes)
             : new Build(sample.StateMachineVersion, 0, []);
+        bool isOnDisk = sample is ITypedMachine { Store: not null };
         sample.OnShutdown();
         CatalogKey key = CatalogKey.Of(name, FirstId);
         LocalCatalogs catalogs = Streams.Environment.Catalogs;
-        catalogs.Add(new LocalCatalog(key, build, whyNotReady, IsDrained, beginDrain) { IsOnDisk = sample is ITypedMachine { Store: not null } });
+        catalogs.Add(new LocalCatalog(key, build, whyNotReady, IsDrained, beginDrain) { IsOnDisk = isOnDisk });
 
         // Streams of the HOCON configuration may still be starting.
         foreach (StreamId id in Streams.Settings.Streams.Select(s => s.Id).Union(Streams.Streams).Where(key.Contains))
