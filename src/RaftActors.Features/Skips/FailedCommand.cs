@@ -1,4 +1,5 @@
 using RaftActors.Features.Messaging;
+using RaftActors.Features.Readers;
 
 namespace RaftActors.Features.Skips;
 
@@ -71,10 +72,12 @@ internal sealed class FailedCommand : Feature
         bool isInDoubt = _member is { Failure: not null, Stopped: null };
         bool hasPassed = entry <= _member.Raft.AppliedIndex || entry < Current?.Entry || entry < _member.Stopped?.Suspects?.From;
         return entry == Current?.Entry ? (_isAppliedElsewhere ? EntryOutcome.Applied : EntryOutcome.Failed)
-            : hasPassed && !isInDoubt ? EntryOutcome.Applied
+            : hasPassed && !isInDoubt ? (HadNoEffect(entry) ? EntryOutcome.Rejected : EntryOutcome.Applied)
             : _member.Failure is null ? EntryOutcome.Pending
             : EntryOutcome.Failed;
     }
+
+    private bool HadNoEffect(LogIndex entry) => _member.Get<HoldChecks>().Readers.Ineffective.Within(entry, entry).Count > 0;
 
     private void OnRoleChanged()
     {
@@ -114,7 +117,7 @@ internal sealed class FailedCommand : Feature
     {
         // A member that has stopped for no entry in particular may have answered more than it has reported as applied.
         EntryOutcome outcome = OutcomeOf(entry);
-        bool isExact = outcome == EntryOutcome.Pending || entry == Current?.Entry || entry >= _member.Stopped?.Suspects?.From;
+        bool isExact = outcome != EntryOutcome.Failed || entry == Current?.Entry || entry >= _member.Stopped?.Suspects?.From;
         _member.Peers.Send(_member.Raft.Leader, new OutcomeReport(entry, outcome, isExact ? [.. _led] : []));
         return outcome;
     }

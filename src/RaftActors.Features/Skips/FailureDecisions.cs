@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 namespace RaftActors.Features.Skips;
 
 /// <summary>
-/// The decisions about failed commands in this member's log. A leader decides only about the entry at which it has paused, so they are
-/// sorted by their entries too. A log may hold very many, and each run of a replay looks its own up.
+/// The decisions about failed commands in this member's log. The <see cref="FailureJudge"/> takes them in the order of their
+/// entries. A log may hold very many, and each run of a replay looks its own up.
 /// </summary>
 internal sealed class FailureDecisions
 {

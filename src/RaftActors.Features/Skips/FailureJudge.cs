@@ -3,11 +3,11 @@ using RaftActors.Features.Versions;
 
 namespace RaftActors.Features.Skips;
 
-/// <summary>On the leader: decides without an operator to skip the command at which its own state machine has thrown.</summary>
+/// <summary>On the leader: decides without an operator to skip a command that has thrown, here or where this member rejects it.</summary>
 /// <remarks>
-/// A client learns of a command only from a leader that has applied an entry of its own term, at or after that command. So nothing was
-/// acknowledged if the leader of each term in the log from there on is stuck at it. The voters' reports add nothing to that: they tell a
-/// bad command from one member's trouble.
+/// A client learns of a command only from a leader that has applied an entry of its own term, at or after that command. So no effect was
+/// acknowledged if the leader of each term in the log from there on is stuck at it, or has rejected it. The voters' reports add nothing
+/// to that: they tell a bad command from one member's trouble.
 /// </remarks>
 internal sealed class FailureJudge : Feature
 {
@@ -35,8 +35,8 @@ internal sealed class FailureJudge : Feature
 
     private RaftCore Raft => _member.Raft;
 
-    private bool IsOpen => _case is not null && _case == _own.Current && _member.Leads && !_member.Rules.Skips(_case.Entry)
-        && _case.Entry > Raft.LogBase.Index;
+    private bool IsOpen => _case is not null && _member.Leads && IsUndecided(_case.Entry)
+        && (_case == _own.Current || _own.OutcomeOf(_case.Entry) == EntryOutcome.Rejected);
 
     public override void Handle(IFeatureInput input)
     {
@@ -44,10 +44,10 @@ internal sealed class FailureJudge : Feature
         {
             case RoleChanged:
                 _late.Clear();
-                Begin();
+                Begin(_own.Current);
                 break;
             case CommandThrew:
-                Begin();
+                Begin(_own.Current);
                 break;
             case PeerSeen seen:
                 _late.Remove(seen.Peer);
@@ -61,9 +61,11 @@ internal sealed class FailureJudge : Feature
         }
     }
 
-    private void Begin()
+    private bool IsUndecided(LogIndex entry) => entry > Raft.LogBase.Index && !_member.Rules.Skips(entry);
+
+    private void Begin(CommandThrew? failure)
     {
-        (_case, _verdict, _leaderHeardAt, _quorumSince) = (_own.Current, Undecided.NotYet, _member.Now, null);
+        (_case, _verdict, _leaderHeardAt, _quorumSince) = (failure, Undecided.NotYet, _member.Now, null);
         _poll.End();
         _retry.Cancel();
         if (IsOpen)
@@ -78,6 +80,12 @@ internal sealed class FailureJudge : Feature
 
     private void OnReport(NodeId from, OutcomeReport report)
     {
+        if (report.Outcome == EntryOutcome.Failed && report.Entry != _case?.Entry && IsUndecided(report.Entry) && _own.Current is null
+            && (!IsOpen || _verdict != Undecided.NotYet) && _own.OutcomeOf(report.Entry) == EntryOutcome.Rejected)
+        {
+            Begin(new CommandThrew(report.Entry, $"the command threw on member {from}, and the leader rejected it"));
+        }
+
         if (report.Entry == _case?.Entry && report.Outcome != EntryOutcome.Pending)
         {
             if (_poll.Age <= _member.Options.HeartbeatInterval)
@@ -196,8 +204,14 @@ internal sealed class FailureJudge : Feature
         }
 
 #endif
-        long[] vouched = [.. _poll.Reports.Values.Where(r => r.Outcome == EntryOutcome.Failed).SelectMany(r => r.Led ?? [])];
-        for (LogIndex index = _case!.Entry; Raft.TermAt(index) is { } term && term != Raft.Term; index = FirstAfter(term, index))
+        // Decisions stay in the order of their entries. Only a leader that has rejected this one can have decided about a later one.
+        if (_member.Rules.Failures.Find(_case!.Entry, Raft.LastEntry.Index) is not null)
+        {
+            return false;
+        }
+
+        long[] vouched = [.. _poll.Reports.Values.Where(r => r.Outcome != EntryOutcome.Applied).SelectMany(r => r.Led ?? [])];
+        for (LogIndex index = _case.Entry; Raft.TermAt(index) is { } term && term != Raft.Term; index = FirstAfter(term, index))
         {
             if (!vouched.Contains((long)term.Value))
             {

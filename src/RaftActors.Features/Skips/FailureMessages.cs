@@ -29,6 +29,9 @@ internal enum EntryOutcome
     /// <summary>The command has thrown, or the member had stopped serving before.</summary>
     Failed = 1,
     Applied = 2,
+
+    /// <summary>It has passed without an effect, so skipping it changes nothing. That is how a fixed build usually treats it.</summary>
+    Rejected = 3,
 }
 
 /// <summary>Releases up to 0.4.0 take it for a <see cref="SkipPoll"/>, whose own rounds have positive numbers.</summary>
@@ -41,7 +44,7 @@ internal sealed record OutcomePoll(LogIndex Entry) : ReplicaMessage
 /// <param name="Entry">The command.</param>
 /// <param name="Outcome">What became of it.</param>
 /// <param name="Led">
-/// Terms that the sender has led with its present state machine. If that has failed, nothing from this entry on was acknowledged in them.
+/// Terms that the sender has led with its present state machine. Unless that has applied the entry, no client saw its effect in them.
 /// Null from a release up to 0.4.0.
 /// </param>
 internal sealed record OutcomeReport(LogIndex Entry, EntryOutcome Outcome, long[]? Led) : ReplicaMessage
@@ -70,7 +73,7 @@ internal static class FailureMessages
         (3, [< 0, > 0 and var entry, ..]) => new OutcomePoll(new(entry)),
         (4, [< 0 and > long.MinValue and var poll, var hasStopped]) =>
             new OutcomeReport(new(-poll), hasStopped == 1 ? EntryOutcome.Failed : EntryOutcome.Pending, null),
-        (4, [< 0 and > long.MinValue and var poll, _, >= 0 and <= 2 and var outcome, .. var led]) =>
+        (4, [< 0 and > long.MinValue and var poll, _, >= 0 and <= 3 and var outcome, .. var led]) =>
             new OutcomeReport(new(-poll), (EntryOutcome)outcome, led),
         (16, [> 0 and var entry, >= 0 and <= 2 and var why, ..]) => new FailureVerdict(new(entry), (Undecided)why),
         _ => null,

@@ -118,7 +118,9 @@ internal sealed class SkippedEntries : Feature
         // A snapshot that has replaced the decision also covers the entry.
         RaftCore raft = _member.Raft;
         _late.RemoveAll(late => late.Entry.Index > raft.LogBase.Index && raft.TermAt(late.Entry.Index) != late.Entry.Term);
-        if (_late.Find(late => late.Entry.Index <= LogIndex.Min(raft.CommitIndex, raft.DurableIndex) && !MayPause(late.Added)) is { } due)
+        _late.RemoveAll(late => OutcomeOf(late) == EntryOutcome.Rejected);
+        LogIndex stored = LogIndex.Min(raft.CommitIndex, raft.DurableIndex);
+        if (_late.Find(late => late.Entry.Index <= stored && OutcomeOf(late) != EntryOutcome.Pending) is { } due)
         {
             _member.Restart(due.Added.Failure is null ? "an operator has skipped an entry" : "the others have skipped a failed command");
         }
@@ -127,7 +129,7 @@ internal sealed class SkippedEntries : Feature
             Watch();
         }
 
-        bool MayPause(LogRules decided) => decided.Failure is not null && _failed.OutcomeOf(decided.Skipped[0]) == EntryOutcome.Pending;
+        EntryOutcome? OutcomeOf(RulesLogged late) => late.Added.Failure is null ? null : _failed.OutcomeOf(late.Added.Skipped[0]);
     }
 
     private void Watch()

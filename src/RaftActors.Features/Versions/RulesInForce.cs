@@ -1,4 +1,5 @@
 using RaftActors.Features.Machines;
+using RaftActors.Features.Readers;
 using RaftActors.Features.Skips;
 
 namespace RaftActors.Features.Versions;
@@ -19,7 +20,7 @@ internal sealed class RulesInForce(AppliedState state)
             return true;
         }
 
-        if (added.Skipped.Except(Value.Skipped).ToArray() is [var missed, ..])
+        if (added.Skipped.Except(Value.Skipped).ToArray() is [var missed, ..] && (added.Failure is null || HasTakenEffect(missed)))
         {
             state.Machine.Stop(
                 StopCause.Diverged, $"this member has applied entry {missed}, which the others skip. Run 'raftactors rebuild'");
@@ -61,6 +62,11 @@ internal sealed class RulesInForce(AppliedState state)
 
         Value = Value.Merge(LogRules.Skip(entry.Index));
     }
+
+    // Of an entry that has left the log, only the comparison of the states can tell.
+    private bool HasTakenEffect(LogIndex entry) =>
+        state.Tables?.Get<ReaderTable>().Ineffective is not { } ineffective
+        || (entry > ineffective.KnownAfter && !ineffective.Contains(entry));
 
     private void RequireSupport(LogRules rules)
     {

@@ -120,6 +120,30 @@ public sealed class FailedCommandSpec
         Assert.Equal(2, runs);
     }
 
+    [Fact]
+    public void Fix_that_rejects_it_must_be_deployed_and_rolled_back_while_it_keeps_coming()
+    {
+        using LocalCluster cluster = Open(11);
+        cluster.Do(new Ring("a"));
+        foreach (NodeId upgraded in (NodeId[])[One, Two])
+        {
+            Deploy(text => text == "check" ? new CommandRejectedException("invalid") : null, upgraded);
+            cluster.Redeploy(upgraded);
+            Till running = TillOf(cluster, upgraded);
+            cluster.TransferLeadership(Three);
+            AssertFails(cluster, One, Bug);
+            cluster.TransferLeadership(upgraded);
+            Assert.Throws<CommandRejectedException>(() => cluster.Do(Bug));
+            cluster.Pass(1);
+            AssertTexts(cluster, "a");
+            Assert.Same(running, TillOf(cluster, upgraded));
+        }
+
+        _builds.Clear();
+        cluster.RestartAll();
+        AssertTexts(cluster, "a");
+    }
+
     [Theory]
     [InlineData(1)]
     [InlineData(3)]

@@ -25,6 +25,11 @@ public class Till(Func<string, Exception?> failure, int version = 1) : IStateMac
     public int Apply(Ring command, IApplyContext context)
     {
         Calls++;
+        if (command.Text == "bug" && failure("check") is CommandRejectedException invalid)
+        {
+            throw invalid;
+        }
+
         Lines.Add($"{command.Text}|{context.Id}|{context.Version}|{context.Now.UtcTicks}");
         context.Emit(new Rung(command.Text));
         if (command.Later is { } later)

@@ -16,7 +16,7 @@ internal sealed class FailureChecks(CoreCluster cluster)
     {
         if (envelope.Message is OutcomeReport report && envelope.IsToLeader(receiver) && receiver.Membership.IsVoter(envelope.From))
         {
-            if (report.Outcome == EntryOutcome.Failed)
+            if (report.Outcome is EntryOutcome.Failed or EntryOutcome.Rejected)
             {
                 _failed.Add((report.Entry, envelope.From));
             }

@@ -270,6 +270,11 @@ internal sealed class SimulatedApplication : IMachine
         {
             LeaveOut(index);
         }
+        else if (passes && command.Timer == 0)
+        {
+            // As a fix mostly does, it rejects the command.
+            _tables.Get<ReaderTable>().Ineffective.Add(index);
+        }
         else if (passes)
         {
             _unacknowledged.Add(index);
@@ -282,6 +287,7 @@ internal sealed class SimulatedApplication : IMachine
     private void LeaveOut(LogIndex index)
     {
         _world.Failures.OnSkipped(_raft, index);
+        _tables.Get<ReaderTable>().Ineffective.Add(index);
         State.Rules.OnSkipped(new(index, "it threw"));
     }
 
