@@ -39,6 +39,6 @@ public interface IApplyContext
     /// until its deployment is finalized, because members of the previous build do not emit it.
     /// </summary>
     /// <param name="emitted">The event. It is serialized at once.</param>
-    /// <exception cref="RaftSerializationException">It cannot be stored. Like any other bug, that stops the state machine.</exception>
+    /// <exception cref="RaftSerializationException">It cannot be stored. Like any other bug, that fails the command.</exception>
     void Emit(IRaftEvent emitted) => throw new NotSupportedException($"{GetType().Name} does not take events.");
 }

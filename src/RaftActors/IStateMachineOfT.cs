@@ -20,8 +20,8 @@ public interface IStateMachine<in TCommand, out TResult>
     /// <summary>Applies a command and answers the client that proposed it.</summary>
     /// <param name="command">The command.</param>
     /// <exception cref="CommandRejectedException">
-    /// The command is refused, and has changed nothing; the proposer gets the reason. After any other exception, nothing is applied until
-    /// the stream is restarted.
+    /// The command is refused, and has changed nothing; the proposer gets the reason. After any other exception, the command is undone,
+    /// and the proposer gets <see cref="RefusalCode.CommandFailed"/>.
     /// </exception>
     TResult Apply(TCommand command);
 

@@ -39,7 +39,7 @@ public interface IStateStore : IDisposable
 
     /// <summary>
     /// The reason for the proposer, if an exception that a command has not caught rejects it, as a violated constraint does. Every member
-    /// must decide alike. With null, the exception stops the state machine.
+    /// must decide alike. With null, the exception counts as a bug, and fails the command.
     /// </summary>
     /// <param name="exception">What the state machine has thrown.</param>
     string? RejectionFor(Exception exception) => null;

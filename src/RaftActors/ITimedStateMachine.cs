@@ -13,7 +13,7 @@ public interface ITimedStateMachine<in TCommand, out TResult> : IStateMachine<TC
     /// <param name="command">The command.</param>
     /// <param name="context">The time and the timers; valid only during the call.</param>
     /// <exception cref="CommandRejectedException">
-    /// The command is refused, and has changed nothing. Any other exception stops the state machine.
+    /// The command is refused, and has changed nothing. Any other exception fails the command, which is undone.
     /// </exception>
     TResult Apply(TCommand command, IApplyContext context);
 
