@@ -86,7 +86,7 @@ public sealed class HealthTableSpec
     [Fact]
     public async Task Entry_that_stops_the_state_machine_must_leave_the_node_live()
     {
-        await using HostCluster cluster = SupervisedNode.Cluster(1);
+        await using HostCluster cluster = SupervisedNode.Cluster(1, "raft-actors.stream-defaults.stop-on-exception = on");
         SupervisedNode node = await SupervisedNode.StartAsync(cluster, 1);
         await node.AddAsync(100);
         node.Faults.Apply = new DivideByZeroException();

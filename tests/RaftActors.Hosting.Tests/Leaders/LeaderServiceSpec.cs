@@ -107,7 +107,7 @@ public sealed class LeaderServiceSpec
     public async Task Service_must_be_cancelled_when_the_state_machine_fails()
     {
         RecordedService.Runs runs = new();
-        await using VirtualHosts cluster = Cluster<Failing>(runs);
+        await using VirtualHosts cluster = Cluster<Failing>(runs, settings: "raft-actors.stream-defaults.stop-on-exception = on");
         await cluster.StartAllAsync();
         RecordedService run = await runs.OnlyAsync();
 
@@ -127,7 +127,7 @@ public sealed class LeaderServiceSpec
     }
 
     // Registered twice, which must not run it twice.
-    private static VirtualHosts Cluster<TMachine>(RecordedService.Runs runs, int nodes = 1)
+    private static VirtualHosts Cluster<TMachine>(RecordedService.Runs runs, int nodes = 1, string settings = "")
         where TMachine : class => new(
             nodes,
             builder => builder.Services.AddSingleton(runs)
@@ -135,6 +135,7 @@ public sealed class LeaderServiceSpec
             akka => akka.WithRaftStream<TMachine>("counter"))
         {
             Timeouts = nodes == 1 ? HostCluster.Steady : HostCluster.QuickElections,
+            Settings = settings,
         };
 
     private sealed class Failing : IStateMachine<Add, long>

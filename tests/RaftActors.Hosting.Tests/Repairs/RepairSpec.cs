@@ -20,7 +20,7 @@ public sealed class RepairSpec : IAsyncLifetime
     {
         Name = "shop",
         Timeouts = HostCluster.ProductDefaults,
-        Settings = "raft-actors.stream-defaults { state-check-interval = 1s, stop-timeout = 200ms }",
+        Settings = "raft-actors.stream-defaults { state-check-interval = 1s, stop-timeout = 200ms, stop-on-exception = on }",
         Endpoints = app =>
         {
             app.MapRaftHealthChecks();
