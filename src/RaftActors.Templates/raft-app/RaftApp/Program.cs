@@ -22,7 +22,8 @@ WebApplication app = builder.Build();
 app.UseRaftProblemDetails();
 app.MapPost("/stock", (Change change, RaftStream<IStockCommand> stock) => stock.ProposeAsync(change));
 app.MapPost("/stock/{item}/{by}", (string item, int by, RaftStream<IStockCommand> stock) => stock.ProposeAsync(new Change(item, by)));
-app.MapGet("/stock/{item}", (string item, RaftStream<IStockCommand> stock) => stock.QueryAsync(new CountOf(item)));
+app.MapGet("/stock/{item}", (string item, RaftStream<IStockCommand> stock, CancellationToken aborted) =>
+    stock.QueryAsync(new CountOf(item), cancellationToken: aborted));
 app.MapDelete("/stock/{item}", (string item, RaftStream<IStockCommand> stock) => stock.ProposeAsync(new Discontinue(item)));
 app.MapRaftHealthChecks("/health");
 app.MapRaftDashboard("/raft");
