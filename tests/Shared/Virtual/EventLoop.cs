@@ -20,6 +20,9 @@ internal sealed class EventLoop : TimeProvider
     private long _milliseconds;
     private long _order;
     private int _realTimeUsers;
+    private int _workers;
+    private Task? _main;
+    private volatile Thread? _thread;
 
     private EventLoop() => _context = new LoopContext(this);
 
@@ -73,14 +76,43 @@ internal sealed class EventLoop : TimeProvider
         return true;
     });
 
-    /// <summary>All continuations of <paramref name="main"/> run on the calling thread, so the test's state needs no locks.</summary>
+    /// <summary>All continuations of <paramref name="main"/> run one at a time, so the test's state needs no locks.</summary>
     public T Run<T>(Func<Task<T>> main)
     {
-        Task<T>? task = null;
-        _context.Post(_ => task = main(), null);
-        int workers = IdleWorkers();
+        _context.Post(_ => _main = main(), null);
+        (_main, _workers, _thread) = (null, IdleWorkers(), Thread.CurrentThread);
+        Pump();
+        return ((Task<T>)_main!).GetAwaiter().GetResult();
+    }
+
+    /// <summary>
+    /// Blocks the caller in virtual time, as a slow handler does. A new thread runs the loop meanwhile, and then returns it to the caller,
+    /// so only one thread runs at any time. The task must complete before <see cref="Run"/> can return.
+    /// </summary>
+    public void Block(Task until)
+    {
+        Thread caller = Thread.CurrentThread;
+        if (_thread != caller)
+        {
+            Task.WaitAny(until);
+            return;
+        }
+
+        TaskCompletionSource resumed = new();
+        ActionRunnable resume = new(() =>
+        {
+            _thread = caller;
+            resumed.SetResult();
+        });
+        _ = until.ContinueWith(_ => Post(resume), default, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+        (_thread = new Thread(Pump) { IsBackground = true }).UnsafeStart();
+        resumed.Task.Wait();
+    }
+
+    private void Pump()
+    {
         long stepped = Stopwatch.GetTimestamp();
-        while (task is not { IsCompleted: true })
+        while (_thread == Thread.CurrentThread && _main is not { IsCompleted: true })
         {
             if (_ready.TryDequeue(out IRunnable? work))
             {
@@ -89,16 +121,16 @@ internal sealed class EventLoop : TimeProvider
             }
 
             ThreadPool.GetAvailableThreads(out int available, out _);
-            workers = Math.Max(workers, available);
+            _workers = Math.Max(_workers, available);
             TimeSpan waited = Stopwatch.GetElapsedTime(stepped);
             if (!_ready.IsEmpty)
             {
                 continue;
             }
 
-            if (_realTimeUsers > 0 ? waited.TotalMilliseconds >= 1 : available == workers || waited > BlockedAfter)
+            if (_realTimeUsers > 0 ? waited.TotalMilliseconds >= 1 : available == _workers || waited > BlockedAfter)
             {
-                Advance(_realTimeUsers > 0 ? 1 : available == workers ? 1000 : (long)BlockedAfter.TotalMilliseconds);
+                Advance(_realTimeUsers > 0 ? 1 : available == _workers ? 1000 : (long)BlockedAfter.TotalMilliseconds);
                 stepped = Stopwatch.GetTimestamp();
             }
             else
@@ -106,8 +138,6 @@ internal sealed class EventLoop : TimeProvider
                 Thread.Sleep(waited.TotalMilliseconds > 2 || _realTimeUsers > 0 ? 1 : 0);
             }
         }
-
-        return task.GetAwaiter().GetResult();
     }
 
     // A test runner blocks some threads of the pool for the whole run. They must not count as work.
