@@ -25,6 +25,7 @@ internal sealed class OpenDatabase
         {
             (_begin, _commit, _dataVersion) = (_db.Keep("BEGIN IMMEDIATE"), _db.Keep("COMMIT"), _db.Keep("PRAGMA data_version"));
             _knownDataVersion = DataVersion();
+            TempStore = _db.Number("PRAGMA temp_store");
             _vacuum = new Vacuum(_db);
             Digest = new ContentDigest(_db);
             _redo = new RedoLog($"{file}-redo", options.RedoBufferBytes);
@@ -43,6 +44,8 @@ internal sealed class OpenDatabase
             throw;
         }
     }
+
+    public long TempStore { get; }
 
     public ContentDigest Digest { get; }
 

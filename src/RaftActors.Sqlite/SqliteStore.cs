@@ -1,5 +1,6 @@
 using Microsoft.Data.Sqlite;
 using Microsoft.Win32.SafeHandles;
+using RaftActors.Internal.Stores;
 using RaftActors.Sqlite.Ado;
 using RaftActors.Sqlite.Files;
 using RaftActors.Sqlite.Native;
@@ -9,7 +10,7 @@ using RaftActors.Threads;
 namespace RaftActors.Sqlite;
 
 /// <summary>One member's database.</summary>
-internal sealed class SqliteStore : IStateStore
+internal sealed class SqliteStore : IStateStore, IQueryStore
 {
     private readonly Lock _gate = new();
     private readonly FailureLatch _failure = new();
@@ -17,6 +18,7 @@ internal sealed class SqliteStore : IStateStore
     private readonly string _file;
     private readonly StateConnection _connection;
     private readonly StoreOptions _options;
+    private readonly QueryViews _views;
 
     // Null during an import, and when it is disposed.
     private OpenDatabase? _open;
@@ -26,6 +28,7 @@ internal sealed class SqliteStore : IStateStore
     public SqliteStore(string directory, StateConnection connection, StoreOptions options)
     {
         (_file, _connection, _options) = (Path.GetFullPath(Path.Combine(directory, DatabaseFile.Name)), connection, options);
+        _views = new QueryViews(_file, options, connection, _failure, _closing.Token);
         Open();
     }
 
@@ -41,6 +44,23 @@ internal sealed class SqliteStore : IStateStore
     });
 
     public Exception? Failure => _failure.First;
+
+    public bool IsInBatch => _isInBatch;
+
+    public void BeginQuery(IRunningQuery query) => _open?.Session.SetQuery(query);
+
+    public void EndQuery() => _open?.Session.SetQuery(null);
+
+    public bool PrepareForView() => Call(0, static (store, open, _) => store._views.Prepare(open.Checkpointer));
+
+    public IStoreView OpenView(IRunningQuery query)
+    {
+        lock (_gate)
+        {
+            ObjectDisposedException.ThrowIf(_open is null, this);
+            return _views.Open(_open, query);
+        }
+    }
 
     public void BeginBatch() => Call(0, static (store, open, _) =>
     {

@@ -15,7 +15,7 @@ internal sealed class StateConnection : DbConnection
     public StateConnection() => Transaction = new StateTransaction(this);
 
     /// <summary>Null until a store is opened.</summary>
-    public Session? Session { get; set; }
+    public Session? Session { get => QueryView.SessionOf(this) ?? field; set; }
 
     public DbTransaction Transaction { get; }
 

@@ -11,9 +11,9 @@ namespace RaftActors.Sqlite.Ado;
 /// <summary>Runs the statements of a command one after the other. Each row is copied, so the getters never touch native memory.</summary>
 internal sealed class StateReader : DbDataReader, IOpenReader
 {
-    private readonly Session _session;
     private readonly StateParameters _parameters;
-    private readonly Script _script;
+    private Session _session;
+    private Script _script;
     private int _nextStatement;
     private Statement? _statement;
     private bool _isStepping;
@@ -27,10 +27,15 @@ internal sealed class StateReader : DbDataReader, IOpenReader
     private Queue<object[]>? _buffered;
     private SqliteException? _errorAfterBuffered;
 
+    // What it takes to run the statement up to the same row on another connection. The values are set from a move until then.
+    private (DateTimeOffset, ulong) _environment;
+    private long _rowsRead;
+    private object?[]? _movedValues;
+
     public StateReader(Session session, string text, StateParameters parameters)
     {
         (_session, _parameters) = (session, parameters);
-        lock (session.Gate)
+        using (Lock())
         {
             session.CheckAccess();
             _script = session.Cache.Rent(text);
@@ -59,7 +64,7 @@ internal sealed class StateReader : DbDataReader, IOpenReader
 
     public override bool Read()
     {
-        lock (_session.Gate)
+        using (Lock())
         {
             CheckOpen();
             _row = _isBeforeFirst ? _first : NextRow();
@@ -70,7 +75,7 @@ internal sealed class StateReader : DbDataReader, IOpenReader
 
     public override bool NextResult()
     {
-        lock (_session.Gate)
+        using (Lock())
         {
             CheckOpen();
             return Advance();
@@ -80,13 +85,14 @@ internal sealed class StateReader : DbDataReader, IOpenReader
     /// <summary>Runs the remaining statements, as other providers do.</summary>
     public override void Close()
     {
-        lock (_session.Gate)
+        using (Lock())
         {
             try
             {
                 while (!_isClosed && (_nextStatement < _script.Statements.Count || !_script.Rest.IsEmpty))
                 {
-                    NextResult();
+                    CheckOpen();
+                    Advance();
                 }
             }
             finally
@@ -105,6 +111,16 @@ internal sealed class StateReader : DbDataReader, IOpenReader
             _session.Remove(this);
             StatementCache.Return(_script);
         }
+    }
+
+    public void MoveTo(Session session)
+    {
+        object?[] values = [.. _statement?.Values ?? []];
+        ResetStatement();
+        _session.Remove(this);
+        StatementCache.Return(_script);
+        (_session, _script, _movedValues) = (session, session.Cache.Rent(_script.Text), values);
+        session.Add(this);
     }
 
     public void Buffer()
@@ -242,6 +258,7 @@ internal sealed class StateReader : DbDataReader, IOpenReader
                 _statement = statement;
                 _parameters.Bind(_session, statement);
                 _session.Start(statement);
+                (_environment, _rowsRead) = (statement.Environment, 0);
                 if (!statement.Writes)
                 {
                     _isStepping = true;
@@ -278,20 +295,59 @@ internal sealed class StateReader : DbDataReader, IOpenReader
 
         // After its end or an error, the statement would start again.
         _isStepping = false;
-        object[]? row = _session.Read(Current);
+        object[]? row = _movedValues is null ? _session.Read(Current) : Resume();
+        if (_session.IsMoving)
+        {
+            _session.Move();
+            row = Resume();
+        }
+
+        _rowsRead++;
         _isStepping = row is not null;
+        return row;
+    }
+
+    /// <summary>After a move, runs the statement again, and passes over the rows that the handler has had.</summary>
+    private object[]? Resume()
+    {
+        _session.CheckAccess();
+        Statement statement = _session.StatementOf(_script, _nextStatement - 1)!;
+        _session.Database.BindValues(statement.Handle, _movedValues!);
+        (_statement, _movedValues, statement.Environment) = (statement, null, _environment);
+        object[]? row = _session.Read(statement);
+        for (long i = 0; i < _rowsRead && row is not null; i++)
+        {
+            row = _session.Read(statement);
+        }
+
         return row;
     }
 
     private void EndStatement()
     {
-        if (_statement is not null)
+        ResetStatement();
+        (_statement, _first, _row, _buffered, _errorAfterBuffered, _movedValues, _isStepping) = (null, null, null, null, null, null, false);
+    }
+
+    private void ResetStatement()
+    {
+        if (_statement is not null && _movedValues is null)
         {
             _ = sqlite3_reset(_statement.Handle);
             _ = sqlite3_clear_bindings(_statement.Handle);
             Array.Clear(_statement.Values);
         }
+    }
 
-        (_statement, _first, _row, _buffered, _errorAfterBuffered, _isStepping) = (null, null, null, null, null, false);
+    private Locked Lock()
+    {
+        _session.Gate.Enter();
+        return new Locked(this);
+    }
+
+    /// <summary>Unlike a <c>lock</c> statement, it releases the gate of the session that the reader has by then.</summary>
+    private readonly struct Locked(StateReader reader) : IDisposable
+    {
+        public void Dispose() => reader._session.Gate.Exit();
     }
 }

@@ -36,6 +36,7 @@ internal sealed class Checkpointer : IDisposable
     private int _startAt;
     private int _waitAt;
     private bool _hasSynced;
+    private Task<bool>? _awaitedRound;
 
     public unsafe Checkpointer(Database writer, string file, StoreOptions options, FailureLatch failure)
     {
@@ -62,6 +63,38 @@ internal sealed class Checkpointer : IDisposable
     /// <summary>False after a failure, and if a long read has let the WAL grow so far that copying it would take long.</summary>
     public bool MayCheckpointOnClose =>
         _failure.First is null && _frames - _copied <= _threshold + _options.FramesDuringCheckpoint && HasSpace();
+
+    public int Frames => _frames;
+
+    /// <summary>
+    /// Called by the writer before a long query, until it is true. A reader that begins when the whole WAL is in the main file does not
+    /// keep it from restarting. It waits for one round only, because an export may hold that up.
+    /// </summary>
+    public bool TryCatchUp()
+    {
+        if (_frames >= _threshold && _copied < _frames && HasSpace())
+        {
+            if (_awaitedRound is null && _round is not { IsCompleted: false })
+            {
+                StartRound(_frames);
+                _awaitedRound = _round;
+            }
+
+            if (_awaitedRound is not { IsCompleted: true })
+            {
+                return false;
+            }
+
+            if (_frames - _copied <= _options.CheckpointFrames)
+            {
+                _copied = _writer.Checkpoint()?.Copied ?? _copied;
+            }
+        }
+
+        return true;
+    }
+
+    public void OnLongQueryStarted() => _awaitedRound = null;
 
     /// <summary>Called by the writer after each batch.</summary>
     /// <param name="releasedPages">By how many pages the batch has made the database smaller.</param>
@@ -90,9 +123,7 @@ internal sealed class Checkpointer : IDisposable
             }
             else if (frames >= _startAt)
             {
-                // After a long export the backlog is large. Batches then go on at half the speed of the checkpoint.
-                _waitAt = frames + Math.Max(_options.FramesDuringCheckpoint, (frames - _copied) / 2);
-                _round = OwnThread.Run(CatchUp);
+                StartRound(frames);
             }
         }
         else if (_round.IsCompleted || frames >= _waitAt)
@@ -181,6 +212,13 @@ internal sealed class Checkpointer : IDisposable
             // Closing must not throw, and the next batch meets the same error.
             return false;
         }
+    }
+
+    private void StartRound(int frames)
+    {
+        // After a long export the backlog is large. Batches then go on at half the speed of the checkpoint.
+        _waitAt = frames + Math.Max(_options.FramesDuringCheckpoint, (frames - _copied) / 2);
+        _round = OwnThread.Run(CatchUp);
     }
 
     private bool CatchUp()

@@ -25,6 +25,9 @@ internal sealed record StoreOptions
     /// <summary>Batches wait for a checkpoint once they have added this many frames since it started.</summary>
     public int FramesDuringCheckpoint { get; init; } = 16384;
 
+    /// <summary>Beyond this many frames in the WAL, long queries that keep overlapping have to leave a gap.</summary>
+    public int FramesUnderQueries { get; init; } = 65536;
+
     /// <summary>Up to this size, the content is checked at once when the store opens and when another program has written.</summary>
     public long SmallBytes { get; init; } = 1 << 20;
 

@@ -51,6 +51,8 @@ internal sealed unsafe class CommandFunctions
     /// <summary>The bytes that <c>randomblob</c> has ever made.</summary>
     public long RandomBytes { get; private set; }
 
+    public ulong Seed { get => _seed; set => _seed = value; }
+
     /// <summary>All that the next results depend on.</summary>
     public (ulong Seed, long Changes, long TotalChanges, long LastRowid) State
     {

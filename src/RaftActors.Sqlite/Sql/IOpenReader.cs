@@ -8,4 +8,7 @@ internal interface IOpenReader
 
     /// <summary>Closes it without running its remaining statements.</summary>
     void Abandon();
+
+    /// <summary>Continues on another connection, which sees the same data. It does not throw.</summary>
+    void MoveTo(Session session);
 }

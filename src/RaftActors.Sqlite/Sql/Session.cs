@@ -1,4 +1,5 @@
 using Microsoft.Data.Sqlite;
+using RaftActors.Internal.Stores;
 using RaftActors.Sqlite.Native;
 
 namespace RaftActors.Sqlite.Sql;
@@ -9,14 +10,17 @@ internal class Session : IDisposable
 {
     private readonly StatementRules _rules;
     private readonly CancellationToken _closing;
+    private IRunningQuery? _query;
+    private QueryView? _target;
+    private long _askQueryAt;
     private bool _isDisposed;
 
-    public Session(Database db, Lock gate, FailureLatch failure, CancellationToken closing)
+    public Session(Database db, Lock gate, long maxSteps, FailureLatch failure, CancellationToken closing)
     {
-        (Database, Gate, Failure, _closing) = (db, gate, failure, closing);
+        (Database, Gate, MaxSteps, Failure, _closing) = (db, gate, maxSteps, failure, closing);
         _rules = new StatementRules(db);
         Functions = new CommandFunctions(db);
-        Meter = new WorkMeter(db, () => ProducedBytes, MustStop);
+        Meter = new WorkMeter(db, () => ProducedBytes, () => MustStop() || IsMoving);
     }
 
     public Database Database { get; }
@@ -26,6 +30,12 @@ internal class Session : IDisposable
     public StatementCache Cache { get; } = new();
 
     public Phase Phase { get; protected set; }
+
+    /// <summary>Once it is set, all further SQL of the command or query throws it.</summary>
+    public Exception? Interruption { get; protected set; }
+
+    /// <summary>The query has taken too long for this connection, and has to <see cref="Move"/>.</summary>
+    public bool IsMoving => _target is not null;
 
     protected FailureLatch Failure { get; }
 
@@ -38,17 +48,43 @@ internal class Session : IDisposable
     /// <summary>The replicated time; null outside of a command.</summary>
     protected DateTimeOffset? Now { get; set; }
 
-    /// <summary>Once it is set, all further SQL of the command or query throws it.</summary>
-    protected Exception? Interruption { get; set; }
+    protected long MaxSteps { get; }
 
     protected virtual long ProducedBytes => Functions.RandomBytes;
+
+    /// <summary>Begins a query; null ends it.</summary>
+    public void SetQuery(IRunningQuery? query)
+    {
+        lock (Gate)
+        {
+            CloseReaders();
+            (_query, _target, Interruption) = (query, null, null);
+            Meter.Reset();
+        }
+    }
+
+    /// <summary>Hands the query and its readers to its view. The caller holds this gate once before, and the view's afterwards.</summary>
+    public void Move()
+    {
+        (IRunningQuery query, QueryView view) = (_query!, _target!);
+        view.Session.Gate.Enter();
+        while (Readers.Count > 0)
+        {
+            Readers[^1].MoveTo(view.Session);
+        }
+
+        SetQuery(null);
+        view.Enter();
+        Gate.Exit();
+        query.OnMoved();
+    }
 
     /// <summary>Throws unless this thread may use the connection now.</summary>
     public virtual void CheckAccess()
     {
         if (_isDisposed)
         {
-            throw Closed();
+            throw Interruption ??= Closed();
         }
 
         // SQLite may have rolled the batch back, and a further statement would be committed on its own.
@@ -72,9 +108,12 @@ internal class Session : IDisposable
     /// <summary>A statement of a script, if it may run now; null after the last.</summary>
     public Statement? StatementOf(Script script, int index)
     {
-        if (index == script.Statements.Count && !TryPrepareNext(script))
+        while (index >= script.Statements.Count)
         {
-            return null;
+            if (!TryPrepareNext(script))
+            {
+                return null;
+            }
         }
 
         Statement statement = script.Statements[index];
@@ -86,22 +125,28 @@ internal class Session : IDisposable
     public virtual void Start(Statement statement)
     {
         Meter.Start(statement);
+        if (Phase == Phase.Reading)
+        {
+            (statement.Environment, _askQueryAt) = ((DateTimeOffset.UtcNow, (ulong)Random.Shared.NextInt64()), 0);
+        }
+
         ThrowIfInterrupted();
     }
 
-    /// <summary>The next row of a statement; null at its end.</summary>
+    /// <summary>The next row of a statement; null at its end. It does not count if the query <see cref="IsMoving"/>.</summary>
     public object[]? Read(Statement statement)
     {
         try
         {
-            ClockVfs.Now = Now;
+            (ClockVfs.Now, Functions.Seed) = Now is { } now ? (now, Functions.Seed) : statement.Environment;
             object[]? row = Meter.Read(statement.Handle);
+            statement.Environment = (statement.Environment.Now, Functions.Seed);
             ThrowIfInterrupted();
             return row;
         }
-        catch (SqliteException e) when (Interruption is not null && ResultCodes.MayBeInterruption(e))
+        catch (SqliteException e) when ((Interruption is not null || IsMoving) && ResultCodes.MayBeInterruption(e))
         {
-            throw Interruption;
+            return Interruption is null ? null : throw Interruption;
         }
         catch (Exception e) when (e is SqliteException or OutOfMemoryException)
         {
@@ -131,7 +176,21 @@ internal class Session : IDisposable
     }
 
     /// <summary>Null if the running SQL may go on.</summary>
-    protected virtual Exception? WhyStop() => _closing.IsCancellationRequested ? Closed() : null;
+    protected virtual Exception? WhyStop()
+    {
+        if (_query is not null && Meter.Steps is var steps && steps >= _askQueryAt)
+        {
+            _askQueryAt = steps + WorkMeter.StepsBetweenChecks;
+            if (_query.MustStop(seemsEndless: steps > MaxSteps))
+            {
+                return new OperationCanceledException("The query was interrupted.");
+            }
+
+            _target ??= (QueryView?)_query.TryBeginMove();
+        }
+
+        return _closing.IsCancellationRequested ? Closed() : null;
+    }
 
     private static InvalidOperationException Closed() => new("The database is closed.");
 

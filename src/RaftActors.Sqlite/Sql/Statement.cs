@@ -29,6 +29,9 @@ internal sealed unsafe class Statement(nint handle, string verb)
     public string?[] DeclaredTypes { get; } =
         [.. Enumerable.Range(0, sqlite3_column_count(handle)).Select(i => StringOf(sqlite3_column_decltype(handle, i)))];
 
+    /// <summary>In a query it has its own time and random numbers, so that it yields the same rows again after a move.</summary>
+    public (DateTimeOffset Now, ulong Seed) Environment { get; set; }
+
     public bool NeedsVersionRaise { get; set; }
 
     /// <summary>Why only queries may run it; null if commands may too.</summary>

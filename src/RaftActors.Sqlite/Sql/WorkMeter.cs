@@ -11,7 +11,8 @@ namespace RaftActors.Sqlite.Sql;
 /// </summary>
 internal sealed unsafe class WorkMeter
 {
-    private const int StepsBetweenChecks = 1000;
+    public const int StepsBetweenChecks = 1000;
+
     private const int StepsForStatement = 500;
     private const int StepsForValue = 50;
     private const int StepsForByte = 2;

@@ -10,7 +10,7 @@ namespace RaftActors.Sqlite.Sql;
 /// <remarks>Short queries use it too, and so share the page cache; a second connection would lose its cache at every batch.</remarks>
 internal sealed class WriteSession(
     Database db, Lock gate, ContentDigest digest, RedoLog redo, long maxSteps, FailureLatch failure, CancellationToken closing)
-    : Session(db, gate, failure, closing)
+    : Session(db, gate, maxSteps, failure, closing)
 {
     private readonly Savepoint _command = new(db, "command");
     private readonly Savepoint _statement = new(db, "statement");
@@ -169,9 +169,9 @@ internal sealed class WriteSession(
         }
     }
 
-    protected override Exception? WhyStop() => Phase == Phase.Command && Meter.Steps > maxSteps
+    protected override Exception? WhyStop() => Phase == Phase.Command && Meter.Steps > MaxSteps
         ? new CommandAbortedException(
-            $"The command's SQL was interrupted after {maxSteps} steps. If it is not endless, split the command or raise MaxCommandSteps.")
+            $"The command's SQL was interrupted after {MaxSteps} steps. If it is not endless, split the command or raise MaxCommandSteps.")
         : base.WhyStop();
 
     private void Undo()

@@ -1,3 +1,5 @@
+using RaftActors.Internal.Stores;
+
 namespace RaftActors.TestKit.Local;
 
 /// <summary>
@@ -6,11 +8,13 @@ namespace RaftActors.TestKit.Local;
 /// </summary>
 /// <param name="engine">The real store.</param>
 /// <param name="afterDiskDelay">Runs an action in the loop, after the time that a write takes.</param>
-internal sealed class SteppedStore(IStateStore engine, Action<Action> afterDiskDelay) : IStateStore
+internal sealed class SteppedStore(IStateStore engine, Action<Action> afterDiskDelay) : IStateStore, IStoreWrapper
 {
     // The engine syncs as late as possible, so that a crash before the end of the task finds the batches unsynced.
     private Lazy<Task>? _sync;
     private bool _isDisposed;
+
+    public IStateStore Engine => engine;
 
     public ulong Digest => engine.Digest;
 

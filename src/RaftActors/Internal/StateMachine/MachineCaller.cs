@@ -86,6 +86,9 @@ internal sealed class MachineCaller
         }
     }
 
+    /// <inheritdoc cref="StoreQueries.RunDue"/>
+    public bool RunDueQueries() => _queries.OfStore?.RunDue() ?? true;
+
     private void Create()
     {
         try
@@ -115,6 +118,9 @@ internal sealed class MachineCaller
                 break;
             case RunReads reads:
                 _queries.Submit(reads);
+                break;
+            case RetryQueries:
+                _queries.OfStore!.Retry();
                 break;
             case CompleteStatus status:
                 Complete(status.Request);

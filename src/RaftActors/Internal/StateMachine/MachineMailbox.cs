@@ -139,20 +139,21 @@ internal sealed class MachineMailbox(CallbackWatch calls) : TaskScheduler, IRecu
     {
         for (int left = Math.Max(_dispatcher!.Throughput, 1); left > 0; left--)
         {
-            if (Take() is not { } message)
+            if (Take() is not { } message || !Handle(message))
             {
                 return;
             }
-
-            Handle(message);
         }
 
-        lock (_gate)
-        {
-            _isScheduled = false;
-        }
+        EndTurn();
+    }
 
-        Schedule();
+    /// <summary>Within a query that no longer needs its turn: leaves this thread to it, and makes sure that a message follows.</summary>
+    public void ContinueElsewhere(object message)
+    {
+        calls.Leave(isAwaiting: false);
+        Tell(message);
+        EndTurn();
     }
 
     protected override void QueueTask(Task task)
@@ -169,12 +170,27 @@ internal sealed class MachineMailbox(CallbackWatch calls) : TaskScheduler, IRecu
 
     protected override IEnumerable<Task>? GetScheduledTasks() => null;
 
-    private void Handle(object message)
+    private void EndTurn()
+    {
+        lock (_gate)
+        {
+            _isScheduled = false;
+        }
+
+        Schedule();
+    }
+
+    /// <summary>False after <see cref="ContinueElsewhere"/>.</summary>
+    private bool Handle(object message)
     {
         try
         {
             calls.Enter(MachineCaller.KindOf(message));
             Deliver(message);
+            if (_awaited is null && _phase == Phase.Open && !_caller!.RunDueQueries())
+            {
+                return false;
+            }
         }
         catch (Exception e)
         {
@@ -192,6 +208,8 @@ internal sealed class MachineMailbox(CallbackWatch calls) : TaskScheduler, IRecu
             _hasEnded = true;
             _actor?.Tell(PoisonPill.Instance, ActorRefs.NoSender);
         }
+
+        return true;
     }
 
     private void Deliver(object message)

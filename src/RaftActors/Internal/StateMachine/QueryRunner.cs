@@ -4,10 +4,39 @@ using RaftActors.Internal.Databases;
 
 namespace RaftActors.Internal.StateMachine;
 
-/// <summary>Holds reads until their index is applied. Every query reaches the state machine in <see cref="Run"/>.</summary>
+/// <summary>Holds reads until their index is applied, and then runs them or passes them to the <see cref="StoreQueries"/>.</summary>
 internal sealed class QueryRunner(CallerContext context, GuardedMachine machine, StoredState stored)
 {
     private readonly List<RunReads> _held = [];
+
+    /// <summary>Null for a state in memory.</summary>
+    public StoreQueries? OfStore => machine.Store is null ? null : field ??= new(context, machine, stored);
+
+    public static void RunPlain(GuardedMachine machine, PendingRead read)
+    {
+        if (!read.TryStart())
+        {
+            return;
+        }
+
+        if (machine.HasFailed)
+        {
+            read.Abandon("the state machine has failed", RefusalCode.StateMachineFailed);
+            return;
+        }
+
+        machine.Calls.Begin(read);
+        try
+        {
+            read.AnswerForLater(new ReadCompleted(read.IsBarrier ? default : machine.Instance.Query(read.Request), machine.Applied));
+        }
+        catch (Exception e)
+        {
+            // A query changes nothing, so its failure concerns only its client.
+            read.AnswerForLater(
+                new ReadFailed($"the query failed: {machine.Explain(e)}", machine.Leadership.Now.Leader, StorageTrouble.IsFull(e)));
+        }
+    }
 
     public void Submit(RunReads reads)
     {
@@ -45,6 +74,7 @@ internal sealed class QueryRunner(CallerContext context, GuardedMachine machine,
 
     public void AbandonHeld()
     {
+        OfStore?.Abandon();
         foreach (PendingRead read in _held.SelectMany(static held => held.Reads))
         {
             read.Abandon("the stream has stopped", RefusalCode.Stopping);
@@ -76,30 +106,14 @@ internal sealed class QueryRunner(CallerContext context, GuardedMachine machine,
 
     private void Run(PendingRead[] reads)
     {
+        if (OfStore?.TryAdd(reads) == true)
+        {
+            return;
+        }
+
         foreach (PendingRead read in reads)
         {
-            if (!read.TryStart())
-            {
-                continue;
-            }
-
-            if (machine.HasFailed)
-            {
-                read.Abandon("the state machine has failed", RefusalCode.StateMachineFailed);
-                continue;
-            }
-
-            machine.Calls.Begin(read);
-            try
-            {
-                read.AnswerForLater(new ReadCompleted(read.IsBarrier ? default : machine.Instance.Query(read.Request), machine.Applied));
-            }
-            catch (Exception e)
-            {
-                // A query changes nothing, so its failure concerns only its client.
-                read.AnswerForLater(
-                    new ReadFailed($"the query failed: {machine.Explain(e)}", machine.Leadership.Now.Leader, StorageTrouble.IsFull(e)));
-            }
+            RunPlain(machine, read);
         }
 
         ClientAnswers.Deliver(reads, context.Link.Gate.Clients);

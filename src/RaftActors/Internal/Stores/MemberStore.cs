@@ -26,6 +26,9 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
     /// <summary>Null while it works.</summary>
     public StoreFailedException? Failure => (_failure ?? _engine?.Failure) is { } cause ? new(cause) : null;
 
+    /// <summary>Null unless the engine offers that. A simulation's wrapper is passed by, because queries start no task.</summary>
+    public IQueryStore? Queries => (_engine is IStoreWrapper wrapper ? wrapper.Engine : _engine) as IQueryStore;
+
     public ulong Digest => Engine.Digest;
 
     public string Description => _folder is null ? "the state store" : $"the state store in {_folder.Store}";

@@ -1,5 +1,6 @@
 using RaftActors.Features.Tables;
 using RaftActors.Internal.Stores;
+using RaftActors.Internal.Values;
 using RaftActors.Internal.Versions;
 
 namespace RaftActors.Internal.TypedMachines;
@@ -21,6 +22,9 @@ internal interface ITypedMachine
 
     /// <summary>Its handlers or its store use the replicated time, so the leader stamps all commands. Thread-safe.</summary>
     bool IsTimed { get; }
+
+    /// <summary>False in virtual time.</summary>
+    bool MayUseThreads { get; }
 
     /// <summary>Timers, idempotency keys and readers. The reference never changes.</summary>
     StreamTables Tables { get; }
@@ -53,6 +57,11 @@ internal interface ITypedMachine
 
     /// <summary>Null unless it is certain that the command has no handler, and would stop every member. Thread-safe.</summary>
     string? WhyUnhandled(ReadOnlyMemory<byte> command);
+
+    object DecodeQuery(ReadOnlyMemory<byte> query);
+
+    /// <summary>Runs the handler and encodes its answer in that form. Apart from the handler, it is thread-safe.</summary>
+    byte[] Answer(object query, ReadOnlySpan<byte> encoded, FinalizedForm? form);
 
     /// <summary>The command in readable form. Thread-safe.</summary>
     string Render(ReadOnlyMemory<byte> command);

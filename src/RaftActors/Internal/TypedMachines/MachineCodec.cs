@@ -101,8 +101,10 @@ internal sealed class MachineCodec
         TResult result, ReadOnlySpan<byte> command, bool isWanted, Func<Exception, string?>? whyRejected = null) =>
         !isWanted && (_areResultsPlain || _codec.Values.IsPlainReply(result, command)) ? [] : EncodeResult(result, command, whyRejected);
 
-    public byte[] EncodeAnswer(object? answer, ReadOnlySpan<byte> query) =>
-        _codec.EncodeReply(answer, Shape.Any, query, "The answer to the query cannot be returned.", Finalized.Form);
+    public byte[] EncodeAnswer(object? answer, ReadOnlySpan<byte> query) => EncodeAnswer(answer, query, Finalized.Form);
+
+    public byte[] EncodeAnswer(object? answer, ReadOnlySpan<byte> query, FinalizedForm? form) =>
+        _codec.EncodeReply(answer, Shape.Any, query, "The answer to the query cannot be returned.", form);
 
     /// <summary>A snapshot that has been read back and compared.</summary>
     public byte[] EncodeState(object state, bool exact)

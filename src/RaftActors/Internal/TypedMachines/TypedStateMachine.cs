@@ -40,6 +40,8 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
 
     public bool CanDigest => _hasHash || Store is not null || (Streamed is null && Snapshots is not null && _codec.CanDigest);
 
+    public bool MayUseThreads => OwnThread.IsAllowed(_codec.System);
+
     public bool HasOpaqueState => Streamed is not null || !_codec.CanDigest;
 
     public bool SupportsSnapshots => Store is not null || Streamed is not null || Snapshots is not null;
@@ -114,7 +116,7 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
         }
 
         Func<CancellationToken, ulong?> digest = _codec.BeginDigest(Snapshots!.SaveObject, out bool isLarge);
-        return isLarge && OwnThread.IsAllowed(_codec.System) ? new(OwnThread.Run(Complete)) : new(Complete());
+        return isLarge && MayUseThreads ? new(OwnThread.Run(Complete)) : new(Complete());
 
         ulong Complete() =>
             tables + (digest(cancellation) ?? throw new NotSupportedException("The state cannot be digested. Implement StateHash()."));
@@ -129,14 +131,28 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
         return envelope is { Kind: EnvelopeKind.Timer, Key: var key } ? $"{text} (fired by the timer '{key}')" : text;
     }
 
-    // An answer that is serialized shares nothing with the state, which goes on changing.
     public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query)
     {
         try
         {
             return query.Span.SequenceEqual(ObjectCodec.SchemaQuery.Span)
                 ? Finalized.Rules.Schema.AsMemory()
-                : _codec.EncodeAnswer(Machine.Query(_codec.DecodeQuery(query)), query.Span);
+                : Answer(DecodeQuery(query), query.Span, Finalized.Form);
+        }
+        catch (CommandRejectedException e)
+        {
+            return ObjectCodec.EncodeRejection(e.Message);
+        }
+    }
+
+    public object DecodeQuery(ReadOnlyMemory<byte> query) => _codec.DecodeQuery(query);
+
+    // An answer that is serialized shares nothing with the state, which goes on changing.
+    public byte[] Answer(object query, ReadOnlySpan<byte> encoded, FinalizedForm? form)
+    {
+        try
+        {
+            return _codec.EncodeAnswer(Machine.Query(query), encoded, form);
         }
         catch (CommandRejectedException e)
         {

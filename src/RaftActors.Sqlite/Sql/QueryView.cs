@@ -1,0 +1,61 @@
+using RaftActors.Internal.Stores;
+using RaftActors.Sqlite.Native;
+
+namespace RaftActors.Sqlite.Sql;
+
+/// <summary>The read connection of one long query. Its token closes it at any time, without waiting for the handler.</summary>
+internal sealed class QueryView : IStoreView
+{
+    [ThreadStatic]
+    private static QueryView? _current;
+
+    // A full temporary folder or a lack of memory is the query's own doing. Only damage concerns the store.
+    private readonly FailureLatch _failure = new();
+    private readonly FailureLatch _ofStore;
+    private readonly object _owner;
+    private readonly CancellationTokenRegistration _registration;
+
+    /// <param name="db">A connection in a read transaction, which the view then owns.</param>
+    /// <param name="owner">The state machine's connection.</param>
+    /// <param name="query">The query.</param>
+    /// <param name="ofStore">The store's failure.</param>
+    /// <param name="closing">Cancelled when the store closes.</param>
+    public QueryView(Database db, object owner, IRunningQuery query, FailureLatch ofStore, CancellationToken closing)
+    {
+        (_owner, _ofStore) = (owner, ofStore);
+        Session = new Session(db, new Lock(), long.MaxValue, _failure, closing);
+        Session.SetQuery(query);
+        _registration = closing.Register(Close);
+    }
+
+    public Session Session { get; }
+
+    public bool IsOpen => Session.Database.Handle != 0;
+
+    public Exception? Failure => _failure.First ?? Session.Interruption;
+
+    /// <summary>Null unless this thread runs a long query of that state machine.</summary>
+    public static Session? SessionOf(object owner) => _current is { } view && view._owner == owner ? view.Session : null;
+
+    public void Enter() => _current = this;
+
+    public void Dispose()
+    {
+        _current = null;
+        Close();
+        _registration.Dispose();
+        if (_failure.First is InvalidDataException damage)
+        {
+            _ofStore.Record(damage);
+        }
+    }
+
+    private void Close()
+    {
+        lock (Session.Gate)
+        {
+            Session.Dispose();
+            Session.Database.Dispose();
+        }
+    }
+}

@@ -1,0 +1,69 @@
+using System.Collections.Concurrent;
+using System.Reflection;
+
+namespace RaftActors.Internal.Queries;
+
+/// <summary>What this process knows about one type of query of one class of state machine, across its tenants. Thread-safe.</summary>
+internal sealed class QueryProfile
+{
+    /// <summary>Below this, a thread and a connection with a cold cache cost too much.</summary>
+    public static readonly TimeSpan Long = TimeSpan.FromMilliseconds(5);
+
+    private const int MaxProbation = 16;
+
+    private static readonly ConcurrentDictionary<Type, MachineFields> Machines = new();
+    private static readonly ConcurrentDictionary<(Type Machine, Type Query), QueryProfile> Profiles = new();
+
+    private readonly FieldInfo[] _fields = [];
+
+    // The short runs that it takes to be trusted. An update that is lost to a race does no harm.
+    private volatile int _probation = MaxProbation;
+    private volatile bool _wasLong;
+    private bool _isReported;
+
+    private QueryProfile(Type machine, Type query)
+    {
+        Type = query;
+        try
+        {
+            MachineFields fields = Machines.GetOrAdd(machine, static type => new(type));
+            ReachableCode code = fields.CodeOf(query);
+            FieldInfo[] used = fields.MutableIn(code);
+            WhyInTurn = MachineFields.Shared(used, fields.OfCommands) is { } shared
+                ? $"its handler uses the field {shared.Name}, whose content commands or callbacks may use too"
+                : code.UsesThreads ? "its handler uses other threads" : null;
+
+            // Other streams have always used static fields at the same time.
+            _fields = Array.FindAll(used, static field => !field.IsStatic);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            WhyInTurn = $"its handler cannot be inspected: {e.Message}";
+        }
+    }
+
+    public Type Type { get; }
+
+    /// <summary>Why it must not run beside commands; null if it may.</summary>
+    public string? WhyInTurn { get; }
+
+    public bool IsExpectedShort => _probation == 0;
+
+    public bool WasLong => _wasLong;
+
+    public static QueryProfile Of(Type machine, Type query) => Profiles.GetOrAdd((machine, query), static k => new(k.Machine, k.Query));
+
+    public bool SharesFieldsWith(QueryProfile other) => _fields.Length > 0 && MachineFields.Shared(_fields, other._fields) is not null;
+
+    public void OnRun(TimeSpan took)
+    {
+        if (took > Long || _probation > 0)
+        {
+            _wasLong = took > Long;
+            _probation = (int)Math.Clamp(_probation + (took > Long ? took / Long : -1), 0, MaxProbation);
+        }
+    }
+
+    /// <summary>True once.</summary>
+    public bool TryReport() => !Interlocked.Exchange(ref _isReported, true);
+}
