@@ -1,3 +1,4 @@
+using Microsoft.Data.Sqlite;
 using RaftActors.Internal.Stores;
 using RaftActors.Sqlite.Native;
 
@@ -37,7 +38,22 @@ internal sealed class QueryView : IStoreView
     /// <summary>Null unless this thread runs a long query of that state machine.</summary>
     public static Session? SessionOf(object owner) => _current is { } view && view._owner == owner ? view.Session : null;
 
-    public void Enter() => _current = this;
+    public void Enter()
+    {
+        _current = this;
+        lock (Session.Gate)
+        {
+            try
+            {
+                // Parsed within the handler, a large schema would make every query look long.
+                _ = IsOpen ? Session.Database.Query("SELECT 1 FROM sqlite_schema LIMIT 0") : null;
+            }
+            catch (SqliteException e)
+            {
+                _failure.Record(e);
+            }
+        }
+    }
 
     public void Dispose()
     {

@@ -18,7 +18,7 @@ internal sealed class QueryProfile
 
     // The short runs that it takes to be trusted. An update that is lost to a race does no harm.
     private volatile int _probation = MaxProbation;
-    private volatile bool _wasLong;
+    private long _lastRun;
     private bool _isReported;
 
     private QueryProfile(Type machine, Type query)
@@ -33,8 +33,9 @@ internal sealed class QueryProfile
                 ? $"its handler uses the field {shared.Name}, whose content commands or callbacks may use too"
                 : code.UsesThreads ? "its handler uses other threads" : null;
 
-            // Other streams have always used static fields at the same time.
-            _fields = Array.FindAll(used, static field => !field.IsStatic);
+            // Statistics of the process are no reason for one query to wait for another.
+            _fields = Array.FindAll(used, static field =>
+                field is not { IsStatic: true, FieldType: { IsPrimitive: true } or { Namespace: "System.Collections.Concurrent" } });
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
@@ -49,7 +50,7 @@ internal sealed class QueryProfile
 
     public bool IsExpectedShort => _probation == 0;
 
-    public bool WasLong => _wasLong;
+    public TimeSpan LastRun => new(Volatile.Read(ref _lastRun));
 
     public static QueryProfile Of(Type machine, Type query) => Profiles.GetOrAdd((machine, query), static k => new(k.Machine, k.Query));
 
@@ -59,7 +60,7 @@ internal sealed class QueryProfile
     {
         if (took > Long || _probation > 0)
         {
-            _wasLong = took > Long;
+            Volatile.Write(ref _lastRun, took.Ticks);
             _probation = (int)Math.Clamp(_probation + (took > Long ? took / Long : -1), 0, MaxProbation);
         }
     }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Reflection;
 using System.Reflection.Emit;
 using RaftActors.Internal.Values;
@@ -13,9 +14,12 @@ internal sealed class ReachableCode
     private static readonly Dictionary<short, OperandType> Operands = typeof(OpCodes).GetFields()
         .Select(static field => (OpCode)field.GetValue(null)!).ToDictionary(static code => code.Value, static code => code.OperandType);
 
+    private static readonly ConcurrentDictionary<Assembly, bool> Assemblies = new();
+
     private readonly Type _machine;
     private readonly HashSet<(Module, int)> _seen = [];
     private readonly HashSet<(Module, int)> _written = [];
+    private readonly HashSet<MethodBase> _called = [];
     private readonly Stack<MethodBase> _unread = [];
 
     public ReachableCode(Type machine, IEnumerable<MethodBase> roots)
@@ -33,9 +37,10 @@ internal sealed class ReachableCode
 
     public bool UsesThreads { get; private set; }
 
-    public static bool IsOfApplication(Type type) => type.Assembly.GetName().Name!.Split('.')
-        is not (["System" or "Microsoft" or "Akka" or "Dapper" or "Newtonsoft" or "Serilog" or "NLog", ..]
-        or ["RaftActors"] or ["RaftActors", "Sqlite" or "Protocol"]);
+    public static bool IsOfApplication(Type type) => Assemblies.GetOrAdd(
+        type.Assembly,
+        static assembly => !ApplicationTypes.IsFramework(assembly) && assembly.GetName().Name!.Split('.')
+            is not (["Dapper" or "Serilog" or "NLog", ..] or ["RaftActors"] or ["RaftActors", "Sqlite" or "Protocol"]));
 
     public static IEnumerable<Type> WithBases(Type? type) =>
         type is null || type == typeof(object) ? [] : [type, .. WithBases(type.BaseType)];
@@ -112,6 +117,11 @@ internal sealed class ReachableCode
 
     private void OnCall(MethodBase called)
     {
+        if (!_called.Add(called))
+        {
+            return;
+        }
+
         Type owner = called.DeclaringType!;
         UsesThreads |= owner == typeof(Parallel) || owner == typeof(ParallelEnumerable) || owner == typeof(ThreadPool)
             || (owner.Namespace is "System.Threading" or "System.Threading.Tasks"

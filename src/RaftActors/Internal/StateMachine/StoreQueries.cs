@@ -190,8 +190,10 @@ internal sealed class StoreQueries(CallerContext context, GuardedMachine machine
             }
         }
 
-        // A query that is merely new does not wait for the reports of others.
-        return StartsBeside(profile) && (profile.WasLong || CountOf(profile) > 0) && !(HasCapacity(profile) && IsStoreReady());
+        // A query that is merely new, or was slowed down by a pause, does not wait for the reports of others.
+        return StartsBeside(profile) && (HasCapacity(profile)
+            ? profile.LastRun > QueryProfile.Long && !IsStoreReady()
+            : profile.LastRun > StoreQuery.RefuseAfter || CountOf(profile) > 0);
     }
 
     private int CountOf(QueryProfile profile) => _beside.Count(query => query.Profile == profile);

@@ -13,8 +13,10 @@ namespace RaftActors.Internal.StateMachine;
 /// </summary>
 internal sealed class StoreQuery(StoreQueries owner, GuardedMachine machine) : IRunningQuery
 {
+    /// <summary>How long it may hold up the commands if no view can be had.</summary>
+    public static readonly TimeSpan RefuseAfter = TimeSpan.FromMilliseconds(500);
+
     private static readonly TimeSpan MoveAfter = 2 * QueryProfile.Long;
-    private static readonly TimeSpan RefuseAfter = TimeSpan.FromMilliseconds(500);
 
     private FinalizedForm? _form;
     private LogIndex _applied;
