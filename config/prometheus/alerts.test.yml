@@ -287,3 +287,76 @@ tests:
     alertname: RaftCertificateExpiresSoon
     exp_alerts:
     - exp_labels: { job: shop, instance: b, certificate: authority }
+
+- name: a member stalls for a moment and later for good, another is degraded, and a client fails
+  interval: 1m
+  input_series:
+  - series: 'raftactors_health{job="shop", raftactors_stream_name="orders", raftactors_node_id="1", raftactors_health="stalled"}'
+    values: 0 1 0 0 1x6
+  - series: 'raftactors_health{job="shop", raftactors_stream_name="orders", raftactors_node_id="2", raftactors_health="degraded"}'
+    values: 0 1 1 0 1x6
+  - series: 'raftactors_clients_failing{job="shop", instance="web", raftactors_system_name="shop"}'
+    values: 0 1 0 0 2x6
+  alert_rule_test:
+  - { eval_time: 1m, alertname: RaftMemberStalled }
+  - { eval_time: 2m, alertname: RaftMemberDegraded }
+  - { eval_time: 1m, alertname: RaftClientFailing }
+  - eval_time: 5m
+    alertname: RaftMemberStalled
+    exp_alerts:
+    - exp_labels: { job: shop, raftactors_stream_name: orders, raftactors_node_id: "1", raftactors_health: stalled }
+  - eval_time: 6m
+    alertname: RaftMemberDegraded
+    exp_alerts:
+    - exp_labels: { job: shop, raftactors_stream_name: orders, raftactors_node_id: "2", raftactors_health: degraded }
+  - eval_time: 5m
+    alertname: RaftClientFailing
+    exp_alerts:
+    - exp_labels: { job: shop, instance: web }
+
+- name: the first command of a stream throws, and much later another
+  interval: 1m
+  input_series:
+  - series: 'raftactors_command_failures_total{job="shop", raftactors_stream_name="orders", raftactors_node_id="1"}'
+    values: _x5 1x20 2x20
+  - series: 'raftactors_command_failures_total{job="shop", raftactors_stream_name="orders", raftactors_node_id="2"}'
+    values: _x5 1x20 2x20
+  alert_rule_test:
+  - eval_time: 6m
+    alertname: RaftCommandsFailing
+    exp_alerts:
+    - exp_labels: { job: shop, raftactors_stream_name: orders }
+  - { eval_time: 20m, alertname: RaftCommandsFailing }
+  - eval_time: 28m
+    alertname: RaftCommandsFailing
+    exp_alerts:
+    - exp_labels: { job: shop, raftactors_stream_name: orders }
+  - { eval_time: 40m, alertname: RaftCommandsFailing }
+
+- name: a disk fills up, and tenants take the file descriptors
+  interval: 1m
+  input_series:
+  - series: 'raftactors_disk_low{job="shop", raftactors_node_id="1", folder="journal"}'
+    values: 0 0 1x15
+  - series: 'raftactors_disk_full{job="shop", raftactors_node_id="1", folder="journal"}'
+    values: 0x10 1x6
+  - series: 'raftactors_files_open{job="shop", raftactors_node_id="1"}'
+    values: 300x5 700x11
+  - series: 'raftactors_files_limit{job="shop", raftactors_node_id="1"}'
+    values: 1024x17
+  alert_rule_test:
+  - { eval_time: 5m, alertname: RaftDiskLow }
+  - eval_time: 8m
+    alertname: RaftDiskLow
+    exp_alerts:
+    - exp_labels: { job: shop, raftactors_node_id: "1", folder: journal }
+  - { eval_time: 8m, alertname: RaftDiskFull }
+  - eval_time: 11m
+    alertname: RaftDiskFull
+    exp_alerts:
+    - exp_labels: { job: shop, raftactors_node_id: "1", folder: journal }
+  - { eval_time: 8m, alertname: RaftFilesNearLimit }
+  - eval_time: 12m
+    alertname: RaftFilesNearLimit
+    exp_alerts:
+    - exp_labels: { job: shop, raftactors_node_id: "1" }

@@ -80,3 +80,25 @@ groups:
   - alert: RaftCertificateExpiresSoon   # in 14 days; lower this for certificates that live for less than two months
     expr: min by (cluster, namespace, job, instance, certificate) (raftactors_certificate_expiry_seconds) < 14 * 86400
     for: 5m
+  - alert: RaftMemberStalled         # a handler hangs, or reads fail for another cause; 'raftactors status' gives the reason
+    expr: raftactors_health{raftactors_health="stalled"} == 1
+    for: 30s
+  - alert: RaftMemberDegraded        # writes, snapshots, copies, a reader, a leader service or a catalog's calls keep failing
+    expr: raftactors_health{raftactors_health="degraded"} == 1
+    for: 2m
+  - alert: RaftClientFailing         # the health check names the client and the reason
+    expr: sum by (cluster, namespace, job, instance) (raftactors_clients_failing) > 0
+    for: 1m
+  - alert: RaftCommandsFailing       # a handler throws; the log has the exception. increase() alone misses a series' first failure
+    expr: |
+      group by (cluster, namespace, job, raftactors_stream_name) (
+        increase(raftactors_command_failures_total[10m]) > 0
+          or (raftactors_command_failures_total > 0 unless raftactors_command_failures_total offset 10m))
+  - alert: RaftDiskLow               # free space before writes are refused
+    expr: raftactors_disk_low == 1
+    for: 5m
+  - alert: RaftDiskFull              # on a majority of the nodes, this stops writes
+    expr: raftactors_disk_full == 1
+  - alert: RaftFilesNearLimit        # from 75 % on, new replicas with a state on disk may be refused: raise the limit
+    expr: raftactors_files_open / raftactors_files_limit > 0.65
+    for: 5m

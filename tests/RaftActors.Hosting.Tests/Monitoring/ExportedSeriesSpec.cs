@@ -2,6 +2,7 @@ using System.Text.RegularExpressions;
 using Microsoft.Extensions.DependencyInjection;
 using RaftActors.Coordination;
 using RaftActors.Hosting.Tests.Network;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests.Monitoring;
@@ -13,7 +14,7 @@ public sealed partial class ExportedSeriesSpec(ExportedSeriesSpec.Cluster cluste
     private const string Stream = "ticks";
 
     private static readonly string[] OfPrometheus = ["job", "instance", "namespace", "otel_scope_name", "otel_scope_version"];
-    private static readonly string[] WithFixedValues = ["raftactors_role", "raftactors_health", "certificate", "le"];
+    private static readonly string[] WithFixedValues = ["raftactors_role", "raftactors_health", "certificate", "folder", "le"];
 
     [Fact]
     public async Task Every_name_in_the_alerts_and_the_Grafana_dashboard_must_be_exported()
@@ -100,6 +101,8 @@ public sealed partial class ExportedSeriesSpec(ExportedSeriesSpec.Cluster cluste
             await Site.Stream(1, Stream).ProposeAsync(new byte[1], new ProposeOptions { Timeout = TimeSpan.Zero });
             await Poll.UntilAsync(
                 ScrapeAsync, all => all.Any(s => s.Name == "raftactors_reader_failures_total" && s["reader"] == "broken"));
+
+            RaftMeter.CommandFailed(Site.Stream(1, Stream).Link);
 
             // No timer fires in this mode.
             await Task.WhenAll(Site.Founders.Select(node => Site.Stream(node, Stream).EnterReadOnlyModeAsync()));
