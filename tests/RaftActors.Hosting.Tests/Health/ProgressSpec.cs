@@ -144,6 +144,7 @@ public sealed class ProgressSpec
             () => Task.WhenAll(cluster[1].ProposeAsync(new Walk("closed")), tenant.ProposeAsync(new Walk("closed"))),
             () => Task.WhenAll(cluster[1].QueryAsync(new Look("bridge")), tenant.QueryAsync(new Look("bridge"))),
             () => Task.WhenAll(cluster[1].Stream.ProposeAsync(huge), Catalog(cluster, 1).FindAsync("unknown")),
+            () => Task.WhenAll(cluster[1].ProposeAsync(new Walk("bridge")), tenant.ProposeAsync(new Walk("bridge"))),
             CancelAsync,
         ];
         foreach (Func<Task> mistake in mistakes)

@@ -2,7 +2,6 @@ using System.Text.RegularExpressions;
 using Microsoft.Extensions.DependencyInjection;
 using RaftActors.Coordination;
 using RaftActors.Hosting.Tests.Network;
-using RaftActors.Internal.Diagnostics;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests.Monitoring;
@@ -58,7 +57,7 @@ public sealed partial class ExportedSeriesSpec(ExportedSeriesSpec.Cluster cluste
     [GeneratedRegex("series: '(raftactors_.*)'")]
     private static partial Regex InputSeries();
 
-    public sealed record Tick : ICommand<bool>;
+    public sealed record Tick(bool Throws = false) : ICommand<bool>;
 
     /// <summary>Always has one timer, which is due soon.</summary>
     public sealed class Ticker : IStateMachine<Tick>, ITimedApply<Tick, bool>
@@ -66,7 +65,7 @@ public sealed partial class ExportedSeriesSpec(ExportedSeriesSpec.Cluster cluste
         public bool Apply(Tick command, IApplyContext context)
         {
             context.Schedule("next", command, TimeSpan.FromMilliseconds(500));
-            return true;
+            return command.Throws ? throw new InvalidOperationException("a defect") : true;
         }
     }
 
@@ -96,13 +95,13 @@ public sealed partial class ExportedSeriesSpec(ExportedSeriesSpec.Cluster cluste
             await using (await RaftLocks.Get(Site.System(1)).AcquireAsync("measured"))
             {
                 await Site[1].GetRequiredService<RaftStream<Tick>>().ProposeOnceAsync("first", new Tick());
+                await Assert.ThrowsAsync<ProposalFailedException>(
+                    () => Site[1].GetRequiredService<RaftStream<Tick>>().ProposeAsync(new Tick(Throws: true)));
             }
 
             await Site.Stream(1, Stream).ProposeAsync(new byte[1], new ProposeOptions { Timeout = TimeSpan.Zero });
             await Poll.UntilAsync(
                 ScrapeAsync, all => all.Any(s => s.Name == "raftactors_reader_failures_total" && s["reader"] == "broken"));
-
-            RaftMeter.CommandFailed(Site.Stream(1, Stream).Link);
 
             // No timer fires in this mode.
             await Task.WhenAll(Site.Founders.Select(node => Site.Stream(node, Stream).EnterReadOnlyModeAsync()));

@@ -115,7 +115,7 @@ public sealed class OperatorJsonSpec
 
         Assert.Equal(
             "starting healthy noleader failed stopped catching-up removed slow-disk conflict needs-upgrade diverged disputed "
-            + "snapshot-mismatch unreadable-storage",
+            + "snapshot-mismatch unreadable-storage stalled degraded",
             string.Join(' ', words));
     }
 

@@ -78,7 +78,7 @@ internal sealed class CallOutcomes(RaftClock clock)
         {
             Code: RefusalCode.EntryTooLarge or RefusalCode.TermChanged or RefusalCode.Invalid or RefusalCode.Cancelled
                 or RefusalCode.SessionExpired or RefusalCode.SessionSerialTooOld or RefusalCode.SessionResultForgotten
-                or RefusalCode.ReadOnly or RefusalCode.VersionNotEffective or RefusalCode.IdempotencyKeyReused,
+                or RefusalCode.ReadOnly or RefusalCode.VersionNotEffective or RefusalCode.IdempotencyKeyReused or RefusalCode.CommandFailed,
         } => null,
         ReadFailed failed => failed.Reason,
         ProposalRefused refused => refused.Reason,

@@ -9,15 +9,15 @@ internal static class StatusSurvey
     // Kubernetes gives a probe one second by default.
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(400);
 
-    public static Task<StreamStatus> AskAsync(RaftStream stream) => Ask([stream], computesHash: true, isUrgent: false)[0].Task;
+    public static Task<StreamStatus> AskAsync(RaftStream stream) => Request([stream], computesHash: true, isUrgent: false)[0].Task;
 
     /// <param name="streams">The members.</param>
     /// <param name="computesHash">See <see cref="PendingStatus.ComputesHash"/>.</param>
     /// <param name="isUrgent">A busy member's last status will do. Never for a decision that goes by its log or its role.</param>
     public static Task<StreamStatus[]> AskAsync(RaftStream[] streams, bool computesHash, bool isUrgent = false) =>
-        Task.WhenAll(Ask(streams, computesHash, isUrgent).Select(static request => request.Task));
+        Task.WhenAll(Request(streams, computesHash, isUrgent).Select(static request => request.Task));
 
-    private static PendingStatus[] Ask(RaftStream[] streams, bool computesHash, bool isUrgent)
+    private static PendingStatus[] Request(RaftStream[] streams, bool computesHash, bool isUrgent)
     {
         PendingStatus[] requests = Array.ConvertAll(streams, stream =>
         {
