@@ -1,3 +1,5 @@
+using Microsoft.Extensions.DependencyInjection;
+using RaftActors.Hosting;
 using RaftActors.Internal.Queries;
 using RaftActors.Sqlite.Tests.Services;
 using RaftActors.TestKit;
@@ -93,6 +95,44 @@ public sealed class LongQuerySpec
         await Poll.UntilAsync(() => probe.HasEnded);
         Assert.Equal(1, await cluster.SoldAsync(1));
         probe.Released.SetResult();
+    }
+
+    [Fact]
+    [Trait("Tier", "Extended")]
+    public async Task Report_on_a_tenant_must_let_writes_pass_through_every_node()
+    {
+        await using ShopCluster cluster = ShopCluster.OfTenants<Reports>(4);
+        await cluster.StartAllAsync();
+        await Shops(1).CreateAsync("t");
+        foreach (int node in cluster.Running)
+        {
+            Probe probe = new();
+            CatalogStream<IShopCommand> shop = (await Shops(node).FindAsync("t"))!;
+            Task<IEnumerable<long>> report = shop.QueryAsync(new Recount(probe.Id));
+            await Poll.UntilAsync(() => probe.Runs > 0);
+            long sales = await shop.ProposeAsync(new Sell(1));
+            probe.Released.SetResult();
+            Assert.Equal([sales - 1], await report);
+        }
+
+        RaftCatalog<IShopCommand> Shops(int node) => cluster[node].GetRequiredService<RaftCatalog<IShopCommand>>();
+    }
+
+    [Fact]
+    [Trait("Tier", "Extended")]
+    public async Task Rebuild_must_end_a_report()
+    {
+        await using ShopCluster cluster = await ShopCluster.StartedAsync<Reports>(3, "client-timeout = 5m");
+        (int leader, int follower, _) = await cluster.RolesAsync();
+        await cluster.SellAsync(leader, 1);
+        Probe probe = new();
+        Task report = cluster.Shop(follower).QueryAsync(new Endless(probe.Id));
+        await Poll.UntilAsync(() => probe.Runs > 0);
+        Assert.Equal(RepairOutcome.Done, (await cluster.Member(follower).RebuildAsync()).Outcome);
+
+        await Poll.UntilAsync(() => probe.HasEnded);
+        await Assert.ThrowsAsync<QueryFailedException>(() => report);
+        Assert.Equal(1, await cluster.SoldAsync(follower));
     }
 
     [Fact]

@@ -59,8 +59,11 @@ internal sealed class ShopCluster : HostCluster
         where TShop : class => new(founders, settings, new Deployment(), null, akka => akka.WithRaftStream<TShop>(Stream));
 
     /// <summary>Calls through a catalog are retried and applied once, so they do not mind an election.</summary>
-    public static ShopCluster OfTenants(int founders) =>
-        new(founders, "", new Deployment(), services => services.AddRaftCatalog<Shop, IShopCommand>(Catalog), null)
+    public static ShopCluster OfTenants(int founders) => OfTenants<Shop>(founders);
+
+    public static ShopCluster OfTenants<TShop>(int founders)
+        where TShop : Shop =>
+        new(founders, "", new Deployment(), services => services.AddRaftCatalog<TShop, IShopCommand>(Catalog), null)
         {
             Timeouts = $"{QuickElections}\nraft-actors.stream-defaults {{ client-timeout = 30s, stop-timeout = 200ms }}",
         };
