@@ -45,9 +45,7 @@ public abstract class SqliteStateMachine : IStateOnDisk
     public abstract void OnVersionRaised(int previous, int current);
 
     /// <inheritdoc/>
-    IStateStore IStateOnDisk.OpenStore(string directory)
-    {
-        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(MaxCommandSteps);
-        return new SqliteStore(directory, _connection, StoreOptions.Default with { MaxCommandSteps = MaxCommandSteps });
-    }
+    IStateStore IStateOnDisk.OpenStore(string directory) => MaxCommandSteps is > 0 and var steps
+        ? new SqliteStore(directory, _connection, StoreOptions.Default with { MaxCommandSteps = steps })
+        : throw new InvalidOperationException($"{nameof(MaxCommandSteps)} must be positive.");
 }

@@ -254,7 +254,7 @@ internal sealed class StoreQueries(CallerContext context, GuardedMachine machine
 
         store.EndQuery();
         CloseView(query);
-        query.Read.AnswerForLater(answer);
+        query.Complete(answer);
         if (query.Profile.WhyInTurn is { } why && HasThreads && query.Elapsed > ReportAfter && query.Profile.TryReport())
         {
             StoreQueryLogLines.DelaysCommands(context.Log, context.Id, context.NodeId, query.Profile.Type.Name, why);

@@ -66,6 +66,13 @@ internal sealed class StoreQuery(StoreQueries owner, GuardedMachine machine) : I
         return _interrupted ?? (View?.Failure is { } failure ? Interrupted(failure.Message, canRetry: true) : answer);
     }
 
+    /// <summary>Answers in turn. An idle stream must not hold on to its last answer.</summary>
+    public void Complete(ReadAnswer answer)
+    {
+        Read.AnswerForLater(answer);
+        Read = null!;
+    }
+
     public bool MustStop(bool seemsEndless)
     {
         // Virtual time stands still while a query runs, so its timeout would never come.
