@@ -221,6 +221,7 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
             return (e as ProposalFailedException)?.Answer switch
             {
                 Overloaded full => full,
+                ProposalRefused { Code: RefusalCode.CommandFailed } => null,
 
                 // Only an earlier attempt can have used a generated key, although this leader's build does not recognize it.
                 ProposalRefused inUse when !CommandEnvelope.IsPresent(call.Data.Span) => new OutcomeUnknown(inUse.Reason),
