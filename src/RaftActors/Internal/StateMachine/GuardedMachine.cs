@@ -81,8 +81,19 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
         }
     }
 
-    public string Explain(Exception cause) =>
-        callbacks.HasBlocked || CallbackWatch.ComesFromWaiting(cause) ? $"{CallbackWatch.Mistake} ({cause.Message})" : cause.Message;
+    public string Explain(Exception cause)
+    {
+        try
+        {
+            string message = cause.Message ?? string.Empty;
+            return callbacks.HasBlocked || CallbackWatch.ComesFromWaiting(cause) ? $"{CallbackWatch.Mistake} ({message})" : message;
+        }
+        catch (Exception e)
+        {
+            // An application's exception may build its message from the same bad input.
+            return $"its Message threw {e.GetType().Name}";
+        }
+    }
 
     /// <summary>Decides what an exception means for this member, and stops. <see cref="ApplyFailed"/> explains the arguments.</summary>
     public void Fail(string reason, Exception cause, ApplyRun? suspects = null, bool isExact = false)
