@@ -56,7 +56,7 @@ internal sealed class CommandAdmission(FeatureContext member)
         NeedsTime(kind, command) && member.Failure is null && !_time.Prepare();
 
     /// <summary>On the leader: true if the command has to wait for the outcome of an earlier one that fails.</summary>
-    public bool AwaitsOutcome(ReadOnlyMemory<byte> proposal) => _judge.HoldsCommands || _repeated.IsOnTrial(proposal);
+    public bool AwaitsOutcome(ReadOnlyMemory<byte> proposal) => _judge.HoldsCommands || _repeated.Holds(proposal);
 
     /// <inheritdoc cref="RepeatedFailures.Admit"/>
     public string? WhyNotAgain(ReadOnlyMemory<byte> proposal) => _repeated.Admit(proposal);

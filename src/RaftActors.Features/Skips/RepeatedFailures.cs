@@ -1,4 +1,6 @@
 using RaftActors.Features.Commands;
+using RaftActors.Features.Keys;
+using RaftActors.Features.Machines;
 
 namespace RaftActors.Features.Skips;
 
@@ -17,14 +19,43 @@ internal sealed class RepeatedFailures(FeatureContext member) : Feature
     private static readonly TimeSpan Retention = TimeSpan.FromMinutes(1);
 
     private readonly List<Suspect> _suspects = [];
+    private FindKey? _lookup;
+    private bool? _isKeyInUse;
 
-    /// <summary>A copy of this command is in the log, and its outcome is not known yet.</summary>
-    public bool IsOnTrial(ReadOnlyMemory<byte> proposal) => member.Failure is null && Find(proposal) is { IsOnTrial: true };
+    /// <summary>True while the outcome of a copy in the log is unknown, or whether the command's idempotency key has a result.</summary>
+    public bool Holds(ReadOnlyMemory<byte> proposal)
+    {
+        if (member.Failure is not null || Find(proposal) is not { } suspect)
+        {
+            return false;
+        }
+
+        if (suspect.IsOnTrial || KeyOf(proposal) is not { } key)
+        {
+            return suspect.IsOnTrial;
+        }
+
+        if (_lookup?.Key != key)
+        {
+            _isKeyInUse = null;
+            member.AskMachine(_lookup = new FindKey(key));
+        }
+
+        return _isKeyInUse is null;
+    }
 
     /// <summary>Null if the command may go into the log.</summary>
     public string? Admit(ReadOnlyMemory<byte> proposal)
     {
         if (Find(proposal) is not { } suspect)
+        {
+            return null;
+        }
+
+        // The command may have passed under this key. Its repetition does not run, and must not be told that nothing was applied.
+        bool mayHaveResult = KeyOf(proposal) is { } key && (key != _lookup?.Key || _isKeyInUse != false);
+        _lookup = null;
+        if (mayHaveResult)
         {
             return null;
         }
@@ -53,6 +84,9 @@ internal sealed class RepeatedFailures(FeatureContext member) : Feature
             case EntriesApplied when _suspects.Count > 0:
                 Acquit();
                 break;
+            case KeyFound found when ReferenceEquals(found.Lookup, _lookup):
+                _isKeyInUse = found.IsInUse;
+                break;
             case RoleChanged:
                 _suspects.Clear();
                 break;
@@ -61,10 +95,14 @@ internal sealed class RepeatedFailures(FeatureContext member) : Feature
 
     private static ReadOnlyMemory<byte> CommandIn(ReadOnlyMemory<byte> entry) => CommandEnvelope.TryRead(entry)?.Command ?? entry;
 
+    private static string? KeyOf(ReadOnlyMemory<byte> entry) =>
+        CommandEnvelope.TryRead(entry) is { Kind: EnvelopeKind.Idempotent } envelope ? envelope.Key : null;
+
     private void Acquit() => _suspects.RemoveAll(s => s.TrialEnd <= member.Raft.AppliedIndex || member.Now - s.PaidOffAt > Retention);
 
     private void OnUndone(CommandUndone undone)
     {
+        _lookup = null;
         TimeSpan paidOffAt = member.Now;
         if (Find(undone.Entry) is { } known)
         {
@@ -92,6 +130,14 @@ internal sealed class RepeatedFailures(FeatureContext member) : Feature
 
         return null;
     }
+
+    private sealed record FindKey(string Key) : MachineRequest
+    {
+        public override void Run(AppliedState state) =>
+            state.Post(new KeyFound(this, state.Machine.HasFailed || state.Tables!.Get<IdempotencyTable>().Find(Key) is not null));
+    }
+
+    private sealed record KeyFound(FindKey Lookup, bool IsInUse) : IFeatureInput;
 
     /// <summary>As an input, it says that the pass which has admitted it is over.</summary>
     private sealed record Suspect(byte[] Command, string Reason, TimeSpan PaidOffAt) : IFeatureInput
