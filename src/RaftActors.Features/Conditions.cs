@@ -3,5 +3,5 @@ namespace RaftActors.Features;
 /// <summary>What changes without an input, and therefore comes with each one.</summary>
 /// <param name="Now">The monotonic clock.</param>
 /// <param name="UtcTicks">This node's date.</param>
-/// <param name="IsReadOnly">An operator has forbidden writes, or the disks are full.</param>
+/// <param name="IsReadOnly">An operator has forbidden writes, the disks are full, or the member is stopping.</param>
 internal readonly record struct Conditions(TimeSpan Now, long UtcTicks, bool IsReadOnly = false);

@@ -1,5 +1,6 @@
 using RaftActors.Features.Commands;
 using RaftActors.Features.Skips;
+using RaftActors.Features.Timers;
 using RaftActors.Features.Versions;
 
 namespace RaftActors.Features;
@@ -26,6 +27,13 @@ internal sealed class FeatureCore
 
     /// <summary>A decision has to be carried out as soon as it is committed, so the host reports <see cref="CommitAdvanced"/>.</summary>
     public bool AwaitsCommit => _skips.AwaitsCommit;
+
+    /// <summary>
+    /// A command has thrown, or a timer's still may. Only the running leader that wrote it can tell that it was not acknowledged, and that
+    /// takes a quorum, so a graceful stop waits.
+    /// </summary>
+    public bool AwaitsOutcomes => Get<FailureJudge>().HoldsCommands || (_member.Failure is null
+        && _member.Raft.AppliedIndex < LogIndex.Min(Get<TimerFiring>().FiredUpTo, _member.Raft.LastEntry.Index));
 
     /// <summary>For queries; it must not be changed from outside.</summary>
     public T Get<T>()

@@ -33,6 +33,9 @@ internal sealed class TimerFiring : Feature
         _wait = new FeatureTimer(member, OnWaited);
     }
 
+    /// <summary>The last entry that this member has appended for a timer, in any term.</summary>
+    public LogIndex FiredUpTo { get; private set; }
+
     private bool MayFire => _member.Leads && _member.Failure is null;
 
     /// <summary>Without the flag for a full table: a timer may always schedule its successor.</summary>
@@ -127,7 +130,7 @@ internal sealed class TimerFiring : Feature
 
     private void OnFired(LogIndex? last)
     {
-        (_isFiring, _appended) = (false, last);
+        (_isFiring, _appended, FiredUpTo) = (false, last, last ?? FiredUpTo);
         if (last is null && MayFire)
         {
             _wait.Start(_member.Options.HeartbeatInterval);

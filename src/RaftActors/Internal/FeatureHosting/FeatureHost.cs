@@ -33,8 +33,13 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
 
     public CommandAdmission Admission => Core.Admission;
 
-    public Conditions Conditions =>
-        new(node.Now, environment.Clock.Date.UtcTicks, node.Link.Status.IsReadOnly || node.Core is { LacksDiskSpace: true });
+    public Conditions Conditions => new(
+        node.Now,
+        environment.Clock.Date.UtcTicks,
+        node.Link.Status.IsReadOnly || node.Link.Gate.IsStopping || node.Core is { LacksDiskSpace: true });
+
+    /// <inheritdoc cref="FeatureCore.AwaitsOutcomes"/>
+    public bool AwaitsOutcomes => _core is { AwaitsOutcomes: true };
 
     private FeatureCore Core => _core ?? throw new InvalidOperationException("The node has not started.");
 

@@ -102,7 +102,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         EventStream events = Context.System.EventStream;
         _apply = new(this, Context.Parent, _children, applying, _requests, proposals, operators, snapshots, _health, _features);
         _roles = new(this, clock, events, _children, _peers, former, _requests, operators, _sessionTime, applying, _health, _features);
-        _drain = new NodeDrain(this, _children, _requests, deadlines, pages, former, EndDrained);
+        _drain = new NodeDrain(this, _children, _requests, deadlines, pages, former, _features, EndDrained);
 
         channels.OpenDefined();
         _children.StartElection(ElectionActor.Props(link.Settings, clock, () => channels.Actors));

@@ -1,4 +1,5 @@
 using RaftActors.Internal.Clients;
+using RaftActors.Internal.FeatureHosting;
 using RaftActors.Internal.Readers;
 
 namespace RaftActors.Internal.Node;
@@ -11,6 +12,7 @@ internal sealed class NodeDrain(
     RequestDeadlines deadlines,
     CommandPages pages,
     FormerFollowers followers,
+    FeatureHost features,
     Action end)
 {
     private TimeSpan _stopBy;
@@ -65,7 +67,7 @@ internal sealed class NodeDrain(
 
     private bool TryDrain()
     {
-        if (!deadlines.IsEmpty && node.Now < _stopBy)
+        if ((!deadlines.IsEmpty || features.AwaitsOutcomes) && node.Now < _stopBy)
         {
             return false;
         }
