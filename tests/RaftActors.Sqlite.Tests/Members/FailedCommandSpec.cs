@@ -1,0 +1,121 @@
+using Akka.Configuration;
+using Dapper;
+using RaftActors.TestKit;
+
+namespace RaftActors.Sqlite.Tests.Members;
+
+/// <summary>A command that throws is rolled back, and the rest of its transaction is kept. In virtual time.</summary>
+public sealed class FailedCommandSpec
+{
+    private const string Unknown = "SELECT amount FROM sales WHERE id = -1";
+    private const string Endless =
+        "WITH RECURSIVE n (x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n) INSERT INTO sales (amount) SELECT x FROM n";
+
+    private readonly HashSet<NodeId> _fixed = [];
+
+    [Theory]
+    [InlineData(Unknown, "no elements")]
+    [InlineData(Endless, "MaxCommandSteps")]
+    [InlineData("SELECT misspelled", "no such column")]
+    public void It_must_leave_no_row_event_or_timer_also_with_a_member_down(string sql, string reason)
+    {
+        using LocalCluster cluster = Start();
+        NodeId leader = cluster.WaitForLeader();
+        cluster.Crash(cluster.Members.First(member => member != leader));
+        IdempotentCommand bad = new("key", new Sell(1000, sql, Later: new Sell(2000)));
+
+        cluster.BeginPropose(leader, new IdempotentCommand("before", new Sell(1, Later: new Sell(4000, sql))));
+        cluster.BeginPropose(leader, bad);
+        cluster.BeginPropose(leader, new Sell(10, Later: new Sell(100)));
+
+        AssertOutcome();
+        Assert.Equal([new Sold(1), new Sold(10), new Sold(100)], cluster.Events(leader));
+        _fixed.UnionWith(cluster.Members);
+        cluster.Running.ToList().ForEach(member => cluster.Crash(member));
+        cluster.Members.ToList().ForEach(cluster.Restart);
+        AssertOutcome();
+
+        void AssertOutcome()
+        {
+            AssertTotal(cluster, 111);
+            Assert.Contains(reason, Assert.Throws<ProposalFailedException>(() => cluster.Propose(leader, bad)).Message);
+        }
+    }
+
+    [Fact]
+    public void Follower_that_is_killed_at_any_moment_must_recover_by_itself()
+    {
+        using LocalCluster cluster = Start("snapshot-every-entries = 9, snapshot-reserved-entries = 1");
+        NodeId leader = cluster.WaitForLeader(), victim = cluster.Members.First(member => member != leader);
+        for (int moment = 0; moment < 10; moment++)
+        {
+            Array.ForEach<Sell>([new(1), new(1000, Unknown), new(1), new(1000, Unknown)], sale => cluster.BeginPropose(leader, sale));
+            cluster.Advance(TimeSpan.FromMilliseconds(2 * moment));
+            cluster.Crash(victim, loseUnconfirmed: true);
+            cluster.Restart(victim);
+            cluster.Advance(TimeSpan.FromSeconds(1));
+        }
+
+        AssertTotal(cluster, 20);
+    }
+
+    [Fact]
+    public void Learner_with_a_fixed_build_must_stop_alone_if_it_has_stored_the_command()
+    {
+        using LocalCluster cluster = Start();
+        _fixed.Add(new NodeId(4));
+        cluster.AddMember(cluster.StartNode(), MemberKind.Learner);
+        cluster.Advance(TimeSpan.FromSeconds(3));
+
+        Assert.Throws<ProposalFailedException>(() => cluster.Propose(cluster.WaitForLeader(), new Sell(1000, Unknown)));
+
+        cluster.Advance(TimeSpan.FromSeconds(3));
+        Assert.Equal(StreamHealth.Diverged, cluster.Status(new NodeId(4)).Health);
+        Assert.Equal(0, cluster.Query(cluster.WaitForLeader(), new Total()));
+    }
+
+    private static void AssertTotal(LocalCluster cluster, long expected)
+    {
+        cluster.Advance(TimeSpan.FromSeconds(6));
+        Assert.All(cluster.Running, member => Assert.Equal(expected, cluster.Query(member, new Total())));
+        cluster.AssertAllAppliedEqual();
+    }
+
+    private LocalCluster Start(string settings = "")
+    {
+        LocalCluster cluster = new(new LocalClusterOptions
+        {
+            TypedStateMachine = id => new Sales(_fixed.Contains(id)),
+            Seed = 1,
+            Settings = ConfigurationFactory.ParseString($"state-check-interval = 1s\n{settings}"),
+        });
+        AssertTotal(cluster, 0);
+        return cluster;
+    }
+
+    private sealed record Sell(long Amount, string Lookup = "SELECT 1", Sell? Later = null) : ICommand<long>;
+
+    private sealed record Sold(long Amount) : IRaftEvent;
+
+    private sealed class Sales(bool isFixed) : SqliteStateMachine, IStateMachine<Sell>, ITimedApply<Sell, long>, IAnswer<Total, long>
+    {
+        protected override long MaxCommandSteps => 100_000;
+
+        public override void OnVersionRaised(int previous, int current) =>
+            Connection.Execute("CREATE TABLE sales (id INTEGER PRIMARY KEY, amount INTEGER NOT NULL)");
+
+        public long Apply(Sell command, IApplyContext context)
+        {
+            Connection.Execute("INSERT INTO sales (amount) VALUES (@Amount)", new { command.Amount });
+            context.Emit(new Sold(command.Amount));
+            if (command.Later is { } later)
+            {
+                context.Schedule($"{later.Amount}", later, TimeSpan.FromSeconds(1));
+            }
+
+            return isFixed ? 0 : Connection.QuerySingle<long>(command.Lookup);
+        }
+
+        public long Answer(Total query) => Connection.ExecuteScalar<long>("SELECT total(amount) FROM sales");
+    }
+}
