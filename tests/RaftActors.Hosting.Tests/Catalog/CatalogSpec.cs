@@ -122,7 +122,7 @@ public sealed class CatalogSpec
     [Fact]
     public async Task Failed_stream_must_only_degrade_its_node_until_it_is_deleted()
     {
-        await using HostCluster cluster = await Accounts.StartAsync(1);
+        await using HostCluster cluster = await Accounts.StartAsync(1, catalog => catalog.Settings = "stop-on-exception = on");
         await cluster.FillAsync(2);
         RaftStream<Deposit> first = (await cluster.OpenAsync(1, "a1")).Local!;
 
