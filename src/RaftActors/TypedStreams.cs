@@ -9,7 +9,7 @@ public static class TypedStreams
 {
     /// <summary>A typed state machine for <see cref="StreamDefinition.StateMachine"/>.</summary>
     /// <param name="system">The actor system whose serializers carry commands, results and snapshots.</param>
-    /// <param name="create">Creates an empty state machine; called each time the member starts, and after a command has thrown.</param>
+    /// <param name="create">Creates an empty state machine; called at each start, and after a command has thrown.</param>
     /// <typeparam name="TCommand">The base type of all commands.</typeparam>
     /// <typeparam name="TResult">The result type of all commands.</typeparam>
     public static Func<IStateMachine> StateMachineOf<TCommand, TResult>(ActorSystem system, Func<IStateMachine<TCommand, TResult>> create)
@@ -32,7 +32,8 @@ public static class TypedStreams
         return () => create() switch
         {
             IStateMachine machine => machine,
-            object typed when TypedStateMachine.IsOne(typed.GetType()) => TypedStateMachine.Wrap(typed, (ExtendedActorSystem)system, create),
+            object typed when TypedStateMachine.IsOne(typed.GetType()) =>
+                TypedStateMachine.Wrap(typed, (ExtendedActorSystem)system, create),
             object other => throw new ArgumentException($"{other.GetType()} implements neither {nameof(IStateMachine)} nor IStateMachine<TCommand, TResult>.", nameof(create)),
         };
     }

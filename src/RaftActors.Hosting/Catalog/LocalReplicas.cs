@@ -163,20 +163,8 @@ internal sealed class LocalReplicas(CatalogLink catalog, Func<IStateMachine> sta
         RaftStream stream = catalog.Streams.GetStream(new StreamId(seen.Id));
         Term term = stream.LeadingTerm;
         CatalogState state = await catalog.ReadAsync(stopping).ConfigureAwait(false);
-        StreamStatus status = await stream.ProbeAsync(stopping).ConfigureAwait(false);
-        StreamMembership current = status.Membership;
+        StreamMembership current = (await stream.ProbeAsync(stopping).ConfigureAwait(false)).Membership;
         if (state.Find(seen.Id) is not { IsSettled: false } placement || stream.LeadingTerm != term)
-        {
-            return;
-        }
-
-        // Only the leader that wrote a failing command can tell that it was not acknowledged, and nobody asks a removed member.
-        // Its successor gets here when it has applied all earlier terms.
-        StreamPeerStatus? successor = status.Peers
-            .Where(peer => peer.Reachable && current.IsVoter(peer.Node) && placement.Nodes.Contains(peer.Node.Value))
-            .MaxBy(peer => peer.Match);
-        if (!placement.Nodes.Contains(catalog.Self) && successor is not null
-            && await stream.TransferLeadershipAsync(successor.Node, null, stopping).ConfigureAwait(false) is LeadershipTransferred)
         {
             return;
         }

@@ -170,6 +170,11 @@ internal sealed class MembershipChanges
     /// <summary>The newcomers are ready: the change itself, in one step when at most one vote changes.</summary>
     private void Decide(Leadership leadership, PendingChange change)
     {
+        if (leadership.CommitLimit is not null && change.Target.Find(_state.Self) is null && !IsDrained(change))
+        {
+            return;
+        }
+
         change.IsDecided = true;
         StreamMembership current = _state.Membership;
         int added = change.Target.Voters.Count(id => !current.Voters.Contains(id));
@@ -186,6 +191,14 @@ internal sealed class MembershipChanges
         EntryKind kind = added == 1 ? EntryKind.Join : isLeave ? EntryKind.Leave : isLearnerJoin ? EntryKind.JoinLearner : EntryKind.Membership;
         _replication.AppendMembership(leadership, kind, change.Target);
     }
+
+    /// <summary>
+    /// Where commands can be skipped, only their leader can tell that it has not acknowledged them, and nobody asks a removed member. So it
+    /// takes no more, and applies its log before it removes itself.
+    /// </summary>
+    private bool IsDrained(PendingChange change) =>
+        _state.Now - (change.DrainingSince ??= _state.Now) >= _state.Options.CatchUpTimeout
+        || _state.AppliedIndex == _state.Log.Last.Index || !_state.CanServe;
 
     /// <summary>The newcomers are not ready: those that this change has taken in as learners go again.</summary>
     private void Restore(Leadership leadership, PendingChange change)

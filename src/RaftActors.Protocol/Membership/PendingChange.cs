@@ -29,6 +29,9 @@ internal sealed class PendingChange
     /// <summary>The entry that leads to the target (or, in a joint change, begins to) is in the log. There is no way back.</summary>
     public bool IsDecided { get; set; }
 
+    /// <summary>Since when the leader takes no commands, because this change removes it.</summary>
+    public TimeSpan? DrainingSince { get; set; }
+
     /// <summary>Why the newcomers have to go again; null while all is well.</summary>
     public (ChangeRefusal Refusal, string Reason)? Failure { get; private set; }
 

@@ -92,9 +92,8 @@ internal sealed class LeaderReplication
     /// </summary>
     public void OnPropose(RaftInput.Propose proposal)
     {
-        // A no-op may carry the decision that the state machines are waiting for.
         string? reason = null;
-        if ((WhyRefuse(proposal) ?? (proposal.Entries is [{ Kind: EntryKind.NoOp }] ? null : _pacing.WhyTooFast(out reason))) is { } refusal)
+        if ((WhyRefuse(proposal) ?? (IsNoOp(proposal) ? null : _pacing.WhyTooFast(out reason))) is { } refusal)
         {
             _state.Emit(new Effect.ProposalRefused(proposal.Ticket, refusal, _state.Leader, reason));
             return;
@@ -400,6 +399,9 @@ internal sealed class LeaderReplication
 #endif
             id == state.Self ? state.Log.DurableIndex.Value : state.Leadership!.Find(id) is { HasForgotten: false } peer ? peer.Match.Value : 0));
 
+    // It may carry the decision that the state machines are waiting for.
+    private static bool IsNoOp(RaftInput.Propose proposal) => proposal.Entries is [{ Kind: EntryKind.NoOp }];
+
     private ProposalRefusal? WhyRefuse(RaftInput.Propose proposal)
     {
         if (_state.Leadership is not { } leadership)
@@ -407,7 +409,7 @@ internal sealed class LeaderReplication
             return ProposalRefusal.NotLeader;
         }
 
-        if (leadership.Transfer is { IsWaiting: false })
+        if (leadership.Transfer is { IsWaiting: false } || (leadership.Change?.DrainingSince is not null && !IsNoOp(proposal)))
         {
             return ProposalRefusal.Transferring;
         }

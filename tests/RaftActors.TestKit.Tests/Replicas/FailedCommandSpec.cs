@@ -20,7 +20,7 @@ public sealed class FailedCommandSpec
     [InlineData(3, false, false, "in-memory-tail-entries = 1")]
     [InlineData(3, true, false, "")]
     [InlineData(3, true, true, Diaries.NoReserve)]
-    public void It_must_leave_no_change_event_or_timer_for_any_later_member_or_build(int members, bool saves, bool compacts, string settings)
+    public void It_must_leave_no_change_event_or_timer_on_any_member_or_build(int members, bool saves, bool compacts, string settings)
     {
         using LocalCluster cluster = Open(1, settings, members, saves);
         cluster.Do(new Ring("a"));

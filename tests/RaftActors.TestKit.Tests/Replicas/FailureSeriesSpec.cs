@@ -82,6 +82,7 @@ public sealed class FailureSeriesSpec
     [Trait("Tier", "Extended")]
     [InlineData("stop")]
     [InlineData("demote")]
+    [InlineData("remove")]
     [InlineData("read-only")]
     [InlineData("step down")]
     public void Order_to_the_leader_during_a_burst_must_need_no_operator(string order) => Assert.All(Enumerable.Range(0, 6), moment =>
@@ -95,6 +96,7 @@ public sealed class FailureSeriesSpec
         {
             "stop" => () => cluster.Stop(leader),
             "demote" => () => cluster.ChangeMember(leader, MemberKind.Learner),
+            "remove" => () => Assert.IsType<MembershipCommitted>(cluster.RemoveMember(leader)),
             "read-only" => () => cluster.EnterReadOnlyMode(leader),
             _ => () => cluster.StepDown(leader),
         };

@@ -153,7 +153,7 @@ public sealed class FrozenBytesSpec : Akka.TestKit.Xunit2.TestKit
             "EntryTooLarge", "TermChanged", "StreamNotFound", "Stopping", "StateMachineFailed", "Invalid", "StreamFailed", "Cancelled", "SessionExpired", "SessionSerialTooOld", "SessionResultForgotten", "ReadOnly",
             "VersionNotEffective",
             "IdempotencyKeyReused",
-            "DiskFull",
+            "DiskFull", "CommandFailed",
         ];
         Assert.Equal(frozen, Enum.GetNames<RefusalCode>());
         foreach (RefusalCode code in Enum.GetValues<RefusalCode>())

@@ -5,7 +5,7 @@ namespace RaftActors.Internal.StateMachine;
 /// <summary>From a <see cref="StateRewind"/>: it needs the next applied entries, or without a state of its own a snapshot.</summary>
 internal sealed record ReplayWanted(LogIndex? After, LogIndex UpTo);
 
-/// <summary>From a <see cref="StateRewind"/>. Unless there is a newer snapshot than the one that it has tried, the member restarts.</summary>
+/// <summary>From a <see cref="StateRewind"/>. The member restarts, unless it has a newer snapshot than this one.</summary>
 internal sealed record ReplayFailed(string Reason, LogIndex? Snapshot = null, LogIndex UpTo = default);
 
 /// <summary>To a <see cref="StateRewind"/>: start over from this snapshot, or with an empty state if the index is zero.</summary>
