@@ -80,7 +80,7 @@ public sealed class CatalogStream<TCommand>
     /// <typeparam name="TAnswer">The answer type of the query.</typeparam>
     /// <param name="query">The query.</param>
     /// <param name="consistency">The read consistency.</param>
-    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <param name="cancellationToken">Stops waiting, and withdraws a query that has not started.</param>
     /// <exception cref="CommandRejectedException">The state machine refused it.</exception>
     /// <exception cref="QueryFailedException">It was not answered.</exception>
     /// <exception cref="StreamNotFoundException">The stream was deleted.</exception>
@@ -88,13 +88,40 @@ public sealed class CatalogStream<TCommand>
         object query, ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(query);
-        return _host.Router.QueryAsync<TAnswer>(Id.Value, Name, query, consistency, cancellationToken);
+        return _host.Router.QueryAsync<TAnswer>(Id.Value, Name, query, null, consistency, cancellationToken);
     }
 
     /// <inheritdoc cref="QueryAsync{TAnswer}(object, ReadConsistency, CancellationToken)"/>
     public Task<TAnswer> QueryAsync<TAnswer>(
         IQuery<TAnswer> query, ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellationToken = default) =>
         QueryAsync<TAnswer>((object)query, consistency, cancellationToken);
+
+    /// <summary>The same with a timeout in place of the default of 10 seconds.</summary>
+    /// <typeparam name="TAnswer">The answer type of the query.</typeparam>
+    /// <param name="query">The query.</param>
+    /// <param name="timeout">How long the query may take: positive, or <see cref="Timeout.InfiniteTimeSpan"/>.</param>
+    /// <param name="consistency">The read consistency.</param>
+    /// <param name="cancellationToken">Stops waiting, and withdraws a query that has not started.</param>
+    /// <inheritdoc cref="QueryAsync{TAnswer}(object, ReadConsistency, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)]
+    public Task<TAnswer> QueryAsync<TAnswer>(
+        object query,
+        TimeSpan timeout,
+        ReadConsistency consistency = ReadConsistency.Linearizable,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(query);
+        return _host.Router.QueryAsync<TAnswer>(Id.Value, Name, query, timeout, consistency, cancellationToken);
+    }
+
+    /// <inheritdoc cref="QueryAsync{TAnswer}(object, TimeSpan, ReadConsistency, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)]
+    public Task<TAnswer> QueryAsync<TAnswer>(
+        IQuery<TAnswer> query,
+        TimeSpan timeout,
+        ReadConsistency consistency = ReadConsistency.Linearizable,
+        CancellationToken cancellationToken = default) =>
+        QueryAsync<TAnswer>((object)query, timeout, consistency, cancellationToken);
 
     /// <inheritdoc cref="RaftStream{TCommand, TResult}.WaitForAsync"/>
     /// <exception cref="StreamNotFoundException">The stream was deleted.</exception>

@@ -32,7 +32,7 @@ public interface IStateMachine
     /// <param name="entries">Consecutive entries. The collection is valid only during the call; the data of an entry stays valid.</param>
     void Apply(CommittedEntries entries);
 
-    /// <summary>Answers a query from the state, without changing it (<see cref="RaftStream.QueryAsync"/>).</summary>
+    /// <summary>Answers a query from the state, without changing it (<c>RaftStream.QueryAsync</c>).</summary>
     /// <param name="query">What the client asks, in a form that the application chooses.</param>
     /// <returns>The answer; not copied, so it must not be changed afterwards.</returns>
     /// <exception cref="NotSupportedException">The default: this state machine answers no queries.</exception>

@@ -57,7 +57,7 @@ public sealed partial class RaftStream
             Deadline = _clock.Now + (request.Wait ?? _link.Settings.ClientTimeout),
         };
         _link.Gate.Submit(proposal);
-        return cancellationToken.CanBeCanceled ? Cancellable(proposal, cancellationToken) : proposal.Task;
+        return cancellationToken.CanBeCanceled ? proposal.WaitAsync(cancellationToken) : proposal.Task;
     }
 
     private Task<RaftSession> OpenSession(SessionOptions options, SessionGrant? resume, ulong nextSerial, CancellationToken cancellationToken)

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.ComponentModel;
+using System.Runtime.CompilerServices;
 using Akka.Actor;
 using RaftActors.Configuration;
 using RaftActors.Internal.Clients;
@@ -61,7 +62,7 @@ public sealed partial class RaftStream : IStreamOperator
 
         LocalProposal proposal = new(options ?? ProposeOptions.Default, _link.Gate.Clients.AreOfConsensus);
         return Submit(proposal, data, options) is { } refusal ? Task.FromResult<ProposalAnswer>(refusal)
-            : cancellationToken.CanBeCanceled ? Cancellable(proposal, cancellationToken)
+            : cancellationToken.CanBeCanceled ? proposal.WaitAsync(cancellationToken)
             : proposal.Task;
     }
 
@@ -92,9 +93,22 @@ public sealed partial class RaftStream : IStreamOperator
     /// <summary>Runs <see cref="IStateMachine.Query"/> on this member, with the requested consistency.</summary>
     /// <param name="query">What the state machine gets; must not be changed while the task runs.</param>
     /// <param name="consistency">The read consistency.</param>
-    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <param name="cancellationToken">Stops waiting, and withdraws a query that has not started.</param>
     public Task<ReadAnswer> QueryAsync(ReadOnlyMemory<byte> query, ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellationToken = default) =>
-        ReadAsync(new LocalRead(query, isBarrier: false, consistency, _link.Gate.Clients.AreOfConsensus), cancellationToken);
+        ReadAsync(query, isBarrier: false, consistency, _link.Settings.ClientTimeout, cancellationToken);
+
+    /// <summary>The same with a timeout in place of <c>client-timeout</c>.</summary>
+    /// <param name="query">What the state machine gets; must not be changed while the task runs.</param>
+    /// <param name="timeout">How long the query may take: positive, or <see cref="Timeout.InfiniteTimeSpan"/>.</param>
+    /// <param name="consistency">The read consistency.</param>
+    /// <param name="cancellationToken">Stops waiting, and withdraws a query that has not started.</param>
+    [OverloadResolutionPriority(-1)]
+    public Task<ReadAnswer> QueryAsync(
+        ReadOnlyMemory<byte> query,
+        TimeSpan timeout,
+        ReadConsistency consistency = ReadConsistency.Linearizable,
+        CancellationToken cancellationToken = default) =>
+        ReadAsync(query, isBarrier: false, consistency, PendingRead.Limit(timeout), cancellationToken);
 
     /// <summary>
     /// Waits until this member's state machine is up to date for the requested consistency. The application may then read its state
@@ -103,7 +117,7 @@ public sealed partial class RaftStream : IStreamOperator
     /// <param name="consistency">The read consistency.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
     public Task<ReadAnswer> ReadBarrierAsync(ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellationToken = default) =>
-        ReadAsync(new LocalRead(default, isBarrier: true, consistency, _link.Gate.Clients.AreOfConsensus), cancellationToken);
+        ReadAsync(default, isBarrier: true, consistency, _link.Settings.ClientTimeout, cancellationToken);
 
     /// <summary>
     /// The stream's status on this member, also when it has failed or stopped. This calls <see cref="IStateMachine.StateHash"/>.
@@ -324,27 +338,6 @@ public sealed partial class RaftStream : IStreamOperator
         return null;
     }
 
-    private static async Task<ProposalAnswer> Cancellable(LocalProposal proposal, CancellationToken cancellationToken)
-    {
-        // At once, on the thread that cancels: each moment that the proposal stays in the queue it may be taken.
-        CancellationTokenRegistration registration = cancellationToken.UnsafeRegister(static p => ((LocalProposal)p!).Cancel(), proposal);
-        ProposalAnswer answer;
-        try
-        {
-            answer = await proposal.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
-        }
-        catch (OperationCanceledException)
-        {
-            throw new ProposalCanceledException(proposal.Cancel(), cancellationToken);
-        }
-        finally
-        {
-            registration.Unregister();
-        }
-
-        return answer is ProposalRefused { Code: RefusalCode.Cancelled } ? throw new ProposalCanceledException(isCertainlyNotProposed: true, cancellationToken) : answer;
-    }
-
     // An asynchronous method: its task ends as cancelled and yet carries the exception.
 #pragma warning disable CS1998
     private static async Task<ProposalAnswer> Cancelled(CancellationToken cancellationToken) =>
@@ -359,10 +352,11 @@ public sealed partial class RaftStream : IStreamOperator
         return request.Task.WaitAsync(cancellationToken);
     }
 
-    private Task<ReadAnswer> ReadAsync(LocalRead read, CancellationToken cancellationToken)
+    private Task<ReadAnswer> ReadAsync(
+        ReadOnlyMemory<byte> query, bool isBarrier, ReadConsistency consistency, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        read.Deadline = _clock.Now + _link.Settings.ClientTimeout;
-        read.Cancellation = cancellationToken;
+        LocalRead read = new(query, isBarrier, consistency, _link.Gate.Clients.AreOfConsensus);
+        (read.Deadline, read.Cancellation) = (_clock.Now + timeout, cancellationToken);
         _link.Gate.Submit(read);
         return cancellationToken.CanBeCanceled ? read.Task.WaitAsync(cancellationToken) : read.Task;
     }

@@ -61,22 +61,42 @@ public partial class RaftStream<TCommand, TResult>
     /// <typeparam name="TAnswer">The answer type of the query.</typeparam>
     /// <param name="query">The query.</param>
     /// <param name="consistency">The read consistency.</param>
-    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <param name="cancellationToken">Stops waiting, and withdraws a query that has not started.</param>
     /// <exception cref="CommandRejectedException">The state machine refused it.</exception>
     /// <exception cref="QueryFailedException">It was not answered.</exception>
     /// <exception cref="RaftSerializationException">The query or its answer would not arrive unchanged.</exception>
-    public async Task<TAnswer> QueryAsync<TAnswer>(
-        object query, ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellationToken = default)
-    {
-        byte[] data = _codec.EncodeQuery(query);
-        RaftStream stream = Started ?? await _stream.WaitAsync(cancellationToken).ConfigureAwait(false);
-        return TypedAnswers.AnswerOf<TAnswer>(_codec, await stream.QueryAsync(data, consistency, cancellationToken).ConfigureAwait(false));
-    }
+    public Task<TAnswer> QueryAsync<TAnswer>(
+        object query, ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellationToken = default) =>
+        AskAsync<TAnswer>(query, null, consistency, cancellationToken);
 
     /// <inheritdoc cref="QueryAsync{TAnswer}(object, ReadConsistency, CancellationToken)"/>
     public Task<TAnswer> QueryAsync<TAnswer>(
         IQuery<TAnswer> query, ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellationToken = default) =>
         QueryAsync<TAnswer>((object)query, consistency, cancellationToken);
+
+    /// <summary>The same with a timeout in place of <c>client-timeout</c>.</summary>
+    /// <typeparam name="TAnswer">The answer type of the query.</typeparam>
+    /// <param name="query">The query.</param>
+    /// <param name="timeout">How long the query may take: positive, or <see cref="Timeout.InfiniteTimeSpan"/>.</param>
+    /// <param name="consistency">The read consistency.</param>
+    /// <param name="cancellationToken">Stops waiting, and withdraws a query that has not started.</param>
+    /// <inheritdoc cref="QueryAsync{TAnswer}(object, ReadConsistency, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)]
+    public Task<TAnswer> QueryAsync<TAnswer>(
+        object query,
+        TimeSpan timeout,
+        ReadConsistency consistency = ReadConsistency.Linearizable,
+        CancellationToken cancellationToken = default) =>
+        AskAsync<TAnswer>(query, PendingRead.Limit(timeout), consistency, cancellationToken);
+
+    /// <inheritdoc cref="QueryAsync{TAnswer}(object, TimeSpan, ReadConsistency, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)]
+    public Task<TAnswer> QueryAsync<TAnswer>(
+        IQuery<TAnswer> query,
+        TimeSpan timeout,
+        ReadConsistency consistency = ReadConsistency.Linearizable,
+        CancellationToken cancellationToken = default) =>
+        QueryAsync<TAnswer>((object)query, timeout, consistency, cancellationToken);
 
     /// <summary>Opens a session, which retries each command until its outcome is certain, and applies it exactly once.</summary>
     /// <param name="options">Timeouts and the pipelining limit; null for the defaults.</param>
@@ -103,6 +123,14 @@ public partial class RaftStream<TCommand, TResult>
             OwnFailure.Mark(e);
             throw;
         }
+    }
+
+    private async Task<T> AskAsync<T>(object query, TimeSpan? timeout, ReadConsistency consistency, CancellationToken cancellationToken)
+    {
+        byte[] data = _codec.EncodeQuery(query);
+        RaftStream stream = Started ?? await WaitForStartAsync(timeout, cancellationToken).ConfigureAwait(false);
+        TimeSpan limit = timeout ?? stream.Link.Settings.ClientTimeout;
+        return TypedAnswers.AnswerOf<T>(_codec, await stream.QueryAsync(data, limit, consistency, cancellationToken).ConfigureAwait(false));
     }
 
     private async Task<T> SendAsync<T>(object command, TimeSpan? timeout, CancellationToken cancellationToken)

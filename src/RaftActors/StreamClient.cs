@@ -76,6 +76,27 @@ public static class StreamClient
             : ProposeFirstAsync<TResult>(client, command, cancellationToken));
     }
 
+    /// <summary>Asks the state machine on one member. Unlike with <c>Ask</c>, that member learns when the caller stops waiting.</summary>
+    /// <typeparam name="TAnswer">The answer type of the query.</typeparam>
+    /// <param name="client">A stream client in this process.</param>
+    /// <param name="query">The query. Do not change it before the task has completed.</param>
+    /// <param name="timeout">Positive, or <see cref="Timeout.InfiniteTimeSpan"/>; null for the client's timeout.</param>
+    /// <param name="consistency">The read consistency.</param>
+    /// <param name="cancellationToken">Stops waiting, and withdraws a query that has not started.</param>
+    /// <exception cref="CommandRejectedException">The state machine refused it.</exception>
+    /// <exception cref="QueryFailedException">It was not answered.</exception>
+    public static async Task<TAnswer> QueryAsync<TAnswer>(
+        this IActorRef client,
+        IQuery<TAnswer> query,
+        TimeSpan? timeout = null,
+        ReadConsistency consistency = ReadConsistency.Linearizable,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(query);
+        KnownClient known = await KnownClient.OfAsync(client, cancellationToken).ConfigureAwait(false);
+        return await known.Caller.QueryAsync<TAnswer>(query, timeout, consistency, cancellationToken).ConfigureAwait(false);
+    }
+
     /// <inheritdoc cref="RaftStream{TCommand, TResult}.WaitForAsync"/>
     /// <param name="client">A stream client in this process.</param>
     /// <param name="query">The query. It should be cheap: on a busy stream it runs up to 20 times a second.</param>

@@ -29,8 +29,9 @@ internal sealed class StreamRouter(CatalogLink catalog, Type commands)
         SentCommands.Note(LiveClientOf(id, name)?.Caller.ProposeAsync<T>(command, cancellationToken) ?? Deleted<T>(id, name));
 
     /// <inheritdoc cref="ProposeAsync"/>
-    public Task<T> QueryAsync<T>(uint id, string name, object query, ReadConsistency consistency, CancellationToken cancellationToken) =>
-        LiveClientOf(id, name)?.Caller.QueryAsync<T>(query, consistency, cancellationToken) ?? Deleted<T>(id, name);
+    public Task<T> QueryAsync<T>(
+        uint id, string name, object query, TimeSpan? timeout, ReadConsistency consistency, CancellationToken cancellationToken) =>
+        LiveClientOf(id, name)?.Caller.QueryAsync<T>(query, timeout, consistency, cancellationToken) ?? Deleted<T>(id, name);
 
     /// <exception cref="StreamNotFoundException">The stream was deleted.</exception>
     public Task<T> WaitForAsync<T>(uint id, string name, IQuery<T> query, Func<T, bool> condition, CancellationToken cancellationToken) =>

@@ -7,8 +7,8 @@ namespace RaftActors.Remoting;
 /// <summary>Answers of one node to requests of any <see cref="RequestBatch"/>es of one client process, in any order.</summary>
 /// <remarks>
 /// Little-endian. Each answer: token 8, kind 1, length 4, body. The bodies of kinds 1 to 3 are those of the messages A1, R1 and R2 of the
-/// <see cref="ClientMessageSerializer"/>. Kind 4 refuses a whole batch: the number of its requests 4, length 4, reason. Readers skip other
-/// kinds.
+/// <see cref="ClientMessageSerializer"/>. Kind 4 refuses a whole batch: the number of its requests 4, length 4, reason. Kind 5, without a
+/// body, says that a query is running. Readers skip other kinds.
 /// </remarks>
 internal sealed record AnswerBatch(byte[] Bytes) : IDeadLetterSuppression
 {
@@ -17,10 +17,11 @@ internal sealed record AnswerBatch(byte[] Bytes) : IDeadLetterSuppression
     private const byte OfCompletedRead = 2;
     private const byte OfFailedRead = 3;
     private const byte OfBatch = 4;
+    private const byte OfRunningQuery = 5;
 
     public static int SizeOf(in BatchedAnswer answer) => FixedSize + (answer.Answer is BatchRefused refused
         ? 8 + AnswerCodec.TextSize(refused.Reason)
-        : ClientMessageSerializer.SizeOfAnswer(answer.Answer));
+        : answer.Answer is QueryRunning ? 0 : ClientMessageSerializer.SizeOfAnswer(answer.Answer));
 
     public static AnswerBatch Of(ReadOnlySpan<BatchedAnswer> answers)
     {
@@ -42,6 +43,10 @@ internal sealed record AnswerBatch(byte[] Bytes) : IDeadLetterSuppression
                 rest[8] = OfBatch;
                 BinaryPrimitives.WriteInt32LittleEndian(rest[FixedSize..], refused.Count);
                 AnswerCodec.WriteText(refused.Reason, rest[(FixedSize + 4)..]);
+            }
+            else if (answer.Answer is QueryRunning)
+            {
+                rest[8] = OfRunningQuery;
             }
             else
             {
@@ -67,7 +72,7 @@ internal sealed record AnswerBatch(byte[] Bytes) : IDeadLetterSuppression
                 return false;
             }
 
-            if (from[8] is >= OfProposal and <= OfBatch)
+            if (from[8] is >= OfProposal and <= OfRunningQuery)
             {
                 if (Read(from[8], rest.Slice(FixedSize, length)) is not { } answer)
                 {
@@ -88,6 +93,7 @@ internal sealed record AnswerBatch(byte[] Bytes) : IDeadLetterSuppression
         OfProposal => ClientMessageSerializer.DecodeAnswer(body, "A1"),
         OfCompletedRead => ClientMessageSerializer.DecodeAnswer(body, "R1"),
         OfFailedRead => ClientMessageSerializer.DecodeAnswer(body, "R2"),
+        OfRunningQuery => QueryRunning.Instance,
         _ => body.Length >= 4 && AnswerCodec.TryReadText(body.Span[4..], out string? reason, out _)
             ? new BatchRefused(BinaryPrimitives.ReadInt32LittleEndian(body.Span), reason ?? string.Empty)
             : null,
@@ -95,8 +101,14 @@ internal sealed record AnswerBatch(byte[] Bytes) : IDeadLetterSuppression
 }
 
 /// <param name="Token">That of the request.</param>
-/// <param name="Answer">A <see cref="ProposalAnswer"/>, a <see cref="ReadAnswer"/> or a <see cref="BatchRefused"/>.</param>
+/// <param name="Answer">A <see cref="ProposalAnswer"/>, a <see cref="ReadAnswer"/> or one of the records below.</param>
 internal readonly record struct BatchedAnswer(long Token, object Answer);
 
 /// <summary>None of this many requests, from the answer's token on, was taken.</summary>
 internal sealed record BatchRefused(int Count, string Reason);
+
+/// <summary>The member is alive and has started the query. Its answer follows.</summary>
+internal sealed record QueryRunning
+{
+    public static QueryRunning Instance { get; } = new();
+}

@@ -9,12 +9,16 @@ namespace RaftActors.Remoting;
 /// <remarks>
 /// Little-endian: the token of the first request 8, and their number 4; the others have the following tokens. Each request: kind 1, flags 1
 /// (1 forward, 2 session, 4 span), consistency 1, stream 4, timeout in milliseconds 4, length 4; with flag 2, session 8 and serial 8; with
-/// flag 4, trace ID 16 and span ID 8; then the data. A batch with anything unknown is refused as a whole.
+/// flag 4, trace ID 16 and span ID 8; with flag 8, run timeout in milliseconds 4; then the data. A batch with anything unknown is refused
+/// as a whole.
 /// </remarks>
 internal sealed record RequestBatch(byte[] Bytes) : IDeadLetterSuppression
 {
     /// <summary>The child of <c>/user/raft</c> that takes batches. Part of the wire format: releases up to 0.3.0 have none.</summary>
     public const string Recipient = "clients";
+
+    /// <summary>A node that has this child too reads run timeouts and cancellations. Part of the wire format, since 0.5.0.</summary>
+    public const string LongQueries = "long-queries";
 
     public const int HeaderSize = 12;
 
@@ -24,6 +28,7 @@ internal sealed record RequestBatch(byte[] Bytes) : IDeadLetterSuppression
     private const byte FlagForward = 1;
     private const byte FlagSession = 2;
     private const byte FlagSpan = 4;
+    private const byte FlagRunTimeout = 8;
 
     public static int SizeOf(in BatchedRequest request) => SizeWith(FlagsOf(request)) + request.Data.Length;
 
@@ -78,10 +83,12 @@ internal sealed record RequestBatch(byte[] Bytes) : IDeadLetterSuppression
     }
 
     private static byte FlagsOf(in BatchedRequest request) => (byte)(
-        (request.Forward ? FlagForward : 0) | (request.Session == default ? 0 : FlagSession) | (request.IsTraced ? FlagSpan : 0));
+        (request.Forward ? FlagForward : 0) | (request.Session == default ? 0 : FlagSession) | (request.IsTraced ? FlagSpan : 0)
+        | (request.RunTimeout > TimeSpan.Zero ? FlagRunTimeout : 0));
 
     private static int SizeWith(byte flags) =>
-        FixedSize + ((flags & FlagSession) == 0 ? 0 : SessionSize) + ((flags & FlagSpan) == 0 ? 0 : SpanSize);
+        FixedSize + ((flags & FlagSession) == 0 ? 0 : SessionSize) + ((flags & FlagSpan) == 0 ? 0 : SpanSize)
+        + ((flags & FlagRunTimeout) == 0 ? 0 : sizeof(int));
 
     private static Span<byte> Write(in BatchedRequest request, Span<byte> to)
     {
@@ -105,6 +112,12 @@ internal sealed record RequestBatch(byte[] Bytes) : IDeadLetterSuppression
             to = to[SpanSize..];
         }
 
+        if ((flags & FlagRunTimeout) != 0)
+        {
+            BinaryPrimitives.WriteInt32LittleEndian(to, (int)request.RunTimeout.TotalMilliseconds);
+            to = to[sizeof(int)..];
+        }
+
         request.Data.Span.CopyTo(to);
         return to[request.Data.Length..];
     }
@@ -113,8 +126,8 @@ internal sealed record RequestBatch(byte[] Bytes) : IDeadLetterSuppression
     {
         request = default;
         ReadOnlySpan<byte> from = rest.Span;
-        if (from.Length < FixedSize || from[0] is < (byte)BatchedKind.Command or > (byte)BatchedKind.OpenSession
-            || from[1] > (FlagForward | FlagSession | FlagSpan) || from[2] > (byte)ReadConsistency.Stale)
+        if (from.Length < FixedSize || from[0] is < (byte)BatchedKind.Command or > (byte)BatchedKind.Cancel
+            || from[1] > (FlagForward | FlagSession | FlagSpan | FlagRunTimeout) || from[2] > (byte)ReadConsistency.Stale)
         {
             return false;
         }
@@ -134,7 +147,9 @@ internal sealed record RequestBatch(byte[] Bytes) : IDeadLetterSuppression
             Session = (flags & FlagSession) == 0 ? default : new SessionSerial(
                 BinaryPrimitives.ReadUInt64LittleEndian(from[FixedSize..]),
                 BinaryPrimitives.ReadUInt64LittleEndian(from[(FixedSize + 8)..])),
-            Span = (flags & FlagSpan) == 0 ? default : ClientMessageSerializer.ReadSpan(from[(start - SpanSize)..]),
+            Span = (flags & FlagSpan) == 0 ? default : ClientMessageSerializer.ReadSpan(from[SizeWith((byte)(flags & FlagSession))..]),
+            RunTimeout = TimeSpan.FromMilliseconds(
+                (flags & FlagRunTimeout) == 0 ? 0 : BinaryPrimitives.ReadInt32LittleEndian(from[(start - sizeof(int))..])),
         };
         rest = rest[(start + length)..];
         return true;
@@ -149,6 +164,9 @@ internal enum BatchedKind : byte
 
     /// <summary>With the stream's <c>session-timeout</c>.</summary>
     OpenSession = 3,
+
+    /// <summary>The caller of the query that had the same token has gone. It has no answer of its own.</summary>
+    Cancel = 4,
 }
 
 /// <summary>One request of a <see cref="RequestBatch"/>.</summary>
@@ -164,6 +182,9 @@ internal readonly record struct BatchedRequest(
     public bool Forward { get; init; }
 
     public ReadConsistency Consistency { get; init; }
+
+    /// <summary>Replaces the timeout for a query that starts in time, and asks for <see cref="QueryRunning"/>; zero for neither.</summary>
+    public TimeSpan RunTimeout { get; init; }
 
     public SessionSerial Session { get; init; }
 

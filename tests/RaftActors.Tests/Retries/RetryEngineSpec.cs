@@ -221,6 +221,42 @@ public sealed class RetryEngineSpec
         Assert.Same(Refused, Assert.Single(_engine.Outcomes).Answer);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Late_result_of_a_query_must_count(bool isBackingOff)
+    {
+        Submit(CallKind.Query);
+        Attempt silent = Next();
+        Answer(silent, null, silent.Timeout);
+        Attempt next = Next();
+        if (isBackingOff)
+        {
+            Answer(next, Busy);
+        }
+
+        Answer(silent, Read);
+        Answer(next, Read with { AppliedIndex = new(2) });
+        _engine.OnTime(_now + TimeSpan.FromSeconds(1));
+
+        Assert.Same(Read, Assert.Single(_engine.Outcomes).Answer);
+        Assert.Empty(_engine.Attempts);
+    }
+
+    [Fact]
+    public void Running_query_must_stay_with_a_replica_that_moves_and_not_be_repeated_just_before_its_deadline()
+    {
+        Submit(CallKind.Query);
+        Attempt running = Next();
+        running.Notices++;
+
+        _engine.OnMembersChanged([B, C], _now);
+        Answer(running, Busy, running.RunTimeout - TimeSpan.FromMilliseconds(30));
+
+        Assert.Same(Busy, Assert.Single(_engine.Outcomes).Answer);
+        Assert.Empty(_engine.Attempts);
+    }
+
     private static Address At(string host) => new("akka.tcp", "shop", host, 1);
 
     private static RetryEngine EngineOf(Address self, params Address[] members) => new(new(), new MemberRotation(members, self, 0));

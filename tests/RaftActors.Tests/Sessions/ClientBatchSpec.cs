@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using RaftActors.Internal.Wire;
 using RaftActors.Remoting;
 
 namespace RaftActors.Tests.Sessions;
@@ -51,6 +52,35 @@ public sealed class ClientBatchSpec
         Assert.Equal(Answers, Convert.ToHexString(AnswerBatch.Of(answers).Bytes));
         Assert.True(new AnswerBatch(Convert.FromHexString("09000000000000006301000000FF" + Answers)).TryRead(read));
         Assert.Equal(Answers, Convert.ToHexString(AnswerBatch.Of([.. read]).Bytes));
+    }
+
+    [Fact]
+    public void Forms_for_long_queries_must_stay_as_they_were_frozen()
+    {
+        const string Long = "050000000000000002000000" + "02080008000000D007000001000000" + "1027000071" + "04000008000000D007000000000000";
+        const string Running = "05000000000000000500000000";
+        BatchedRequest query = new(BatchedKind.Query, new(8), Timeout, "q"u8.ToArray()) { RunTimeout = TimeSpan.FromSeconds(10) };
+        List<BatchedRequest> requests = [];
+        List<BatchedAnswer> answers = [];
+
+        Assert.Equal(Long, Convert.ToHexString(RequestBatch.Of(5, [query, new(BatchedKind.Cancel, new(8), Timeout, default)]).Bytes));
+        Assert.True(new RequestBatch(Convert.FromHexString(Long)).TryRead(requests, out long first, out _));
+        Assert.Equal(Long, Convert.ToHexString(RequestBatch.Of(first, [.. requests]).Bytes));
+        Assert.True(new AnswerBatch(Convert.FromHexString(Running)).TryRead(answers));
+        Assert.Equal(new BatchedAnswer(5, QueryRunning.Instance), Assert.Single(answers));
+        Assert.Equal(Running, Convert.ToHexString(AnswerBatch.Of([.. answers]).Bytes));
+    }
+
+    [Fact]
+    public void Notice_of_a_blocking_query_must_stay_an_empty_reply_for_earlier_releases()
+    {
+        BlockingQuery query = BlockingQuery.Of("\u0003Report {}"u8) with { IsAbandoned = true };
+        PeerFrame frame = BlockingQuery.Encode(query, new(8), new(1), new(2), default);
+
+        Assert.True(PeerFrameHeader.TryRead(frame.Bytes, out PeerFrameHeader header, out ReadOnlyMemory<byte> body, out _));
+        Assert.Equal((PeerFrameType.ForwardReply, false, 0xBBD7520C372803), (header.Type, header.Accepted, header.Index.Value));
+        Assert.Equal("00000000", Convert.ToHexString(body.Span));
+        Assert.Equal(query, BlockingQuery.Decode(header.Index.Value));
     }
 
     [Fact]

@@ -78,6 +78,18 @@ public sealed class ClientLinksSpec : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Late_answer_must_end_a_query_and_an_earlier_release_get_no_new_form()
+    {
+        List<BatchedAnswer> withheld = [];
+        ReadCompleted late = new(new ObjectCodec((ExtendedActorSystem)_system).EncodeQuery(new Say("late")), new(1));
+        _onTheWay = batch => AnswerBatch.Of(batch.TryRead(withheld) && withheld.Count > 1 ? [withheld[0] with { Answer = late }] : []);
+
+        Assert.Equal(new Say("late"), await _clients[0].Ask<Say>(new StreamQuery(new Say("slow")), Poll.Limit));
+
+        Assert.DoesNotContain(_batches.SelectMany(b => b.Requests), r => r.RunTimeout > TimeSpan.Zero || r.Kind == BatchedKind.Cancel);
+    }
+
+    [Fact]
     public async Task Generated_key_that_is_in_use_must_not_count_as_not_applied()
     {
         StreamClientOptions options = new() { Stream = new(1), Members = [_cluster.Address(1)], Timeout = Poll.Limit };

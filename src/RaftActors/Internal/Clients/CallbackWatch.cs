@@ -40,7 +40,7 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock)
             {
                 return _kind is not { } kind ? null : new MachineCall(kind, clock.Now - _since, _entries?.Reached ?? LogIndex.Zero, _type)
                 {
-                    IsCallerGone = kind == MachineCallKind.Query && _read is { IsCallerGone: true },
+                    Read = kind == MachineCallKind.Query ? _read : null,
                 };
             }
         }

@@ -49,6 +49,20 @@ internal abstract class ClientRequest
     /// <summary>Answers that the time is up.</summary>
     public abstract void TimeOut();
 
+    /// <summary>Called by the node's timer while the request is open.</summary>
+    public virtual void Sweep(TimeSpan now)
+    {
+        if (now >= Deadline)
+        {
+            TimeOut();
+        }
+    }
+
+    /// <summary>It is answered, and the node lets go of it. An answer for later must not wait for a slow query of the same batch.</summary>
+    public virtual void EnsureDelivered()
+    {
+    }
+
     /// <summary>Answers that too much is open already.</summary>
     public abstract void Overload(string reason);
 

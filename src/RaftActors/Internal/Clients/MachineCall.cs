@@ -13,8 +13,11 @@ internal readonly record struct MachineCall(MachineCallKind Kind, TimeSpan Durat
     /// <summary>A call that has run for this long is logged, and a member that stops or restarts no longer waits for it.</summary>
     public static readonly TimeSpan HungAfter = TimeSpan.FromSeconds(5);
 
+    /// <summary>Null unless it is a query.</summary>
+    public PendingRead? Read { get; init; }
+
     /// <summary>It is a query whose answer nobody waits for any more.</summary>
-    public bool IsCallerGone { get; init; }
+    public bool IsCallerGone => Read is { IsCallerGone: true };
 
     public bool IsHung => Duration >= HungAfter;
 

@@ -165,6 +165,10 @@ internal sealed class OpenProposals
         }
     }
 
+    /// <summary>Sessions need not wait for this member's state machine: a retry gets the same result from any leader.</summary>
+    public void ReleaseCommittedOfSessions(string reason) =>
+        AnswerAll([.. _committed.SelectMany(static batch => batch).Where(static p => p.ConcernsSession)], new OutcomeUnknown(reason));
+
     /// <summary>Nobody here will learn what becomes of the entries in the log.</summary>
     public void AbandonInLog(string reason)
     {

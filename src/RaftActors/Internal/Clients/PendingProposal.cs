@@ -249,6 +249,29 @@ internal sealed class LocalProposal : CopiedProposal
 
     public override bool IsAwaited { get; }
 
+    public async Task<ProposalAnswer> WaitAsync(CancellationToken cancellationToken)
+    {
+        // At once, on the thread that cancels: each moment that the proposal stays in the queue it may be taken.
+        CancellationTokenRegistration registration = cancellationToken.UnsafeRegister(static p => ((LocalProposal)p!).Cancel(), this);
+        ProposalAnswer answer;
+        try
+        {
+            answer = await Task.WaitAsync(cancellationToken).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException)
+        {
+            throw new ProposalCanceledException(Cancel(), cancellationToken);
+        }
+        finally
+        {
+            registration.Unregister();
+        }
+
+        return answer is ProposalRefused { Code: RefusalCode.Cancelled }
+            ? throw new ProposalCanceledException(isCertainlyNotProposed: true, cancellationToken)
+            : answer;
+    }
+
     protected override void Deliver(ProposalAnswer answer) => _client.Complete(answer, here: MayContinueInline);
 }
 

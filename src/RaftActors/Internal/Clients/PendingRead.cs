@@ -5,7 +5,21 @@ namespace RaftActors.Internal.Clients;
 /// <summary>A read and the client that waits for its answer.</summary>
 internal abstract class PendingRead(ReadOnlyMemory<byte> request, bool isBarrier, ReadConsistency consistency) : ClientRequest
 {
-    private volatile bool _hasStarted;
+    public const string RanTooLong = "the query timed out while it was running. Make it faster, or pass a longer timeout";
+
+    private const int Waiting = 0;
+    private const int Started = 1;
+    private const int Expired = 2;
+
+    private static readonly TimeSpan NoticeEvery = TimeSpan.FromMilliseconds(200);
+
+    // The most that a request to another node can carry.
+    private static readonly TimeSpan LongestTimeout = TimeSpan.FromMilliseconds(int.MaxValue);
+
+    private int _stage;
+    private TimeSpan _noticeAt;
+
+    public static ReadFailed Cancelled { get; } = new("the query was cancelled", NodeId.None, CanRetry: false);
 
     public ReadOnlyMemory<byte> Request { get; } = request;
 
@@ -26,17 +40,55 @@ internal abstract class PendingRead(ReadOnlyMemory<byte> request, bool isBarrier
     public virtual bool IsCallerGone => IsAnswered;
 
     /// <summary>Its query runs, and somebody waits for the result.</summary>
-    public bool IsRunning => _hasStarted && !IsCallerGone;
+    public bool IsRunning => HasStarted && !IsCallerGone;
+
+    /// <summary>Replaces the deadline once the query has started, if it is later. Until then, its client can still ask elsewhere.</summary>
+    public TimeSpan RunDeadline { get; init; }
+
+    /// <summary>It is held back because it repeats a query that blocks another member.</summary>
+    public bool IsRepetition { get; set; }
+
+    public bool HasStarted => Volatile.Read(ref _stage) == Started;
+
+    /// <summary>Checks the timeout that a caller has passed, which may be infinite.</summary>
+    public static TimeSpan Limit(TimeSpan timeout)
+    {
+        if (timeout == Timeout.InfiniteTimeSpan || timeout > LongestTimeout)
+        {
+            return LongestTimeout;
+        }
+
+        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeout, TimeSpan.Zero);
+        return timeout;
+    }
 
     /// <summary>Precedes the query. False if it must not run. A query that moves to another thread may ask again.</summary>
-    public bool TryStart() => !IsCallerGone && (_hasStarted = true);
+    public bool TryStart() => !IsCallerGone && Interlocked.CompareExchange(ref _stage, Started, Waiting) != Expired;
+
+    public override void Sweep(TimeSpan now)
+    {
+        if (IsCallerGone)
+        {
+            Answer(Cancelled);
+        }
+        else if (now >= Deadline && (Interlocked.CompareExchange(ref _stage, Expired, Waiting) != Started || now >= RunDeadline))
+        {
+            TimeOut();
+        }
+        else if (HasStarted && now >= _noticeAt)
+        {
+            _noticeAt = now + NoticeEvery;
+            OnStillRunning();
+        }
+    }
 
     /// <summary>For any thread. The first answer counts.</summary>
     public void Answer(ReadAnswer answer)
     {
         if (Claim())
         {
-            NoteOutcome(answer as ReadFailed);
+            // A query that takes too long is its caller's mistake.
+            NoteOutcome(answer as ReadFailed, counts: answer is ReadCompleted || !(HasStarted || IsRepetition));
             Deliver(answer);
         }
     }
@@ -48,10 +100,14 @@ internal abstract class PendingRead(ReadOnlyMemory<byte> request, bool isBarrier
         {
             Answer(answer);
         }
-        else if (Claim())
+        else
         {
-            NoteOutcome(answer as ReadFailed);
+            // In this order: whoever sees it answered finds the answer.
             Later = answer;
+            if (Claim())
+            {
+                NoteOutcome(answer as ReadFailed);
+            }
         }
     }
 
@@ -65,7 +121,7 @@ internal abstract class PendingRead(ReadOnlyMemory<byte> request, bool isBarrier
         Answer(IsMemberRetrying ? new ReadFailed(reason, LastLeader, CanRetry: true) : Refusal(reason, code, LastLeader));
 
     public override void TimeOut() => Answer(new ReadFailed(
-        _hasStarted ? "the query timed out while it was running" : LastReason ?? "the read could not be confirmed in time",
+        HasStarted ? RanTooLong : LastReason ?? "the read could not be confirmed in time",
         LastLeader,
         CanRetry: true));
 
@@ -74,6 +130,11 @@ internal abstract class PendingRead(ReadOnlyMemory<byte> request, bool isBarrier
     protected abstract void Deliver(ReadAnswer answer);
 
     protected override FailureStreak StreakIn(CallOutcomes outcomes) => outcomes.Reads(Consistency);
+
+    /// <summary>Called by the node again and again while the query runs.</summary>
+    protected virtual void OnStillRunning()
+    {
+    }
 }
 
 /// <summary>Asked through a <see cref="RaftStream"/> of this process.</summary>
@@ -102,7 +163,22 @@ internal sealed class LocalRead(ReadOnlyMemory<byte> request, bool isBarrier, Re
         }
     }
 
-    protected override void Deliver(ReadAnswer answer) => _client.Complete(answer, here: false);
+    public override void EnsureDelivered()
+    {
+        if (Later is { } answer && !Task.IsCompleted)
+        {
+            Deliver(answer);
+        }
+    }
+
+    protected override void Deliver(ReadAnswer answer)
+    {
+        // Otherwise the token ends the caller's wait, and no failure must overtake it.
+        if (!Cancellation.IsCancellationRequested)
+        {
+            _client.Complete(answer, here: false);
+        }
+    }
 }
 
 /// <summary>Asked by an actor with a message.</summary>

@@ -91,12 +91,15 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         CommandGate gate = new(this, _features, machine);
         bool isWatched = environment.Watcher is not null;
         Proposals proposals = new(this, open, applying, channels, forwarded, _sessionTime, _peers.Traces, isWatched, gate);
-        Reads reads = new(this, _health, applying, stateMachine);
+        BlockedPeers blockedPeers = new(this, machine);
+        BlockedMember blocked = new(this, open, channels, blockedPeers);
+        Reads reads = new(this, _health, applying, stateMachine, blocked, blockedPeers);
         CommandPages pages = new(this, applying, machine, journalReads, held, stateMachine, clock);
         OperatorRequests operators = new(this, channels, snapshots, held);
         RequestDeadlines deadlines = new(this, open, writes, disk, _health);
         StatusRequests statuses = new(this, _children, channels, _health, _timerLag, open, reads, writes, applying, _features, deadlines);
-        _requests = new(Self, deadlines, open, proposals, reads, pages, statuses, operators, journalReads, snapshots, _features);
+        _requests = new(
+            Self, deadlines, open, proposals, reads, pages, statuses, operators, journalReads, snapshots, _features, blocked, blockedPeers);
 
         FormerFollowers former = new(this, channels);
         EventStream events = Context.System.EventStream;
@@ -233,7 +236,8 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
                 }
 
                 break;
-            case RaftInput or StrangerFrame or SpeaksFromElsewhere or ForwardedAnswers or TracedEntries or IFeatureInput or MachineReports:
+            case RaftInput or StrangerFrame or SpeaksFromElsewhere or ForwardedAnswers or TracedEntries or IFeatureInput or MachineReports
+                or MemberBlocked:
                 // Peers do not know that this member is not there yet.
                 break;
             default:
@@ -295,6 +299,9 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
                 break;
             case ForwardedAnswers answers:
                 _requests.OnForwardedAnswers(answers);
+                break;
+            case MemberBlocked blocked:
+                _requests.OnPeerBlocked(blocked);
                 break;
             case PeerDrained drained:
                 _drain.OnDrained(drained.Peer);

@@ -21,7 +21,9 @@ internal sealed class NodeRequests(
     OperatorRequests operators,
     JournalReads journalReads,
     SnapshotSchedule snapshots,
-    FeatureHost features)
+    FeatureHost features,
+    BlockedMember blocked,
+    BlockedPeers blockedPeers)
 {
     private bool _isFlushQueued;
 
@@ -41,7 +43,7 @@ internal sealed class NodeRequests(
             return;
         }
 
-        if (pages.TryTake(request))
+        if ((request is PendingRead read && blocked.TrySendAway(read)) || pages.TryTake(request))
         {
             return;
         }
@@ -95,10 +97,12 @@ internal sealed class NodeRequests(
     public void Sweep()
     {
         deadlines.Sweep();
+        blockedPeers.Expire();
+        blocked.Sweep();
         proposals.Sweep();
         reads.Retry();
         Flush();
-        if (!deadlines.IsEmpty)
+        if (!deadlines.IsEmpty || blocked.IsInQuery)
         {
             deadlines.EnsureSweep();
         }
@@ -130,6 +134,12 @@ internal sealed class NodeRequests(
 
     public void OnForwardedAnswers(ForwardedAnswers answers) => proposals.OnForwardedAnswers(answers);
 
+    public void OnPeerBlocked(MemberBlocked notice)
+    {
+        blockedPeers.Take(notice);
+        reads.RetryHeld();
+    }
+
     public void OnLeadershipLost(string reason)
     {
         operators.OnLeadershipLost();
@@ -153,6 +163,7 @@ internal sealed class NodeRequests(
 
     public void OnUnreachable(NodeId peer)
     {
+        blockedPeers.Forget(peer);
         proposals.Forwarded.OnUnreachable(peer);
         SweepForwarded();
     }

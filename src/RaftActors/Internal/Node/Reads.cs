@@ -8,14 +8,18 @@ namespace RaftActors.Internal.Node;
 /// Clients' reads. Those that wait together share one confirmation by the quorum. A read changes nothing, so it is tried again until its
 /// time is up.
 /// </summary>
-internal sealed class Reads(INode node, MemberHealth health, Applying applying, MachineMailbox stateMachine)
+internal sealed class Reads(
+    INode node, MemberHealth health, Applying applying, MachineMailbox stateMachine, BlockedMember blocked, BlockedPeers peers)
 {
     private readonly List<PendingRead> _arrived = [];
     private readonly List<PendingRead> _failed = [];
     private readonly Dictionary<long, Confirmation> _confirmed = [];
+
+    // Confirmed, but held back by a slow query. In the mailbox of a state machine that hangs, they would pile up without a bound.
+    private readonly List<(LogIndex Index, PendingRead Read)> _held = [];
     private long _ticket;
 
-    public int Count => _arrived.Count + _failed.Count + _confirmed.Values.Sum(static c => c.Reads.Length);
+    public int Count => _arrived.Count + _failed.Count + _held.Count + _confirmed.Values.Sum(static c => c.Reads.Length);
 
     public bool HasArrived => _arrived.Count > 0;
 
@@ -110,6 +114,17 @@ internal sealed class Reads(INode node, MemberHealth health, Applying applying, 
 
         _arrived.AddRange(_failed);
         _failed.Clear();
+        RetryHeld();
+    }
+
+    public void RetryHeld()
+    {
+        (LogIndex Index, PendingRead Read)[] held = [.. _held];
+        _held.Clear();
+        foreach ((LogIndex index, PendingRead read) in held)
+        {
+            Run(index, [read]);
+        }
     }
 
     private void Ask(PendingRead[] reads, bool isLease)
@@ -135,8 +150,39 @@ internal sealed class Reads(INode node, MemberHealth health, Applying applying, 
         _failed.Add(read);
     }
 
+    /// <summary>Returns those that may start.</summary>
+    private PendingRead[] HoldBack(LogIndex index, PendingRead[] reads, string? whyBlocked)
+    {
+        List<PendingRead> free = [];
+        foreach (PendingRead read in reads.Where(static read => !read.IsAnswered))
+        {
+            if ((whyBlocked ?? peers.WhyNot(read)) is { } why)
+            {
+                (read.LastReason, read.IsRepetition) = (why, whyBlocked is null);
+                _held.Add((index, read));
+            }
+            else
+            {
+                free.Add(read);
+            }
+        }
+
+        return [.. free];
+    }
+
     private void Run(LogIndex index, PendingRead[] reads)
     {
+        foreach (PendingRead read in reads)
+        {
+            read.LastReason = "the query timed out while it was waiting for earlier commands or queries";
+        }
+
+        string? whyBlocked = blocked.Why;
+        if ((whyBlocked is not null || !peers.IsEmpty) && (reads = HoldBack(index, reads, whyBlocked)).Length == 0)
+        {
+            return;
+        }
+
         if (!applying.HasEnded)
         {
             stateMachine.Tell(new RunReads(index, reads));

@@ -52,19 +52,19 @@ internal sealed class RequestDeadlines(INode node, OpenProposals proposals, Jour
         TimeSpan now = node.Now;
         foreach (ClientRequest request in _requests)
         {
-            if (!request.IsAnswered && now >= request.Deadline)
+            if (!request.IsAnswered)
             {
-                request.TimeOut();
+                request.Sweep(now);
             }
         }
 
-        _requests.RemoveAll(static request => request.IsAnswered);
+        _requests.RemoveAll(TryRelease);
         StepDownWithStalledJournal();
     }
 
     public void ForgetAnswered()
     {
-        _requests.RemoveAll(static request => request.IsAnswered);
+        _requests.RemoveAll(TryRelease);
         proposals.Sweep(static _ => { });
     }
 
@@ -91,7 +91,19 @@ internal sealed class RequestDeadlines(INode node, OpenProposals proposals, Jour
         ClientRequest[] all = [.. _requests];
         _requests.Clear();
         Array.ForEach(all, request => request.Abandon(reason, code));
+        Array.ForEach(all, static request => request.EnsureDelivered());
         node.Timers.Cancel(SweepKey);
+    }
+
+    private static bool TryRelease(ClientRequest request)
+    {
+        bool isAnswered = request.IsAnswered;
+        if (isAnswered)
+        {
+            request.EnsureDelivered();
+        }
+
+        return isAnswered;
     }
 
     private void SweepWithin(TimeSpan delay)
@@ -128,7 +140,7 @@ internal sealed class RequestDeadlines(INode node, OpenProposals proposals, Jour
 
         foreach (ClientRequest request in _requests)
         {
-            if (request is PendingRead or PendingSnapshot or PendingMembershipChange)
+            if (request is PendingRead { HasStarted: false } or PendingSnapshot or PendingMembershipChange)
             {
                 request.Abandon("the journal does not answer", RefusalCode.Stopping);
             }

@@ -25,6 +25,9 @@ internal sealed record AskAboutForwarded(IReadOnlyList<ulong> Tokens, long Inqui
 /// <summary>From a replicator: the peer's answers to what this member forwarded. With the number of an inquiry: everything else that it named is in the peer's hands.</summary>
 internal sealed record ForwardedAnswers(NodeId From, IReadOnlyList<(ulong Token, ProposalAnswer Answer)> Answers, long? Inquiry = null);
 
+/// <summary>A query blocks a member, or with null no longer does. To a replicator: tell its peer; from one: its peer says so.</summary>
+internal sealed record MemberBlocked(NodeId Member, BlockingQuery? Query);
+
 /// <summary>To a replicator: this member no longer leads, knows this term, and is about to end.</summary>
 internal sealed record DrainPeer(Term Term);
 

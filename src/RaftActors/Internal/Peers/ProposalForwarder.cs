@@ -127,19 +127,21 @@ internal sealed class ProposalForwarder(
     /// <returns>What is wrong with the frame; null when nothing is.</returns>
     public string? Take(in PeerFrameHeader header, ReadOnlyMemory<byte> body, TimeSpan now) => header.Type switch
     {
-        PeerFrameType.ForwardReply => TakeAnswers(body, header.Accepted ? header.Index.Value : null),
+        PeerFrameType.ForwardReply => TakeAnswers(header, body),
         PeerFrameType.ForwardInquiry => TakeInquiry(body, header.Index.Value),
         _ => TakeProposals(body, header.Type == PeerFrameType.ForwardSessionPropose, now),
     };
 
-    private string? TakeAnswers(ReadOnlyMemory<byte> body, long? inquiry)
+    private string? TakeAnswers(in PeerFrameHeader header, ReadOnlyMemory<byte> body)
     {
         if (!ForwardBody.TryDecode(body, out (ulong, ProposalAnswer)[]? answers, out string? error))
         {
             return error;
         }
 
-        node.Tell(new ForwardedAnswers(peer, answers, inquiry));
+        node.Tell(answers.Length == 0 && !header.Accepted
+            ? new MemberBlocked(peer, BlockingQuery.Decode(header.Index.Value))
+            : new ForwardedAnswers(peer, answers, header.Accepted ? header.Index.Value : null));
         return null;
     }
 

@@ -179,6 +179,9 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
             case AskAboutForwarded ask:
                 _forwarder.Inquire(ask);
                 break;
+            case MemberBlocked blocked:
+                Send(BlockingQuery.Encode(blocked.Query, _link.Id, _link.Self, _peer, Identity.OfStream), FrameLane.Free);
+                break;
             case DrainPeer drain:
                 _forwarder.Drain(drain.Term);
                 break;

@@ -51,6 +51,9 @@ internal class Call(CallKind kind, ReadOnlyMemory<byte> data = default) : Client
     /// <summary>The attempt that is in flight.</summary>
     public Attempt? Attempt { get; set; }
 
+    /// <summary>For its sender: what to cancel if the call ends first.</summary>
+    public IRemoteQuery? Remote { get; set; }
+
     /// <summary>When the latest attempt began.</summary>
     public TimeSpan SentAt { get; set; }
 
@@ -91,6 +94,7 @@ internal class Call(CallKind kind, ReadOnlyMemory<byte> data = default) : Client
     {
         if (Claim())
         {
+            Remote?.Cancel();
             Deliver(answer);
         }
     }

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using RaftActors.Internal.Clients;
 using RaftActors.Internal.Timing;
 
 namespace RaftActors.Internal.Retries;
@@ -16,6 +17,9 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
 
     // A client whose sessions are full opens another. Each takes one of the stream's max-sessions.
     private const int MaxSessions = 4;
+
+    // A member's clock may reach the caller's deadline a little before this one does.
+    private static readonly TimeSpan ClockTolerance = TimeSpan.FromMilliseconds(100);
 
     private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan MaxAttemptTimeout = TimeSpan.FromMinutes(10);
@@ -82,7 +86,7 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
     /// <summary>Further commands get a new session. Returns the current ones that are idle, and so can be closed.</summary>
     public SessionGrant[] RetireSessions() => _commands.RetireAll();
 
-    /// <summary>An attempt has ended.</summary>
+    /// <summary>An attempt has ended. The result of a query counts even if its silence was reported before.</summary>
     /// <param name="attempt">The attempt.</param>
     /// <param name="answer">The member's answer; null if none came.</param>
     /// <param name="now">The time.</param>
@@ -90,13 +94,20 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
     public void OnAnswer(Attempt attempt, object? answer, TimeSpan now, bool isMemberGone = false)
     {
         Call call = attempt.Call;
-        if (attempt != call.Attempt)
+        if (attempt != call.Attempt && !(answer is ReadCompleted && _open.Contains(call)))
         {
             return;
         }
 
         call.Attempt = null;
-        members?.Record(attempt.Member!, answer is not null);
+        if (call is { IsRead: true, IsAnswered: true })
+        {
+            // Its caller has gone, which says nothing about the member.
+            TimeOut(call);
+            return;
+        }
+
+        members?.Record(attempt.Member!, answer is not null || attempt.Notices > 0);
         if (answer is ProposalCommitted or ReadCompleted)
         {
             End(call, answer);
@@ -115,14 +126,7 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
     }
 
     /// <summary>The connection to a member is lost, so its answers need not be waited for.</summary>
-    public void OnUnreachable(Address member, TimeSpan now)
-    {
-        members!.Lose(member, now);
-        foreach (Attempt attempt in _open.Select(call => call.Attempt).OfType<Attempt>().Where(a => member.Equals(a.Member)).ToArray())
-        {
-            OnAnswer(attempt, null, now);
-        }
-    }
+    public void OnUnreachable(Address member, TimeSpan now) => Lose(member, now, keepsRunningQueries: false);
 
     /// <summary>The local member has heard from a new leader, so its earlier attempts have failed because of the election.</summary>
     public void OnLocalLeaderChanged(TimeSpan now)
@@ -132,14 +136,17 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
     }
 
     public void OnMembersChanged(IReadOnlyList<Address> current, TimeSpan now) =>
-        Array.ForEach(members!.Replace(current), gone => OnUnreachable(gone, now));
+        Array.ForEach(members!.Replace(current), gone => Lose(gone, now, keepsRunningQueries: true));
 
     public void OnTime(TimeSpan now)
     {
         while (_backoffs.TryPeek(out Call? call, out TimeSpan retryAt) && retryAt <= now)
         {
             _backoffs.Dequeue();
-            Send(call, now);
+            if (_open.Contains(call))
+            {
+                Send(call, now);
+            }
         }
 
         if (now >= _scanAt)
@@ -185,6 +192,18 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
     private static bool MayConcernKey(object? answer) =>
         answer is Overloaded or ProposalRefused { Code: RefusalCode.EntryTooLarge or RefusalCode.Invalid };
 
+    private void Lose(Address member, TimeSpan now, bool keepsRunningQueries)
+    {
+        members!.Lose(member, now);
+        foreach (Attempt attempt in _open.Select(call => call.Attempt).OfType<Attempt>().Where(a => member.Equals(a.Member)).ToArray())
+        {
+            if (!keepsRunningQueries || attempt.Notices == 0)
+            {
+                OnAnswer(attempt, null, now);
+            }
+        }
+    }
+
     private void Begin(Call call, TimeSpan now)
     {
         _open.Add(call);
@@ -229,7 +248,8 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
         Address? member = Choose(call, now);
         bool forward = members?.ShouldForward(member!, now) ?? true;
         call.SentAt = now;
-        Attempts.Enqueue(call.Attempt = new Attempt(call, member, Min(call.AttemptTimeout + call.Wait, call.Deadline - now), forward));
+        TimeSpan left = PendingRead.Limit(call.Deadline - now);
+        Attempts.Enqueue(call.Attempt = new(call, member, Min(call.AttemptTimeout + call.Wait, left), forward) { RunTimeout = left });
     }
 
     private Address? Choose(Call call, TimeSpan now) =>
@@ -256,6 +276,14 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
         else if (answer is ProposalRefused refused && (isMemberGone || IsFinal(call, refused.Code)))
         {
             OnRefused(call, refused);
+        }
+        else if (attempt.Notices > 0 && now + ClockTolerance >= call.Deadline)
+        {
+            End(call, answer ?? new ReadFailed(PendingRead.RanTooLong, NodeId.None, CanRetry: true));
+        }
+        else if (attempt.HasRunLong && answer is ReadFailed { CanRetry: false })
+        {
+            End(call, answer);
         }
         else if (call.IsRead && FinalRefusal(attempt, answer) is { } failed)
         {

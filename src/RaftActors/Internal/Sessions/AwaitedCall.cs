@@ -41,6 +41,7 @@ internal sealed class AwaitedCall<TAnswer>(CallKind kind, ReadOnlyMemory<byte> d
         // Claimed first: the engine drops a withdrawn call, and its answer must not overtake the cancellation.
         if (Claim())
         {
+            Remote?.Cancel();
             _completion.TrySetException(
                 IsRead ? new OperationCanceledException(token) : new ProposalCanceledException(TryWithdraw(), token));
         }

@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using Akka.Actor;
 using Akka.Event;
+using Akka.Remote;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
@@ -11,7 +12,7 @@ namespace RaftActors.Internal.Sessions;
 
 /// <summary>
 /// <c>/user/raft/clients</c>: hands the requests in a <see cref="RequestBatch"/> to the members on this node, and returns the answers that
-/// are ready together in one frame for each client process. It keeps nothing about a client.
+/// are ready together in one frame for each client process. It keeps nothing about a client but its open queries.
 /// </summary>
 internal sealed class ClientGateway : UntypedActor
 {
@@ -24,6 +25,9 @@ internal sealed class ClientGateway : UntypedActor
     private readonly int _maxResultBytes = RemotePayload.LimitOf(Context.System);
     private readonly FramePacker<BatchedAnswer> _frame;
     private readonly List<BatchedRequest> _requests = [];
+
+    // By token alone, which each client process counts from a random number of 62 bits.
+    private readonly Dictionary<long, BatchedRead> _reads = [];
     private IActorRef _client = ActorRefs.Nobody;
 
     private ClientGateway(RaftStreams streams, NodeEnvironment environment)
@@ -37,6 +41,8 @@ internal sealed class ClientGateway : UntypedActor
     public static Props Props(RaftStreams streams, NodeEnvironment environment) =>
         ActorProps.Of(() => new ClientGateway(streams, environment)).WithDispatcher(NodeEnvironment.Consensus);
 
+    protected override void PreStart() => Context.System.EventStream.Subscribe(Self, typeof(DisassociatedEvent));
+
     protected override void OnReceive(object message)
     {
         switch (message)
@@ -46,6 +52,13 @@ internal sealed class ClientGateway : UntypedActor
                 break;
             case Gathered<Reply> replies:
                 replies.Take(Send);
+                break;
+            case DisassociatedEvent lost:
+                foreach (BatchedRead read in _reads.Values.Where(read => read.Client.Path.Address == lost.RemoteAddress))
+                {
+                    read.Abandon("the connection to the client was lost", RefusalCode.Cancelled);
+                }
+
                 break;
             default:
                 Unhandled(message);
@@ -60,7 +73,7 @@ internal sealed class ClientGateway : UntypedActor
             TimeSpan now = _environment.Clock.Now;
             foreach (ref readonly BatchedRequest request in CollectionsMarshal.AsSpan(_requests))
             {
-                Take(request, new Caller(_replies, client, token++), now + request.Timeout);
+                Take(request, new Caller(_replies, client, token++), now);
             }
         }
         else
@@ -80,8 +93,19 @@ internal sealed class ClientGateway : UntypedActor
         _requests.Clear();
     }
 
-    private void Take(in BatchedRequest request, Caller caller, TimeSpan deadline)
+    private void Take(in BatchedRequest request, Caller caller, TimeSpan now)
     {
+        if (request.Kind == BatchedKind.Cancel)
+        {
+            if (_reads.TryGetValue(caller.Token, out BatchedRead? open) && open.Client.Equals(caller.Client))
+            {
+                open.Answer(PendingRead.Cancelled);
+            }
+
+            return;
+        }
+
+        TimeSpan deadline = now + request.Timeout;
         bool isQuery = request.Kind == BatchedKind.Query;
         if (!_streams.TryGetStream(request.Stream, out RaftStream? stream))
         {
@@ -92,7 +116,12 @@ internal sealed class ClientGateway : UntypedActor
         StreamLink link = stream.Link;
         if (isQuery)
         {
-            link.Gate.Submit(new BatchedRead(request, caller) { Deadline = deadline, MaxResultBytes = _maxResultBytes });
+            link.Gate.Submit(_reads[caller.Token] = new BatchedRead(request, caller)
+            {
+                Deadline = deadline,
+                RunDeadline = request.RunTimeout > TimeSpan.Zero ? now + request.RunTimeout : TimeSpan.Zero,
+                MaxResultBytes = _maxResultBytes,
+            });
         }
         else if (request.Kind == BatchedKind.OpenSession)
         {
@@ -126,6 +155,11 @@ internal sealed class ClientGateway : UntypedActor
                 _client = reply.Client;
             }
 
+            if (reply.Answer.Answer is ReadAnswer)
+            {
+                _reads.Remove(reply.Answer.Token);
+            }
+
             _frame.Add(reply.Answer, AnswerBatch.SizeOf(reply.Answer));
         }
 
@@ -147,6 +181,16 @@ internal sealed class ClientGateway : UntypedActor
 
     private sealed class BatchedRead(in BatchedRequest request, Caller caller) : ForeignRead(request.Data, request.Consistency)
     {
+        public IActorRef Client => caller.Client;
+
+        protected override void OnStillRunning()
+        {
+            if (RunDeadline > TimeSpan.Zero)
+            {
+                caller.Answer(QueryRunning.Instance);
+            }
+        }
+
         protected override void Reply(ReadAnswer answer) => caller.Answer(answer);
     }
 }

@@ -11,9 +11,13 @@ namespace RaftActors.Internal.Sessions;
 /// An attempt on a member in another process. It travels in a batch of the <see cref="ClientLinks"/>, or as a message of its own, which
 /// every release reads. A member of an earlier build is then asked again, under the names that it knows.
 /// </summary>
-internal sealed class RemoteAttempt(StreamCaller caller, Attempt attempt, in BatchedRequest request)
+internal sealed class RemoteAttempt(StreamCaller caller, Gathered<RemoteAttempt> links, Attempt attempt, in BatchedRequest request)
+    : IRemoteQuery
 {
     private readonly BatchedRequest _request = request;
+
+    // For a query that is repeated in another form: takes the answer in place of the engine.
+    private TaskCompletionSource<object?>? _repetition;
 
     public ref readonly BatchedRequest Request => ref _request;
 
@@ -24,9 +28,41 @@ internal sealed class RemoteAttempt(StreamCaller caller, Attempt attempt, in Bat
     /// <summary>The member has an answer of its own when the time is up, which says more than silence.</summary>
     public TimeSpan Limit => _request.Timeout + TimeSpan.FromTicks(_request.Timeout.Ticks / 4);
 
+    public bool IsUnwanted => IsRead && attempt.Call.IsAnswered;
+
+    /// <summary>The engine has turned to another member.</summary>
+    public bool IsReplaced => attempt.Call.Attempt != attempt;
+
+    /// <summary>For the links: its token, once it has left in a batch.</summary>
+    public long? Token { get; set; }
+
+    /// <summary>For the links: its silence was reported, but its answer is still welcome.</summary>
+    public bool IsOverdue { get; set; }
+
+    public void Send()
+    {
+        attempt.Call.Remote = IsRead ? this : null;
+        links.Add(this);
+    }
+
+    /// <summary>The links look at it again, and find it unwanted.</summary>
+    public void Cancel() => links.Add(this);
+
+    /// <summary>The member says that the query is running. Returns when its silence begins to count.</summary>
+    public TimeSpan OnRunning(TimeSpan now)
+    {
+        attempt.Notices++;
+        return (now + _request.Timeout < attempt.Call.Deadline ? now + _request.Timeout : attempt.Call.Deadline) + Limit - _request.Timeout;
+    }
+
     /// <summary>The answer to its batch; null for silence.</summary>
     public void End(object? answer)
     {
+        if (attempt.Call.Remote == this && answer is not null)
+        {
+            attempt.Call.Remote = null;
+        }
+
         if (MayBeUnreadable(answer))
         {
             _ = ContinueAsync(Task.FromResult(answer!));
@@ -40,11 +76,25 @@ internal sealed class RemoteAttempt(StreamCaller caller, Attempt attempt, in Bat
     public void SendAlone() => _ = ContinueAsync(AskAsync(_request.Data));
 
     // An earlier build or release refuses a query that it cannot read like one that has thrown. Asking again is harmless in both cases.
-    private bool MayBeUnreadable(object? answer) => (_request.Kind, answer)
+    private bool MayBeUnreadable(object? answer) =>
+        _repetition is null && !IsOverdue && !IsUnwanted && !attempt.HasRunLong && (_request.Kind, answer)
         is (BatchedKind.Query, ReadFailed { CanRetry: false })
         or (BatchedKind.Command, ProposalRefused { Code: RefusalCode.VersionNotEffective });
 
-    private void Report(object? answer) => caller.Report(attempt, IsRead ? answer as ReadAnswer : answer as ProposalAnswer);
+    private void Report(object? answer)
+    {
+        if (_repetition?.TrySetResult(answer) != true)
+        {
+            caller.Report(attempt, IsRead ? answer as ReadAnswer : answer as ProposalAnswer);
+        }
+    }
+
+    private async Task<object> RepeatQueryAsync(ReadOnlyMemory<byte> data)
+    {
+        TaskCompletionSource<object?> answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        new RemoteAttempt(caller, links, attempt, _request with { Data = data }) { _repetition = answer }.Send();
+        return await answer.Task.ConfigureAwait(false) ?? throw new TimeoutException();
+    }
 
     private async Task ContinueAsync(Task<object> first)
     {
@@ -57,7 +107,8 @@ internal sealed class RemoteAttempt(StreamCaller caller, Attempt attempt, in Bat
             await Scheduling.LeaveActorThread();
             if (MayBeUnreadable(answer))
             {
-                answer = await caller.Format.AskAgainAsync(_request.Data, answer, AskAsync, AskWithAsync).ConfigureAwait(false);
+                answer = await caller.Format.AskAgainAsync(_request.Data, answer, IsRead ? RepeatQueryAsync : AskAsync, AskWithAsync)
+                    .ConfigureAwait(false);
             }
         }
         catch (Exception)

@@ -109,7 +109,7 @@ internal abstract class RetryRunner(RetryEngine engine, RaftClock clock)
         Call call = attempt.Call;
         TimeSpan deadline = memberNow + attempt.Timeout;
         return call.IsRead
-            ? new LocalQuery(attempt, data, this) { Deadline = deadline }
+            ? new LocalQuery(attempt, data, this) { Deadline = deadline, RunDeadline = memberNow + attempt.RunTimeout }
             : attempt.Local = new LocalWrite(attempt, call.Request?.ToControl(settings).Encode() ?? data, this)
             {
                 Kind = call.Request is null ? EntryKind.Normal : EntryKind.Session,
@@ -219,6 +219,10 @@ internal abstract class RetryRunner(RetryEngine engine, RaftClock clock)
     private sealed class LocalQuery(Attempt attempt, ReadOnlyMemory<byte> data, RetryRunner owner)
         : PendingRead(data, attempt.Call.Kind == CallKind.Barrier, attempt.Call.Consistency)
     {
+        public override bool IsCallerGone => IsAnswered || attempt.Call.IsAnswered;
+
+        protected override void OnStillRunning() => attempt.Notices++;
+
         protected override void Deliver(ReadAnswer answer) => owner.OnLocalAnswer(attempt, answer);
     }
 }

@@ -94,12 +94,12 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
     }
 
     /// <inheritdoc cref="ProposeAsync"/>
-    public async Task<T> QueryAsync<T>(object query, ReadConsistency consistency, CancellationToken cancellationToken)
+    public async Task<T> QueryAsync<T>(object query, TimeSpan? timeout, ReadConsistency consistency, CancellationToken cancellationToken)
     {
         AwaitedCall<ReadAnswer> call = new(CallKind.Query, codec.EncodeQuery(query), continuesInline: true)
         {
             Consistency = consistency,
-            Deadline = Now + options.Timeout,
+            Deadline = Now + PendingRead.Limit(timeout ?? options.Timeout),
         };
         return TypedAnswers.AnswerOf<T>(codec, Checked(await SendAsync(call, cancellationToken).ConfigureAwait(false)));
     }
@@ -269,15 +269,17 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
         }
 
         BatchedKind kind = call.IsRead ? BatchedKind.Query : call.Request is null ? BatchedKind.Command : BatchedKind.OpenSession;
-        TimeSpan timeout = TimeSpan.FromMilliseconds((long)Math.Ceiling(attempt.Timeout.TotalMilliseconds));
-        _links.Add(new RemoteAttempt(this, attempt, new BatchedRequest(kind, options.Stream, timeout, data)
+        new RemoteAttempt(this, _links, attempt, new BatchedRequest(kind, options.Stream, ForWire(attempt.Timeout), data)
         {
+            RunTimeout = call.IsRead ? ForWire(attempt.RunTimeout) : TimeSpan.Zero,
             Forward = attempt.Forward,
 
             // As a local member reads it. An undefined value would have the whole batch refused, with the calls of others.
             Consistency = Enum.IsDefined(call.Consistency) ? call.Consistency : ReadConsistency.Linearizable,
             Session = call.Serial,
             Span = call.Span,
-        }));
+        }).Send();
+
+        static TimeSpan ForWire(TimeSpan time) => TimeSpan.FromMilliseconds((long)Math.Ceiling(time.TotalMilliseconds));
     }
 }
