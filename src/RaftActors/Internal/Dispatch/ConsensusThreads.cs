@@ -110,20 +110,23 @@ internal sealed class ConsensusThreads(string id, int maxThreads, TimeSpan turn)
 
     private void RunUserCode(IGuest userCode, WorkChain chain)
     {
-        if (Interlocked.Increment(ref _inUserCode) > maxThreads)
+        if (Interlocked.Increment(ref _inUserCode) > maxThreads + Stuck)
         {
             Interlocked.Decrement(ref _inUserCode);
             userCode.Offload();
+            Watch();
             return;
         }
 
         try
         {
+            EnterUserCode();
             chain.Run(userCode);
         }
         finally
         {
             Interlocked.Decrement(ref _inUserCode);
+            LeaveUserCode();
         }
     }
 }

@@ -12,7 +12,7 @@ internal sealed class UserCodeThreads(string id, int maxThreads, TimeProvider ti
 {
     private readonly ConditionalWeakTable<IRunnable, MeasuredWork> _measured = new();
 
-    protected override int ThreadLimit => maxThreads;
+    protected override int ThreadLimit => maxThreads + Stuck;
 
     public override void Execute(IRunnable run)
     {
@@ -29,5 +29,12 @@ internal sealed class UserCodeThreads(string id, int maxThreads, TimeProvider ti
         Queue(run);
     }
 
-    protected override void Run(IRunnable work) => work.Run();
+    protected override void OnExhausted() => Watch();
+
+    protected override void Run(IRunnable work)
+    {
+        EnterUserCode();
+        work.Run();
+        LeaveUserCode();
+    }
 }

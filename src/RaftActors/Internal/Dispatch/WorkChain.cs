@@ -8,7 +8,7 @@ namespace RaftActors.Internal.Dispatch;
 /// </summary>
 /// <param name="owner">Whose thread it is.</param>
 /// <param name="elsewhere">Gives work to other threads.</param>
-internal sealed class WorkChain(ConsensusThreads owner, Action<IRunnable> elsewhere)
+internal sealed class WorkChain(ConsensusThreads owner, Action<IRunnable> elsewhere) : IWatched
 {
     private static readonly int LooksUntilBlocked = (int)(Pace.Blocked / WorkChainWatch.Interval);
 

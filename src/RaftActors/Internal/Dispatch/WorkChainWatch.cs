@@ -4,8 +4,8 @@ using RaftActors.Threads;
 namespace RaftActors.Internal.Dispatch;
 
 /// <summary>
-/// Looks every few milliseconds at the threads of consensus that run user code, while there are any. On a thread of its own: code that
-/// blocks may have taken all others.
+/// Looks every few milliseconds at the threads of consensus that run user code, and at executors that have run out of threads. On a
+/// thread of its own: code that blocks may have taken all others.
 /// </summary>
 internal static class WorkChainWatch
 {
@@ -15,11 +15,11 @@ internal static class WorkChainWatch
     // Somebody who writes now and then must not start and stop the watch each time.
     private const int MaxIdleChecks = 20;
 
-    private static readonly ConcurrentQueue<WorkChain> New = new();
+    private static readonly ConcurrentQueue<IWatched> New = new();
     private static readonly IdleThreads Idle = new();
     private static int _isStarted;
 
-    public static void Add(WorkChain chain)
+    public static void Add(IWatched chain)
     {
         New.Enqueue(chain);
         if (Idle.Any)
@@ -34,18 +34,18 @@ internal static class WorkChainWatch
 
     private static void Watch()
     {
-        List<(WorkChain Chain, int IdleLooks)> chains = [];
+        List<(IWatched Chain, int IdleLooks)> chains = [];
         ThreadSignal self = new();
         while (true)
         {
-            while (New.TryDequeue(out WorkChain? added))
+            while (New.TryDequeue(out IWatched? added))
             {
                 chains.Add((added, 0));
             }
 
             for (int i = chains.Count - 1; i >= 0; i--)
             {
-                (WorkChain chain, int idle) = chains[i];
+                (IWatched chain, int idle) = chains[i];
                 idle = chain.Look() ? 0 : idle + 1;
                 chains[i] = (chain, idle);
                 if (idle > MaxIdleChecks && chain.TryForget())

@@ -6,21 +6,50 @@ namespace RaftActors.Internal.Dispatch;
 
 /// <summary>An executor with threads of its own, started when there is work for them. The one that slept last is woken first, because its caches are warm.</summary>
 /// <remarks>Not the .NET thread pool: that wakes a second thread with every piece of work, to look for more, and yields the processor before it sleeps.</remarks>
-internal abstract class WorkerThreads(string id) : ExecutorService(id)
+internal abstract class WorkerThreads(string id) : ExecutorService(id), IWatched
 {
     [ThreadStatic]
-    private static bool _isCurrent;
+    private static Worker? _current;
 
     private readonly ConcurrentQueue<IRunnable> _intake = new();
     private readonly IdleThreads _idle = new();
+    private readonly List<Worker> _workers = [];
     private int _started;
+    private int _stuck;
+    private bool _isWatched;
     private volatile bool _stopping;
 
     /// <summary>The calling thread belongs to one of these executors.</summary>
-    public static bool IsCurrent => _isCurrent;
+    public static bool IsCurrent => _current is not null;
 
     /// <summary>How many threads there may be at the moment.</summary>
     protected abstract int ThreadLimit { get; }
+
+    /// <summary>The threads that user code has kept for so long that others take their place.</summary>
+    protected int Stuck => Volatile.Read(ref _stuck);
+
+    public bool Look()
+    {
+        int found;
+        lock (_workers)
+        {
+            found = _workers.Count(static worker => worker.TryMarkStuck());
+        }
+
+        Interlocked.Add(ref _stuck, found);
+        for (int i = 0; i <= found; i++)
+        {
+            ReplaceThread();
+        }
+
+        return AnyWaits;
+    }
+
+    public bool TryForget()
+    {
+        Interlocked.Exchange(ref _isWatched, false);
+        return !AnyWaits || Interlocked.Exchange(ref _isWatched, true);
+    }
 
     public override void Shutdown()
     {
@@ -62,10 +91,56 @@ internal abstract class WorkerThreads(string id) : ExecutorService(id)
         }
     }
 
+    /// <summary>Work has to wait, because no further thread may be started.</summary>
+    protected virtual void OnExhausted()
+    {
+    }
+
+    /// <summary>Has the threads that are stuck in user code found and replaced.</summary>
+    protected void Watch()
+    {
+        if (!Volatile.Read(ref _isWatched) && !Interlocked.Exchange(ref _isWatched, true))
+        {
+            WorkChainWatch.Add(this);
+        }
+    }
+
+    protected static void EnterUserCode() => _current!.Enter();
+
+    protected void LeaveUserCode()
+    {
+        if (_current!.Leave())
+        {
+            Interlocked.Decrement(ref _stuck);
+            _current.WasReplaced = true;
+        }
+    }
+
+    private bool TryRetire(Worker worker)
+    {
+        worker.WasReplaced = false;
+        for (int started; (started = Volatile.Read(ref _started)) > ThreadLimit;)
+        {
+            if (Interlocked.CompareExchange(ref _started, started - 1, started) == started)
+            {
+                lock (_workers)
+                {
+                    _workers.Remove(worker);
+                }
+
+                ReplaceThread();
+                return true;
+            }
+        }
+
+        return false;
+    }
+
     private void StartOne()
     {
         if (Volatile.Read(ref _started) >= ThreadLimit)
         {
+            OnExhausted();
             return;
         }
 
@@ -73,6 +148,7 @@ internal abstract class WorkerThreads(string id) : ExecutorService(id)
         if (number > ThreadLimit)
         {
             Interlocked.Decrement(ref _started);
+            OnExhausted();
             return;
         }
 
@@ -89,7 +165,12 @@ internal abstract class WorkerThreads(string id) : ExecutorService(id)
 
     private void Work()
     {
-        _isCurrent = true;
+        Worker worker = _current = new Worker();
+        lock (_workers)
+        {
+            _workers.Add(worker);
+        }
+
         ThreadSignal self = new();
         Func<bool> staysAwake = () => !_intake.IsEmpty || _stopping;
         while (true)
@@ -97,6 +178,10 @@ internal abstract class WorkerThreads(string id) : ExecutorService(id)
             while (_intake.TryDequeue(out IRunnable? work))
             {
                 Run(work);
+                if (worker.WasReplaced && TryRetire(worker))
+                {
+                    return;
+                }
             }
 
             if (_stopping && _intake.IsEmpty)
