@@ -99,6 +99,26 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
     public StreamDefinition AsPlaced(StreamDefinition replica, CatalogState state) =>
         replica with { Catalog = name, CatalogIndex = new LogIndex(state.Index) };
 
+    /// <summary>Starts a replica. Neither the node's readiness nor the replica's deletion may wait for one that hangs.</summary>
+    /// <exception cref="RaftActorsException">It has failed, or its state machine hangs. In that case the start continues.</exception>
+    public async Task<RaftStream> StartReplicaAsync(StreamDefinition replica, CancellationToken stopping)
+    {
+        Task<RaftStream> start = Streams.StartStreamAsync(replica, stopping);
+        while (!start.IsCompleted)
+        {
+            if (Streams.TryGetStream(replica.Id, out RaftStream? starting) && starting.Link.CurrentCall is { IsHung: true } call)
+            {
+                _ = start.ContinueWith(static done => done.Exception, TaskScheduler.Default);
+                throw new RaftActorsException($"it is still starting: {call}");
+            }
+
+            Task waited = start.WaitAsync(TimeSpan.FromSeconds(1), Time, CancellationToken.None);
+            await waited.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        return await start.ConfigureAwait(false);
+    }
+
     /// <param name="stream">The catalog's own stream.</param>
     /// <param name="onFinished">Gets the reason when the stream has stopped or failed for good.</param>
     /// <param name="stopping">Until then, each change of leadership on this node wakes those who wait for the <see cref="View"/>.</param>

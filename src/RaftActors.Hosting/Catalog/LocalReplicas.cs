@@ -54,7 +54,7 @@ internal sealed class LocalReplicas(CatalogLink catalog, Func<IStateMachine> sta
         RaftStream? stream = null;
         try
         {
-            stream = await catalog.Streams.StartStreamAsync(catalog.AsPlaced(definition, state), stopping).ConfigureAwait(false);
+            stream = await catalog.StartReplicaAsync(catalog.AsPlaced(definition, state), stopping).ConfigureAwait(false);
         }
         finally
         {

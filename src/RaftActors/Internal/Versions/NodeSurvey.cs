@@ -52,6 +52,7 @@ internal sealed class NodeSurvey(RaftStreams streams, NodeEnvironment environmen
             : null;
         string? trouble = failure ?? build switch
         {
+            not { Serves: true } when link.CurrentCall is { IsHung: true } call => $"hangs: {call}",
             null => "is starting",
             _ when link.Gate.IsShuttingDown => "is stopping",
             { Serves: true } => null,
