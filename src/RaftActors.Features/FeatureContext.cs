@@ -39,6 +39,9 @@ internal sealed class FeatureContext : EffectQueue
     /// <summary>The named readers, shared with whatever compacts the log. By default, no position counts as lost.</summary>
     public HeldPositions Readers { get; init; } = new(static _ => true);
 
+    /// <summary>Null for a host whose calls always return.</summary>
+    public IRunningCommand? Running { get; init; }
+
     public ReplicaPeers Peers { get; }
 
     public List<Feature> Features { get; } = [];

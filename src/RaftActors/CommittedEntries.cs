@@ -163,6 +163,12 @@ public sealed class CommittedEntries : IEnumerable<CommittedEntry>
         return this;
     }
 
+    /// <summary>Null if that is none of these entries. Thread-safe.</summary>
+    internal ReadOnlyMemory<byte>? DataOf(LogIndex index) =>
+        index >= _from && index <= _to && !IsSkipped(index) && _batch[index] is { Kind: EntryKind.Normal } entry
+            ? entry.Data
+            : default(ReadOnlyMemory<byte>?);
+
     private bool IsSkipped(LogIndex index) => _skipped is not null && _skipped[index - _batch.FirstIndex];
 
     private IProposalResult? Waiter(LogIndex index)

@@ -4,10 +4,12 @@ using RaftActors.Features.Versions;
 namespace RaftActors.Features.Skips;
 
 /// <summary>Serves a request to skip an entry: the leader asks every member whether it has stopped there, then logs the decision.</summary>
+/// <remarks>Members that hang in the entry are asked to stop only when nothing else is in the way: see <see cref="HungEntry"/>.</remarks>
 internal sealed class SkipRequests : Feature
 {
     private readonly FeatureContext _member;
     private readonly SkipSearch _search;
+    private readonly HungEntry _hung;
     private readonly MemberPoll<SkipReport> _poll;
     private readonly FeatureTimer _next;
     private readonly FeatureTimer _retry;
@@ -20,6 +22,7 @@ internal sealed class SkipRequests : Feature
     public SkipRequests(FeatureContext member)
     {
         (_member, _search, _next) = (member, new SkipSearch(member), new FeatureTimer(member, Continue));
+        _hung = new HungEntry(member);
         _retry = new FeatureTimer(member, () => Poll(_request!));
         _poll = new(member, () => member.Peers.WithState, member.Peers.IsCurrent);
     }
@@ -40,11 +43,15 @@ internal sealed class SkipRequests : Feature
             case RoleChanged when _request is not null:
                 End(new(_decision is null ? RequestOutcome.Refused : RequestOutcome.Unknown, "the leader changed; repeat the request"));
                 break;
+            case ReplicaEnvelope { Message: SkipPoll { Step: SkipStep.Withdraw } poll } envelope when envelope.IsFromLeader(_member.Raft):
+                _hung.OnWithdrawn(poll);
+                break;
             case ReplicaEnvelope { Message: SkipPoll poll } envelope when envelope.IsFromLeader(_member.Raft):
-                _member.Peers.Send(envelope.From, Report(poll));
+                _member.Peers.Send(envelope.From, _hung.Report(poll) ?? Report(poll));
                 break;
             case ReplicaEnvelope { Message: SkipReport report } envelope when envelope.IsToLeader(_member.Raft):
                 _poll.Take(envelope.From, report.Poll, report);
+                WithdrawIfUndecided(envelope.From, report);
                 break;
             case EntriesTried tried:
                 _search.OnTried(tried);
@@ -98,9 +105,19 @@ internal sealed class SkipRequests : Feature
         return new SkipReport(poll.Poll, HasStopped: false, objection);
     }
 
-    private void Poll(SkipRequest request)
+    /// <summary>Until this leader has committed an entry, the decision of an earlier one may still come to light.</summary>
+    private void WithdrawIfUndecided(NodeId from, SkipReport report)
     {
-        _poll.Begin(++_round, new SkipPoll(_round, request.Entry));
+        if (report is { HasStopped: true, Hangs: true } && _request is null && !_member.Rules.AtEnd.Skipped.Contains(report.HangsAt)
+            && _member.Raft.TermAt(_member.Raft.CommitIndex) == _member.Raft.Term)
+        {
+            _member.Peers.Send(from, new SkipPoll(report.Poll, report.HangsAt, SkipStep.Withdraw));
+        }
+    }
+
+    private void Poll(SkipRequest request, SkipStep step = SkipStep.Ask)
+    {
+        _poll.Begin(++_round, new SkipPoll(_round, request.Entry, step));
         _poll.RepeatUntil(() => _poll.IsComplete || _poll.Age >= _member.Options.ElectionTimeoutMax, () => Decide(request));
     }
 
@@ -116,11 +133,13 @@ internal sealed class SkipRequests : Feature
 #endif
         string[] objections =
         [
-            .. _poll.Reports.Where(r => !r.Value.HasStopped).Select(r => $"member {r.Key} {r.Value.Text}"),
+            .. _poll.Reports.Where(r => !r.Value.HasStopped && !r.Value.Hangs).Select(r => $"member {r.Key} {r.Value.Text}"),
             .. silent.Select(id => _member.Peers.IsOld(id)
                 ? $"member {id} runs a release of RaftActors that cannot skip entries"
                 : $"member {id} does not answer and may have applied it"),
         ];
+        int running = _poll.Reports.Values.Count(r => !r.HasStopped);
+        string state = running == 0 ? "has stopped at" : running == _poll.Reports.Count ? "is still applying" : "has stopped or hangs at";
         if (objections.Length > 0)
         {
             End(RequestOutcome.Refused, $"entry {request.Entry} cannot be skipped: {string.Join("; ", objections)}");
@@ -133,13 +152,17 @@ internal sealed class SkipRequests : Feature
         {
             End(new SkipAnswer(
                 RequestOutcome.Unconfirmed,
-                $"every member has stopped at entry {request.Entry}; confirm to skip {shown} forever{shown.Remark}",
+                $"every member {state} entry {request.Entry}; confirm to skip {shown} forever{shown.Remark}",
                 shown.Describe(entry => _member.Raft.BatchAt(entry) is { } batch ? _member.Machine.Render(batch[entry].Data) : "?"),
                 shown.Confirmation));
         }
         else if (_selection is null && !request.IsConfirmed)
         {
-            End(RequestOutcome.Unconfirmed, $"every member has stopped at entry {request.Entry}; confirm to skip it forever");
+            End(RequestOutcome.Unconfirmed, $"every member {state} entry {request.Entry}; confirm to skip it forever");
+        }
+        else if (running > 0)
+        {
+            Poll(request, SkipStep.Abandon);
         }
         else
         {
@@ -190,7 +213,7 @@ internal sealed class SkipRequests : Feature
     }
 
     private void End(RequestOutcome outcome, string reason) =>
-        End(new SkipAnswer(outcome, reason, _poll.Reports.Values.FirstOrDefault(r => r.HasStopped)?.Text));
+        End(new SkipAnswer(outcome, reason, _poll.Reports.Values.FirstOrDefault(r => r.HasStopped || r.Hangs)?.Text));
 
     private void End(FeatureAnswer? answer)
     {

@@ -1,3 +1,4 @@
+using RaftActors.Features.Commands;
 using RaftActors.Features.Time;
 using RaftActors.Features.Timers;
 using RaftActors.Features.Versions;
@@ -41,6 +42,11 @@ internal sealed class SkipSearch(FeatureContext member)
         if (!member.Machine.IsTyped)
         {
             return Select(failed, Repetitions(failed), "; a byte state machine cannot try entries, so these are those with the same bytes");
+        }
+
+        if (member.Stopped is null)
+        {
+            return Select(failed, Repetitions(failed), "; a state machine that hangs cannot try entries, so these are the equal commands");
         }
 
         if (_isTrying || member.Raft.CommitIndex < member.Raft.LastEntry.Index)
@@ -116,8 +122,11 @@ internal sealed class SkipSearch(FeatureContext member)
         from run in RunsAfter(failed)
         from entry in run.Batch
         where entry.Kind == EntryKind.Normal && run.Contains(entry.Id.Index)
-            && member.Raft.BatchAt(failed)?[failed].Data.Span.SequenceEqual(entry.Data.Span) == true
+            && member.Raft.BatchAt(failed) is { } first && CommandOf(first[failed]).SequenceEqual(CommandOf(entry))
         select entry.Id.Index;
+
+    private ReadOnlySpan<byte> CommandOf(LogEntry entry) =>
+        (member.Machine.IsTyped && CommandEnvelope.TryRead(entry.Data) is { } envelope ? envelope.Command : entry.Data).Span;
 
     private SkipSelection Select(LogIndex failed, IEnumerable<LogIndex> later, string remark)
     {

@@ -75,6 +75,24 @@ internal sealed class VirtualNode(VirtualCluster cluster, LocalMember member)
 
     public void UnblockStateMachine() => _run.Unblock();
 
+    /// <summary>Gives the blocked state machine turns on other threads, until one hangs. Returns that thread.</summary>
+    public Thread UnblockOnOwnThread(Task until)
+    {
+        _run.Unblock();
+        while (true)
+        {
+            Thread turn = new(_run.Take(_run.Ready - 1).Run) { IsBackground = true };
+            BlockStateMachine();
+            turn.Start();
+            SpinWait.SpinUntil(() => until.IsCompleted || !turn.IsAlive);
+            _run.Unblock();
+            if (until.IsCompleted)
+            {
+                return turn;
+            }
+        }
+    }
+
     /// <summary>Stops the stream and leaves the actor system running.</summary>
     public void StopStream()
     {

@@ -1,4 +1,5 @@
 using RaftActors.Configuration;
+using RaftActors.Features.Machines;
 using RaftActors.Internal.MemberState;
 
 namespace RaftActors.Internal.Clients;
@@ -8,7 +9,7 @@ namespace RaftActors.Internal.Clients;
 /// It also recognizes a callback that waits for a request to its own stream. Making such a request is fine, so it cannot be refused up
 /// front. The mistake shows when the request times out while the callback is still running.
 /// </remarks>
-internal sealed class CallbackWatch(StreamContext member, RaftClock clock)
+internal sealed class CallbackWatch(StreamContext member, RaftClock clock) : IRunningCommand
 {
     public const string Mistake =
         "a state machine callback blocked on a proposal or query. The stream cannot answer until the callback returns, so do not use "
@@ -131,6 +132,25 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock)
         {
             _isAbandoned |= !_isAwaiting && Call is { IsHung: true };
             return _isAbandoned ? Call : null;
+        }
+    }
+
+    public ReadOnlyMemory<byte>? Find(LogIndex entry)
+    {
+        lock (_gate)
+        {
+            // A byte state machine may have enumerated its entries ahead, so any of this call can be the cause.
+            return _kind == MachineCallKind.Command && (_type is null || _entries?.Reached == entry) ? _entries?.DataOf(entry) : null;
+        }
+    }
+
+    public ReadOnlyMemory<byte>? Abandon(LogIndex entry)
+    {
+        lock (_gate)
+        {
+            ReadOnlyMemory<byte>? command = Find(entry);
+            _isAbandoned |= command is not null;
+            return command;
         }
     }
 

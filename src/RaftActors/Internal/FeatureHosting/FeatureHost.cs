@@ -72,6 +72,7 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
         FeatureContext member = new(node.Core, node.Link.Settings.ToFeatureOptions(), machine.Traits, build, _rules, Conditions)
         {
             Readers = ports.Held.Positions,
+            Running = ports.StateMachine.Calls,
         };
         _core = new FeatureCore(member);
         _publisher = new BuildPublisher(node, ports.Self, member, () => ports.Health.Read().Health, ports.Health.Serves, ports.Builds);
