@@ -19,6 +19,7 @@ namespace RaftActors;
 /// first <c>await</c>) runs, any other method may be called, but no second save begins.</item>
 /// <item>After <see cref="OnError"/> only the outstanding stop callbacks and <see cref="OnShutdown"/> come; after <see cref="OnShutdown"/>
 /// nothing.</item>
+/// <item>A member that stops or restarts abandons a call that has run for 5 seconds. That instance gets no further calls.</item>
 /// </list>
 /// </remarks>
 public interface IStateMachine

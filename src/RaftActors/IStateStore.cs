@@ -7,7 +7,7 @@ namespace RaftActors;
 /// <remarks>
 /// It is called by the caller of the state machine, one call at a time. Only the tasks of <see cref="SyncAsync"/> and
 /// <see cref="ExportAsync"/> run beside other calls. Queries come between batches. Disposing it discards an open batch, and ends those
-/// tasks.
+/// tasks. If a handler hangs, another thread disposes the store during that command or query; any later use must then fail.
 /// </remarks>
 public interface IStateStore : IDisposable
 {

@@ -60,8 +60,8 @@ public interface IStreamOperator
     Task LeaveReadOnlyModeAsync(CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Skips, permanently and on all members, an entry that has stopped every member's state machine. Only the leader can. Refused if any
-    /// member has applied the entry or does not answer.
+    /// Skips, permanently and on all members, an entry at which every member's state machine has stopped or hangs. Only the leader can.
+    /// Refused if any member has applied the entry or does not answer.
     /// </summary>
     /// <param name="index">The entry, as <see cref="StreamStatus.HealthReason"/> names it.</param>
     /// <param name="confirm">False only checks the members and returns the entry in readable form.</param>
