@@ -160,6 +160,10 @@ internal sealed class SkipRequests : Feature
         {
             End(RequestOutcome.Unconfirmed, $"every member {state} entry {request.Entry}; confirm to skip it forever");
         }
+        else if ((_selection?.Entries ?? [request.Entry]).Any(entry => _member.Rules.Failures.Find(entry, entry) is not null))
+        {
+            End(RequestOutcome.Refused, "the log already holds the decision to leave out a command of this request, which has thrown");
+        }
         else if (running > 0)
         {
             Poll(request, SkipStep.Abandon);

@@ -23,7 +23,7 @@ public sealed class HungTenantSpec : IAsyncLifetime, IDisposable
         CatalogStream<ITillCommand> till = await Tills.CreateAsync("a");
         await till.ProposeAsync(new Pay(1));
         int holder = (int)till.Nodes[0].Value;
-        RaftStream<ITillCommand> member = _hosts.System(holder).GetRaftStream<ITillCommand>(till.Id);
+        RaftStream<ITillCommand> member = Member(holder, till.Id);
         Task[] open = [member.ProposeAsync(new Pay(-100)), member.ProposeAsync(new Pay(-100))];
         await Poll.UntilAsync(() => _trap.Caught == 3 && _hosts.HasLogged("(Pay) has not returned"));
 
@@ -126,6 +126,9 @@ public sealed class HungTenantSpec : IAsyncLifetime, IDisposable
         return Regex.Match(status.HealthReason!, @"entry (\d+) \(Pay\)").Groups[1].Value;
     }
 
+    private RaftStream<ITillCommand> Member(int node, StreamId id) =>
+        RaftStreams.Get(_hosts.System(node)).GetStream(id).Typed<ITillCommand>(_hosts.System(node));
+
     private async Task CatchAsync(string callback, Func<Task> start)
     {
         int before = _trap.Caught;
@@ -145,7 +148,7 @@ public sealed class HungTenantSpec : IAsyncLifetime, IDisposable
         await till.ProposeAsync(new Pay(4));
         foreach (NodeId node in till.Nodes)
         {
-            RaftStream<ITillCommand> member = _hosts.System((int)node.Value).GetRaftStream<ITillCommand>(till.Id);
+            RaftStream<ITillCommand> member = Member((int)node.Value, till.Id);
             await member.Stream.UntilAsync(status => status.IsReady);
             Assert.Equal(7, await member.QueryAsync(new Takings()));
         }

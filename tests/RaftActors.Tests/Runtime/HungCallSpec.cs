@@ -32,6 +32,9 @@ public sealed class HungCallSpec : IDisposable
             {
                 entered.TrySetResult();
                 gate.Task.Wait();
+
+                // The test waits in Return until this thread ends, so the run stays repeatable.
+                _ = _cluster.Local.Enter();
             };
             _hung[node] = (node.Machine, gate, node.UnblockOnOwnThread(until: entered.Task));
         }
@@ -138,6 +141,8 @@ public sealed class HungCallSpec : IDisposable
     {
         foreach (VirtualNode node in nodes)
         {
+            using IDisposable turn = _cluster.Local.Enter();
+            _hung[node].Machine.OnApply = null;
             _hung[node].Gate.TrySetResult();
             Assert.True(_hung[node].Thread.Join(TimeSpan.FromSeconds(30)));
         }

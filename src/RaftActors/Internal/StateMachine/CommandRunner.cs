@@ -306,7 +306,7 @@ internal sealed class CommandRunner(
     // Typed format 0 means that a member may run release 0.2.0, which knows no skips.
     private bool MayBeSkipped(Exception cause) =>
         !context.Link.Settings.StopOnException && features.Rules.Format > 0 && machine.Typed is { FailedIn: not ApplyStage.None }
-        && machine.Store?.Failure is null && !CommandFailure.IsTroubleOfMember(cause);
+        && machine.Store?.Failure is null && !CommandFailure.IsTroubleOfMember(cause) && !machine.Calls.IsAbandoned;
 
     private void Call(CommittedEntries? entries)
     {

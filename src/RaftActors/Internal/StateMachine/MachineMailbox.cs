@@ -99,8 +99,10 @@ internal sealed class MachineMailbox(CallbackWatch calls) : TaskScheduler, IRecu
     {
         lock (_gate)
         {
-            _messages = new(_messages.Where(static m => m is not RunReads run || !Array.TrueForAll(run.Reads, static r => r.IsAnswered)));
+            (_messages, _deferred) = (new(_messages.Where(IsNeeded)), _deferred is null ? null : new(_deferred.Where(IsNeeded)));
         }
+
+        static bool IsNeeded(object message) => message is not RunReads run || !Array.TrueForAll(run.Reads, static read => read.IsAnswered);
     }
 
     /// <summary>Its actor has stopped. The messages that wait are dropped.</summary>
