@@ -53,7 +53,11 @@ public abstract class SlowQueryCases(Action<Task> block) : IAsyncLifetime
         for (int second = 0; second < 10; second++)
         {
             Task<int> read = client.QueryAsync(new Sold());
-            int[] results = await Task.WhenAll(client.ProposeAsync(new Sell()), session.ProposeAsync(new Sell()));
+            int[] results = await Task.WhenAll(
+                client.ProposeAsync(new Sell()),
+                session.ProposeAsync(new Sell()),
+                other.ProposeAsync(new Sell()),
+                TillOf(Next(Next(slow))).ProposeAsync(new Sell()));
             Assert.Equal(Enumerable.Range(sold + 1, results.Length), results.Order());
             Assert.InRange(await read, sold, sold += results.Length);
             Assert.Equal(++sold, await till.ProposeAsync(new Sell()));

@@ -13,6 +13,9 @@ internal sealed record ApplyRun(EntryBatch Batch, LogIndex From, LogIndex To, Pe
     /// <summary>Entries that are left out; nearly always null.</summary>
     public SkippedEntry[]? Skipped { get; init; }
 
+    /// <summary>Where the state machine's replies go, by the same positions: to the waiters, or else to forwarded proposals.</summary>
+    public IProposalResult?[]? Results { get => Waiters ?? field; init; }
+
     public int Entries => (int)(To - From) + 1;
 
     public EntryRun ToEntryRun() => new(Batch, From, To);

@@ -1,7 +1,7 @@
 namespace RaftActors.Internal.Clients;
 
 /// <summary>A proposal on its way to a leader, or in its hands.</summary>
-internal sealed class ForwardedToLeader(PendingProposal proposal, NodeId to, TimeSpan now)
+internal sealed class ForwardedToLeader(PendingProposal proposal, NodeId to, TimeSpan now) : IProposalResult
 {
     public PendingProposal Proposal { get; } = proposal;
 
@@ -18,4 +18,17 @@ internal sealed class ForwardedToLeader(PendingProposal proposal, NodeId to, Tim
 
     /// <summary>How often the leader was asked since it was last heard of.</summary>
     public int Asked { get; set; }
+
+    /// <summary>The term in which it was sent, if its entry has its token as the key, by which this member recognizes it.</summary>
+    public Term? MarkedIn { get; init; }
+
+    /// <summary>Its entry, if this member has seen that committed.</summary>
+    public EntryId? Entry { get; set; }
+
+    /// <summary>The reply of this member's state machine. Valid once that has reported the entry as applied.</summary>
+    public ReadOnlyMemory<byte>? Result { get; private set; }
+
+    public int Life => 0;
+
+    public void SetResult(ReadOnlyMemory<byte> result, int life) => Result = result;
 }

@@ -165,6 +165,27 @@ internal sealed class OpenProposals
         }
     }
 
+    /// <summary>The forwarded proposals in a committed batch that the leader has not answered yet, by position; null for none.</summary>
+    public IProposalResult?[]? ForwardedIn(EntryBatch batch)
+    {
+        if (_forwarded.Count == 0)
+        {
+            return null;
+        }
+
+        IProposalResult?[]? found = null;
+        foreach (LogEntry entry in batch)
+        {
+            if (entry.Key != 0 && _forwarded.TryGetValue(entry.Key, out ForwardedToLeader? sent) && sent.MarkedIn <= batch.Term)
+            {
+                sent.Entry = entry.Id;
+                (found ??= new IProposalResult?[batch.Count])[entry.Id.Index - batch.FirstIndex] = sent;
+            }
+        }
+
+        return found;
+    }
+
     /// <summary>Sessions need not wait for this member's state machine: a retry gets the same result from any leader.</summary>
     public void ReleaseCommittedOfSessions(string reason) =>
         AnswerAll([.. _committed.SelectMany(static batch => batch).Where(static p => p.ConcernsSession)], new OutcomeUnknown(reason));

@@ -16,6 +16,8 @@ internal sealed class CommandGate(INode node, FeatureHost features, MachineView 
     /// <summary>Proposals are waiting for a decision.</summary>
     public bool IsHolding { get; private set; }
 
+    public bool IsTyped => machine.Typed is not null;
+
     private CommandForms Forms => field ??= new(node, machine.Typed!.Finalized, () => features.Admission.TrustsPeers(_heardAt));
 
     /// <summary>Prepares the proposals that have arrived. False when they have to stay queued, in order, for a moment.</summary>

@@ -31,6 +31,9 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
     /// <summary>Why the node has to restart with a new state machine; null when it need not.</summary>
     public string? RestartReason { get; private set; }
 
+    /// <summary>The log skips an entry that the state machine was already given.</summary>
+    public bool HasLateSkip => Core.Get<Features.Skips.SkippedEntries>().AwaitsCommit;
+
     public CommandAdmission Admission => Core.Admission;
 
     public Conditions Conditions => new(

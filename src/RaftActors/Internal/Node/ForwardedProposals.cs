@@ -14,11 +14,12 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
     // A process that stood still for long must not take its own silence for the leader's.
     private const int EnoughQuestions = 2;
 
-    private ulong _token = firstToken;
+    // Tokens meet in the log, so they must differ between members even if those share a random seed.
+    private ulong _token = firstToken ^ ((ulong)node.Link.Self.Value << 32);
     private long _inquiry;
 
-    /// <summary>Sends everything that has arrived to the leader.</summary>
-    public void Send(NodeId leader, IActorRef channel)
+    /// <summary>Sends everything that has arrived to the leader. Typed state machines never see an entry's key, so it is free.</summary>
+    public void Send(NodeId leader, IActorRef channel, bool isTyped)
     {
         TimeSpan now = node.Now;
         Term term = node.Core.Term;
@@ -43,8 +44,10 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
 
             if (proposal.TryTake())
             {
-                open.Forwarded.Add(++_token, new ForwardedToLeader(proposal, leader, now));
-                ForwardedProposal forwarded = new(_token, proposal.Key, proposal.ExpectedTerm, proposal.ClientDeadline - now, proposal.Data)
+                bool isMarked = isTyped && proposal is { Key: 0, ConcernsSession: false };
+                open.Forwarded.Add(++_token, new ForwardedToLeader(proposal, leader, now) { MarkedIn = isMarked ? term : null });
+                ulong key = isMarked ? _token : proposal.Key;
+                ForwardedProposal forwarded = new(_token, key, proposal.ExpectedTerm, proposal.ClientDeadline - now, proposal.Data)
                 {
                     Kind = proposal.Kind,
                     Session = proposal.Session,

@@ -99,7 +99,8 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         RequestDeadlines deadlines = new(this, open, writes, disk, _health);
         StatusRequests statuses = new(this, _children, channels, _health, _timerLag, open, reads, writes, applying, _features, deadlines);
         _requests = new(
-            Self, deadlines, open, proposals, reads, pages, statuses, operators, journalReads, snapshots, _features, blocked, blockedPeers);
+            Self, deadlines, open, proposals, reads, pages, statuses, operators, journalReads, snapshots, _features,
+            blocked, blockedPeers, new StrandedProposals(this, open, applying, blockedPeers, _features));
 
         FormerFollowers former = new(this, channels);
         EventStream events = Context.System.EventStream;

@@ -23,7 +23,8 @@ internal sealed class NodeRequests(
     SnapshotSchedule snapshots,
     FeatureHost features,
     BlockedMember blocked,
-    BlockedPeers blockedPeers)
+    BlockedPeers blockedPeers,
+    StrandedProposals stranded)
 {
     private bool _isFlushQueued;
 
@@ -99,6 +100,7 @@ internal sealed class NodeRequests(
         deadlines.Sweep();
         blockedPeers.Expire();
         blocked.Sweep();
+        stranded.Sweep();
         proposals.Sweep();
         reads.Retry();
         Flush();

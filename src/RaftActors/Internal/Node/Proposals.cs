@@ -82,7 +82,7 @@ internal sealed class Proposals(
             }
             else if (channels.Actors.TryGetValue(leader, out IActorRef? channel) && channels.IsReachable(leader))
             {
-                forwarded.Send(leader, channel);
+                forwarded.Send(leader, channel, isTyped: gate?.IsTyped == true);
             }
             else
             {

@@ -39,7 +39,7 @@ internal sealed class SessionPass
             }
 
             int at = (int)(entry.Id.Index - run.Batch.FirstIndex);
-            pass._replies[at] = run.Waiters?[at];
+            pass._replies[at] = run.Results?[at];
             if (entry.Kind == EntryKind.Session)
             {
                 pass._verdicts[at] = SessionControl.TryDecode(entry.Data.Span, out SessionControl? control)

@@ -232,7 +232,7 @@ internal sealed class CommandRunner(
 
         return pass is not null ? pass.Admitted(run, commands)
             : commands == 0 ? null
-            : new CommittedEntries(run.Batch, run.From, run.To, commands, run.Waiters, run.Batch.FirstIndex);
+            : new CommittedEntries(run.Batch, run.From, run.To, commands, run.Results, run.Batch.FirstIndex);
     }
 
     /// <summary>A skipped command of a session counts as answered, so that its client's retries are not applied either.</summary>
