@@ -42,6 +42,21 @@ public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess
         "18 3 automatic 25 disk Backup Restart:62+Partition Restore:0 Restore:4 Recover");
 
     [Fact]
+    public Task A_mistake_costs_only_its_own_request_and_health_tells_the_truth() => lives.RunAsync(
+        "19 4 automatic 100000 Throw:60 SlowQuery:1 EndlessQuery:0 HungApply:1 HungTenants ReaderStops Restore+BadCommands",
+        "20 3 automatic 25 disk Throw:1 FullDisk:60");
+
+    [Theory]
+    [Trait("Tier", "Extended")]
+    [InlineData("Throw:0 Throw:1 Throw:60 Throw:63 CrashOnThrow:8 CrashOnThrow:13 CrashOnThrow:66 CrashOnThrow:75")]
+    [InlineData("Deploy:1+BadCommands RollBack:1+BadCommands Replace:60+BadCommands Backup+BadCommands Restore+BadCommands")]
+    [InlineData("SlowQuery:0 SlowQuery:1 SlowQuery:2 SlowQuery:3 EndlessQuery:0 EndlessQuery:1 EndlessQuery:2 EndlessQuery:3")]
+    [InlineData("HungApply:0 HungApply:3 HungApply:61 HungApply:62 HungTenants Replace Restore")]
+    [InlineData("FullDisk:0 FullDisk:1 FullDisk:3 FullDisk:60 FullDisk:63 ReaderStops")]
+    public Task Every_variant_of_a_mistake_is_contained_in_memory_and_on_disk(string steps) =>
+        lives.RunAsync($"21 4 automatic 100000 {steps}", $"22 4 automatic 25 disk {steps}");
+
+    [Fact]
     public Task A_service_keeps_its_promises_through_random_lives() => RunSeedsAsync(first: 1, count: 2);
 
     [Fact]

@@ -29,7 +29,7 @@ internal static class AppHost
             (true, true) => Add<Second.LedgerOnDisk, Second.ILedgerCommand, Second.Client>,
         };
         add(builder, isOnDisk);
-        builder.Services.AddSingleton(send);
+        builder.Services.AddSingleton(send).AddSingleton<Stalls>();
         builder.Services.AddRaftLocks().AddRaftLeaderService<Fenced>(IAppClient.Orders).AddRaftLeaderService<Fenced>(IAppClient.Catalog);
         return builder.Build();
     }

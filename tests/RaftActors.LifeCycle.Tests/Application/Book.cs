@@ -4,11 +4,18 @@ internal sealed record Entries : IQuery<long[]>;
 
 internal sealed record EntryCount : IQuery<int>;
 
+/// <summary>Counts the entries, and takes this long for it.</summary>
+internal sealed record Report(int Seconds) : IQuery<int>;
+
 internal sealed record Booked(long Number, int Place) : IRaftEvent;
 
 /// <summary>What both builds do: every command that takes effect adds its number to a list, and is answered with its place there.</summary>
-internal abstract class Book(Build build, MemoryFault fault) : IAnswer<Entries, long[]>, IAnswer<EntryCount, int>
+internal abstract class Book(Build build, MemoryFault fault, Stalls stalls)
+    : IAnswer<Entries, long[]>, IAnswer<EntryCount, int>, IAnswer<Report, int>
 {
+    /// <summary>The number in the changes of commands that never complete. No list and no event may have it.</summary>
+    public const long Poison = 700_000_000;
+
     public int StateMachineVersion => build.Version;
 
     /// <summary>Holds the list and the fees if the state is on disk.</summary>
@@ -23,6 +30,26 @@ internal abstract class Book(Build build, MemoryFault fault) : IAnswer<Entries, 
 
     public int Answer(EntryCount query) => Database?.Count() ?? Numbers.Count;
 
+    public int Answer(Report query)
+    {
+        stalls.Reports++;
+        stalls.Running++;
+        try
+        {
+            for (int second = 0; second < query.Seconds; second++)
+            {
+                Database?.CountTo(1000);
+                stalls.Block(TimeSpan.FromSeconds(1));
+            }
+
+            return Answer(new EntryCount());
+        }
+        finally
+        {
+            stalls.Running--;
+        }
+    }
+
     public void OnVersionRaised(int previous, int current) => Database?.OnVersionRaised(previous, current);
 
     protected IStateStore OpenDatabase(string directory) => (Database ??= new Database()).Open(directory);
@@ -31,6 +58,7 @@ internal abstract class Book(Build build, MemoryFault fault) : IAnswer<Entries, 
     {
         if (build.IsBroken)
         {
+            build.OnThrow?.Invoke(number);
             throw new InvalidOperationException("This build has a bug.");
         }
 
@@ -55,5 +83,19 @@ internal abstract class Book(Build build, MemoryFault fault) : IAnswer<Entries, 
         }
 
         return Add(number, context);
+    }
+
+    protected int ChangeAndThrow(bool hasEndlessSql, object timer, IApplyContext context)
+    {
+        SetTimers(Poison, 1, timer, context);
+        Database?.CountTo(hasEndlessSql ? -1 : 1);
+        throw new KeyNotFoundException("This handler has a bug.");
+    }
+
+    protected int ChangeAndHang(object timer, IApplyContext context)
+    {
+        int place = SetTimers(Poison, 1, timer, context);
+        stalls.Block(Timeout.InfiniteTimeSpan);
+        return place;
     }
 }

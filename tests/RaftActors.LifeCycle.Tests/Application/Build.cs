@@ -6,5 +6,8 @@ namespace RaftActors.LifeCycle.Tests.Application;
 /// <param name="IsBroken">It throws on every command.</param>
 internal sealed record Build(bool HasNewTypes, int Version, bool IsBroken = false)
 {
+    /// <summary>Gets the number of each command or timer on which a broken build throws.</summary>
+    public Action<long>? OnThrow { get; init; }
+
     public override string ToString() => $"{(HasNewTypes ? "new" : "old")} types, version {Version}{(IsBroken ? ", broken" : "")}";
 }

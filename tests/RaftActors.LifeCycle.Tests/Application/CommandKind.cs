@@ -7,5 +7,19 @@ internal enum CommandKind
     Remind,
     NewType,
     NewProperty,
+
+    /// <summary>Sets timers whose exception counts as the member's own trouble, so all members stop.</summary>
     PlantBugs,
+
+    /// <summary>Changes the state, emits an event, sets a timer, and then throws.</summary>
+    Fail,
+
+    /// <summary>Like <see cref="Fail"/>, but a state on disk runs a statement that never ends.</summary>
+    EndlessSql,
+
+    /// <summary>Succeeds, and sets timers that do as <see cref="Fail"/> does.</summary>
+    FailingTimers,
+
+    /// <summary>Makes the changes of <see cref="Fail"/>, and never returns.</summary>
+    Hang,
 }

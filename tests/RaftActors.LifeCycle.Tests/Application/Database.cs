@@ -8,6 +8,8 @@ namespace RaftActors.LifeCycle.Tests.Application;
 /// <summary>A <see cref="Book"/> in SQLite. Every version adds a column, so a command fails if the schema is behind it.</summary>
 internal sealed class Database : SqliteStateMachine
 {
+    protected override long MaxCommandSteps => 2_000_000;
+
     public IStateStore Open(string directory) =>
         new SteppedStore(((IStateOnDisk)this).OpenStore(directory), done => EventLoop.Instance.After(TimeSpan.FromMilliseconds(2), done));
 
@@ -29,6 +31,10 @@ internal sealed class Database : SqliteStateMachine
         $"INSERT INTO entries (number, fee{version}) VALUES (@number, @fee) RETURNING place", new { number, fee });
 
     public long[] Numbers() => [.. Connection.Query<long>("SELECT number FROM entries ORDER BY place")];
+
+    /// <summary>Never ends if the limit is negative.</summary>
+    public void CountTo(int limit) => Connection.ExecuteScalar<int>(
+        "WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT @limit) SELECT max(i) FROM n", new { limit });
 
     public int Count() => Connection.ExecuteScalar<int>("SELECT count(*) FROM entries");
 }

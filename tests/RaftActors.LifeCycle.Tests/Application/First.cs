@@ -9,32 +9,42 @@ internal static class First
 
     internal sealed record Remind(long Id) : ILedgerCommand, ICommand<int>;
 
-    internal sealed record PlantBugs(long Id, int Count) : ILedgerCommand, ICommand<int>;
+    internal sealed record PlantBugs(long Id, int Count, bool IsFatal) : ILedgerCommand, ICommand<int>;
 
     internal sealed record Explode : ILedgerCommand, ICommand<int>;
 
+    internal sealed record Fail(long Id, bool HasEndlessSql = false) : ILedgerCommand, ICommand<int>;
+
+    internal sealed record Hang : ILedgerCommand, ICommand<int>;
+
     internal sealed record State(List<long> Ids, long Fees);
 
-    internal abstract class Handlers(Build build, MemoryFault fault) : Book(build, fault), IStateMachine<ILedgerCommand>,
+    internal abstract class Handlers(Build build, MemoryFault fault, Stalls stalls) : Book(build, fault, stalls),
+        IStateMachine<ILedgerCommand>, ITimedApply<Fail, int>, ITimedApply<Hang, int>,
         ITimedApply<Append, int>, ITimedApply<Remind, int>, ITimedApply<PlantBugs, int>, ITimedApply<Explode, int>
     {
         public int Apply(Append command, IApplyContext context) => Add(command.Id, context);
 
         public int Apply(Remind command, IApplyContext context) => SetTimers(command.Id, 1, new Append(-command.Id), context);
 
-        public int Apply(PlantBugs command, IApplyContext context) => SetTimers(command.Id, command.Count, new Explode(), context);
+        public int Apply(PlantBugs command, IApplyContext context) =>
+            SetTimers(command.Id, command.Count, command.IsFatal ? new Explode() : new Fail(command.Id), context);
 
-        public int Apply(Explode command, IApplyContext context) => throw new DivideByZeroException();
+        public int Apply(Explode command, IApplyContext context) => throw new FileNotFoundException("An assembly is missing.");
+
+        public int Apply(Fail command, IApplyContext context) => ChangeAndThrow(command.HasEndlessSql, new Append(Poison), context);
+
+        public int Apply(Hang command, IApplyContext context) => ChangeAndHang(new Append(Poison), context);
     }
 
-    internal sealed class Ledger(Build build, MemoryFault fault) : Handlers(build, fault), ISnapshotOf<State>
+    internal sealed class Ledger(Build build, MemoryFault fault, Stalls stalls) : Handlers(build, fault, stalls), ISnapshotOf<State>
     {
         public State Save() => new([.. Numbers], Fees);
 
         public void Load(State state) => (Numbers, Fees) = (state.Ids, state.Fees);
     }
 
-    internal sealed class LedgerOnDisk(Build build, MemoryFault fault) : Handlers(build, fault), IStateOnDisk
+    internal sealed class LedgerOnDisk(Build build, MemoryFault fault, Stalls stalls) : Handlers(build, fault, stalls), IStateOnDisk
     {
         public IStateStore OpenStore(string directory) => OpenDatabase(directory);
     }
@@ -44,7 +54,11 @@ internal static class First
         protected override ICommand<int> Make(CommandKind kind, long number) => kind switch
         {
             CommandKind.Remind => new Remind(number),
-            CommandKind.PlantBugs => new PlantBugs(number, 5),
+            CommandKind.PlantBugs => new PlantBugs(number, 5, IsFatal: true),
+            CommandKind.FailingTimers => new PlantBugs(number, 2, IsFatal: false),
+            CommandKind.Fail => new Fail(number),
+            CommandKind.EndlessSql => new Fail(number, HasEndlessSql: true),
+            CommandKind.Hang => new Hang(),
             _ => new Append(number),
         };
 

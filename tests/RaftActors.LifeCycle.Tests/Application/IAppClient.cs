@@ -23,6 +23,8 @@ internal interface IAppClient
     const string Catalog = "tenants";
     const string Reader = "outbox";
 
+    static string FullNameOf(string name) => name == Orders ? name : $"{Catalog}/{name}";
+
     /// <summary>The declared stream, or a tenant; null if there is none of that name.</summary>
     Task<IAppStream?> FindAsync(string name);
 

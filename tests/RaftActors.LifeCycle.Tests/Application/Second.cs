@@ -10,16 +10,21 @@ internal static class Second
 
     internal sealed record Remind(long Id) : ILedgerCommand, ICommand<int>;
 
-    internal sealed record PlantBugs(long Id, int Count) : ILedgerCommand, ICommand<int>;
+    internal sealed record PlantBugs(long Id, int Count, bool IsFatal) : ILedgerCommand, ICommand<int>;
 
     internal sealed record Explode : ILedgerCommand, ICommand<int>;
+
+    internal sealed record Fail(long Id, bool HasEndlessSql = false) : ILedgerCommand, ICommand<int>;
+
+    internal sealed record Hang : ILedgerCommand, ICommand<int>;
 
     [RequiresVersion(1)]
     internal sealed record Bonus(long Number) : ILedgerCommand, ICommand<int>;
 
     internal sealed record State([property: FormerName("Ids")] List<long> Numbers, long Fees, int Bonuses);
 
-    internal abstract class Handlers(Build build, MemoryFault fault) : Book(build, fault), IStateMachine<ILedgerCommand>,
+    internal abstract class Handlers(Build build, MemoryFault fault, Stalls stalls) : Book(build, fault, stalls),
+        IStateMachine<ILedgerCommand>, ITimedApply<Fail, int>, ITimedApply<Hang, int>,
         ITimedApply<Post, int>, ITimedApply<Remind, int>, ITimedApply<PlantBugs, int>, ITimedApply<Explode, int>, ITimedApply<Bonus, int>
     {
         protected int Bonuses { get; set; }
@@ -28,9 +33,14 @@ internal static class Second
 
         public int Apply(Remind command, IApplyContext context) => SetTimers(command.Id, 1, new Post(-command.Id), context);
 
-        public int Apply(PlantBugs command, IApplyContext context) => SetTimers(command.Id, command.Count, new Explode(), context);
+        public int Apply(PlantBugs command, IApplyContext context) =>
+            SetTimers(command.Id, command.Count, command.IsFatal ? new Explode() : new Fail(command.Id), context);
 
-        public int Apply(Explode command, IApplyContext context) => throw new DivideByZeroException();
+        public int Apply(Explode command, IApplyContext context) => throw new FileNotFoundException("An assembly is missing.");
+
+        public int Apply(Fail command, IApplyContext context) => ChangeAndThrow(command.HasEndlessSql, new Post(Poison), context);
+
+        public int Apply(Hang command, IApplyContext context) => ChangeAndHang(new Post(Poison), context);
 
         public int Apply(Bonus command, IApplyContext context)
         {
@@ -39,14 +49,14 @@ internal static class Second
         }
     }
 
-    internal sealed class Ledger(Build build, MemoryFault fault) : Handlers(build, fault), ISnapshotOf<State>
+    internal sealed class Ledger(Build build, MemoryFault fault, Stalls stalls) : Handlers(build, fault, stalls), ISnapshotOf<State>
     {
         public State Save() => new([.. Numbers], Fees, Bonuses);
 
         public void Load(State state) => (Numbers, Fees, Bonuses) = (state.Numbers, state.Fees, state.Bonuses);
     }
 
-    internal sealed class LedgerOnDisk(Build build, MemoryFault fault) : Handlers(build, fault), IStateOnDisk
+    internal sealed class LedgerOnDisk(Build build, MemoryFault fault, Stalls stalls) : Handlers(build, fault, stalls), IStateOnDisk
     {
         public IStateStore OpenStore(string directory) => OpenDatabase(directory);
     }
@@ -56,7 +66,11 @@ internal static class Second
         protected override ICommand<int> Make(CommandKind kind, long number) => kind switch
         {
             CommandKind.Remind => new Remind(number),
-            CommandKind.PlantBugs => new PlantBugs(number, 5),
+            CommandKind.PlantBugs => new PlantBugs(number, 5, IsFatal: true),
+            CommandKind.FailingTimers => new PlantBugs(number, 2, IsFatal: false),
+            CommandKind.Fail => new Fail(number),
+            CommandKind.EndlessSql => new Fail(number, HasEndlessSql: true),
+            CommandKind.Hang => new Hang(),
             CommandKind.NewType => new Bonus(number),
             CommandKind.NewProperty => new Post(number, "noted"),
             _ => new Post(number),

@@ -50,14 +50,48 @@ internal sealed class Clients(Cluster cluster)
         });
     }
 
+    public long NextNumber() => ++Last;
+
+    /// <summary>One read, or one command in any of the three ways. It is not repeated, and a failure is thrown.</summary>
+    public Task CallOnceAsync(ServiceNode node, string name, CommandKind? kind, long? number = null) => node.CallAsync(async client =>
+    {
+        ServiceModel service = cluster.Model;
+        IAppStream stream = await client.FindAsync(name) ?? throw new RaftActorsException($"There is no tenant {name}.");
+        StreamModel model = service.Of(stream.Id, name);
+        if (kind is null)
+        {
+            await ReadAsync(stream, model);
+            return stream;
+        }
+
+        (long id, int way) = (number ?? ++Last, cluster.Random.Next(3));
+        model.Begin(id, setsTimer: false);
+        try
+        {
+            model.Acknowledge(id, await stream.ProposeAsync(kind.Value, id, way == 1 ? $"key {id}" : null, inSession: way == 2));
+            return stream;
+        }
+        catch (ProposalFailedException e) when (e.IsCertainlyNotApplied)
+        {
+            model.Refuse(id);
+            throw;
+        }
+    });
+
     /// <summary>Lives with a state on disk also have persistent actors.</summary>
     public async Task CheckPersistentActorsAsync()
     {
         if (cluster.Plan.IsOnDisk)
         {
             await PauseAsync();
-            await _actors.CheckAsync(() => ++Last);
+            await _actors.CheckAsync(NextNumber);
         }
+    }
+
+    private static async Task ReadAsync(IAppStream stream, StreamModel model)
+    {
+        int least = model.MinCount;
+        model.Read(await stream.QueryAsync(new EntryCount()), least);
     }
 
     private async Task PersistAsync()
@@ -108,8 +142,7 @@ internal sealed class Clients(Cluster cluster)
         (int way, int history) = (cluster.Random.Next(4), cluster.History);
         if (way == 0)
         {
-            int least = model.MinCount;
-            model.Read(await stream.QueryAsync(new EntryCount()), least);
+            await ReadAsync(stream, model);
             return;
         }
 
@@ -125,6 +158,8 @@ internal sealed class Clients(Cluster cluster)
         }
         catch (ProposalFailedException e) when (e.IsCertainlyNotApplied)
         {
+            ViolationException.ThrowUnless(
+                !BadCommands.HasThrown(e) || cluster.ThrownByBrokenBuild.Contains(number), CallerModel.InnocentFails, () => e.Message);
             model.Refuse(number);
             return;
         }

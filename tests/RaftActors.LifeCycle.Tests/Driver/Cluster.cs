@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.LifeCycle.Tests.Model;
@@ -42,6 +43,12 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
 
     /// <summary>Addresses of earlier clusters that no node of this one has.</summary>
     public HashSet<string> Forbidden { get; } = [];
+
+    /// <summary>A kill waits for this. If a leader dies before a failed command is decided, only the operator can skip it.</summary>
+    public Task BadCommand { get; set; } = Task.CompletedTask;
+
+    /// <summary>These good commands and timers may have been skipped, unless they were acknowledged.</summary>
+    public HashSet<long> ThrownByBrokenBuild { get; } = [];
 
     public uint NextId => _all.Select(n => n.Id).DefaultIfEmpty().Max() + 1;
 
@@ -94,6 +101,18 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
         ? running[Random.Next(running.Length)]
         : throw new RaftActorsException("No node is running.");
 
+    /// <summary>The running members of a stream, by its full name.</summary>
+    public async Task<(ServiceNode Node, StreamStatus Status)[]> MembersAsync(string stream)
+    {
+        List<(ServiceNode, StreamStatus)> members = [];
+        foreach (ServiceNode node in Nodes.ToList().Where(n => n.IsRunning))
+        {
+            members.AddRange((await node.StatusAsync()).Where(s => s.Name == stream).Select(s => (node, s)));
+        }
+
+        return members.Count > 0 ? [.. members] : throw new RaftActorsException($"No member of {stream} is running.");
+    }
+
     public ServiceNode NewNode(uint id, Build build, string? address = null)
     {
         _all.Add(new ServiceNode(this, id, address ?? NewAddress(), build));
@@ -144,6 +163,7 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
     public void Bury(Machine machine, IHost host)
     {
         machine.Kill();
+        host.Services.GetRequiredService<Stalls>().End();
         _burials.Add(Task.Run(async () =>
         {
             using (host)

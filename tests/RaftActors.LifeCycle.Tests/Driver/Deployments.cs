@@ -55,7 +55,10 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
     public async Task DeployBrokenAsync()
     {
         await RollBackAsync(1);
-        Build broken = new(HasNewTypes: Finalized.HasNewTypes, Finalized.Version + 1, IsBroken: true);
+        Build broken = new(HasNewTypes: Finalized.HasNewTypes, Finalized.Version + 1, IsBroken: true)
+        {
+            OnThrow = number => cluster.ThrownByBrokenBuild.Add(number),
+        };
         foreach (ServiceNode node in cluster.Nodes)
         {
             await node.RestartAsync(kill: false, next: broken);

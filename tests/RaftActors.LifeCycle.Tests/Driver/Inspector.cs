@@ -58,7 +58,9 @@ internal sealed class Inspector(Cluster cluster, Clients clients, Outbox outbox)
         await Cluster.UntilAsync("a timer does not fire", async () =>
         {
             await VerifyStreamsAsync();
-            return cluster.Model.Streams.SelectMany(s => s.PendingTimers.Select(n => $"{n} in {s.Name}")).FirstOrDefault();
+            return cluster.Model.Streams
+                .SelectMany(s => s.PendingTimers.Where(n => !cluster.ThrownByBrokenBuild.Contains(-n)).Select(n => $"{n} in {s.Name}"))
+                .FirstOrDefault();
         });
     }
 
@@ -85,7 +87,8 @@ internal sealed class Inspector(Cluster cluster, Clients clients, Outbox outbox)
             foreach (StreamStatus status in streams)
             {
                 IEnumerable<NodeId> voters = tenants.FirstOrDefault(t => t.Id == status.Stream)?.Nodes ?? all;
-                if (status is not { Health: StreamHealth.Healthy, IsReady: true } || status.Membership.Members.Length != voters.Count()
+                bool isWell = status.Health == StreamHealth.Healthy || (status.Health == StreamHealth.Degraded && outbox.IsAway);
+                if (!isWell || !status.IsReady || status.Membership.Members.Length != voters.Count()
                     || !voters.All(status.Membership.IsVoter))
                 {
                     return $"{status.Name} on {node} is {status.Health} ({status.HealthReason ?? status.FailureReason}) with "

@@ -16,6 +16,8 @@ internal sealed class Life
     private readonly Deployments _deployments;
     private readonly NodeChanges _nodes;
     private readonly Repairs _repairs;
+    private readonly BadCommands _badCommands;
+    private readonly Mistakes _mistakes;
 
     private Life(Cluster cluster)
     {
@@ -23,7 +25,9 @@ internal sealed class Life
         _inspector = new Inspector(cluster, _clients, _outbox);
         _deployments = new Deployments(cluster, _tool, _clients, _inspector);
         _nodes = new NodeChanges(cluster, _tool, _deployments, _clients, _inspector);
-        _repairs = new Repairs(cluster, _tool, _deployments, _nodes, _clients, _outbox, _inspector);
+        _badCommands = new BadCommands(cluster, _clients);
+        _repairs = new Repairs(cluster, _tool, _deployments, _nodes, _clients, _outbox, _inspector, _badCommands);
+        _mistakes = new Mistakes(cluster, _tool, _nodes, _clients, _badCommands, new Callers(cluster, _clients));
     }
 
     public static async Task<Outcome> RunAsync(Plan plan)
@@ -80,15 +84,28 @@ internal sealed class Life
             await _repairs.DamageAsync(step.Pick);
         }
 
+        bool hasBadCommands = step.Disturbance.HasFlag(Disturbance.BadCommands);
+        if (hasBadCommands)
+        {
+            await _nodes.GrowAndSettleAsync(3);
+        }
+
         // These reason about a fixed set of tenants.
         bool churns = step.Disturbance.HasFlag(Disturbance.Churn)
             && step.Procedure is not (Procedure.Restore or Procedure.Recover or Procedure.LoseTwoNodes or Procedure.Skip
                 or Procedure.FinishDeployment or Procedure.DeployBrokenBuild);
-        (_tool.MayFail, _tool.KillsNext) = ((step.Disturbance & ~Disturbance.Churn) != 0, step.Disturbance.HasFlag(Disturbance.KillTool));
+        _tool.MayFail = (step.Disturbance & ~(Disturbance.Churn | Disturbance.BadCommands)) != 0;
+        _tool.KillsNext = step.Disturbance.HasFlag(Disturbance.KillTool);
         Task disturbances = Task.WhenAll(churns ? ChurnAsync() : Task.CompletedTask, InjectFaultAsync(step.Disturbance));
-        await Do(step.Procedure, step.Pick);
+        await (hasBadCommands ? _badCommands.SendDuringAsync(() => Do(step.Procedure, step.Pick)) : Do(step.Procedure, step.Pick));
         await disturbances;
         (_tool.MayFail, _tool.KillsNext) = (false, false);
+
+        // A leader that stops together with its followers cannot finish a decision.
+        if (hasBadCommands && (step.Procedure == Procedure.Restart || (step.Procedure == Procedure.RollBack && step.Pick % 2 == 0)))
+        {
+            await _repairs.SkipUndecidedAsync();
+        }
     }
 
     private Task Do(Procedure procedure, int pick)
@@ -114,6 +131,8 @@ internal sealed class Life
             Procedure.Skip => _repairs.SkipAsync(pick),
             Procedure.Rebuild => _repairs.RebuildAsync(pick),
             Procedure.Recover => _repairs.RecoverAsync(pick),
+            Procedure.CrashOnThrow => _repairs.CrashOnThrowAsync(pick),
+            >= Procedure.Throw => _mistakes.MakeAsync(procedure, pick),
             _ => EventLoop.DelayAsync(10),
         };
     }

@@ -29,6 +29,16 @@ internal enum Procedure
     ReaderLeaves,
     ReaderReturns,
     LoseStores,
+
+    // From here on, the mistakes of an application.
+    Throw,
+    SlowQuery,
+    EndlessQuery,
+    HungApply,
+    HungTenants,
+    FullDisk,
+    ReaderStops,
+    CrashOnThrow,
 }
 
 /// <summary>What else happens while a procedure runs.</summary>
@@ -40,6 +50,7 @@ internal enum Disturbance
     Partition = 2,
     KillTool = 4,
     Churn = 8,
+    BadCommands = 16,
 }
 
 /// <param name="Procedure">What the operator does.</param>
@@ -66,22 +77,39 @@ internal sealed record Plan(int Seed, int Nodes, bool IsManual, int SnapshotEver
     // Those that others depend on come more often.
     private static readonly Procedure[] InMemory =
     [
-        .. Enum.GetValues<Procedure>().Except([Procedure.LoseStores]),
+        .. Enum.GetValues<Procedure>().Where(procedure => procedure < Procedure.LoseStores),
         Procedure.RollBack, Procedure.Backup, Procedure.Restore, Procedure.Replace,
     ];
 
     private static readonly Procedure[] OnDisk = [.. InMemory, Procedure.LoseStores, Procedure.LoseStores, Procedure.LoseStores];
+
+    private static readonly Procedure[] Mistakes = [.. Enum.GetValues<Procedure>().Where(procedure => procedure >= Procedure.Throw)];
+
+    private static readonly Procedure[] WithBadCommands =
+    [
+        Procedure.Deploy, Procedure.DeployTypesOnly, Procedure.DeployLogicOnly, Procedure.FinishDeployment, Procedure.RollBack,
+        Procedure.Restart, Procedure.Snapshot, Procedure.Backup, Procedure.Restore, Procedure.Add, Procedure.Drain, Procedure.Replace,
+        Procedure.MoveNode, Procedure.LoseDisk, Procedure.LoseStores,
+    ];
 
     public static Plan Draw(int seed)
     {
         Random random = new(seed);
         Disturbance[] faults = [Disturbance.None, Disturbance.None, Disturbance.Crash, Disturbance.Partition, Disturbance.KillTool];
         bool isOnDisk = seed % 2 == 0;
-        return new(seed, 3 + random.Next(3), random.Next(2) == 0, random.GetItems([25, 25, 100, 100_000], 1)[0], isOnDisk,
+        Plan plan = new(seed, 3 + random.Next(3), random.Next(2) == 0, random.GetItems([25, 25, 100, 100_000], 1)[0], isOnDisk,
         [
             .. random.GetItems(isOnDisk ? OnDisk : InMemory, Length).Select(procedure => new Step(
                 procedure, random.Next(120), random.GetItems(faults, 1)[0] | (random.Next(3) == 0 ? Disturbance.Churn : 0))),
         ]);
+        Step mistake = new(random.GetItems(Mistakes, 1)[0], random.Next(120), Disturbance.None);
+        return plan with { Steps = [.. plan.Steps.Insert(random.Next(Length), mistake).Select(AddBadCommands)] };
+
+        // With a second fault, a decision may need the operator in the middle of the procedure.
+        Step AddBadCommands(Step step) => WithBadCommands.Contains(step.Procedure)
+            && (step.Disturbance & (Disturbance.Crash | Disturbance.Partition)) == 0 && random.Next(2) == 0
+            ? step with { Disturbance = step.Disturbance | Disturbance.BadCommands }
+            : step;
     }
 
     public static Plan Parse(string text)

@@ -8,7 +8,8 @@ namespace RaftActors.LifeCycle.Tests.Driver;
 
 /// <summary>The procedures for the worst day: backup and restore, forced recovery, skip and rebuild.</summary>
 internal sealed partial class Repairs(
-    Cluster cluster, Tool tool, Deployments deployments, NodeChanges nodes, Clients clients, Outbox outbox, Inspector inspector)
+    Cluster cluster, Tool tool, Deployments deployments, NodeChanges nodes, Clients clients, Outbox outbox, Inspector inspector,
+    BadCommands bad)
 {
     private static readonly int[] Sizes = [3, 4, 5, 1];
 
@@ -111,25 +112,42 @@ internal sealed partial class Repairs(
         }
     }
 
-    /// <summary>Five timers whose handler throws, in the declared stream or a tenant. One decision must do.</summary>
+    /// <summary>Five timers that stop every member, in the declared stream or a tenant. One decision must do.</summary>
     public async Task SkipAsync(int pick)
     {
         string name = pick % 2 == 0 ? IAppClient.Orders : cluster.Model.Streams.Last().Name;
-        string stream = name == IAppClient.Orders ? name : $"{IAppClient.Catalog}/{name}";
+        string stream = IAppClient.FullNameOf(name);
         await clients.WriteAsync(name, CommandKind.PlantBugs);
         await EventLoop.DelayAsync(10);
-        (ServiceNode Node, StreamStatus Status)[] failed = [];
-        await Cluster.UntilAsync("the members do not stop", async () =>
+        await SkipFailedAsync(stream, " --all");
+    }
+
+    /// <summary>The leader dies while a bad command is decided. If the members stop, the operator must be able to skip it.</summary>
+    public async Task CrashOnThrowAsync(int pick)
+    {
+        await nodes.GrowAndSettleAsync(3);
+        string name = pick % 2 == 0 ? IAppClient.Orders : cluster.Model.Streams.Last().Name;
+        string stream = IAppClient.FullNameOf(name);
+        ServiceNode leader = (await cluster.MembersAsync(stream)).MaxBy(m => m.Status.Role == Role.Leader).Node;
+        Task sending = bad.TryAsync(name, isTimer: false);
+        await EventLoop.DelayAsync(0.001 * (pick / 2 % 15));
+        await leader.RestartAsync(kill: true, downSeconds: pick >= 60 ? 5 : 0.2);
+        await sending;
+        await SkipUndecidedAsync();
+    }
+
+    /// <summary>Skips the bad commands at which members have stopped because the leader that wrote them has restarted.</summary>
+    public async Task SkipUndecidedAsync()
+    {
+        await EventLoop.DelayAsync(10);
+        foreach (string stream in cluster.Model.Streams.Select(s => IAppClient.FullNameOf(s.Name)).ToList())
         {
-            failed = await MembersAsync(stream);
-            return failed.Length == failed[0].Status.Membership.Members.Length && failed.All(m => m.Status.Health == StreamHealth.Failed)
-                ? null
-                : string.Join(", ", failed.Select(m => m.Status.Health));
-        });
-        await tool.DoAsync(
-            $"skip --node {failed[0].Node.Address} --stream {stream} --index {FirstNumber().Match(failed[0].Status.FailureReason!)} --all",
-            confirms: true,
-            isDone: async _ => (await MembersAsync(stream)).Any(m => m.Status.IsReady));
+            while ((await cluster.MembersAsync(stream)).Any(m => m.Status.Health == StreamHealth.Failed))
+            {
+                await SkipFailedAsync(stream, options: "");
+                await EventLoop.DelayAsync(10);
+            }
+        }
     }
 
     /// <summary>Damages a member's state in memory. No fault may happen until that is noticed, or a snapshot could spread it.</summary>
@@ -150,15 +168,21 @@ internal sealed partial class Repairs(
     [GeneratedRegex(@"\d+")]
     private static partial Regex FirstNumber();
 
-    private async Task<(ServiceNode Node, StreamStatus Status)[]> MembersAsync(string stream)
+    private async Task SkipFailedAsync(string stream, string options)
     {
-        List<(ServiceNode, StreamStatus)> members = [];
-        foreach (ServiceNode node in cluster.Nodes.ToList().Where(n => n.IsRunning))
+        (ServiceNode Node, StreamStatus Status)[] failed = [];
+        await Cluster.UntilAsync("the members do not stop", async () =>
         {
-            members.AddRange((await node.StatusAsync()).Where(s => s.Name == stream).Select(s => (node, s)));
-        }
-
-        return members.Count > 0 ? [.. members] : throw new RaftActorsException($"No member of {stream} is running.");
+            failed = await cluster.MembersAsync(stream);
+            return failed.Length == failed[0].Status.Membership.Members.Length && failed.All(m => m.Status.Health == StreamHealth.Failed)
+                ? null
+                : string.Join(", ", failed.Select(m => m.Status.Health));
+        });
+        string index = FirstNumber().Match(failed[0].Status.FailureReason!).Value;
+        await tool.DoAsync(
+            $"skip --node {failed[0].Node.Address} --stream {stream} --index {index}{options}",
+            confirms: true,
+            isDone: async _ => (await cluster.MembersAsync(stream)).Any(m => m.Status.IsReady));
     }
 
     private sealed record Backup(string File, ServiceModel Model, Build Build, int History, LogIndex LastOrder);

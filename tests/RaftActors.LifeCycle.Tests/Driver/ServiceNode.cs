@@ -2,6 +2,7 @@ using Akka.Actor;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using RaftActors.Hosting;
+using RaftActors.Internal.NodeServices;
 using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.LifeCycle.Tests.Model;
 using RaftActors.Tests.Shared.Virtual;
@@ -11,6 +12,8 @@ namespace RaftActors.LifeCycle.Tests.Driver;
 /// <summary>One node through its restarts.</summary>
 internal sealed class ServiceNode(Cluster cluster, uint id, string address, Build build)
 {
+    public const long DiskSize = 10L << 30;
+
     // The operator and a fault take turns.
     private Task _turn = Task.CompletedTask;
     private TaskCompletionSource _ended = new();
@@ -33,11 +36,24 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
         set => Machine!.IsPartitioned = field = value;
     }
 
+    /// <summary>What the node measures on its disk.</summary>
+    public long FreeBytes
+    {
+        get;
+        set
+        {
+            field = value;
+            Resources.MeasureDisks();
+        }
+    } = DiskSize;
+
     public Machine? Machine { get; private set; }
 
     public bool IsRunning => _host is not null;
 
     public IAppClient Client => Get<IAppClient>();
+
+    private NodeResources Resources => RaftStreams.Get(Get<ActorSystem>()).Environment.Resources;
 
     public T Get<T>()
         where T : notnull => (_host ?? throw new RaftActorsException($"Node {id} is down.")).Services.GetRequiredService<T>();
@@ -96,6 +112,7 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
         {
             await Task.Run(() => host.StartAsync()).WaitAsync(Cluster.Patience, EventLoop.Instance);
             _host = host;
+            Resources.Watch(new Volume("journal", "disk", null, _ => new(FreeBytes, DiskSize)));
         }
         catch (Exception e)
         {
@@ -117,6 +134,7 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
 
     private async Task StopNowAsync(bool kill)
     {
+        await (kill ? Task.WhenAny(cluster.BadCommand) : Task.CompletedTask);
         if (_host is not { } host)
         {
             return;

@@ -33,6 +33,7 @@ internal sealed class Broker
         lock (_numbers)
         {
             ViolationException.ThrowUnless(_outOfOrder is null, "events are out of order", () => _outOfOrder!);
+            ViolationException.ThrowUnless(!_numbers.Contains(Book.Poison), "wrong events", () => "that of a failed command is published");
             return !IsAway && streams.FirstOrDefault(s => !_numbers.IsSupersetOf(s.Verified)) is { } stream
                 ? $"{string.Join(", ", stream.Verified.Except(_numbers))} in {stream.Name}; highest places: {string.Join(' ', _highest)}"
                 : null;

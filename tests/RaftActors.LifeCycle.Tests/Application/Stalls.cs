@@ -1,0 +1,26 @@
+using RaftActors.Tests.Shared.Virtual;
+
+namespace RaftActors.LifeCycle.Tests.Application;
+
+/// <summary>Blocks the handlers of one process in virtual time, at most until that process ends.</summary>
+internal sealed class Stalls
+{
+    private readonly TaskCompletionSource _ended = new();
+
+    /// <summary>How many reports have started in this process.</summary>
+    public int Reports { get; set; }
+
+    /// <summary>How many of them have not ended.</summary>
+    public int Running { get; set; }
+
+    public void Block(TimeSpan duration)
+    {
+        EventLoop.Instance.Block(Task.WhenAny(_ended.Task, Task.Delay(duration, EventLoop.Instance)));
+        if (_ended.Task.IsCompleted)
+        {
+            throw new IOException("The process has ended.");
+        }
+    }
+
+    public void End() => _ended.TrySetResult();
+}

@@ -1,0 +1,79 @@
+using RaftActors.LifeCycle.Tests.Application;
+using RaftActors.LifeCycle.Tests.Model;
+using RaftActors.Tests.Shared.Virtual;
+
+namespace RaftActors.LifeCycle.Tests.Driver;
+
+/// <summary>Sends commands and timers that throw. The models notice if one leaves a change, an event or a timer, now or later.</summary>
+internal sealed class BadCommands(Cluster cluster, Clients clients)
+{
+    public static bool HasThrown(Exception e) =>
+        e is ProposalFailedException { Answer: ProposalRefused { Code: RefusalCode.CommandFailed } };
+
+    /// <summary>Returns if the caller is told that its handler has thrown, and throws any other failure.</summary>
+    public async Task SendAsync(ServiceNode node, string name, long? number = null, CommandKind kind = CommandKind.Fail)
+    {
+        cluster.Trace.Note($"  a bad command goes to {name} through {node}");
+        try
+        {
+            await clients.CallOnceAsync(node, name, kind, number);
+        }
+        catch (Exception e) when (HasThrown(e))
+        {
+            return;
+        }
+
+        throw new ViolationException("false answer", $"a command that throws was acknowledged in {name}");
+    }
+
+    /// <summary>Returns when the timers have fired.</summary>
+    public async Task SetTimersAsync(ServiceNode node, string name)
+    {
+        cluster.Trace.Note($"  bad timers go to {name} through {node}");
+        await clients.CallOnceAsync(node, name, CommandKind.FailingTimers);
+
+        // A write waits for the decision on the timer before it, and the second timer may have waited for that too.
+        foreach (double seconds in (double[])[3.5, 0.5])
+        {
+            await EventLoop.DelayAsync(seconds);
+            await clients.CallOnceAsync(cluster.AnyNode(), name, CommandKind.Plain);
+        }
+    }
+
+    /// <summary>Begins before the procedure, so that even a short one finds failed commands in the logs.</summary>
+    public async Task SendDuringAsync(Func<Task> procedure)
+    {
+        await (cluster.BadCommand = Task.WhenAll(cluster.Model.Streams.Select(stream => TryAsync(stream.Name, cluster.Random.Next(4) == 0))));
+        Task running = BeginAsync();
+        for (int round = 0; !running.IsCompleted; round++)
+        {
+            // A decision takes milliseconds. Only a burst lets a backup or a stop fall between it and its command.
+            bool isBurst = round < 15;
+            StreamModel[] streams = [.. cluster.Model.Streams];
+            string[] names = [IAppClient.Orders, streams[cluster.Random.Next(streams.Length)].Name];
+            await (cluster.BadCommand = Task.WhenAll(names.Select(name => TryAsync(name, !isBurst && cluster.Random.Next(8) == 0))));
+            await EventLoop.DelayAsync(0.001 + (isBurst ? 0 : cluster.Random.NextDouble() * 0.5));
+        }
+
+        await running;
+
+        async Task BeginAsync()
+        {
+            await EventLoop.DelayAsync(cluster.Random.NextDouble() * 0.03);
+            await procedure();
+        }
+    }
+
+    /// <summary>During a fault, any failure will do as the answer.</summary>
+    public async Task TryAsync(string name, bool isTimer)
+    {
+        try
+        {
+            await (isTimer ? SetTimersAsync(cluster.AnyNode(), name) : SendAsync(cluster.AnyNode(), name));
+        }
+        catch (Exception e) when (Cluster.IsOrdinary(e))
+        {
+            cluster.Trace.Note($"    a bad command has no clear answer: {e.Message}");
+        }
+    }
+}

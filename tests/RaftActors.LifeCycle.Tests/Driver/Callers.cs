@@ -1,0 +1,88 @@
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using RaftActors.LifeCycle.Tests.Application;
+using RaftActors.LifeCycle.Tests.Model;
+using RaftActors.Tests.Shared.Virtual;
+
+namespace RaftActors.LifeCycle.Tests.Driver;
+
+/// <summary>
+/// The witnesses of a mistake. Every second they read and write through every node, and probe its health. Unlike <see cref="Clients"/>,
+/// they neither retry nor wait for earlier answers, so a stream that hangs cannot keep them from the others.
+/// </summary>
+internal sealed class Callers(Cluster cluster, Clients clients)
+{
+    // A little more than client-timeout. A catalog would retry for half a minute, which no user takes for a success.
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(6);
+
+    private const double RecoverySeconds = 45;
+
+    private double Now => cluster.Trace.Elapsed.TotalSeconds;
+
+    public static async Task<(HealthStatus Readiness, bool IsLive, string Reason)> HealthOfAsync(ServiceNode node)
+    {
+        HealthReportEntry[] checks = [.. (await node.CallAsync(_ => node.Get<HealthCheckService>().CheckHealthAsync())).Entries.Values];
+        return (Worst("ready"), Worst("live") != HealthStatus.Unhealthy, string.Join("; ", checks.Select(check => check.Description)));
+
+        HealthStatus Worst(string tag) => checks.Where(check => check.Tags.Contains(tag)).Min(check => check.Status);
+    }
+
+    /// <summary>Calls the declared stream, the first tenant and the last one for as long as the mistake lasts.</summary>
+    public async Task WitnessAsync(Damage damage, Func<Task> mistake)
+    {
+        CallerModel model = new(damage);
+        string[] names = [.. cluster.Model.Streams.Take(2).Append(cluster.Model.Streams.Last()).Select(s => s.Name).Distinct()];
+        Task lasting = mistake();
+        List<Task> open = [lasting];
+        while (!lasting.IsCompleted)
+        {
+            foreach (ServiceNode node in cluster.Nodes.Where(n => n.IsRunning))
+            {
+                open.AddRange(names.Select(name => CallAsync(model, node, new Route(node.Id, name, IsWrite: true))));
+                open.AddRange(names.Select(name => CallAsync(model, node, new Route(node.Id, name, IsWrite: false))));
+                open.Add(ProbeAsync(model, node));
+            }
+
+            await EventLoop.DelayAsync(1);
+            await (open.Find(task => task.IsFaulted) ?? Task.CompletedTask);
+            open.RemoveAll(task => task.IsCompleted);
+        }
+
+        await Task.WhenAll(open);
+    }
+
+    /// <summary>Once a cause is gone, every node must soon say so.</summary>
+    public Task AwaitHealthAsync()
+    {
+        double deadline = Now + RecoverySeconds;
+        return Task.WhenAll(cluster.Nodes.Select(async node =>
+        {
+            while (await HealthOfAsync(node) is { Readiness: not HealthStatus.Healthy } health)
+            {
+                ViolationException.ThrowUnless(Now < deadline, CallerModel.TooBad, () => $"{node} does not recover: {health.Reason}");
+                await EventLoop.DelayAsync(1);
+            }
+        }));
+    }
+
+    private async Task CallAsync(CallerModel model, ServiceNode node, Route route)
+    {
+        await EventLoop.DelayAsync(cluster.Random.Next(4) * 0.25);
+        try
+        {
+            await clients.CallOnceAsync(node, route.Stream, route.IsWrite ? CommandKind.Plain : null)
+                .WaitAsync(Timeout, EventLoop.Instance);
+            model.Succeeded(route, Now);
+        }
+        catch (Exception e) when (Cluster.IsOrdinary(e))
+        {
+            cluster.Trace.Note($"    {route} fails: {e.Message}");
+            model.Failed(route, Now, e.Message);
+        }
+    }
+
+    private async Task ProbeAsync(CallerModel model, ServiceNode node)
+    {
+        (HealthStatus readiness, bool isLive, string reason) = await HealthOfAsync(node);
+        model.VerifyHealth(node.Id, Now, readiness, isLive, reason);
+    }
+}

@@ -1,0 +1,201 @@
+using System.Text.RegularExpressions;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using RaftActors.LifeCycle.Tests.Application;
+using RaftActors.LifeCycle.Tests.Model;
+using RaftActors.Tests.Shared.Virtual;
+using static RaftActors.LifeCycle.Tests.Model.ViolationException;
+
+namespace RaftActors.LifeCycle.Tests.Driver;
+
+/// <summary>
+/// The ordinary mistakes of an application, each with the <see cref="Damage"/> that it may do. An even pick chooses the declared stream,
+/// and an odd one a tenant.
+/// </summary>
+internal sealed partial class Mistakes(Cluster cluster, Tool tool, NodeChanges nodes, Clients clients, BadCommands bad, Callers callers)
+{
+    // Calls time out, and then fail for longer than a healthy node may let them.
+    private const double Outage = 20;
+
+    private static readonly Damage Degrades = new() { Worst = _ => HealthStatus.Degraded };
+
+    /// <summary>Before and after the mistake, all nodes are healthy.</summary>
+    public async Task MakeAsync(Procedure mistake, int pick)
+    {
+        cluster.Broker.IsAway = false;
+        await nodes.GrowAndSettleAsync(3);
+        await callers.AwaitHealthAsync();
+        await (mistake switch
+        {
+            Procedure.Throw => ThrowAsync(pick),
+            Procedure.SlowQuery => QueryAsync(pick, isEndless: false),
+            Procedure.EndlessQuery => QueryAsync(pick, isEndless: true),
+            Procedure.HungApply => HangAsync(pick),
+            Procedure.HungTenants => HangTenantsAsync(),
+            Procedure.FullDisk => FillDisksAsync(pick),
+            Procedure.ReaderStops => StopReadersAsync(),
+            _ => throw new ArgumentOutOfRangeException(nameof(mistake)),
+        });
+        await callers.AwaitHealthAsync();
+    }
+
+    /// <summary>Bad commands, equal and different ones, through all nodes at once, and bad timers. From 60 on, a member is down.</summary>
+    private async Task ThrowAsync(int pick)
+    {
+        string name = VictimOf(pick);
+        ServiceNode? down = pick >= 60 ? await MemberAsync(name, pick) : null;
+        if (down is not null)
+        {
+            await down.StopAsync(kill: true);
+            await EventLoop.DelayAsync(5);
+        }
+
+        await callers.WitnessAsync(down is null ? new Damage() : Degrades, async () =>
+        {
+            Task timers = bad.SetTimersAsync(cluster.AnyNode(), name);
+            long repeated = clients.NextNumber();
+            for (int round = 0; round < 12; round++)
+            {
+                await Task.WhenAll(cluster.Nodes.Where(n => n.IsRunning).Select(n => bad.SendAsync(n, name, round < 6 ? repeated : null)));
+                await EventLoop.DelayAsync(1);
+            }
+
+            await bad.SendAsync(cluster.AnyNode(), name, kind: CommandKind.EndlessSql);
+            await timers;
+        });
+        await (down?.StartAsync() ?? Task.CompletedTask);
+    }
+
+    /// <summary>
+    /// It must run once, and cost only that member. SQLite has no read connections in virtual time, but interrupts it when its caller goes.
+    /// </summary>
+    private async Task QueryAsync(int pick, bool isEndless)
+    {
+        string name = VictimOf(pick);
+        ServiceNode caller = await MemberAsync(name, pick);
+        cluster.Nodes.ForEach(node => node.Get<Stalls>().Reports = 0);
+        bool hangs = isEndless && !cluster.Plan.IsOnDisk;
+        Damage damage = new()
+        {
+            MayFail = route => route.Stream == name && RunsIt(route.Node),
+            Worst = node => isEndless && RunsIt(node) ? WorstFor(name) : HealthStatus.Healthy,
+            RestartHelps = node => hangs && RunsIt(node) && name == IAppClient.Orders,
+        };
+        await callers.WitnessAsync(damage, async () =>
+        {
+            await EventLoop.DelayAsync(cluster.Random.NextDouble());
+            IAppStream stream = (await caller.Client.FindAsync(name))!;
+            StreamModel model = cluster.Model.Of(stream.Id, name);
+            (int least, Task<int> report) = (model.MinCount, stream.QueryAsync(new Report(isEndless ? int.MaxValue : 3)));
+            await Cluster.InTimeAsync(Task.WhenAny(report), "a report");
+            await EventLoop.DelayAsync(hangs && name == IAppClient.Orders ? 35 : 3);
+            if (!isEndless)
+            {
+                model.Read(await report, least);
+            }
+        });
+        int runs = cluster.Nodes.Sum(node => node.Get<Stalls>().Reports);
+        ThrowUnless(runs == 1, "a query does not run once", () => $"it has started {runs} times");
+        ServiceNode runner = cluster.Nodes.Single(node => RunsIt(node.Id));
+        ThrowUnless(hangs || runner.Get<Stalls>().Running == 0, "a query outlives its caller", () => $"on {runner}");
+        if (hangs)
+        {
+            bool isLive = (await Callers.HealthOfAsync(runner)).IsLive;
+            ThrowUnless(isLive != damage.RestartHelps(runner.Id), CallerModel.TooGood, () => $"{runner} does not ask for a restart");
+            await MustSayAsync([runner], name);
+            await runner.RestartAsync(kill: false);
+        }
+
+        bool RunsIt(uint id) => cluster.Nodes.Single(node => node.Id == id).Get<Stalls>().Reports > 0;
+    }
+
+    /// <summary>The operator skips the entry that the health check names. From 60 on, a restart has been tried first.</summary>
+    private async Task HangAsync(int pick)
+    {
+        string name = VictimOf(pick);
+        ServiceNode member = await MemberAsync(name, pick);
+        Damage damage = new() { MayFail = route => route.Stream == name, Worst = _ => WorstFor(name) };
+        _ = clients.CallOnceAsync(cluster.AnyNode(), name, CommandKind.Hang);
+        await callers.WitnessAsync(damage, () => EventLoop.DelayAsync(Outage));
+        if (pick >= 60)
+        {
+            await member.RestartAsync(kill: true);
+            await EventLoop.DelayAsync(Outage);
+        }
+
+        string reason = (await Callers.HealthOfAsync(member)).Reason;
+        Match entry = HungEntry().Match(reason);
+        ThrowUnless(entry.Success, CallerModel.TooGood, () => $"{member} does not name the entry and its type: {reason}");
+        await callers.WitnessAsync(damage, () => tool.DoAsync(
+            $"skip --node {member.Address} --stream {IAppClient.FullNameOf(name)} --index {entry.Groups[1]}", confirms: true));
+    }
+
+    /// <summary>Six tenants hang. Another is created meanwhile, and then all seven are deleted.</summary>
+    private async Task HangTenantsAsync()
+    {
+        string[] names = [.. Enumerable.Range(1, 6).Select(n => $"hung{n}")];
+        await Task.WhenAll(names.Select(name => cluster.AnyNode().Client.CreateAsync(name)));
+        await callers.WitnessAsync(Degrades, async () =>
+        {
+            _ = Task.WhenAll(names.Select(name => clients.CallOnceAsync(cluster.AnyNode(), name, CommandKind.Hang)));
+            await EventLoop.DelayAsync(13);
+            await MustSayAsync((await cluster.MembersAsync(IAppClient.FullNameOf(names[0]))).Select(member => member.Node), "hung");
+            await cluster.AnyNode().Client.CreateAsync("newcomer");
+            await clients.CallOnceAsync(cluster.AnyNode(), "newcomer", CommandKind.Plain);
+            await Task.WhenAll(names.Append("newcomer").Select(name => cluster.AnyNode().Client.DeleteAsync(name)));
+        });
+    }
+
+    /// <summary>The disk of one member, or from 60 on of every node, is below its floor. With an odd pick it has no space at all.</summary>
+    private async Task FillDisksAsync(int pick)
+    {
+        (bool isEverywhere, bool isExhausted) = (pick >= 60, pick % 2 == 1);
+        List<ServiceNode> full = isEverywhere ? cluster.Nodes : [await MemberAsync(IAppClient.Orders, pick)];
+        Damage damage = new()
+        {
+            MayFail = route => isEverywhere ? route.IsWrite : FallsBehind(route.Node),
+            Worst = node => FallsBehind(node) ? HealthStatus.Unhealthy : HealthStatus.Degraded,
+        };
+        await callers.WitnessAsync(damage, async () =>
+        {
+            full.ForEach(node => node.FreeBytes = isExhausted ? 0 : 100 << 20);
+            await EventLoop.DelayAsync(Outage);
+            await MustSayAsync(full, "disk");
+            if (isEverywhere)
+            {
+                Exception? e = await Record.ExceptionAsync(() => clients.CallOnceAsync(full[0], VictimOf(pick / 2), CommandKind.Plain));
+                bool namesCause = e is ProposalFailedException { Answer: ProposalRefused { Code: RefusalCode.DiskFull } };
+                ThrowUnless(namesCause, "a write is not refused for the full disks", () => e?.Message ?? "it was acknowledged");
+            }
+        });
+        full.ForEach(node => node.FreeBytes = ServiceNode.DiskSize);
+
+        bool FallsBehind(uint node) => isExhausted && !isEverywhere && node == full[0].Id;
+    }
+
+    /// <summary>The durable readers fail on every event. No caller notices that, so the health check has to tell.</summary>
+    private Task StopReadersAsync() => callers.WitnessAsync(Degrades, async () =>
+    {
+        cluster.Broker.IsAway = true;
+        await EventLoop.DelayAsync(Outage);
+        await MustSayAsync([await MemberAsync(VictimOf(0), 0), await MemberAsync(VictimOf(1), 0)], "reader");
+        cluster.Broker.IsAway = false;
+    });
+
+    private static HealthStatus WorstFor(string name) => name == IAppClient.Orders ? HealthStatus.Unhealthy : HealthStatus.Degraded;
+
+    private static Task MustSayAsync(IEnumerable<ServiceNode> nodes, string cause) => Task.WhenAll(nodes.Select(async node =>
+    {
+        (HealthStatus readiness, _, string reason) = await Callers.HealthOfAsync(node);
+        bool saysWhy = readiness != HealthStatus.Healthy && reason.Contains(cause, StringComparison.Ordinal);
+        ThrowUnless(saysWhy, CallerModel.TooGood, () => $"{node} is {readiness} without naming '{cause}': {reason}");
+    }));
+
+    [GeneratedRegex(@"entry (\d+) \(Hang\)")]
+    private static partial Regex HungEntry();
+
+    private string VictimOf(int pick) => pick % 2 == 0 ? IAppClient.Orders : cluster.Model.Streams.Last().Name;
+
+    /// <summary>The leader for the picks 0 and 1, a follower for 2 and 3, and so on.</summary>
+    private async Task<ServiceNode> MemberAsync(string name, int pick) =>
+        (await cluster.MembersAsync(IAppClient.FullNameOf(name))).MaxBy(m => m.Status.Role == Role.Leader == (pick % 4 < 2)).Node;
+}
