@@ -29,6 +29,7 @@ public sealed class HungTenantSpec : IAsyncLifetime, IDisposable
 
         await _hosts.StopAllAsync();
         await _hosts.StartAllAsync();
+        await Poll.UntilAsync(() => _trap.Caught == 6);
 
         string entry = await HungEntryAsync(RaftStreams.Get(_hosts.System(holder)).GetStream(till.Id));
         string[] node = ["--node", _hosts.Address(holder), "--system", _hosts.System(1).Name];
@@ -84,10 +85,13 @@ public sealed class HungTenantSpec : IAsyncLifetime, IDisposable
     {
         await StartAsync<DiskTill>(1);
         await Tills.CreateAsync("a");
-        await CatchAsync(nameof(DiskTill), () => Tills.CreateAsync("b"));
-        await CatchAsync(nameof(DiskTill.OnVersionRaised), () => Tills.CreateAsync("c"));
+        using CancellationTokenSource creating = new();
+        await CatchAsync(nameof(DiskTill), () => Tills.CreateAsync("b", creating.Token));
+        await CatchAsync(nameof(DiskTill.OnVersionRaised), () => Tills.CreateAsync("c", creating.Token));
         await CatchAsync(nameof(DiskTill.OnShutdown), () => Tills.DeleteAsync("a"));
 
+        // A call that still waits would create its tenant again.
+        await creating.CancelAsync();
         await Task.WhenAll(Tills.DeleteAsync("b"), Tills.DeleteAsync("c"));
 
         await Poll.UntilAsync(() => RaftStreams.Get(_hosts.System(1)).Streams.Count == 2
