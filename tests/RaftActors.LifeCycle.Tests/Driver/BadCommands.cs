@@ -43,7 +43,7 @@ internal sealed class BadCommands(Cluster cluster, Clients clients)
     /// <summary>Begins before the procedure, so that even a short one finds failed commands in the logs.</summary>
     public async Task SendDuringAsync(Func<Task> procedure)
     {
-        await (cluster.BadCommand = Task.WhenAll(cluster.Model.Streams.Select(stream => TryAsync(stream.Name, cluster.Random.Next(4) == 0))));
+        await (cluster.BadCommand = Task.WhenAll(cluster.Model.Streams.Select(s => TryAsync(s.Name, cluster.Random.Next(4) == 0))));
         Task running = BeginAsync();
         for (int round = 0; !running.IsCompleted; round++)
         {
