@@ -32,9 +32,9 @@ public sealed class HungTenantSpec : IAsyncLifetime, IDisposable
         await Poll.UntilAsync(() => _trap.Caught == 6);
 
         string entry = await HungEntryAsync(RaftStreams.Get(_hosts.System(holder)).GetStream(till.Id));
-        string[] node = ["--node", _hosts.Address(holder), "--system", _hosts.System(1).Name];
-        Assert.Contains($"entry {entry} (Pay)", (await Tool.RunAsync(["status", .. node])).Output);
-        string[] skip = ["skip", "--stream", "tills/a", "--index", entry, "--all", .. node];
+        string[] node = [_hosts.Address(holder), "--system", _hosts.System(1).Name, "--timeout", "30"];
+        Assert.Contains($"entry {entry} (Pay)", (await Tool.RunAsync(["status", "--nodes", .. node])).Output);
+        string[] skip = ["skip", "--stream", "tills/a", "--index", entry, "--all", "--node", .. node];
         ProcessResult preview = await Tool.RunAsync(skip);
         preview.MustBe(1, "--confirm \"skip 2 entries");
         (await Tool.RunAsync([.. skip, "--confirm", Regex.Match($"{preview}", @"skip 2 entries from \d+ to \d+").Value])).MustBe(0);
