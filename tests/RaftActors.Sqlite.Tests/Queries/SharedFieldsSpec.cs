@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Globalization;
 using Dapper;
 using Microsoft.Extensions.Logging;
 using RaftActors.Internal.Queries;
@@ -35,6 +36,15 @@ public sealed class SharedFieldsSpec
         Assert.True(profile.SharesFieldsWith(profile));
         Assert.False(profile.SharesFieldsWith(QueryProfile.Of(typeof(Prepared), typeof(Plain))));
     }
+
+    [Theory]
+    [InlineData(typeof(ReadsTables), true)]
+    [InlineData(typeof(SetsElement), false)]
+    [InlineData(typeof(AddsInBranch), false)]
+    [InlineData(typeof(PassesTableOn), false)]
+    [InlineData(typeof(ChangesAlias), false)]
+    public void Lookup_table_must_be_constant_unless_a_handler_may_change_it(Type machine, bool isConstant) =>
+        Assert.Matches(isConstant ? "^$" : "the field", QueryProfile.Of(machine, typeof(Plain)).WhyInTurn ?? "");
 
     internal sealed record Change : ICommand<long>;
 
@@ -141,6 +151,59 @@ public sealed class SharedFieldsSpec
     internal sealed class Derived(ILogger log, Options options) : Machine(log, options)
     {
         protected override long Virtual() => Answer(new UsesCounter());
+    }
+
+    internal abstract class Tables : IAnswer<Plain, long>
+    {
+        protected static readonly string[] Kinds = ["1"];
+        protected readonly Dictionary<string, long> Rates = [];
+        private static readonly CultureInfo Culture = new("");
+
+        public long Answer(Plain query)
+        {
+            long sum = Kinds.Sum(kind => long.Parse(kind, Culture));
+            foreach (string kind in Kinds)
+            {
+                sum += Rates[Kinds.Contains(kind) ? kind : string.Join(',', Kinds)];
+            }
+
+            return sum;
+        }
+    }
+
+    internal sealed class ReadsTables : Tables, IApply<Change, long>
+    {
+        public long Apply(Change command) => Answer(new Plain());
+    }
+
+    internal sealed class SetsElement : Tables, IApply<Change, long>
+    {
+        public long Apply(Change command) => (Kinds[0] = "2").Length;
+    }
+
+    internal sealed class AddsInBranch : Tables, IApply<Change, long>
+    {
+        public long Apply(Change command)
+        {
+            Dictionary<string, long> rates = command is null ? [] : Rates;
+            return rates.Count > 0 ? 0 : rates["1"] = 1;
+        }
+    }
+
+    internal sealed class PassesTableOn : Tables, IApply<Change, long>
+    {
+        public long Apply(Change command) => Contains(Rates);
+
+        private static long Contains(Dictionary<string, long> rates) => rates["1"]++;
+    }
+
+    internal sealed class ChangesAlias : Tables, IApply<Change, long>
+    {
+        private readonly Func<string, bool> _remove;
+
+        public ChangesAlias() => _remove = Rates.Remove;
+
+        public long Apply(Change command) => _remove("1") ? 1 : 0;
     }
 
     internal sealed class Prepared

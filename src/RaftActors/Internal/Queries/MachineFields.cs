@@ -1,5 +1,7 @@
 using System.Data;
+using System.Globalization;
 using System.Reflection;
+using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 
@@ -14,6 +16,7 @@ internal sealed class MachineFields
     private readonly Type _machine;
     private readonly (Type? Query, MethodInfo Method)[] _handlers;
     private readonly ReachableCode _all;
+    private readonly FieldInfo[] _tables = [];
 
     public MachineFields(Type machine)
     {
@@ -28,6 +31,11 @@ internal sealed class MachineFields
         ];
         IEnumerable<MemberInfo> members = ReachableCode.WithBases(machine).SelectMany(static t => t.GetMembers(ReachableCode.Declared));
         _all = new(machine, members.OfType<MethodBase>());
+
+        // Lookup tables are constant, unless a handler has some other object through which it might change one.
+        ReachableCode handlers = new(machine, _handlers.Select(static h => h.Method));
+        FieldInfo[] objects = Array.FindAll(MutableIn(handlers), MayLeadAnywhere);
+        _tables = objects.All(field => IsTable(field.FieldType) && !_all.Writes(field) && handlers.OnlyLooksInto(field)) ? objects : [];
         OfCommands = MutableIn(new(machine, _handlers.Where(static h => h.Query is null).Select(static h => h.Method)));
     }
 
@@ -40,7 +48,8 @@ internal sealed class MachineFields
 
     public ReachableCode CodeOf(Type query) => new(_machine, _handlers.Where(h => query.IsAssignableTo(h.Query)).Select(h => h.Method));
 
-    public FieldInfo[] MutableIn(ReachableCode code) => [.. code.Fields.Where(field => !IsConstant(field, []))];
+    public FieldInfo[] MutableIn(ReachableCode code) =>
+        [.. code.Fields.Where(field => !IsConstant(field, []) && !_tables.Any(field.HasSameMetadataDefinitionAs))];
 
     private static bool MayLeadAnywhere(FieldInfo field) => !IsHarmless(field.FieldType)
         && !field.FieldType.IsAssignableTo(typeof(IDbCommand)) && !field.FieldType.IsAssignableTo(typeof(IDataParameter));
@@ -48,10 +57,17 @@ internal sealed class MachineFields
     /// <summary>Values, and thread-safe services through which handlers learn nothing of each other.</summary>
     private static bool IsHarmless(Type type) => type.IsEnum || type == typeof(string) || type == typeof(Regex) || type == typeof(Uri)
         || type == typeof(TimeProvider) || type == typeof(JsonSerializerOptions) || type.IsAssignableTo(typeof(IDbConnection))
+        || type == typeof(CultureInfo) || type == typeof(TimeZoneInfo) || type == typeof(Encoding) || type == typeof(StringComparer)
         || (type.IsValueType && !type.IsGenericType && !ReachableCode.IsOfApplication(type))
         || type.Name is "ILogger" or "ILoggingAdapter" or "ActivitySource"
         || type.Namespace is "Microsoft.Extensions.Logging" or "Microsoft.Extensions.Options" or "Microsoft.Extensions.Configuration"
             or "System.Diagnostics.Metrics";
+
+    private bool IsTable(Type type) => type.IsArray
+        ? IsConstant(type.GetElementType()!, [])
+        : type.Namespace is "System.Collections.Generic" or "System.Collections.ObjectModel"
+            && type.GetInterfaces().Any(static contract => contract.Name == typeof(IEnumerable<>).Name)
+            && type.GenericTypeArguments.All(argument => IsConstant(argument, []));
 
     private bool IsConstant(FieldInfo field, HashSet<Type> seen) => !_all.Writes(field) && IsConstant(field.FieldType, seen);
 

@@ -11,14 +11,12 @@ internal sealed class ReachableCode
     public const BindingFlags Declared =
         BindingFlags.DeclaredOnly | BindingFlags.Instance | BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic;
 
-    private static readonly Dictionary<short, OperandType> Operands = typeof(OpCodes).GetFields()
-        .Select(static field => (OpCode)field.GetValue(null)!).ToDictionary(static code => code.Value, static code => code.OperandType);
-
     private static readonly ConcurrentDictionary<Assembly, bool> Assemblies = new();
 
     private readonly Type _machine;
     private readonly HashSet<(Module, int)> _seen = [];
     private readonly HashSet<(Module, int)> _written = [];
+    private readonly HashSet<(Module, int)> _touched = [];
     private readonly HashSet<MethodBase> _called = [];
     private readonly Stack<MethodBase> _unread = [];
 
@@ -48,6 +46,9 @@ internal sealed class ReachableCode
     /// <summary>Whether it may assign the field outside of a constructor.</summary>
     public bool Writes(FieldInfo field) => !field.IsInitOnly && _written.Contains((field.Module, field.MetadataToken));
 
+    /// <summary>Whether it does nothing with one of its <see cref="Fields"/> but look into the collection there.</summary>
+    public bool OnlyLooksInto(FieldInfo field) => !_touched.Contains((field.Module, field.MetadataToken));
+
     /// <summary>The type's subtypes in its own assembly and in the state machine's.</summary>
     public IEnumerable<Type> SubtypesOf(Type type) => type.IsSealed ? [] : WithBases(_machine).Append(type).Where(IsOfApplication)
         .Select(static t => t.Assembly).Distinct().SelectMany(ApplicationTypes.TypesIn)
@@ -67,32 +68,23 @@ internal sealed class ReachableCode
 
     private void Read(MethodBase method)
     {
-        byte[] il = method.GetMethodBody()?.GetILAsByteArray() ?? [];
-        Type[] ofType = method.DeclaringType!.GetGenericArguments(), ofMethod = method.IsGenericMethod ? method.GetGenericArguments() : [];
-        for (int at = 0; at < il.Length;)
+        List<Instruction> code = Instruction.AllOf(method);
+        foreach ((int at, Instruction instruction) in code.Index())
         {
-            short code = il[at++];
-            code = code == OpCodes.Prefix1.Value ? (short)((code << 8) | il[at++]) : code;
-            if (Operands[code] == OperandType.InlineField)
+            if (instruction.Member is FieldInfo field)
             {
-                FieldInfo field = method.Module.ResolveField(BitConverter.ToInt32(il, at), ofType, ofMethod)!;
-                bool isInitialization = method is ConstructorInfo && method.DeclaringType.IsAssignableTo(field.DeclaringType);
-                OnField(field, mayWrite: code != OpCodes.Ldfld.Value && code != OpCodes.Ldsfld.Value && !isInitialization);
+                bool isInitialization = method is ConstructorInfo && method.DeclaringType!.IsAssignableTo(field.DeclaringType);
+                bool isLoad = instruction.Code == OpCodes.Ldfld || instruction.Code == OpCodes.Ldsfld;
+                OnField(field, mayWrite: !isLoad && !isInitialization);
+                if (Fields.Contains(field) && !(isLoad && Lookups.OnlyRead(code, at)))
+                {
+                    _touched.Add((field.Module, field.MetadataToken));
+                }
             }
-            else if (Operands[code] == OperandType.InlineMethod)
+            else if (instruction.Member is MethodBase called)
             {
-                OnCall(method.Module.ResolveMethod(BitConverter.ToInt32(il, at), ofType, ofMethod)!);
+                OnCall(called);
             }
-
-            at += Operands[code] switch
-            {
-                OperandType.InlineNone => 0,
-                OperandType.ShortInlineBrTarget or OperandType.ShortInlineI or OperandType.ShortInlineVar => 1,
-                OperandType.InlineVar => 2,
-                OperandType.InlineI8 or OperandType.InlineR => 8,
-                OperandType.InlineSwitch => 4 + (4 * BitConverter.ToInt32(il, at)),
-                _ => 4,
-            };
         }
     }
 
