@@ -118,9 +118,15 @@ internal sealed class FailedCommand : Feature
         // A member that has stopped for no entry in particular may have answered more than it has reported as applied.
         EntryOutcome outcome = OutcomeOf(entry);
         bool isExact = outcome != EntryOutcome.Failed || entry == Current?.Entry || entry >= _member.Stopped?.Suspects?.From;
-        _member.Peers.Send(_member.Raft.Leader, new OutcomeReport(entry, outcome, isExact ? [.. _led] : []));
+        EntryOutcome told = outcome == EntryOutcome.Pending && TryWithhold(entry) ? EntryOutcome.Withheld : outcome;
+        _member.Peers.Send(_member.Raft.Leader, new OutcomeReport(entry, told, isExact ? [.. _led] : []));
         return outcome;
     }
+
+    /// <summary>The decision needs this former leader's word, and its query may never end.</summary>
+    private bool TryWithhold(LogIndex entry) =>
+        !_member.Leads && _led is [.., var last] && last >= (long?)_member.Raft.TermAt(entry)?.Value
+        && _member.Running?.TryWithhold(entry, _member.Raft.Term) == true;
 
     private void Repeat()
     {

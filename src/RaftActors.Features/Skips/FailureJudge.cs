@@ -6,8 +6,8 @@ namespace RaftActors.Features.Skips;
 /// <summary>On the leader: decides without an operator to skip a command that has thrown, here or where this member rejects it.</summary>
 /// <remarks>
 /// A client learns of a command only from a leader that has applied an entry of its own term, at or after that command. So no effect was
-/// acknowledged if the leader of each term in the log from there on is stuck at it, or has rejected it. The voters' reports add nothing
-/// to that: they tell a bad command from one member's trouble.
+/// acknowledged if the leader of each term in the log from there on is stuck at it, has rejected it, or withholds its answers. The voters'
+/// reports add nothing to that: they tell a bad command from one member's trouble.
 /// </remarks>
 internal sealed class FailureJudge : Feature
 {
@@ -18,6 +18,7 @@ internal sealed class FailureJudge : Feature
 
     // Voters that were waited for in vain. One that is down would otherwise delay every decision.
     private readonly HashSet<NodeId> _late = [];
+    private readonly HashSet<long> _withheldTerms = [];
     private CommandThrew? _case;
     private Undecided _verdict;
     private TimeSpan _leaderHeardAt;
@@ -66,6 +67,7 @@ internal sealed class FailureJudge : Feature
     private void Begin(CommandThrew? failure)
     {
         (_case, _verdict, _leaderHeardAt, _quorumSince) = (failure, Undecided.NotYet, _member.Now, null);
+        _withheldTerms.Clear();
         _poll.End();
         _retry.Cancel();
         if (IsOpen)
@@ -86,7 +88,7 @@ internal sealed class FailureJudge : Feature
             Begin(new CommandThrew(report.Entry, $"the command threw on member {from}, and the leader rejected it"));
         }
 
-        if (report.Entry == _case?.Entry && report.Outcome != EntryOutcome.Pending)
+        if (report.Entry == _case?.Entry && report.Outcome is not (EntryOutcome.Pending or EntryOutcome.Withheld))
         {
             if (_poll.Age <= _member.Options.HeartbeatInterval)
             {
@@ -98,6 +100,7 @@ internal sealed class FailureJudge : Feature
         else if (report.Entry == _case?.Entry && report.Led is [.., var last] && last >= (long?)Raft.TermAt(report.Entry)?.Value)
         {
             _leaderHeardAt = _member.Now;
+            _withheldTerms.UnionWith(report.Outcome == EntryOutcome.Withheld ? report.Led : []);
         }
 
         if (report is { Outcome: EntryOutcome.Failed, Led: not null } && VerdictFor(from, report.Entry) is { } why)
@@ -213,7 +216,7 @@ internal sealed class FailureJudge : Feature
         long[] vouched = [.. _poll.Reports.Values.Where(r => r.Outcome != EntryOutcome.Applied).SelectMany(r => r.Led ?? [])];
         for (LogIndex index = _case.Entry; Raft.TermAt(index) is { } term && term != Raft.Term; index = FirstAfter(term, index))
         {
-            if (!vouched.Contains((long)term.Value))
+            if (!vouched.Contains((long)term.Value) && !_withheldTerms.Contains((long)term.Value))
             {
                 return false;
             }

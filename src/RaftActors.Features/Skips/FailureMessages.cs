@@ -32,6 +32,9 @@ internal enum EntryOutcome
 
     /// <summary>It has passed without an effect, so skipping it changes nothing. That is how a fixed build usually treats it.</summary>
     Rejected = 3,
+
+    /// <summary>A query blocks this former leader before the entry. It has promised never to acknowledge the entry's effect.</summary>
+    Withheld = 4,
 }
 
 /// <summary>Releases up to 0.4.0 take it for a <see cref="SkipPoll"/>, whose own rounds have positive numbers.</summary>
@@ -73,7 +76,7 @@ internal static class FailureMessages
         (3, [< 0, > 0 and var entry, ..]) => new OutcomePoll(new(entry)),
         (4, [< 0 and > long.MinValue and var poll, var hasStopped]) =>
             new OutcomeReport(new(-poll), hasStopped == 1 ? EntryOutcome.Failed : EntryOutcome.Pending, null),
-        (4, [< 0 and > long.MinValue and var poll, _, >= 0 and <= 3 and var outcome, .. var led]) =>
+        (4, [< 0 and > long.MinValue and var poll, _, >= 0 and <= 4 and var outcome, .. var led]) =>
             new OutcomeReport(new(-poll), (EntryOutcome)outcome, led),
         (16, [> 0 and var entry, >= 0 and <= 2 and var why, ..]) => new FailureVerdict(new(entry), (Undecided)why),
         _ => null,

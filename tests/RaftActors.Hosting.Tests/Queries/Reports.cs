@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 
 namespace RaftActors.Hosting.Tests.Queries;
 
-public sealed record Sell : ICommand<int>;
+public sealed record Sell(bool Throws = false) : ICommand<int>;
 
 public sealed record Sold : IQuery<int>;
 
@@ -15,6 +15,8 @@ public sealed class Reports(Action<Task> block) : IDisposable
     private TaskCompletionSource _end = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public ConcurrentQueue<string> Started { get; } = new();
+
+    public bool IsSellFixed { get; set; }
 
     public void Run(Report report)
     {
@@ -33,7 +35,7 @@ public sealed class Till(Reports reports)
 {
     private int _sold;
 
-    public int Apply(Sell command) => ++_sold;
+    public int Apply(Sell command) => command.Throws && !reports.IsSellFixed ? throw new InvalidOperationException("A bug.") : ++_sold;
 
     public int Answer(Sold query) => _sold;
 

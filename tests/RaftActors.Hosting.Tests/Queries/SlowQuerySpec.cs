@@ -26,6 +26,44 @@ public sealed class SlowQuerySpec() : SlowQueryCases(EventLoop.Instance.Block)
         Assert.Equal(1, await EndAfterAsync(0, report));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Bad_commands_that_a_blocked_leader_has_logged_must_be_skipped_without_it(bool passesOnThatLeader)
+    {
+        await StartWithClientAsync();
+        int leader = await LeaderAsync();
+        RaftStream<Sell> blocked = TillOf(leader), other = TillOf((leader % 3) + 1);
+        await other.ProposeAsync(new Sell());
+        Task<int> report = blocked.QueryAsync(new Report("year"), Minute);
+        await StartedAsync("year");
+
+        Task<int> ownBad = blocked.ProposeAsync(new Sell(Throws: true)), ownGood = blocked.ProposeAsync(new Sell());
+        await DelayAsync(0.1);
+        Task<int> bad = other.ProposeAsync(new Sell(Throws: true));
+        Assert.Equal(3, await other.ProposeAsync(new Sell()));
+        Assert.True(await FailureOfAsync(bad) is ProposalRefused { Code: RefusalCode.CommandFailed });
+
+        Reports.IsSellFixed = passesOnThatLeader;
+        await EndAfterAsync(0, report);
+        if (passesOnThatLeader)
+        {
+            Assert.IsType<OutcomeUnknown>(await FailureOfAsync(ownBad));
+            Assert.IsType<OutcomeUnknown>(await FailureOfAsync(ownGood));
+        }
+        else
+        {
+            Assert.True(await FailureOfAsync(ownBad) is ProposalRefused { Code: RefusalCode.CommandFailed });
+            Assert.Equal(2, await ownGood);
+        }
+
+        await DelayAsync(3);
+        Assert.Equal(3, await blocked.QueryAsync(new Sold()));
+
+        static async Task<ProposalAnswer> FailureOfAsync(Task call) =>
+            (await Assert.ThrowsAsync<ProposalFailedException>(() => call)).Answer;
+    }
+
     private protected override HostCluster NewCluster(
         int nodes, Action<IHostApplicationBuilder> services, Action<AkkaConfigurationBuilder>? streams) =>
         new VirtualHosts(nodes, services, streams) { Timeouts = HostCluster.ProductDefaults };

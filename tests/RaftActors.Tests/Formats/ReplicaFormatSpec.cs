@@ -39,6 +39,7 @@ public sealed class ReplicaFormatSpec
         (new SkipReport(3, true, "a", Seven), "0403" + N3 + N1 + N7 + "61"),
         (new SkipReport(3, true, "a"), "0402" + N3 + N1 + "61"),
         (new OutcomePoll(Seven), "0302" + Minus7 + N7),
+        (new OutcomeReport(Seven, EntryOutcome.Withheld, [2]), "0404" + Minus7 + "0000000000000000" + "0400000000000000" + N2),
         (new OutcomeReport(Seven, EntryOutcome.Failed, [2, 3]), "0405" + Minus7 + "0000000000000000" + N1 + N2 + N3),
         (new FailureVerdict(Seven, Undecided.AppliedElsewhere), "1002" + N7 + N2),
         (new HashPoll(Seven), "0501" + N7),

@@ -47,6 +47,8 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock) : IRu
         }
     }
 
+    public WithheldAnswers Withheld { get; } = new();
+
     public bool HasBlocked => _deadline is { } deadline && clock.Now >= deadline;
 
     public static void OnRequest(StreamContext member, ClientRequest request)
@@ -153,6 +155,8 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock) : IRu
             return command;
         }
     }
+
+    public bool TryWithhold(LogIndex entry, Term term) => Call is { Kind: MachineCallKind.Query } && Withheld.TryAdd(entry, term);
 
     internal readonly struct Scope(CallbackWatch watch) : IDisposable
     {

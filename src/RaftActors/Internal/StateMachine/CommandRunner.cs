@@ -143,7 +143,7 @@ internal sealed class CommandRunner(
             byte[] reply = ReplyTo(skipped);
             machine.Typed!.Drop(entry, reply);
             entry.Reply(reply);
-            features.State.Rules.OnSkipped(skipped);
+            OnSkipped(skipped);
             features.State.Post(new CommandUndone(entry.Data, failure.Reason, failure.Cost + (context.Clock.Now - failure.DecidedAt)));
             Complete(failed, null, pass);
             if (run.From < run.To)
@@ -247,10 +247,16 @@ internal sealed class CommandRunner(
             }
 
             entries = entries?.Without(index, reply);
-            features.State.Rules.OnSkipped(skipped);
+            OnSkipped(skipped);
         }
 
         return entries;
+    }
+
+    private void OnSkipped(SkippedEntry skipped)
+    {
+        features.State.Rules.OnSkipped(skipped);
+        machine.Calls.Withheld.OnSkipped(skipped.Index);
     }
 
     private byte[] ReplyTo(SkippedEntry skipped) =>
@@ -321,6 +327,11 @@ internal sealed class CommandRunner(
 
     private void Complete(ApplyRun run, CommittedEntries? entries, SessionPass? pass)
     {
+        if (!machine.Calls.Withheld.MayAnswer(run))
+        {
+            run.Abandon("the entry is committed, but this member has applied a command that the others may have skipped");
+        }
+
         machine.Applied = run.To;
         stored.OnApplied(run.Batch);
         if (pass is not null)
