@@ -75,7 +75,8 @@ internal class Poll<TSender, TReport>(EffectQueue effects, Func<TSender, bool> c
         Timer.Cancel();
     }
 
-    private bool TrySettle()
+    /// <summary>Checks the condition now.</summary>
+    public bool TrySettle()
     {
         if (_wait?.IsSettled() != true)
         {

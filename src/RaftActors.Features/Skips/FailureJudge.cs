@@ -100,7 +100,12 @@ internal sealed class FailureJudge : Feature
         else if (report.Entry == _case?.Entry && report.Led is [.., var last] && last >= (long?)Raft.TermAt(report.Entry)?.Value)
         {
             _leaderHeardAt = _member.Now;
-            _withheldTerms.UnionWith(report.Outcome == EntryOutcome.Withheld ? report.Led : []);
+            if (report.Outcome == EntryOutcome.Withheld)
+            {
+                _withheldTerms.UnionWith(report.Led);
+                _late.Add(from);
+                _poll.TrySettle();
+            }
         }
 
         if (report is { Outcome: EntryOutcome.Failed, Led: not null } && VerdictFor(from, report.Entry) is { } why)

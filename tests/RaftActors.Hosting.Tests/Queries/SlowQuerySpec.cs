@@ -40,9 +40,9 @@ public sealed class SlowQuerySpec() : SlowQueryCases(EventLoop.Instance.Block)
 
         Task<int> ownBad = blocked.ProposeAsync(new Sell(Throws: true)), ownGood = blocked.ProposeAsync(new Sell());
         await DelayAsync(0.1);
-        Task<int> bad = other.ProposeAsync(new Sell(Throws: true));
+        Task<int>[] bad = [.. Enumerable.Range(0, 60).Select(_ => other.ProposeAsync(new Sell(Throws: true)))];
         Assert.Equal(3, await other.ProposeAsync(new Sell()));
-        Assert.True(await FailureOfAsync(bad) is ProposalRefused { Code: RefusalCode.CommandFailed });
+        Assert.True(await FailureOfAsync(bad[^1]) is ProposalRefused { Code: RefusalCode.CommandFailed });
 
         Reports.IsSellFixed = passesOnThatLeader;
         await EndAfterAsync(0, report);
@@ -62,6 +62,20 @@ public sealed class SlowQuerySpec() : SlowQueryCases(EventLoop.Instance.Block)
 
         static async Task<ProposalAnswer> FailureOfAsync(Task call) =>
             (await Assert.ThrowsAsync<ProposalFailedException>(() => call)).Answer;
+    }
+
+    [Fact]
+    public async Task Write_behind_a_blocked_leader_must_keep_its_whole_timeout()
+    {
+        await StartWithClientAsync();
+        int leader = await LeaderAsync();
+        RaftStream<Sell> other = TillOf((leader % 3) + 1);
+        await other.ProposeAsync(new Sell());
+        _ = TillOf(leader).QueryAsync(new Report("year"), Minute);
+        _ = other.QueryAsync(new Report("month"), Minute);
+        await Task.WhenAll(StartedAsync("year"), StartedAsync("month"));
+
+        Assert.Equal(2, await EndAfterAsync(4.5, other.ProposeAsync(new Sell())));
     }
 
     private protected override HostCluster NewCluster(

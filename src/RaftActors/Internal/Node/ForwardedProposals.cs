@@ -108,11 +108,12 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
     }
 
     /// <summary>What an earlier leader has not answered waits one more election, and not at all when it is cut off.</summary>
-    public void OnNewLeader(NodeId leader)
+    /// <remarks>Behind a blocked one, <see cref="StrandedProposals"/> finds the result, so the whole timeout is of use.</remarks>
+    public void OnNewLeader(NodeId leader, BlockedPeers blocked)
     {
         TimeSpan now = node.Now;
         TimeSpan afterElection = now + node.Link.Settings.ElectionTimeoutMax;
-        foreach (ForwardedToLeader forwarded in open.Forwarded.Values.Where(f => f.To != leader))
+        foreach (ForwardedToLeader forwarded in open.Forwarded.Values.Where(f => f.To != leader && !blocked.Contains(f.To)))
         {
             forwarded.Proposal.ShortenDeadline(!leader.IsNone && !channels.IsReachable(forwarded.To) ? now : afterElection);
         }

@@ -150,7 +150,7 @@ internal sealed class NodeRequests(
 
     public void OnNewLeader(NodeId leader, Term term)
     {
-        proposals.Forwarded.OnNewLeader(leader);
+        proposals.Forwarded.OnNewLeader(leader, blockedPeers);
         pages.OnNewLeader(leader);
         SweepForwarded();
         operators.OnNewLeader(leader, term);
