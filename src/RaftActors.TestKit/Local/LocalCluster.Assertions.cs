@@ -172,11 +172,6 @@ public sealed partial class LocalCluster
 
     private void Acknowledge(NodeId member, ProposalCommitted committed, Predicate<AppliedEntry> isSame)
     {
-        if (_options.TypedStateMachine is not null && Internal.Codecs.ObjectCodec.IsCommandFailure(committed.Result.Span))
-        {
-            return;
-        }
-
         _acknowledged.Add((committed.Index, isSame, member));
         if (_applied.TryGetValue(committed.Index, out AppliedEntry applied) && !isSame(applied))
         {

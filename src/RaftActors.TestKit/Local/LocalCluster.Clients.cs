@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 using RaftActors.Internal.Clients;
+using RaftActors.Internal.Codecs;
 using RaftActors.TestKit.Local;
 
 namespace RaftActors.TestKit;
@@ -56,7 +57,7 @@ public sealed partial class LocalCluster
             reason => new OutcomeUnknown(reason),
             answer =>
             {
-                if (answer is ProposalCommitted committed)
+                if (answer is ProposalCommitted committed && (isConverted is null || !ObjectCodec.IsCommandFailure(committed.Result.Span)))
                 {
                     Acknowledge(member, committed, entry => entry.Digest == digest || isConverted?.Invoke(entry.Typed!) == true);
                 }
