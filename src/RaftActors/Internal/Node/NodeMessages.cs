@@ -8,8 +8,8 @@ internal sealed record BeginShutdown
     public static BeginShutdown Instance { get; } = new();
 }
 
-/// <summary>To a node: answer what is open, step down, end.</summary>
-internal sealed record StopNode;
+/// <summary>To a node, behind the requests that came before: answer what is open, step down, end.</summary>
+internal sealed record StopNode : IBehindClients;
 
 /// <summary>To a node itself, behind the requests that clients have made upon their answers.</summary>
 internal sealed record CommitsTellable : IBehindClients
