@@ -95,7 +95,10 @@ internal static class RaftHealth
     private static string NameOf(StreamStatus status) => status.Name ?? status.Stream.ToString();
 
     private static string Describe(StreamStatus status) =>
-        $"stream {NameOf(status)}: {status.HealthReason ?? status.FailureReason ?? status.Health.ToString()}";
+        $"stream {NameOf(status)}: {status.HealthReason ?? status.FailureReason ?? StateOf(status)}";
+
+    private static string StateOf(StreamStatus status) =>
+        status is { Health: StreamHealth.Healthy, Role: Role.Leader } ? "its leadership is changing" : status.Health.ToString();
 
     // One process may run several members of a stream.
     private static Dictionary<string, object> DataOf(IEnumerable<StreamStatus> all) =>
