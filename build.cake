@@ -171,10 +171,10 @@ var largeTypes = new Dictionary<string, int>
 {
     ["RaftActors.Dcf.Dcf"] = 1277,
     ["RaftActors.Journal.Wal.LogWriter"] = 827,
-    ["RaftActors.Protocol.RaftCore"] = 817,
+    ["RaftActors.Protocol.RaftCore"] = 812,
     ["RaftActors.Protocol.RaftState"] = 742,
     ["RaftActors.RaftStream"] = 652,
-    ["RaftActors.TestKit.LocalCluster"] = 1402,
+    ["RaftActors.TestKit.LocalCluster"] = 1395,
     ["RaftActors.TestKit.Simulation.SimulatedMember"] = 1420,
 };
 

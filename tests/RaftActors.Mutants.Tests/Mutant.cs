@@ -123,6 +123,9 @@ public enum Mutant
     /// <summary>A command that throws is skipped although an earlier leader may have acknowledged it.</summary>
     FailureOfOldEntryIsSkipped,
 
+    /// <summary>A former leader acknowledges a command after it has let the others decide without it.</summary>
+    BlockedLeaderBreaksItsPromise,
+
     /// <summary>The leader skips a command that has thrown on no other member.</summary>
     LeaderJudgesFailureAlone,
 

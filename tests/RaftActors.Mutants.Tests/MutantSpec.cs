@@ -33,6 +33,7 @@ public sealed class MutantSpec(ITestOutputHelper output) : IDisposable
     private static readonly Dictionary<Mutant, string> OfMistakes = new()
     {
         [Mutant.FailureOfOldEntryIsSkipped] = "AcknowledgedIsNotSkipped",
+        [Mutant.BlockedLeaderBreaksItsPromise] = "AcknowledgedIsNotSkipped",
         [Mutant.LeaderJudgesFailureAlone] = "OwnTroubleIsNotSkipped",
         [Mutant.FailureIgnoresVoterThatApplied] = "AppliedIsNotSkipped",
         [Mutant.ResumesBeforeDecisionIsCommitted] = "OnlyTheLogDecides",
@@ -70,6 +71,7 @@ public sealed class MutantSpec(ITestOutputHelper output) : IDisposable
             Mutant.LostJournalsCount => 121,
             Mutant.TransferIgnoresBacklog => 118,
             Mutant.GroupsIgnored => 91,
+            Mutant.BlockedLeaderBreaksItsPromise => 85,
             _ => 1,
         };
         return Enumerable.Range(1, Seeds).OrderBy(seed => seed != hint).Select(seed => (ulong)seed);

@@ -29,6 +29,14 @@ public sealed class ClusterTrace
     /// <param name="count">How many.</param>
     public string Tail(int count) => string.Join(Environment.NewLine, _lines.Skip(Math.Max(0, _lines.Count - count)));
 
+    internal static string Describe(object answer) => answer switch
+    {
+        ProposalCommitted committed => $"committed at {committed.Index} in term {committed.Term}, {committed.Result.Length}B",
+        ReadCompleted read => $"{read.Result.Length}B at {read.AppliedIndex}",
+        StreamStatus status => $"{status.Role} in term {status.Term}, commit {status.CommitIndex}, applied {status.AppliedIndex}",
+        _ => answer.ToString() ?? string.Empty,
+    };
+
     internal void Add(TimeSpan time, long step, NodeId member, string text)
     {
         string line = string.Create(CultureInfo.InvariantCulture, $"{time.TotalMilliseconds,12:0.0000}ms #{step,-7} {(member == NodeId.None ? "--" : "n" + member)} {text}");

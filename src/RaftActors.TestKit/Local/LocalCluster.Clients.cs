@@ -141,7 +141,7 @@ public sealed partial class LocalCluster
         Note(member, what);
         ClusterCall<T> call = new(member, what, () => !target.IsRunning || target.Stream is not null, Send, read, whenLost, answer =>
         {
-            Note(member, $"answer to {what}: {Describe(answer)}");
+            Note(member, $"answer to {what}: {ClusterTrace.Describe(answer)}");
             answered(answer);
         });
         if (!((IClusterCall)call).Poll())
@@ -153,14 +153,6 @@ public sealed partial class LocalCluster
 
         Task Send() => target.Stream is { } stream ? send(stream) : Task.FromException(new RaftActorsException($"member {member} does not run"));
     }
-
-    private static string Describe(object answer) => answer switch
-    {
-        ProposalCommitted committed => $"committed at {committed.Index} in term {committed.Term}, {committed.Result.Length}B",
-        ReadCompleted read => $"{read.Result.Length}B at {read.AppliedIndex}",
-        StreamStatus status => $"{status.Role} in term {status.Term}, commit {status.CommitIndex}, applied {status.AppliedIndex}",
-        _ => answer.ToString() ?? string.Empty,
-    };
 
     private bool ReachesMajority(LocalMember member)
     {

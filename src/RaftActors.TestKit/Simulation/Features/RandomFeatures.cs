@@ -79,6 +79,11 @@ internal sealed class RandomFeatures(CoreCluster cluster, SimulationSchedule sch
 
         if (cluster.Profile.Mistakes && _random.Chance(0.15))
         {
+            if (schedule.Seed % 2 == 1 && _random.Chance(0.1))
+            {
+                leader?.Block(_random.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(400)));
+            }
+
             // Mostly a plain bug. Otherwise it passes everywhere until a bad build comes, or only on some members.
             byte passesOn = _random.Pick<byte>([0, 0, 0, 0, 0, byte.MaxValue, byte.MaxValue, (byte)_random.Below(256)]);
             leader?.Propose((add with { Operation = SimulatedOperation.Throw, Argument = passesOn }).Encode());

@@ -49,6 +49,8 @@ internal sealed class SimulatedApplication : IMachine
 
     public SimulatedEvents Events { get; }
 
+    public SimulatedQuery Query { get; } = new();
+
     public ApplyStopped? Stopped { get; private set; }
 
     public bool HasFailed => Stopped is not null;
@@ -92,7 +94,7 @@ internal sealed class SimulatedApplication : IMachine
                 return;
             }
 
-            if (Led.Contains(entry.Id.Term))
+            if (Query.Withheld.MayAnswer(entry.Id) && Led.Contains(entry.Id.Term))
             {
                 _unacknowledged.ForEach(_world.Failures.OnAcknowledged);
                 _unacknowledged.Clear();
@@ -287,6 +289,7 @@ internal sealed class SimulatedApplication : IMachine
     private void LeaveOut(LogIndex index)
     {
         _world.Failures.OnSkipped(_raft, index);
+        Query.Withheld.OnSkipped(index);
         _tables.Get<ReaderTable>().Ineffective.Add(index);
         State.Rules.OnSkipped(new(index, "it threw"));
     }

@@ -38,7 +38,10 @@ internal sealed class SimulatedReplica : IKnownBuilds, INodeSurvey
         Application = new SimulatedApplication(world, raft);
         RuleEntries rules = new();
         MachineTraits traits = Application.State.Traits;
-        _member = new FeatureContext(raft, FeatureWorld.Options, traits, new OwnBuild(traits, this), rules, Conditions);
+        _member = new FeatureContext(raft, FeatureWorld.Options, traits, new OwnBuild(traits, this), rules, Conditions)
+        {
+            Running = Application.Query,
+        };
         _core = new FeatureCore(_member);
         _finalizer = new Finalizer(this, FeatureWorld.Options, (long)host.Random.Next());
         foreach (EntriesAppended appended in host.Journal.Durable.OfType<EntriesAppended>())
@@ -176,6 +179,17 @@ internal sealed class SimulatedReplica : IKnownBuilds, INodeSurvey
         return entry;
     }
 
+    /// <summary>A slow query blocks this leader, which transfers its leadership a little later.</summary>
+    public void Block(TimeSpan duration)
+    {
+        if (!Application.IsPaused && !Application.Query.IsRunning)
+        {
+            Application.Query.IsRunning = true;
+            _host.Later(duration / 4, () => _host.Take(new RaftInput.TransferLeadership(0, NodeId.None, duration)));
+            _host.Later(duration, () => Application.Query.IsRunning = false);
+        }
+    }
+
     public void Ask(FeatureRequest request, Action<FeatureAnswer> onAnswer)
     {
         _requests.Add(request, onAnswer);
@@ -201,6 +215,11 @@ internal sealed class SimulatedReplica : IKnownBuilds, INodeSurvey
             }
 
             _admitted.Add((run, skipped));
+        }
+
+        if (Application.Query.IsRunning)
+        {
+            return false;
         }
 
         _admitted.ForEach(next => Application.Apply(next.Run, next.Skipped));

@@ -20,6 +20,7 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock) : IRu
 
     private readonly StreamContext _member = member;
     private readonly Lock _gate = new();
+    private readonly WithheldAnswers _withheld = new();
     private MachineCallKind? _kind;
     private TimeSpan _since;
     private CommittedEntries? _entries;
@@ -46,8 +47,6 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock) : IRu
             }
         }
     }
-
-    public WithheldAnswers Withheld { get; } = new();
 
     public bool HasBlocked => _deadline is { } deadline && clock.Now >= deadline;
 
@@ -156,7 +155,30 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock) : IRu
         }
     }
 
-    public bool TryWithhold(LogIndex entry, Term term) => Call is { Kind: MachineCallKind.Query } && Withheld.TryAdd(entry, term);
+    public bool TryWithhold(LogIndex entry, Term term)
+    {
+        lock (_gate)
+        {
+            return _kind == MachineCallKind.Query && _withheld.TryAdd(entry, term);
+        }
+    }
+
+    public void OnSkipped(LogIndex entry)
+    {
+        lock (_gate)
+        {
+            _withheld.OnSkipped(entry);
+        }
+    }
+
+    /// <inheritdoc cref="WithheldAnswers.MayAnswer"/>
+    public bool MayAnswer(EntryId last)
+    {
+        lock (_gate)
+        {
+            return _withheld.MayAnswer(last);
+        }
+    }
 
     internal readonly struct Scope(CallbackWatch watch) : IDisposable
     {

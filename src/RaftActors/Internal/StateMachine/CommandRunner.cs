@@ -256,7 +256,7 @@ internal sealed class CommandRunner(
     private void OnSkipped(SkippedEntry skipped)
     {
         features.State.Rules.OnSkipped(skipped);
-        machine.Calls.Withheld.OnSkipped(skipped.Index);
+        machine.Calls.OnSkipped(skipped.Index);
     }
 
     private byte[] ReplyTo(SkippedEntry skipped) =>
@@ -327,7 +327,7 @@ internal sealed class CommandRunner(
 
     private void Complete(ApplyRun run, CommittedEntries? entries, SessionPass? pass)
     {
-        if (!machine.Calls.Withheld.MayAnswer(run))
+        if (!machine.Calls.MayAnswer(new EntryId(run.Batch.Term, run.To)))
         {
             run.Abandon("the entry is committed, but this member has applied a command that the others may have skipped");
         }
