@@ -22,6 +22,7 @@ public sealed class ExamplesSpec
     }
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public async Task Demo_must_lose_nothing_and_continue_on_its_data()
     {
         // A repository in small: what the demo looks for, and something to load.

@@ -20,6 +20,7 @@ public sealed class NodeReplacementSpec(ITestOutputHelper output) : IDisposable
     public void Dispose() => _nodes.Dispose();
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public async Task Killed_node_must_be_replaced_by_one_command_under_load_with_no_write_lost_or_repeated()
     {
         await StartAsync(1, 2, 3, 4, 5);

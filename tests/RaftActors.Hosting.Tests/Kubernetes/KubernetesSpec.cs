@@ -51,6 +51,7 @@ public sealed partial class KubernetesSpec(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public async Task Member_that_lost_its_volume_must_come_back_as_the_README_says()
     {
         await using Network.Site issuer = new();

@@ -29,6 +29,7 @@ public sealed class BankStopSpec(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public async Task The_demonstration_must_find_nothing_wrong_and_stop_its_three_nodes()
     {
         ProcessResult run = await TestProgram.Dotnet(BankProcesses.Program, "--seconds", "0.5").RunAsync();

@@ -15,6 +15,7 @@ public sealed class SeparateVotersSpec(ITestOutputHelper output) : IDisposable
     private readonly BankProcesses _bank = new(nodes: 3, output);
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public async Task Elections_must_be_invisible_and_the_bank_outlive_an_outage_and_all_its_nodes()
     {
         Array.ForEach(Voters, StartVoter);
