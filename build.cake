@@ -174,7 +174,7 @@ var largeTypes = new Dictionary<string, int>
     ["RaftActors.Protocol.RaftCore"] = 812,
     ["RaftActors.Protocol.RaftState"] = 742,
     ["RaftActors.RaftStream"] = 652,
-    ["RaftActors.TestKit.LocalCluster"] = 1395,
+    ["RaftActors.TestKit.LocalCluster"] = 1363,
     ["RaftActors.TestKit.Simulation.SimulatedMember"] = 1420,
 };
 

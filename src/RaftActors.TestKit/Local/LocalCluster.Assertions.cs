@@ -1,4 +1,3 @@
-using RaftActors.Features.Commands;
 using RaftActors.TestKit.Local;
 
 namespace RaftActors.TestKit;
@@ -6,12 +5,11 @@ namespace RaftActors.TestKit;
 // What must hold. That no two members apply different entries at one index, and that terms have one leader, is checked all the time.
 public sealed partial class LocalCluster
 {
-    private readonly Dictionary<LogIndex, AppliedEntry> _applied = [];
     private readonly Dictionary<Term, NodeId> _leaders = [];
-    private readonly List<(LogIndex Index, Predicate<AppliedEntry> IsSame, NodeId Member)> _acknowledged = [];
+    private readonly WriteHistory _writes;
 
     /// <summary>How many proposals were answered with <see cref="ProposalCommitted"/>.</summary>
-    public int AcknowledgedWrites => _acknowledged.Count;
+    public int AcknowledgedWrites => _writes.AcknowledgedCount;
 
     /// <summary>
     /// Advances time until all running members have applied the same entries, and compares their states by
@@ -56,17 +54,14 @@ public sealed partial class LocalCluster
     /// <exception cref="LocalClusterException">One is lost.</exception>
     public void AssertNoAcknowledgedWriteLost(TimeSpan? limit = null)
     {
-        foreach ((LogIndex index, Predicate<AppliedEntry> isSame, NodeId member) in _acknowledged)
+        if (_writes.FindLostWrite() is { } lost)
         {
-            if (!_applied.TryGetValue(index, out AppliedEntry applied) || !isSame(applied))
-            {
-                throw Error($"the write that member {member} acknowledged at index {index} is {(applied.Digest == 0 ? "applied nowhere" : "another entry there")}");
-            }
+            throw Error(lost);
         }
 
-        if (_acknowledged.Count > 0)
+        if (_writes.AcknowledgedCount > 0)
         {
-            LogIndex last = _acknowledged.Max(a => a.Index);
+            LogIndex last = _writes.LastAcknowledged;
             TimeSpan until = Now + (limit ?? DefaultLimit);
 
             // By the members' own word and not by what was seen applied: a snapshot brings entries that are applied one by one nowhere.
@@ -151,8 +146,6 @@ public sealed partial class LocalCluster
     internal void OnApplied(MemberRun run, in CommittedEntry entry)
     {
         LocalMember member = run.Member;
-        bool isStamped = _options.TypedStateMachine is not null && CommandEnvelope.IsPresent(entry.Data.Span);
-        ulong digest = Digest(isStamped ? CommandEnvelope.WithoutStamp(entry.Data.Span) : entry.Data.Span);
         Note(member.Id, $"applied {entry.Index} of term {entry.Term}");
         if (entry.Index <= member.LastApplied)
         {
@@ -160,24 +153,6 @@ public sealed partial class LocalCluster
         }
 
         member.LastApplied = entry.Index;
-        AppliedEntry applied = new(digest, entry.Term, member.Id, _options.TypedStateMachine is null ? null : entry.Data.ToArray());
-        if (!_applied.TryAdd(entry.Index, applied)
-            && _applied[entry.Index] is var other && (other.Digest != digest || other.Term != entry.Term))
-        {
-            Violate($"members {other.By} and {member.Id} applied different entries at index {entry.Index}");
-        }
+        _writes.OnApplied(member.Id, entry);
     }
-
-    private static ulong Digest(ReadOnlySpan<byte> data) => Internal.Values.ValueDigest.OfBytes(data) | 1;
-
-    private void Acknowledge(NodeId member, ProposalCommitted committed, Predicate<AppliedEntry> isSame)
-    {
-        _acknowledged.Add((committed.Index, isSame, member));
-        if (_applied.TryGetValue(committed.Index, out AppliedEntry applied) && !isSame(applied))
-        {
-            Violate($"member {member} acknowledged a write at index {committed.Index}, where member {applied.By} applied another");
-        }
-    }
-
-    private readonly record struct AppliedEntry(ulong Digest, Term Term, NodeId By, byte[]? Typed);
 }

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.Codecs;
 using RaftActors.TestKit.Local;
 
 namespace RaftActors.TestKit;
@@ -48,20 +47,13 @@ public sealed partial class LocalCluster
     public ClusterCall<ProposalAnswer> BeginPropose(NodeId member, ReadOnlyMemory<byte> data, ProposeOptions? options = null)
     {
         byte[] copy = data.ToArray();
-        ulong digest = Digest(copy);
         Func<byte[], bool>? isConverted = ConversionCheck(member, copy);
         return Begin<ProposalAnswer>(
             member,
             $"propose {data.Length}B",
             stream => stream.ProposeAsync(copy, options),
             reason => new OutcomeUnknown(reason),
-            answer =>
-            {
-                if (answer is ProposalCommitted committed && (isConverted is null || !ObjectCodec.IsCommandFailure(committed.Result.Span)))
-                {
-                    Acknowledge(member, committed, entry => entry.Digest == digest || isConverted?.Invoke(entry.Typed!) == true);
-                }
-            });
+            answer => _writes.OnAnswered(member, copy, isConverted, answer));
     }
 
     /// <summary>Queries the state machine at a member and advances time until there is an answer.</summary>

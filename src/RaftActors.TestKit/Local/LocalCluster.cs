@@ -37,6 +37,7 @@ public sealed partial class LocalCluster : IDisposable
         }
 
         _options = options;
+        _writes = new WriteHistory(options.TypedStateMachine is not null, Violate);
         Seed = options.Seed ?? FreshSeed();
         _schedule = ClusterRandom.For(Seed, 1);
         _starts = ClusterRandom.For(Seed, 2);

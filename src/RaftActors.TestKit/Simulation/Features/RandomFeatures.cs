@@ -30,6 +30,9 @@ internal sealed class RandomFeatures(CoreCluster cluster, SimulationSchedule sch
 
     private bool IsHostile => cluster.Time.Now < schedule.HostileTime;
 
+    // In half of the runs. It goes by the seed, because a draw would also change the other half, which has a regression test.
+    private bool BlocksLeaders => schedule.Seed % 2 == 1;
+
     private SimulatedReplica? Leader => Running(cluster.Leader);
 
     public void Begin()
@@ -79,7 +82,7 @@ internal sealed class RandomFeatures(CoreCluster cluster, SimulationSchedule sch
 
         if (cluster.Profile.Mistakes && _random.Chance(0.15))
         {
-            if (schedule.Seed % 2 == 1 && _random.Chance(0.1))
+            if (BlocksLeaders && _random.Chance(0.1))
             {
                 leader?.Block(_random.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(400)));
             }
