@@ -40,14 +40,14 @@ internal static class SkipCommand
 
     private static string Preview(RepairAnswer answer, LogIndex entry, string words) => $"""
         Entry {entry}: {Printable(answer.Entry ?? string.Empty)}
-        Every member has stopped at this entry. If it was applied before the last deployment, go back to that version.
+        No member has got past this entry. If it was applied before the last deployment, go back to that version.
         With --all, the command also shows the later entries and due timers that fail in the same way.
         Nothing was changed. To skip the entry for good, add: --confirm "{words}"
         """;
 
     private static string PreviewAll(RepairAnswer answer, string words) => $"""
         {string.Join(Environment.NewLine, (answer.Entry ?? string.Empty).Split('\n').Select(Printable))}
-        Every member has stopped at the first of these. If it was applied before the last deployment, go back to that version.
+        No member has got past the first of these. If it was applied before the last deployment, go back to that version.
         Nothing was skipped. To skip them for good, add: --confirm "{Printable(words)}"
         """;
 
