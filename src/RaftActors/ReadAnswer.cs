@@ -21,7 +21,11 @@ public sealed record ReadCompleted(ReadOnlyMemory<byte> Result, LogIndex Applied
 /// <param name="Reason">The reason, as text.</param>
 /// <param name="Leader">The leader, if known.</param>
 /// <param name="CanRetry">True when asking again may help.</param>
-public sealed record ReadFailed(string Reason, NodeId Leader, bool CanRetry) : ReadAnswer;
+public sealed record ReadFailed(string Reason, NodeId Leader, bool CanRetry) : ReadAnswer
+{
+    /// <summary>This member serves no reads, so the query is not at fault. It is not sent to other nodes.</summary>
+    internal bool IsMemberStopped { get; init; }
+}
 
 /// <summary>The consistency of a read.</summary>
 public enum ReadConsistency

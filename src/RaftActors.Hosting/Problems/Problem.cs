@@ -69,7 +69,7 @@ internal sealed record Problem(int Status, string Name, string Title)
             ? problem with { Outcome = NotApplied }
             : problem,
         ProposalCanceledException canceled => canceled.IsCertainlyNotProposed ? Unavailable with { Outcome = NotApplied } : Undecided,
-        QueryFailedException failed => failed.Answer.CanRetry ? Unavailable : Internal,
+        QueryFailedException failed => failed.Answer.CanRetry || failed.Answer.IsMemberStopped ? Unavailable : Internal,
         CommandRejectedException when OwnFailure.IsMarked(exception) => Rejected with { ConcernsOperator = true },
         CommandRejectedException => Rejected with { Detail = exception.Message },
         StreamNotFoundException when !exception.Data.Contains(Misconfigured) => new(404, "not-found", "The resource does not exist."),

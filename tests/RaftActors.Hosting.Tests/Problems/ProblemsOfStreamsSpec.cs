@@ -58,6 +58,20 @@ public sealed class ProblemsOfStreamsSpec
     }
 
     [Fact]
+    public async Task A_stopped_member_must_be_503_for_reads_as_for_writes()
+    {
+        await using HostCluster cluster = Cluster(1, _ => { }, "raft-actors.stream-defaults.stop-on-exception = on");
+        await cluster.StartAsync(1);
+        HttpClient http = cluster.Http(1);
+        Assert.Equal("200 5", (await Reply.OfAsync(http, "POST /deposit/5", "first")).Summary);
+        await Reply.OfAsync(http, $"POST /deposit/{long.MaxValue}", "overflow");
+        await Poll.UntilAsync(async () => (await cluster.Stream(1, "account").GetStatusAsync()).Health == StreamHealth.Failed);
+
+        Assert.Equal("503 unavailable not-applied 1", (await Reply.OfAsync(http, "POST /deposit/5", "second")).Summary);
+        Assert.Equal("503 unavailable - 1", (await Reply.OfAsync(http, "GET /balance")).Summary);
+    }
+
+    [Fact]
     public async Task A_failure_after_another_command_must_not_say_that_nothing_was_applied()
     {
         await using HostCluster cluster = Cluster(1, _ => { });
@@ -81,7 +95,7 @@ public sealed class ProblemsOfStreamsSpec
         }
     }
 
-    private static HostCluster Cluster(int nodes, Action<RaftCatalogOptions> catalog) => new(
+    private static HostCluster Cluster(int nodes, Action<RaftCatalogOptions> catalog, string settings = "") => new(
         nodes,
         host => host.Services.AddRaftCatalog<Account, Deposit>("accounts", catalog).AddRaftStream<Deposit>("account")
             .AddRaftStream<Add, long>("undeclared"),
@@ -89,6 +103,7 @@ public sealed class ProblemsOfStreamsSpec
     {
         Timeouts = nodes == 1 ? HostCluster.Steady : HostCluster.QuickElections,
         Endpoints = Map,
+        Settings = settings,
     };
 
     private static void Map(WebApplication app)

@@ -115,7 +115,9 @@ internal abstract class PendingRead(ReadOnlyMemory<byte> request, bool isBarrier
     protected ReadAnswer? Later { get; private set; }
 
     public static ReadFailed Refusal(string reason, RefusalCode code, NodeId leader) =>
-        new(reason, leader, CanRetry: code is not (RefusalCode.StreamFailed or RefusalCode.StateMachineFailed));
+        code is RefusalCode.StreamFailed or RefusalCode.StateMachineFailed
+            ? new(reason, leader, CanRetry: false) { IsMemberStopped = true }
+            : new(reason, leader, CanRetry: true);
 
     public override void Abandon(string reason, RefusalCode code) =>
         Answer(IsMemberRetrying ? new ReadFailed(reason, LastLeader, CanRetry: true) : Refusal(reason, code, LastLeader));
