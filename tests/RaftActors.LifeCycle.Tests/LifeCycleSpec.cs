@@ -10,6 +10,7 @@ public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess
         "1 3 automatic 100000 DeployTypesOnly:0 RollBack:0",
         "2 3 automatic 100000 DeployTypesOnly:1 Snapshot RollBack:0",
         "3 3 automatic 100000 DeployBrokenBuild",
+        "23 1 automatic 100000 disk DeployBrokenBuild",
         "4 4 automatic 100000 DeployLogicOnly:2 RollBack:0",
         "5 4 manual 25 Deploy:3+Churn Snapshot Backup RollBack:0 FinishDeployment Restore:0");
 

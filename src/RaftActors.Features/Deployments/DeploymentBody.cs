@@ -9,7 +9,8 @@ namespace RaftActors.Features.Deployments;
 /// little-endian, and text as UTF-8 after its length in groups of 7 bits. A list is its count 4 and its items. Readers ignore what follows.
 /// </summary>
 /// <remarks>
-/// Poll: text, list of texts. Report: node 4, holds 1, format 1, text, the decision's number 8, list of keys 8, list of members.
+/// Poll: text, list of texts. Report: node 4, holds 1, format 1, text, the decision's number 8, list of keys 8, list of members, and
+/// since 0.5.0 the doubt as text, unless it is empty.
 /// Member: stream 4, node 4, text, key 8, version 4, schema hash 8, gap 1, is current 1, two lists of nodes 4, text, has stopped 1,
 /// class as text, is learner 1.
 /// </remarks>
@@ -46,6 +47,10 @@ internal static class DeploymentBody
             to.Write(member.Class);
             to.Write(member.IsLearner);
         });
+        if (node.Doubt.Length > 0)
+        {
+            to.Write(node.Doubt);
+        }
     });
 
     public static ReplicaMessage? Decode(MessageFields fields) => (fields.Kind, fields.Numbers) switch
@@ -63,7 +68,10 @@ internal static class DeploymentBody
         from.ReadByte(),
         from.ReadString(),
         new Finalization(from.ReadInt64(), ReadList(from, from.ReadInt64)),
-        ReadList(from, () => ReadMember(from)));
+        ReadList(from, () => ReadMember(from)))
+    {
+        Doubt = from.BaseStream.Position < from.BaseStream.Length ? from.ReadString() : "",
+    };
 
     private static MemberSurvey ReadMember(BinaryReader from) =>
         new(new StreamId(from.ReadUInt32()), new NodeId(from.ReadUInt32()), from.ReadString())

@@ -36,7 +36,11 @@ internal sealed record DeploymentReport(long Origin, long Round, long Reporter, 
 /// <param name="Latest">The latest decision that it knows to be committed.</param>
 /// <param name="Members">Its members, except tenants: the member of their catalog's stream speaks for them.</param>
 internal sealed record NodeReport(
-    NodeId Id, bool Holds, byte Format, string Trouble, Finalization Latest, ImmutableArray<MemberSurvey> Members);
+    NodeId Id, bool Holds, byte Format, string Trouble, Finalization Latest, ImmutableArray<MemberSurvey> Members)
+{
+    /// <summary>Why its build may be broken, although it serves; empty for no reason. It has the effect of a hold.</summary>
+    public string Doubt { get; init; } = "";
+}
 
 /// <summary>What a node says about one of its members.</summary>
 internal sealed record MemberSurvey(StreamId Stream, NodeId Node, string Label)

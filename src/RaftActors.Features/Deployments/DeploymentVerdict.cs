@@ -52,10 +52,15 @@ internal sealed class DeploymentVerdict
     /// <summary>Waiting will not help: it takes a deployment or a repair.</summary>
     public bool NeedsOperator { get; private set; }
 
-    public bool IsHeld => Gap == BuildGap.Ahead && _nodes.Any(node => node.Holds);
+    public bool IsHeld => IsManual || (Gap == BuildGap.Ahead && Doubter is not null);
+
+    /// <summary>Only an operator ends the hold.</summary>
+    public bool IsManual => Gap == BuildGap.Ahead && _nodes.Any(node => node.Holds);
 
     /// <summary>Every member that matters has answered, and has applied the rules of the one build that they all run.</summary>
     public bool IsFinalized => Gap == BuildGap.None && _silent.Count == 0 && !_isUncertain;
+
+    private NodeReport? Doubter => Array.Find(_nodes, node => node.Doubt.Length > 0);
 
     /// <summary>The decision to finalize what the nodes run.</summary>
     public Finalization Decide() => new(
@@ -75,7 +80,12 @@ internal sealed class DeploymentVerdict
             named.Add($"and {all.Length - MaxNamed} more");
         }
 
-        if (IsHeld && !isReleased)
+        if (IsHeld && !isReleased && Doubter is { } doubter)
+        {
+            named.Add($"on node {doubter.Id}, {doubter.Doubt}: roll back, or run 'raftactors finalize' if the requests are at fault");
+        }
+
+        if (IsManual && !isReleased)
         {
             named.Add($"finalize = manual on {Nodes(_nodes.Where(node => node.Holds).Select(node => node.Id))}: run 'raftactors finalize'");
         }

@@ -191,7 +191,7 @@ internal sealed class Finalizer : EffectQueue
 
         _requests.RemoveAll(request => TryAnswer(request, verdict, decides));
         string waitsFor = verdict.IsBlocked || verdict.IsHeld ? verdict.Describe(isReleased: false) : "";
-        bool waitsForOperator = isHeld && !verdict.IsBlocked;
+        bool waitsForOperator = isHeld && verdict.IsManual && !verdict.IsBlocked;
         if (waitsForOperator && waitsFor != _waitsFor)
         {
             DeploymentLogLines.Held(this, waitsFor);

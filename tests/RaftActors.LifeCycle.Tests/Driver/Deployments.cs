@@ -64,13 +64,17 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
             await node.RestartAsync(kill: false, next: broken);
             if (node == cluster.Nodes[0])
             {
-                await Cluster.UntilAsync("the broken build does not fail", async () =>
-                    (await node.StatusAsync()).Any(s => s is { Name: IAppClient.Orders, Health: StreamHealth.Failed }) ? null : $"{node}");
+                await Cluster.UntilAsync(
+                    "the broken build does not fail", async () => (await node.StatusAsync()).Any(ShowsFailure) ? null : $"{node}");
             }
         }
 
         await EventLoop.DelayAsync(15);
         await RollBackAsync(0);
+
+        // A single node with no entries to replay skips every command, because no other member applies it.
+        bool ShowsFailure(StreamStatus status) => status.Name == IAppClient.Orders && (status.Health == StreamHealth.Failed
+            || (cluster.Nodes.Count == 1 && status.FinalizationWaitsFor?.Contains("none has succeeded", StringComparison.Ordinal) == true));
     }
 
     public async Task SnapshotAsync()

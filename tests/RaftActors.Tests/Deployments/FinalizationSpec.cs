@@ -32,6 +32,41 @@ public sealed class FinalizationSpec
     }
 
     [Theory]
+    [InlineData("a good command", 2)]
+    [InlineData("quiet", 2)]
+    [InlineData("the operator", 2)]
+    [InlineData("a rollback", 1)]
+    public void Version_whose_commands_have_only_thrown_must_be_held(string until, int version)
+    {
+        using Fleet fleet = new(3);
+        fleet.Declare(FirstTyped, [.. fleet.Running.Select(node => fleet.Member(node, MemberKind.Voter))]);
+        fleet.Found(1, 1, 2, 3);
+        fleet.Deploy(2, 1, 2);
+        Assert.False(fleet.TryApply(FirstTyped, "bad"));
+        fleet.Deploy(2, 3);
+        AssertOpen(fleet, "commands of stream s50 throw, and none has succeeded with this build", 1);
+
+        switch (until)
+        {
+            case "a good command":
+                Assert.Equal((true, false), (fleet.TryApply(FirstTyped, "good"), fleet.TryApply(FirstTyped, "bad")));
+                fleet.Pass(4);
+                break;
+            case "quiet":
+                fleet.Pass(26);
+                break;
+            case "the operator":
+                Assert.Equal(RepairOutcome.Done, fleet.FinalizeAt(3).Outcome);
+                break;
+            default:
+                fleet.Deploy(1, 1, 2, 3);
+                break;
+        }
+
+        AssertFinalized(fleet, version, 1);
+    }
+
+    [Theory]
     [InlineData(1UL)]
     [InlineData(2UL)]
     public void Node_without_a_replica_must_hold_back_tenants_and_declared_streams(ulong seed)

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Configuration;
 using RaftActors.Features.Versions;
+using RaftActors.Internal.Codecs;
 using RaftActors.Internal.NodeServices;
 using RaftActors.TestKit;
 
@@ -9,7 +10,7 @@ namespace RaftActors.Tests.Deployments;
 /// <summary>Nodes with several streams and a catalog, in virtual time. The test places the tenants. Nodes start at version 1.</summary>
 internal sealed class Fleet : IDisposable
 {
-    /// <summary>Streams from this ID up to the catalog's have a typed state machine, and take no writes.</summary>
+    /// <summary>Streams from this ID up to the catalog's have a typed state machine, which throws on "bad".</summary>
     public const uint FirstTyped = 50;
 
     public const uint Catalog = 100;
@@ -84,6 +85,13 @@ internal sealed class Fleet : IDisposable
     {
         Task<ProposalAnswer> answer = Handle(stream, Leader(stream)).ProposeAsync(new byte[1]);
         return Assert.IsType<ProposalCommitted>(Wait(answer)).Result.Span[0];
+    }
+
+    public bool TryApply(uint stream, string command)
+    {
+        uint leader = Leader(stream);
+        Task<ProposalAnswer> answer = Handle(stream, leader).ProposeAsync(Local.Encode(new NodeId(leader), command));
+        return !ObjectCodec.IsCommandFailure(Assert.IsType<ProposalCommitted>(Wait(answer)).Result.Span);
     }
 
     public uint Leader(uint stream)
@@ -185,7 +193,7 @@ internal sealed class Fleet : IDisposable
     {
         public int StateMachineVersion => version;
 
-        public string Apply(string command) => command;
+        public string Apply(string command) => command == "bad" ? throw new InvalidOperationException("a defect") : command;
     }
 
     private sealed class Echo(int version, bool fails = false) : IStateMachine

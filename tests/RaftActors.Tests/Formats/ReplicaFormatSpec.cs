@@ -117,6 +117,17 @@ public sealed class ReplicaFormatSpec
     }
 
     [Fact]
+    public void Doubt_of_a_node_must_follow_the_report_that_earlier_releases_read()
+    {
+        NodeReport node = new(new NodeId(4), false, 1, "", new Finalization(3, [7]), []);
+        string frozen = BodyOf(new DeploymentReport(7, 3, 2, node)) + "0164";
+
+        Assert.Equal(frozen, BodyOf(new DeploymentReport(7, 3, 2, node with { Doubt = "d" })));
+        Assert.True(ReplicaBody.TryDecode(Convert.FromHexString(frozen), out ReplicaMessage? read));
+        Assert.Equal("d", Assert.IsType<DeploymentReport>(read).Node.Doubt);
+    }
+
+    [Fact]
     public void Decision_about_a_failed_command_must_stay_as_frozen_and_begin_like_an_operators()
     {
         string ofOperator = Convert.ToHexString(LogRules.Skip(Seven).Encode());

@@ -13,6 +13,7 @@ internal sealed class PublishedStatus(StreamContext stream)
     private long _lastPeerActivity;
     private long _applied;
     private long _silentSince = -1;
+    private long _commandThrewAt = -1;
 
     /// <summary>Who leads, as far as this member knows; null before it has heard of anybody.</summary>
     public KnownLeader? Leader
@@ -36,6 +37,16 @@ internal sealed class PublishedStatus(StreamContext stream)
     {
         get => Volatile.Read(ref _silentSince) is >= 0 and var ticks ? new TimeSpan(ticks) : null;
         set => Volatile.Write(ref _silentSince, value?.Ticks ?? -1);
+    }
+
+    /// <summary>A typed command has been applied in this process, also in a replay, without an exception or a rejection.</summary>
+    public bool HasAppliedCommand { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+    /// <summary>When a typed command last threw; null if none has.</summary>
+    public TimeSpan? CommandThrewAt
+    {
+        get => Volatile.Read(ref _commandThrewAt) is >= 0 and var ticks ? new TimeSpan(ticks) : null;
+        set => Volatile.Write(ref _commandThrewAt, value?.Ticks ?? -1);
     }
 
     /// <summary>The status that the member gave last.</summary>

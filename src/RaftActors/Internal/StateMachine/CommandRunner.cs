@@ -114,6 +114,7 @@ internal sealed class CommandRunner(
         }
 
         context.Self.Pause();
+        context.Link.Status.CommandThrewAt = context.Clock.Now;
         features.State.Post(new CommandThrew(_failure.Run.From, _failure.Reason));
         features.Report();
     }
@@ -122,6 +123,7 @@ internal sealed class CommandRunner(
     {
         sessions.Publish();
         features.Publish();
+        context.Link.Status.HasAppliedCommand |= machine.Typed is { HasAppliedCommand: true };
         context.Node.Tell(new RaftInput.Applied(machine.Applied));
         if (publishes)
         {

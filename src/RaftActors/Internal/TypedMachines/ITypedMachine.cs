@@ -38,6 +38,9 @@ internal interface ITypedMachine
     /// <summary>Where the command has thrown whose entry is <see cref="CommittedEntries.FailedAt"/>.</summary>
     ApplyStage FailedIn { get; }
 
+    /// <summary>A command has ended without an exception or a rejection.</summary>
+    bool HasAppliedCommand { get; }
+
     /// <summary>For a state in memory.</summary>
     IRewindable Memory { get; }
 

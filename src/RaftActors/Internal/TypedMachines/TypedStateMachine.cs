@@ -48,6 +48,8 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
 
     public ApplyStage FailedIn => Context.Stage;
 
+    public bool HasAppliedCommand { get; private set; }
+
     IRewindable ITypedMachine.Memory => Memory;
 
     private MemoryHistory<TCommand, TResult> Memory => field ??= new(this, Context, _codec, Ineffective);
@@ -237,6 +239,7 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
     private void Reply(in CommittedEntry entry, byte[] reply, bool isStampOld = false)
     {
         bool isRejected = ObjectCodec.IsRejection(reply);
+        HasAppliedCommand |= !isRejected;
         if ((isRejected || isStampOld || Context.RefusedTimers is not null) && Store is null)
         {
             Memory.Note(entry.Index, Tables.Time, Context.RefusedTimers);

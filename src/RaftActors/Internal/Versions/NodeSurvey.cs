@@ -11,6 +11,9 @@ internal sealed class NodeSurvey(RaftStreams streams, NodeEnvironment environmen
     /// <summary>A tenant without a leader for this many election timeouts has lost its quorum. It follows when it has one again.</summary>
     private const int LeaderlessTimeouts = 15;
 
+    /// <summary>For this many election timeouts, an exception casts doubt on a build that has applied no command yet.</summary>
+    private const int DoubtTimeouts = 15;
+
     private const int MaxReason = 200;
 
     public IEnumerable<NodeMember> Members =>
@@ -41,7 +44,10 @@ internal sealed class NodeSurvey(RaftStreams streams, NodeEnvironment environmen
             LogRules.CurrentFormat,
             trouble,
             streams.Builds.Latest,
-            [.. declared.Select(Survey)]);
+            [.. declared.Select(Survey)])
+        {
+            Doubt = FindDoubt() ?? "",
+        };
     }
 
     private static (string Trouble, bool HasStopped) TroubleOf(StreamLink link, MemberBuild? build)
@@ -63,6 +69,19 @@ internal sealed class NodeSurvey(RaftStreams streams, NodeEnvironment environmen
             ? ("", false)
             : ($"stream {link.Definition.Label} {trouble[..Math.Min(trouble.Length, MaxReason)].TrimEnd('.')}", failure is not null);
     }
+
+    /// <summary>
+    /// A build that throws on every command stops no member if there is no old entry to replay, and no other build to disagree. A catalog's
+    /// tenants run the same code, so one that has applied a command speaks for all.
+    /// </summary>
+    private string? FindDoubt() => streams.Links
+        .GroupBy(link => link.Definition.Catalog is { } catalog ? $"catalog {catalog}" : $"stream {link.Definition.Label}")
+        .Where(links => links.Any(HasThrownRecently) && !links.Any(link => link.Status.HasAppliedCommand))
+        .Select(links => $"commands of {links.Key} throw, and none has succeeded with this build")
+        .Min(StringComparer.Ordinal);
+
+    private bool HasThrownRecently(StreamLink link) =>
+        environment.Clock.Now - link.Status.CommandThrewAt < link.Settings.ElectionTimeoutMax * DoubtTimeouts;
 
     /// <summary>Null while the member has no running node.</summary>
     private MemberBuild? BuildOf(StreamLink link) => link.Gate.Node is null ? null : streams.Builds.Find(link);
