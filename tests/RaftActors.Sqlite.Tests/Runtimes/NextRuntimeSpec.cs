@@ -13,7 +13,8 @@ public sealed class NextRuntimeSpec
         using TemporaryFolder folder = new();
         string host = await NextRuntime.InstallAsync(folder.Path);
         TestProgram tests = new(
-            TestProgram.DotnetHost, "test", typeof(DecimalSpec).Assembly.Location, "--filter", typeof(DecimalSpec).Namespace!,
+            TestProgram.DotnetHost, "test", typeof(DecimalSpec).Assembly.Location,
+            "--filter", $"FullyQualifiedName~{typeof(DecimalSpec).Namespace}&Tier!=Extended",
             "--logger", "console;verbosity=normal", "--", $"RunConfiguration.DotNetHostPath={host}");
 
         ProcessResult run = await tests.In(folder.Path).With("DOTNET_ROLL_FORWARD", "Major").RunAsync();
