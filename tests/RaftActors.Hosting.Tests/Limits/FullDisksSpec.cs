@@ -52,6 +52,27 @@ public sealed class FullDisksSpec
         await cluster.Catalog(2).CreateAsync("new");
     }
 
+    // A state on disk commits every entry, and stops answering reads if that finds no space.
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task Sessions_must_neither_open_nor_expire_on_full_disks(int caller)
+    {
+        await using VirtualHosts cluster = await StartAsync(3);
+        await Client(cluster, 1).Ask<long>(new Deposit(1));
+        await SetFreeAsync(cluster, 0, 1, 2, 3);
+        RaftStream leader = await LeaderAsync(cluster);
+        EntryId last = (await leader.GetStatusAsync()).LastEntry;
+
+        await RefusedAsync(() => Client(cluster, caller).Ask<long>(new Deposit(1)));
+        await Task.Delay(leader.Link.Settings.SessionTimeout, Poll.Time);
+        Assert.Equal(last, (await leader.GetStatusAsync()).LastEntry);
+
+        await SetFreeAsync(cluster, Plenty, 1, 2, 3);
+        await Poll.UntilAsync(() => leader.GetStatusAsync(), status => status.LastEntry != last);
+        Assert.Equal(2, await Client(cluster, caller).Ask<long>(new Deposit(1)));
+    }
+
     [Fact]
     public async Task One_full_disk_must_cost_only_its_own_node()
     {

@@ -193,7 +193,7 @@ internal sealed class Proposals(
             {
                 AwaitLeader(next);
             }
-            else if (diskFull is not null && next.Kind == EntryKind.Normal)
+            else if (diskFull is not null && next.Kind is EntryKind.Normal or EntryKind.Session && !IsAllowedReadOnly(next))
             {
                 next.Answer(diskFull);
             }

@@ -46,7 +46,11 @@ internal sealed class SessionTime(INode node)
         bool leads = node.Core.Role == Role.Leader && !isStopping;
         if (leads && _nextEntry is { } next && _clock.Read(node.Now) is var time && time >= next)
         {
-            node.Step(new RaftInput.Propose(0, [new ProposedEntry(EntryKind.Session, SessionControl.Clock(time).Encode())]));
+            // A state on disk commits this entry too, and would stop answering reads if that found no space.
+            if (!node.Core.LacksDiskSpace)
+            {
+                node.Step(new RaftInput.Propose(0, [new ProposedEntry(EntryKind.Session, SessionControl.Clock(time).Encode())]));
+            }
 
             // When it is applied, the state machine's report says what is next.
             node.Timers.StartSingleTimer(ClockKey, ClockDue.Instance, node.Link.Settings.ElectionTimeoutMax);
