@@ -112,9 +112,14 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
         }
         catch (OperationCanceledException) when (!_ended.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {
-            string? health = Link.Started.IsCompleted
-                ? (await (await Link.Started.ConfigureAwait(false)).ProbeAsync(cancellationToken).ConfigureAwait(false)).HealthReason
-                : "the host has not started it yet";
+            StreamStatus? status = Link.Started.IsCompleted
+                ? await (await Link.Started.ConfigureAwait(false)).ProbeAsync(cancellationToken).ConfigureAwait(false)
+                : null;
+
+            // A catalog that commits is not the cause, although this very call has degraded it.
+            string? health = status is null ? "the host has not started it yet"
+                : status.Health == StreamHealth.Degraded && status.CommitIndex == status.LastEntry.Index ? null
+                : status.HealthReason;
             throw Problem.Own(new TimeoutException(
                 $"Catalog '{Link.Name}' could not {what} within {timeout.TotalSeconds:0.#} s: "
                 + $"{health ?? WhyNotReady ?? "the nodes of the stream have not finished, or too few of them are running"}. "
