@@ -31,8 +31,9 @@ public class Course(Obstacles obstacles) : IStateMachine<Walk>, IApply<Walk, boo
 
     public sealed class OnDisk(Obstacles obstacles) : Course(obstacles), IStateOnDisk
     {
-        public IStateStore OpenStore(string directory) =>
-            new ObstructedStore(new SteppedStore(((IStateOnDisk)new NoTables()).OpenStore(directory), sync => sync()), Obstacles);
+        public IStateStore OpenStore(string directory) => Obstacles.IsAt("folder")
+            ? throw new UnauthorizedAccessException("Access to the path is denied.", new IOException("Permission denied", 13))
+            : new ObstructedStore(new SteppedStore(((IStateOnDisk)new NoTables()).OpenStore(directory), sync => sync()), Obstacles);
     }
 
     public sealed class Reader(Obstacles obstacles) : IRaftReader<Walk>

@@ -12,6 +12,8 @@ public sealed class Obstacles
 
     public void Break(string place) => _places[place] = null;
 
+    public bool IsAt(string place) => _places.ContainsKey(place);
+
     public void Clear()
     {
         TaskCompletionSource?[] waiting = [.. _places.Values];

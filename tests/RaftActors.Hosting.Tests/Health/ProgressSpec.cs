@@ -183,6 +183,18 @@ public sealed class ProgressSpec
     }
 
     [Fact]
+    public async Task Tenant_that_cannot_open_its_state_must_only_degrade_its_node_and_start_later()
+    {
+        await using ProgressCluster cluster = await StartAsync<Course.InMemory>(1, s => s.AddRaftCatalog<Course.OnDisk, Walk>("tenants"));
+        cluster.Obstacles.Break("folder");
+        TimeoutException late = await Assert.ThrowsAsync<TimeoutException>(() => Catalog(cluster, 1).CreateAsync("a"));
+        Assert.Contains("the nodes of the stream have not finished", late.Message, StringComparison.Ordinal);
+        await cluster.ExpectAsync(1, Degraded, "Access to the path is denied");
+        await cluster.RecoverAsync(25);
+        Assert.True(await (await Catalog(cluster, 1).GetAsync("a")).ProposeAsync(new Walk()));
+    }
+
+    [Fact]
     public async Task Query_that_hangs_a_tenant_must_leave_the_node_live()
     {
         await using ProgressCluster cluster = await StartAsync<Course.InMemory>(1, AddCatalog);

@@ -108,7 +108,7 @@ internal sealed class BareNode : INode
     {
     }
 
-    public void Fail(string reason, Exception? cause) => throw new InvalidOperationException(reason, cause);
+    public void Fail(string reason, Exception? cause, bool isOfState = false) => throw new InvalidOperationException(reason, cause);
 
     public void Restart(string reason) => throw new InvalidOperationException(reason);
 }

@@ -29,8 +29,8 @@ internal interface INode
     /// <summary>Tells everybody in the actor system who subscribes to events of this type.</summary>
     void Publish(object streamEvent);
 
-    /// <summary>Ends the node for good: going on could break a promise.</summary>
-    void Fail(string reason, Exception? cause);
+    /// <summary>Ends the node for good: going on could break a promise. <c>NodeFailed</c> explains the arguments.</summary>
+    void Fail(string reason, Exception? cause, bool isOfState = false);
 
     /// <summary>Ends the node, so that it starts again at once with a new state machine.</summary>
     void Restart(string reason);

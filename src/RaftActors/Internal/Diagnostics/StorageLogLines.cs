@@ -7,7 +7,7 @@ internal static class StorageLogLines
 {
     public static void WaitsForResources(ILoggingAdapter log, StreamId stream, NodeId node, string reason) =>
         log.Event(540).Error(
-            "Stream {Stream} node {Node} has run out of a resource. It is offline, and retries automatically: {Reason}",
+            "Stream {Stream} node {Node} has run out of a resource, or cannot use it. It is offline, and retries automatically: {Reason}",
             stream, node, reason);
 
     public static void ReplaysWholeLog(ILoggingAdapter log, StreamId stream, NodeId node, string reason) =>

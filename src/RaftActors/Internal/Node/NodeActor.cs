@@ -163,10 +163,10 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
     public void Publish(object streamEvent) => Context.System.EventStream.Publish(streamEvent);
 
     /// <summary>Nothing more is acknowledged, sent or written from here on.</summary>
-    public void Fail(string reason, Exception? cause)
+    public void Fail(string reason, Exception? cause, bool isOfState = false)
     {
         Link.Gate.OnFailure(cause);
-        Context.Parent.Tell(new NodeFailed(reason, cause));
+        Context.Parent.Tell(new NodeFailed(reason, cause, isOfState));
         End($"the stream has failed here: {reason}", RefusalCode.StreamFailed, cause ?? new RaftActorsException(reason));
     }
 

@@ -4,7 +4,10 @@ namespace RaftActors.Internal.Node;
 internal sealed record NodeStarted;
 
 /// <summary>From the node: it stops for good, because going on could break a promise.</summary>
-internal sealed record NodeFailed(string Reason, Exception? Cause);
+/// <param name="Reason">For people.</param>
+/// <param name="Cause">Decides the remedy.</param>
+/// <param name="IsOfState">The state machine or its store could not start, and the journal is not to blame.</param>
+internal sealed record NodeFailed(string Reason, Exception? Cause, bool IsOfState = false);
 
 /// <summary>From the node: it ends on purpose, to start again at once with a new state machine.</summary>
 internal sealed record NodeRestarts;

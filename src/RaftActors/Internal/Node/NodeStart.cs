@@ -133,7 +133,7 @@ internal sealed class NodeStart(
                 Paused = paused;
                 return MakeCoreWhenReady();
             case ApplyFailed failed:
-                node.Fail(failed.Reason, failed.Cause);
+                node.Fail(failed.Reason, failed.Cause, isOfState: true);
                 return null;
             default:
                 return null;

@@ -23,10 +23,12 @@ internal static class Remedies
     /// <param name="cause">Why.</param>
     /// <param name="mayRetry">The stream has started before, or belongs to a catalog. If not, its caller gets the failure.</param>
     /// <param name="wasStarting">The node failed while it recovered, which a restart would only repeat.</param>
-    public static Remedy ForNode(Exception? cause, bool mayRetry, bool wasStarting) =>
+    /// <param name="isOfState">Its state could not be opened. A retry does all that a restart would, and harms no other stream.</param>
+    public static Remedy ForNode(Exception? cause, bool mayRetry, bool wasStarting, bool isOfState) =>
         mayRetry && StorageTrouble.IsShortage(cause) ? Remedy.Retry
         : cause is OutOfFilesException ? Remedy.Operator
         : cause is MemberFencedException or CommittedEntryDisputedException || StorageTrouble.IsDamage(cause) ? Remedy.Operator
+        : mayRetry && isOfState && StorageTrouble.IsFailedAccess(cause) ? Remedy.Retry
         : !wasStarting || StorageTrouble.IsShortage(cause) || StorageTrouble.IsFailedAccess(cause) ? Remedy.Restart
         : Remedy.Operator;
 

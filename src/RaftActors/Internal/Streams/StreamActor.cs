@@ -130,7 +130,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
                 Context.System.EventStream.Publish(new StreamStarted(_link.Id, _link.Self));
                 break;
             case NodeFailed failed:
-                OnNodeFailed(failed.Reason, failed.Cause);
+                OnNodeFailed(failed.Reason, failed.Cause, failed.IsOfState);
                 break;
             case StateMachineFailed failed:
                 OnStateMachineFailed(failed);
@@ -233,8 +233,8 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
         }
     }
 
-    private void OnNodeFailed(string reason, Exception? cause) =>
-        Fail(reason, cause, Remedies.ForNode(cause, _hasRun || _link.Definition.Catalog is not null, _isNodeStarting));
+    private void OnNodeFailed(string reason, Exception? cause, bool isOfState = false) =>
+        Fail(reason, cause, Remedies.ForNode(cause, _hasRun || _link.Definition.Catalog is not null, _isNodeStarting, isOfState));
 
     private void OnStateMachineFailed(StateMachineFailed failed)
     {
