@@ -72,8 +72,13 @@ Task("Precompile").IsDependentOn("Build").WithCriteria(all || extended).Does(() 
     Parallel.ForEach(libraries, new ParallelOptions { MaxDegreeOfParallelism = 2 }, copies =>
     {
         var (library, compiled) = (copies.First(), System.IO.Path.Combine(folder, copies.Key + ".dll"));
-        var (exit, output) = Capture(compiler, library, "-O", "-o", compiled,
-            "-r", $"{runtime}/*.dll", "-r", $"{aspNetCore}/*.dll", "-r", $"{System.IO.Path.GetDirectoryName(library)}/*.dll");
+
+        // As Runtime.props publishes them: with the tasks and collections over our structs. For other libraries it does not pay.
+        string[] generics = System.IO.Path.GetFileName(library) is var name && (name.StartsWith("RaftActors") || name == "Akka.dll")
+            ? ["--opt-cross-module:*", "--non-local-generics-module:*"]
+            : [];
+        var (exit, output) = Capture(compiler, [library, "-O", "-o", compiled, .. generics,
+            "-r", $"{runtime}/*.dll", "-r", $"{aspNetCore}/*.dll", "-r", $"{System.IO.Path.GetDirectoryName(library)}/*.dll"]);
         if (exit != 0) throw new Exception($"Precompiling {library} failed with exit code {exit}.\n{output}");
     });
 
