@@ -17,6 +17,9 @@ public abstract partial record RaftInput
 
         /// <summary>How many bytes of log may be kept for a reader.</summary>
         public long MaxReaderLag { get; init; }
+
+        /// <summary>Disk space is short, so the reserve is not much larger than the snapshot that a peer would get instead.</summary>
+        public bool IsDiskLow { get; init; }
     }
 
     /// <summary>

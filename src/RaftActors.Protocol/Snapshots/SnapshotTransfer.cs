@@ -9,6 +9,9 @@ internal sealed class SnapshotTransfer
     // Every start reads the reserve, so it must not grow with the state for ever. A leader keeps more for a member that needs it.
     private const long MaxRaisedReserve = 64 << 20;
 
+    // Enough for the peers and subscribers that keep up.
+    private const long MinLoweredReserve = 1 << 20;
+
     private readonly RaftState _state;
     private readonly RoleTransitions _roles;
     private readonly LeaderReplication _leader;
@@ -41,6 +44,11 @@ internal sealed class SnapshotTransfer
             $"{snapshot} was taken, but this member has applied {_state.AppliedIndex}, and has {_state.Log.DurableIndex} on its disk.");
         LogIndex byCount = _state.Log.Gaps.Back(snapshot.Last.Index, _state.Options.ReservedEntries);
         long reserve = Math.Max(Math.Min(bytes, MaxRaisedReserve), _state.Options.ReservedBytes);
+        if (taken.IsDiskLow)
+        {
+            reserve = Math.Min(reserve, Math.Max(bytes, MinLoweredReserve));
+        }
+
         LogIndex byBytes = _state.Log.FirstWithin(snapshot.Last.Index, reserve);
         LogIndex target = NeededAsFallback(CheaperThanSnapshot(NeededByPeers(LogIndex.Max(byCount, byBytes), bytes), bytes));
         foreach (LogIndex reader in taken.Readers ?? [])

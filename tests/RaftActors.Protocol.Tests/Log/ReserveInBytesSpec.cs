@@ -50,6 +50,19 @@ public sealed class ReserveInBytesSpec
         Assert.InRange(leader.Core.LogBase.Index.Value, 100 - 66, 100 - 62);
     }
 
+    [Theory]
+    [InlineData(0, 90)]
+    [InlineData(30 * ValueBytes, 70)]
+    [InlineData(500 * ValueBytes, 0)]
+    public void A_low_disk_keeps_no_more_than_the_snapshot_has_or_a_megabyte(long snapshotBytes, long logBase)
+    {
+        CoreDriver leader = WithHundredEntries(Options(Voters(1)) with { ReservedBytes = 80 * ValueBytes });
+
+        Snapshot(leader, snapshotBytes, isDiskLow: true);
+
+        Assert.InRange(leader.Core.LogBase.Index.Value, logBase, logBase + 2);
+    }
+
     private static CoreDriver WithHundredEntries(RaftOptions options, int valueBytes = ValueBytes)
     {
         CoreDriver leader = Leading(options);
@@ -62,9 +75,9 @@ public sealed class ReserveInBytesSpec
         return leader;
     }
 
-    private static void Snapshot(CoreDriver leader, long bytes)
+    private static void Snapshot(CoreDriver leader, long bytes, bool isDiskLow = false)
     {
-        leader.Step(new RaftInput.SnapshotTaken(leader.Core.DescribeSnapshot(new LogIndex(100))!) { Bytes = bytes });
+        leader.Step(new RaftInput.SnapshotTaken(leader.Core.DescribeSnapshot(new LogIndex(100))!) { Bytes = bytes, IsDiskLow = isDiskLow });
         leader.Confirm();
     }
 }

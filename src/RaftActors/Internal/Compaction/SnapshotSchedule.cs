@@ -395,7 +395,8 @@ internal sealed class SnapshotSchedule(
         _previous = Newest;
         _underWay = onDisk.Info.Last.Index;
         _thresholds.StateBytes = onDisk.Bytes;
-        holder.Compact(new RaftInput.SnapshotTaken(onDisk.Info) { Bytes = _export?.Bytes ?? onDisk.Bytes });
+        holder.Compact(
+            new RaftInput.SnapshotTaken(onDisk.Info) { Bytes = _export?.Bytes ?? onDisk.Bytes, IsDiskLow = node.Link.Resources.IsLow });
         if (node.Core.Snapshot?.Last != onDisk.Info.Last)
         {
             End(new SnapshotFailed("the leader's snapshot came first"));
