@@ -295,8 +295,10 @@ internal sealed class LeaderReplication
     {
         if (_state.Leadership is { } leadership && leadership.Find(id) is { } peer)
         {
+            // A probe stays where it is. A new leader knows no match yet, and would take the peer for one that needs a snapshot.
+            LogIndex next = peer.State == PeerState.Probing ? peer.Next : peer.Match.Next;
             Sender.StopInstalling(peer);
-            peer.BecomeProbing(peer.Match.Next, leadership.NextToken);
+            peer.BecomeProbing(next, leadership.NextToken);
             peer.HoldProbes();
             peer.Flow.IsWaitedFor = false;
             TryCommit();

@@ -165,6 +165,17 @@ public sealed class PipeliningSpec
     }
 
     [Fact]
+    public void A_peer_that_a_new_leader_has_never_reached_is_still_probed_at_the_end_of_the_log()
+    {
+        CoreDriver leader = Leading(Small, History(1, 1, 1, 1, 1, 1));
+        leader.Step(new RaftInput.PeerUnreachable(Node(2)));
+
+        leader.Elapse(RaftTimer.Heartbeat);
+
+        Assert.Equal(6, leader.SentOne<AppendEntries>(2).Previous.Index.Value);
+    }
+
+    [Fact]
     public void A_late_answer_to_what_was_given_up_does_not_end_the_probing()
     {
         CoreDriver leader = LeadingInSync(Small);
