@@ -53,6 +53,7 @@ public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess
     [InlineData("Deploy:1+BadCommands RollBack:1+BadCommands Replace:60+BadCommands Backup+BadCommands Restore+BadCommands")]
     [InlineData("SlowQuery:0 SlowQuery:1 SlowQuery:2 SlowQuery:3 EndlessQuery:0 EndlessQuery:1 EndlessQuery:2 EndlessQuery:3")]
     [InlineData("HungApply:0 HungApply:3 HungApply:61 HungApply:62 HungTenants Replace Restore")]
+    [InlineData("Skip:1+Crash Skip:1+Crash Skip:1+Crash Skip:0+Crash")]
     [InlineData("FullDisk:0 FullDisk:1 FullDisk:3 FullDisk:60 FullDisk:63 ReaderStops")]
     public Task Every_variant_of_a_mistake_is_contained_in_memory_and_on_disk(string steps) =>
         lives.RunAsync($"21 4 automatic 100000 {steps}", $"22 4 automatic 25 disk {steps}");

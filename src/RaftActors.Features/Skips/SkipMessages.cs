@@ -42,7 +42,11 @@ internal sealed record SkipReport(long Poll, bool HasStopped, string Text, LogIn
 {
     public bool Hangs => HangsAt > LogIndex.Zero;
 
-    public override MessageFields Encode() => new(4, Hangs ? [Poll, HasStopped ? 1 : 0, HangsAt.Value] : [Poll, HasStopped ? 1 : 0], Text);
+    /// <summary>Its log ends before the entry.</summary>
+    public bool LacksEntry { get; init; }
+
+    public override MessageFields Encode() =>
+        new(4, LacksEntry ? [Poll, 0, 0, 1] : Hangs ? [Poll, HasStopped ? 1 : 0, HangsAt.Value] : [Poll, HasStopped ? 1 : 0], Text);
 }
 
 internal static class SkipMessages
@@ -52,6 +56,7 @@ internal static class SkipMessages
         (3, [var poll, var entry, (1 or 2) and var step, ..]) => new SkipPoll(poll, new LogIndex(entry), (SkipStep)step),
         (3, [var poll, var entry, ..]) => new SkipPoll(poll, new LogIndex(entry)),
         (4, [var poll, (0 or 1) and var hasStopped, > 0 and var at, ..]) => new SkipReport(poll, hasStopped == 1, fields.Text, new(at)),
+        (4, [var poll, 0, 0, 1, ..]) => new SkipReport(poll, HasStopped: false, fields.Text) { LacksEntry = true },
         (4, [var poll, (0 or 1) and var hasStopped, ..]) => new SkipReport(poll, hasStopped == 1, fields.Text),
         _ => null,
     };

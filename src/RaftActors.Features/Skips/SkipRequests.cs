@@ -102,7 +102,7 @@ internal sealed class SkipRequests : Feature
         string objection = poll.Entry <= _member.Raft.AppliedIndex || poll.Entry < suspects?.From ? "has applied it"
             : _member.Failure is { } failure ? $"has stopped for another reason ({failure})"
             : "has not reached it";
-        return new SkipReport(poll.Poll, HasStopped: false, objection);
+        return new SkipReport(poll.Poll, HasStopped: false, objection) { LacksEntry = poll.Entry > _member.Raft.LastEntry.Index };
     }
 
     /// <summary>Until this leader has committed an entry, the decision of an earlier one may still come to light.</summary>
@@ -131,15 +131,16 @@ internal sealed class SkipRequests : Feature
         }
 
 #endif
+        var reports = _poll.Reports.Where(r => !(r.Value.LacksEntry && AwaitsCopy(r.Key))).ToArray();
         string[] objections =
         [
-            .. _poll.Reports.Where(r => !r.Value.HasStopped && !r.Value.Hangs).Select(r => $"member {r.Key} {r.Value.Text}"),
+            .. reports.Where(r => !r.Value.HasStopped && !r.Value.Hangs).Select(r => $"member {r.Key} {r.Value.Text}"),
             .. silent.Select(id => _member.Peers.IsOld(id)
                 ? $"member {id} runs a release of RaftActors that cannot skip entries"
                 : $"member {id} does not answer and may have applied it"),
         ];
-        int running = _poll.Reports.Values.Count(r => !r.HasStopped);
-        string state = running == 0 ? "has stopped at" : running == _poll.Reports.Count ? "is still applying" : "has stopped or hangs at";
+        int running = reports.Count(r => !r.Value.HasStopped);
+        string state = running == 0 ? "has stopped at" : running == reports.Length ? "is still applying" : "has stopped or hangs at";
         if (objections.Length > 0)
         {
             End(RequestOutcome.Refused, $"entry {request.Entry} cannot be skipped: {string.Join("; ", objections)}");
@@ -174,6 +175,10 @@ internal sealed class SkipRequests : Feature
             _member.Append(request, (LogRules.None with { Skipped = _selection?.Entries ?? [request.Entry] }).ToEntry());
         }
     }
+
+    /// <summary>A stopped leader cannot copy its state on disk, so that member would never reach the entry.</summary>
+    private bool AwaitsCopy(NodeId id) =>
+        _member.Machine.IsOnDisk && _member.Raft.Peers.Any(peer => peer.Id == id && peer.State == PeerState.InstallingSnapshot);
 
     private void OnDecided(EntryId? decision)
     {

@@ -173,16 +173,22 @@ internal sealed partial class Repairs(
         (ServiceNode Node, StreamStatus Status)[] failed = [];
         await Cluster.UntilAsync("the members do not stop", async () =>
         {
-            failed = await cluster.MembersAsync(stream);
-            return failed.Length == failed[0].Status.Membership.Members.Length && failed.All(m => m.Status.Health == StreamHealth.Failed)
+            (ServiceNode Node, StreamStatus Status)[] all = await cluster.MembersAsync(stream);
+            failed = [.. all.Where(m => m.Status.Health == StreamHealth.Failed)];
+            bool hasStopped = all.All(m => m.Status.Health == StreamHealth.Failed || AwaitsCopy(m.Status.Node));
+            return hasStopped && all.Length == all[0].Status.Membership.Members.Length
                 ? null
-                : string.Join(", ", failed.Select(m => m.Status.Health));
+                : string.Join(", ", all.Select(m => m.Status.Health));
         });
         string index = FirstNumber().Match(failed[0].Status.FailureReason!).Value;
         await tool.DoAsync(
             $"skip --node {failed[0].Node.Address} --stream {stream} --index {index}{options}",
             confirms: true,
             isDone: async _ => (await cluster.MembersAsync(stream)).Any(m => m.Status.IsReady));
+
+        // A stopped leader cannot copy its state on disk.
+        bool AwaitsCopy(NodeId member) => cluster.Plan.IsOnDisk
+            && failed.SelectMany(m => m.Status.Peers).Any(p => p.Node == member && p.State == nameof(PeerState.InstallingSnapshot));
     }
 
     private sealed record Backup(string File, ServiceModel Model, Build Build, int History, LogIndex LastOrder);

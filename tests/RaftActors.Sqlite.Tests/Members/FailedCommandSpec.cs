@@ -74,6 +74,46 @@ public sealed class FailedCommandSpec
         Assert.Equal(0, cluster.Query(cluster.WaitForLeader(), new Total()));
     }
 
+    [Theory]
+    [InlineData(1, StreamHealth.Failed)]
+    [InlineData(30, StreamHealth.CatchingUp)]
+    public void Operator_must_be_able_to_skip_it_when_a_member_returns_that_has_missed_entries(int missed, StreamHealth returned)
+    {
+        using LocalCluster cluster = Start("stop-on-exception = on, snapshot-every-entries = 9, snapshot-reserved-entries = 5");
+        NodeId leader = cluster.WaitForLeader(), away = cluster.Members.First(member => member != leader);
+        SellOnes(20);
+        cluster.Crash(away);
+        SellOnes(missed);
+        LogIndex entry = cluster.Status(leader).LastEntry.Index.Next;
+        cluster.BeginPropose(leader, new Sell(1000, Unknown));
+        Assert.Equal(RepairOutcome.Refused, Skip().Outcome);
+
+        cluster.Restart(away);
+        cluster.Advance(TimeSpan.FromSeconds(5));
+
+        Assert.Equal(returned, cluster.Status(away).Health);
+        Assert.Equal(RepairOutcome.Done, Skip().Outcome);
+        AssertTotal(cluster, 20 + missed);
+
+        void SellOnes(int count)
+        {
+            for (int i = 0; i < count; i++)
+            {
+                cluster.Propose(leader, new Sell(1));
+            }
+
+            cluster.Advance(TimeSpan.FromSeconds(3));
+        }
+
+        RepairAnswer Skip()
+        {
+            cluster.Advance(TimeSpan.FromSeconds(5));
+            NodeId asked = cluster.Running.First(member => cluster.Status(member).Role == Role.Leader);
+            return cluster.Wait(cluster.Begin(
+                asked, "skip", stream => stream.SkipEntryAsync(entry, confirm: true), why => new RepairAnswer(RepairOutcome.Unknown, why)));
+        }
+    }
+
     private static void AssertTotal(LocalCluster cluster, long expected)
     {
         cluster.Advance(TimeSpan.FromSeconds(6));

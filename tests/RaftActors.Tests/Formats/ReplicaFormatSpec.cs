@@ -37,6 +37,7 @@ public sealed class ReplicaFormatSpec
         (new SkipPoll(3, Seven, SkipStep.Abandon), "0303" + N3 + N7 + N1),
         (new SkipPoll(3, Seven, SkipStep.Withdraw), "0303" + N3 + N7 + N2),
         (new SkipReport(3, true, "a", Seven), "0403" + N3 + N1 + N7 + "61"),
+        (new SkipReport(3, false, "a") { LacksEntry = true }, "0404" + N3 + new string('0', 32) + N1 + "61"),
         (new SkipReport(3, true, "a"), "0402" + N3 + N1 + "61"),
         (new OutcomePoll(Seven), "0302" + Minus7 + N7),
         (new OutcomeReport(Seven, EntryOutcome.Withheld, [2]), "0404" + Minus7 + "0000000000000000" + "0400000000000000" + N2),
