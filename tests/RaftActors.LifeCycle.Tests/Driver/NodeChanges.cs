@@ -117,7 +117,10 @@ internal sealed class NodeChanges(Cluster cluster, Tool tool, Deployments deploy
             tool.MayFail || first.ExitCode == 0 || (namesOther && first.Duration.TotalSeconds < 100),
             "a drain neither finishes nor names the other dead node",
             () => first.Output);
-        await tool.DoAsync($"nodes recover --node {Any} --id {dead[0].Id} --id {dead[1].Id}", confirms: true);
+
+        // The drain succeeds if the two share no tenant, and the cluster may then have forgotten that node.
+        string undrained = first.ExitCode == 0 ? $"--id {dead[1].Id}" : $"--id {dead[0].Id} --id {dead[1].Id}";
+        await tool.DoAsync($"nodes recover --node {Any} {undrained}", confirms: true);
         foreach (ServiceNode node in dead)
         {
             await tool.DoAsync($"nodes drain --node {Any} --id {node.Id}");
