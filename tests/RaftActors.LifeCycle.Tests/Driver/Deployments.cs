@@ -62,6 +62,12 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
         foreach (ServiceNode node in cluster.Nodes)
         {
             await node.RestartAsync(kill: false, next: broken);
+            if (cluster.Nodes.Count == 1)
+            {
+                // A build that has had no command to fail on is finalized within a moment.
+                await new BadCommands(cluster, clients).TryAsync(IAppClient.Orders, isTimer: false);
+            }
+
             if (node == cluster.Nodes[0])
             {
                 await Cluster.UntilAsync(
