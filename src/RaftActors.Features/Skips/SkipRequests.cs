@@ -131,7 +131,8 @@ internal sealed class SkipRequests : Feature
         }
 
 #endif
-        var reports = _poll.Reports.Where(r => !(r.Value.LacksEntry && AwaitsCopy(r.Key))).ToArray();
+        bool isReached = _poll.Reports.Values.Any(r => r.HasStopped || r.Hangs);
+        var reports = _poll.Reports.Where(r => !(isReached && r.Value.LacksEntry && AwaitsCopy(r.Key))).ToArray();
         string[] objections =
         [
             .. reports.Where(r => !r.Value.HasStopped && !r.Value.Hangs).Select(r => $"member {r.Key} {r.Value.Text}"),
