@@ -73,7 +73,7 @@ Task("Precompile").IsDependentOn("Build").WithCriteria(all || extended).Does(() 
     {
         var (library, compiled) = (copies.First(), System.IO.Path.Combine(folder, copies.Key + ".dll"));
 
-        // As Runtime.props publishes them: with the tasks and collections over our structs. For other libraries it does not pay.
+        // As Runtime.props publishes them: with the tasks and collections over our structs.
         string[] generics = System.IO.Path.GetFileName(library) is var name && (name.StartsWith("RaftActors") || name == "Akka.dll")
             ? ["--opt-cross-module:*", "--non-local-generics-module:*"]
             : [];

@@ -23,7 +23,7 @@ public sealed record ReadCompleted(ReadOnlyMemory<byte> Result, LogIndex Applied
 /// <param name="CanRetry">True when asking again may help.</param>
 public sealed record ReadFailed(string Reason, NodeId Leader, bool CanRetry) : ReadAnswer
 {
-    /// <summary>This member serves no reads, so the query is not at fault. It is not sent to other nodes.</summary>
+    /// <summary>This member serves no reads, so the query is not at fault. The flag is not serialized.</summary>
     internal bool IsMemberStopped { get; init; }
 }
 
