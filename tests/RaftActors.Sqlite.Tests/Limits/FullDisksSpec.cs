@@ -76,6 +76,14 @@ public sealed class FullDisksSpec(ITestOutputHelper output) : IDisposable
         await _nodes.SendAsync(1, HttpMethod.Post, "/main", IsDiskFull);
         await _nodes.SendAsync(2, HttpMethod.Put, "/shops/new", IsDiskFull);
         long sold = await _nodes.TotalAsync(1, "/main");
+
+        // The entry of a new leader may reach a member before its node has freed the reserve. That member restarts, on the full disk.
+        foreach (int node in All)
+        {
+            Assert.Equal(sold, await _nodes.TotalAsync(node, "/main"));
+            await _nodes.GetAsync(node, "/health/ready");
+        }
+
         await ServesReadsAsync("/main", sold);
 
         await _nodes.KillAsync(All);
