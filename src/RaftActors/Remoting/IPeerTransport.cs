@@ -75,4 +75,9 @@ public enum PeerConnectionChange
 
     /// <summary>It broke; frames in flight are lost.</summary>
     Lost = 2,
+
+    /// <summary>
+    /// It broke, and the peer's process seems to have ended. Its followers then do not wait for an election timeout. A wrong report is safe.
+    /// </summary>
+    Down = 3,
 }

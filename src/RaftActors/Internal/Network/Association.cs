@@ -328,6 +328,10 @@ internal sealed class Association : AssociationHandle, IHandleEventListener
                     ? "it closed the connection after the TLS handshake, so it probably refuses this side's certificate; its log says why"
                     : "it closed the connection without a handshake, so it probably requires TLS, which this side is not configured for");
             }
+            else if (lost is not null)
+            {
+                _adapter.OnClosedBy(peer);
+            }
         }
 
         _akka?.Notify(EndsAsShutdown ? new Disassociated(DisassociateInfo.Shutdown) : lost ?? new Disassociated(DisassociateInfo.Unknown));

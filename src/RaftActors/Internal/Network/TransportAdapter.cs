@@ -23,6 +23,7 @@ internal sealed class TransportAdapter(Transport inner, ExtendedActorSystem syst
     private static readonly ConditionalWeakTable<ActorSystem, TransportAdapter> BySystem = new();
 
     private ICancelable? _ticks;
+    private volatile bool _isShutDown;
 
     public override string SchemeIdentifier => inner.SchemeIdentifier;
 
@@ -104,8 +105,18 @@ internal sealed class TransportAdapter(Transport inner, ExtendedActorSystem syst
         }
     }
 
+    /// <summary>The peer or the network has closed an established connection. A member may have crashed.</summary>
+    public void OnClosedBy(Endpoint peer)
+    {
+        if (!_isShutDown && Associations.RouteTo(peer) is not null && Receiver is { Actor: var supervisor })
+        {
+            CrashProbe.Start(inner, system.Scheduler, peer, () => supervisor.Tell(new NodeDown(peer), ActorRefs.NoSender));
+        }
+    }
+
     public override Task<bool> Shutdown()
     {
+        _isShutDown = true;
         _ticks?.Cancel();
         return inner.Shutdown();
     }

@@ -37,8 +37,8 @@ internal sealed record PeerDrained(NodeId Peer);
 /// <summary>To a replicator: a frame from its peer.</summary>
 internal sealed record InboundFrame(PeerFrame Frame);
 
-/// <summary>From a replicator: the way to its peer is open or broken.</summary>
-internal sealed record PeerReachability(NodeId Peer, bool Reachable);
+/// <summary>From a replicator: the way to its peer is open or broken, perhaps because that has crashed.</summary>
+internal sealed record PeerReachability(NodeId Peer, bool Reachable, bool IsDown = false);
 
 /// <summary>A frame of this stream names a member as its source and came from somewhere else.</summary>
 internal sealed record SpeaksFromElsewhere(NodeId Peer, string Address, ulong Incarnation, bool NamesStream);

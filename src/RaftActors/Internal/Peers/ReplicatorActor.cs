@@ -216,7 +216,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 _pausedUntil = TimeSpan.Zero;
                 Context.Parent.Tell(new PeerReachability(_peer, Reachable: true));
                 break;
-            case PeerConnectionChange.Lost:
+            case PeerConnectionChange.Lost or PeerConnectionChange.Down:
                 // What was on its way is gone. Entries would only pile up in the transport, so they pause; heartbeats go on trying.
                 _open = false;
                 (_can, _sender, _memory.ReadsNodeHeartbeats) = (default, null, false);
@@ -225,7 +225,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 _frames.Clear();
                 Timers.Cancel(FragmentsKey);
                 _assembler.Clear();
-                Context.Parent.Tell(new PeerReachability(_peer, Reachable: false));
+                Context.Parent.Tell(new PeerReachability(_peer, Reachable: false, IsDown: change == PeerConnectionChange.Down));
                 break;
         }
     }

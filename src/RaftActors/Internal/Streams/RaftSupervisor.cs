@@ -89,6 +89,9 @@ internal sealed class RaftSupervisor : UntypedActor
             case PeerFrame frame:
                 Receive(frame);
                 break;
+            case NodeDown:
+                Context.System.EventStream.Publish(message);
+                break;
             case AddStream add:
                 Add(add);
                 break;

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Remote;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Network;
 using RaftActors.Remoting;
 
 namespace RaftActors.Internal.Wire;
@@ -24,7 +25,11 @@ internal sealed class MemberWatch : UntypedActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    protected override void PreStart() => RemotingEvents.Subscribe(Context.System, Self);
+    protected override void PreStart()
+    {
+        RemotingEvents.Subscribe(Context.System, Self);
+        Context.System.EventStream.Subscribe(Self, typeof(NodeDown));
+    }
 
     protected override void OnReceive(object message)
     {
@@ -42,6 +47,13 @@ internal sealed class MemberWatch : UntypedActor, IWithTimers
                 break;
             case RemotingLifecycleEvent change:
                 OnChange(change);
+                break;
+            case NodeDown down:
+                foreach (IActorRef channel in _neighbours.Where(n => Endpoint.Of(n.Key) == down.Node).SelectMany(n => n.Value.Channels))
+                {
+                    channel.Tell(down);
+                }
+
                 break;
             case StaysAway away:
                 LogLines.PeerUnreachable(_log, away.Member, away.Reason, ReminderInterval);

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Remote;
+using RaftActors.Internal.Network;
 using RaftActors.Remoting;
 
 namespace RaftActors.Internal.Wire;
@@ -26,6 +27,7 @@ internal static class RemotingEvents
         DisassociatedEvent e when e.RemoteAddress == address => PeerConnectionChange.Lost,
         AssociationErrorEvent e when e.RemoteAddress == address => PeerConnectionChange.Lost,
         QuarantinedEvent e when e.Address == address => PeerConnectionChange.Lost,
+        NodeDown e when e.Node == Endpoint.Of(address) => PeerConnectionChange.Down,
         _ => PeerConnectionChange.None,
     };
 }
