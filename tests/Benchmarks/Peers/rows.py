@@ -82,13 +82,13 @@ def started(name: str, row: Row, program: list[str], data: str, port: int) -> It
         yield cluster
 
 
-def opened(url: str) -> IO[bytes]:
+def opened(url: str, posted: bytes | None = None) -> IO[bytes]:
     """Never through a proxy. A status of 400 or more is an OSError."""
-    return urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=30)
+    return urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, posted, timeout=30)
 
 
-def get(url: str) -> str:
-    with opened(url) as response:
+def get(url: str, posted: bytes | None = None) -> str:
+    with opened(url, posted) as response:
         return response.read().decode()
 
 
