@@ -50,9 +50,31 @@ internal abstract class AppClient<TCommand>(IServiceProvider services) : IAppCli
         return (count, (Booked)(await Orders.SubscribeAsync(index, cancellationToken).FirstAsync(cancellationToken)).Events[0]);
     }
 
-    public async Task<int> ProposeAsync(CommandKind kind, long number, string? key, bool inSession)
+    public Task<int> ProposeAsync(CommandKind kind, long number, string? key, bool inSession) =>
+        PlaceAsync(kind, number, command => ProposeAsync(command, key, inSession), command => ProposeAsync(command, key, inSession));
+
+    protected abstract ICommand<int> Make(CommandKind kind, long number);
+
+    protected abstract ICommand<Receipt> MakeBuy(long number, int bytes);
+
+    protected abstract long NumberOf(TCommand command);
+
+    private async Task<int> PlaceAsync(
+        CommandKind kind, long number, Func<ICommand<int>, Task<int>> propose, Func<ICommand<Receipt>, Task<Receipt>> buy)
     {
-        ICommand<int> command = Make(kind, number);
+        if (kind is not (CommandKind.MediumResult or CommandKind.LargeResult))
+        {
+            return await propose(Make(kind, number));
+        }
+
+        int bytes = kind == CommandKind.MediumResult ? 2000 : 154_000;
+        Receipt receipt = await buy(MakeBuy(number, bytes));
+        ViolationException.ThrowUnless(receipt.Text.SequenceEqual(Receipt.TextOf(number, bytes)), "false answer", () => $"to {number}");
+        return receipt.Place;
+    }
+
+    private async Task<T> ProposeAsync<T>(ICommand<T> command, string? key, bool inSession)
+    {
         if (key is not null || !inSession)
         {
             return await (key is null ? Orders.ProposeAsync(command) : Orders.ProposeOnceAsync(key, command));
@@ -70,16 +92,12 @@ internal abstract class AppClient<TCommand>(IServiceProvider services) : IAppCli
         }
     }
 
-    protected abstract ICommand<int> Make(CommandKind kind, long number);
-
-    protected abstract long NumberOf(TCommand command);
-
     private sealed class TenantStream(AppClient<TCommand> client, CatalogStream<TCommand> stream) : IAppStream
     {
         public StreamId Id => stream.Id;
 
         public Task<int> ProposeAsync(CommandKind kind, long number, string? key, bool inSession) =>
-            key is null ? stream.ProposeAsync(client.Make(kind, number)) : stream.ProposeOnceAsync(key, client.Make(kind, number));
+            client.PlaceAsync(kind, number, command => ProposeAsync(command, key), command => ProposeAsync(command, key));
 
         public Task<T> QueryAsync<T>(IQuery<T> query) => stream.QueryAsync(query);
 
@@ -89,5 +107,8 @@ internal abstract class AppClient<TCommand>(IServiceProvider services) : IAppCli
             await stream.WaitForAsync(new EntryCount(), now => now > count, cancellationToken);
             return (count, (Booked)(await stream.SubscribeAsync(index, cancellationToken).FirstAsync(cancellationToken)).Events[0]);
         }
+
+        private Task<T> ProposeAsync<T>(ICommand<T> command, string? key) =>
+            key is null ? stream.ProposeAsync(command) : stream.ProposeOnceAsync(key, command);
     }
 }

@@ -7,6 +7,17 @@ internal sealed record EntryCount : IQuery<int>;
 /// <summary>Counts the entries, and takes this long for it.</summary>
 internal sealed record Report(int Seconds) : IQuery<int>;
 
+/// <summary>A result of any size.</summary>
+internal sealed record Receipt(int Place, byte[] Text)
+{
+    public static byte[] TextOf(long number, int bytes)
+    {
+        byte[] text = new byte[bytes];
+        new Random((int)number).NextBytes(text);
+        return text;
+    }
+}
+
 internal sealed record Booked(long Number, int Place) : IRaftEvent;
 
 /// <summary>What both builds do: every command that takes effect adds its number to a list, and is answered with its place there.</summary>

@@ -8,6 +8,12 @@ internal enum CommandKind
     NewType,
     NewProperty,
 
+    /// <summary>Its result has 2 kB.</summary>
+    MediumResult,
+
+    /// <summary>Its result is larger than a frame.</summary>
+    LargeResult,
+
     /// <summary>Sets timers whose exception counts as the member's own trouble, so all members stop.</summary>
     PlantBugs,
 

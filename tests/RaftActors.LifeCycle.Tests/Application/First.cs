@@ -7,6 +7,8 @@ internal static class First
 
     internal sealed record Append(long Id) : ILedgerCommand, ICommand<int>;
 
+    internal sealed record Buy(long Id, int Bytes) : ILedgerCommand, ICommand<Receipt>;
+
     internal sealed record Remind(long Id) : ILedgerCommand, ICommand<int>;
 
     internal sealed record PlantBugs(long Id, int Count, bool IsFatal) : ILedgerCommand, ICommand<int>;
@@ -20,10 +22,13 @@ internal static class First
     internal sealed record State(List<long> Ids, long Fees);
 
     internal abstract class Handlers(Build build, MemoryFault fault, Stalls stalls) : Book(build, fault, stalls),
-        IStateMachine<ILedgerCommand>, ITimedApply<Fail, int>, ITimedApply<Hang, int>,
+        IStateMachine<ILedgerCommand>, ITimedApply<Fail, int>, ITimedApply<Hang, int>, ITimedApply<Buy, Receipt>,
         ITimedApply<Append, int>, ITimedApply<Remind, int>, ITimedApply<PlantBugs, int>, ITimedApply<Explode, int>
     {
         public int Apply(Append command, IApplyContext context) => Add(command.Id, context);
+
+        public Receipt Apply(Buy command, IApplyContext context) =>
+            new(Add(command.Id, context), Receipt.TextOf(command.Id, command.Bytes));
 
         public int Apply(Remind command, IApplyContext context) => SetTimers(command.Id, 1, new Append(-command.Id), context);
 
@@ -62,7 +67,9 @@ internal static class First
             _ => new Append(number),
         };
 
+        protected override ICommand<Receipt> MakeBuy(long number, int bytes) => new Buy(number, bytes);
+
         protected override long NumberOf(ILedgerCommand command) =>
-            command switch { Append c => c.Id, Remind c => c.Id, PlantBugs c => c.Id, _ => 0 };
+            command switch { Append c => c.Id, Remind c => c.Id, PlantBugs c => c.Id, Buy c => c.Id, _ => 0 };
     }
 }

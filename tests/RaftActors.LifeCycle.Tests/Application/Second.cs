@@ -8,6 +8,8 @@ internal static class Second
     [FormerName("Append")]
     internal sealed record Post([property: FormerName("Id")] long Number, string? Note = null) : ILedgerCommand, ICommand<int>;
 
+    internal sealed record Buy(long Id, int Bytes) : ILedgerCommand, ICommand<Receipt>;
+
     internal sealed record Remind(long Id) : ILedgerCommand, ICommand<int>;
 
     internal sealed record PlantBugs(long Id, int Count, bool IsFatal) : ILedgerCommand, ICommand<int>;
@@ -24,12 +26,15 @@ internal static class Second
     internal sealed record State([property: FormerName("Ids")] List<long> Numbers, long Fees, int Bonuses);
 
     internal abstract class Handlers(Build build, MemoryFault fault, Stalls stalls) : Book(build, fault, stalls),
-        IStateMachine<ILedgerCommand>, ITimedApply<Fail, int>, ITimedApply<Hang, int>,
+        IStateMachine<ILedgerCommand>, ITimedApply<Fail, int>, ITimedApply<Hang, int>, ITimedApply<Buy, Receipt>,
         ITimedApply<Post, int>, ITimedApply<Remind, int>, ITimedApply<PlantBugs, int>, ITimedApply<Explode, int>, ITimedApply<Bonus, int>
     {
         protected int Bonuses { get; set; }
 
         public int Apply(Post command, IApplyContext context) => Add(command.Number, context);
+
+        public Receipt Apply(Buy command, IApplyContext context) =>
+            new(Add(command.Id, context), Receipt.TextOf(command.Id, command.Bytes));
 
         public int Apply(Remind command, IApplyContext context) => SetTimers(command.Id, 1, new Post(-command.Id), context);
 
@@ -76,7 +81,9 @@ internal static class Second
             _ => new Post(number),
         };
 
+        protected override ICommand<Receipt> MakeBuy(long number, int bytes) => new Buy(number, bytes);
+
         protected override long NumberOf(ILedgerCommand command) =>
-            command switch { Post c => c.Number, Remind c => c.Id, PlantBugs c => c.Id, Bonus c => c.Number, _ => 0 };
+            command switch { Post c => c.Number, Remind c => c.Id, PlantBugs c => c.Id, Bonus c => c.Number, Buy c => c.Id, _ => 0 };
     }
 }

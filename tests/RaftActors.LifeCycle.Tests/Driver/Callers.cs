@@ -12,7 +12,7 @@ namespace RaftActors.LifeCycle.Tests.Driver;
 internal sealed class Callers(Cluster cluster, Clients clients)
 {
     // A little more than client-timeout. A catalog would retry for half a minute, which no user takes for a success.
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(6);
+    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(6);
 
     private const double RecoverySeconds = 45;
 
@@ -35,7 +35,7 @@ internal sealed class Callers(Cluster cluster, Clients clients)
         List<Task> open = [lasting];
         while (!lasting.IsCompleted)
         {
-            foreach (ServiceNode node in cluster.Nodes.Where(n => n.IsRunning))
+            foreach (ServiceNode node in cluster.Nodes.Where(n => n.IsRunning && !damage.IsGone(n.Id)))
             {
                 open.AddRange(names.Select(name => CallAsync(model, node, new Route(node.Id, name, IsWrite: true))));
                 open.AddRange(names.Select(name => CallAsync(model, node, new Route(node.Id, name, IsWrite: false))));

@@ -53,30 +53,11 @@ internal sealed class Clients(Cluster cluster)
     public long NextNumber() => ++Last;
 
     /// <summary>One read, or one command in any of the three ways. It is not repeated, and a failure is thrown.</summary>
-    public Task CallOnceAsync(ServiceNode node, string name, CommandKind? kind, long? number = null) => node.CallAsync(async client =>
-    {
-        ServiceModel service = cluster.Model;
-        IAppStream stream = await client.FindAsync(name) ?? throw new RaftActorsException($"There is no tenant {name}.");
-        StreamModel model = service.Of(stream.Id, name);
-        if (kind is null)
-        {
-            await ReadAsync(stream, model);
-            return stream;
-        }
+    public Task CallOnceAsync(ServiceNode node, string name, CommandKind? kind, long? number = null) =>
+        CallOnceAsync(node, name, kind, number, ways: 3);
 
-        (long id, int way) = (number ?? ++Last, cluster.Random.Next(3));
-        model.Begin(id, setsTimer: false);
-        try
-        {
-            model.Acknowledge(id, await stream.ProposeAsync(kind.Value, id, way == 1 ? $"key {id}" : null, inSession: way == 2));
-            return stream;
-        }
-        catch (ProposalFailedException e) when (e.IsCertainlyNotApplied)
-        {
-            model.Refuse(id);
-            throw;
-        }
-    });
+    /// <summary>One command with neither a key nor a session of the caller's.</summary>
+    public Task ProposeAsync(ServiceNode node, string name, CommandKind kind) => CallOnceAsync(node, name, kind, null, ways: 1);
 
     /// <summary>Lives with a state on disk also have persistent actors.</summary>
     public async Task CheckPersistentActorsAsync()
@@ -93,6 +74,31 @@ internal sealed class Clients(Cluster cluster)
         int least = model.MinCount;
         model.Read(await stream.QueryAsync(new EntryCount()), least);
     }
+
+    private Task CallOnceAsync(ServiceNode node, string name, CommandKind? kind, long? number, int ways) => node.CallAsync(async client =>
+    {
+        ServiceModel service = cluster.Model;
+        IAppStream stream = await client.FindAsync(name) ?? throw new RaftActorsException($"There is no tenant {name}.");
+        StreamModel model = service.Of(stream.Id, name);
+        if (kind is null)
+        {
+            await ReadAsync(stream, model);
+            return stream;
+        }
+
+        (long id, int way) = (number ?? ++Last, cluster.Random.Next(ways));
+        model.Begin(id, setsTimer: false);
+        try
+        {
+            model.Acknowledge(id, await stream.ProposeAsync(kind.Value, id, way == 1 ? $"key {id}" : null, inSession: way == 2));
+            return stream;
+        }
+        catch (ProposalFailedException e) when (e.IsCertainlyNotApplied)
+        {
+            model.Refuse(id);
+            throw;
+        }
+    });
 
     private async Task PersistAsync()
     {

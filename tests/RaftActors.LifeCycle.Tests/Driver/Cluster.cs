@@ -113,6 +113,13 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
         return members.Count > 0 ? [.. members] : throw new RaftActorsException($"No member of {stream} is running.");
     }
 
+    /// <summary>The declared stream for an even pick, and a tenant for an odd one.</summary>
+    public string VictimOf(int pick) => pick % 2 == 0 ? IAppClient.Orders : Model.Streams.Last().Name;
+
+    /// <summary>The leader for the picks 0 and 1, a follower for 2 and 3, and so on.</summary>
+    public async Task<ServiceNode> MemberAsync(string name, int pick) =>
+        (await MembersAsync(IAppClient.FullNameOf(name))).MaxBy(m => m.Status.Role == Role.Leader == (pick % 4 < 2)).Node;
+
     public ServiceNode NewNode(uint id, Build build, string? address = null)
     {
         _all.Add(new ServiceNode(this, id, address ?? NewAddress(), build));

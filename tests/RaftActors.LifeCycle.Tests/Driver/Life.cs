@@ -18,6 +18,7 @@ internal sealed class Life
     private readonly Repairs _repairs;
     private readonly BadCommands _badCommands;
     private readonly Mistakes _mistakes;
+    private readonly Failures _failures;
 
     private Life(Cluster cluster)
     {
@@ -27,7 +28,9 @@ internal sealed class Life
         _nodes = new NodeChanges(cluster, _tool, _deployments, _clients, _inspector);
         _badCommands = new BadCommands(cluster, _clients);
         _repairs = new Repairs(cluster, _tool, _deployments, _nodes, _clients, _outbox, _inspector, _badCommands);
-        _mistakes = new Mistakes(cluster, _tool, _nodes, _clients, _badCommands, new Callers(cluster, _clients));
+        Callers callers = new(cluster, _clients);
+        _mistakes = new Mistakes(cluster, _tool, _nodes, _clients, _badCommands, callers);
+        _failures = new Failures(cluster, _nodes, _clients, callers);
     }
 
     public static async Task<Outcome> RunAsync(Plan plan)
@@ -132,6 +135,7 @@ internal sealed class Life
             Procedure.Rebuild => _repairs.RebuildAsync(pick),
             Procedure.Recover => _repairs.RecoverAsync(pick),
             Procedure.CrashOnThrow => _repairs.CrashOnThrowAsync(pick),
+            >= Procedure.KillNode => _failures.InjectAsync(procedure, pick),
             >= Procedure.Throw => _mistakes.MakeAsync(procedure, pick),
             _ => EventLoop.DelayAsync(10),
         };
@@ -139,7 +143,7 @@ internal sealed class Life
 
     private async Task InjectFaultAsync(Disturbance disturbance)
     {
-        if ((disturbance & (Disturbance.Crash | Disturbance.Partition)) == 0)
+        if ((disturbance & (Disturbance.Crash | Disturbance.Partition | Disturbance.SlowDisk | Disturbance.SlowLink)) == 0)
         {
             return;
         }
@@ -155,6 +159,10 @@ internal sealed class Life
         if (disturbance.HasFlag(Disturbance.Crash))
         {
             await node.RestartAsync(kill: true, seconds);
+        }
+        else if (!disturbance.HasFlag(Disturbance.Partition))
+        {
+            await _failures.SlowDownAsync([node], disturbance.HasFlag(Disturbance.SlowDisk), 2 * seconds);
         }
         else if (node.Machine is { IsPartitioned: false } machine)
         {

@@ -41,8 +41,8 @@ internal sealed partial class Mistakes(Cluster cluster, Tool tool, NodeChanges n
     /// <summary>Bad commands, equal and different ones, through all nodes at once, and bad timers. From 60 on, a member is down.</summary>
     private async Task ThrowAsync(int pick)
     {
-        string name = VictimOf(pick);
-        ServiceNode? down = pick >= 60 ? await MemberAsync(name, pick) : null;
+        string name = cluster.VictimOf(pick);
+        ServiceNode? down = pick >= 60 ? await cluster.MemberAsync(name, pick) : null;
         if (down is not null)
         {
             await down.StopAsync(kill: true);
@@ -70,8 +70,8 @@ internal sealed partial class Mistakes(Cluster cluster, Tool tool, NodeChanges n
     /// </summary>
     private async Task QueryAsync(int pick, bool isEndless)
     {
-        string name = VictimOf(pick);
-        ServiceNode caller = await MemberAsync(name, pick);
+        string name = cluster.VictimOf(pick);
+        ServiceNode caller = await cluster.MemberAsync(name, pick);
         cluster.Nodes.ForEach(node => node.Get<Stalls>().Reports = 0);
         bool hangs = isEndless && !cluster.Plan.IsOnDisk;
         Damage damage = new()
@@ -111,8 +111,8 @@ internal sealed partial class Mistakes(Cluster cluster, Tool tool, NodeChanges n
     /// <summary>The operator skips the entry that the health check names. From 60 on, a restart has been tried first.</summary>
     private async Task HangAsync(int pick)
     {
-        string name = VictimOf(pick);
-        ServiceNode member = await MemberAsync(name, pick);
+        string name = cluster.VictimOf(pick);
+        ServiceNode member = await cluster.MemberAsync(name, pick);
         Damage damage = new() { MayFail = route => route.Stream == name, Worst = _ => WorstFor(name) };
         _ = clients.CallOnceAsync(cluster.AnyNode(), name, CommandKind.Hang);
         await callers.WitnessAsync(damage, () => EventLoop.DelayAsync(Outage));
@@ -149,7 +149,7 @@ internal sealed partial class Mistakes(Cluster cluster, Tool tool, NodeChanges n
     private async Task FillDisksAsync(int pick)
     {
         (bool isEverywhere, bool isExhausted) = (pick >= 60, pick % 2 == 1);
-        List<ServiceNode> full = isEverywhere ? cluster.Nodes : [await MemberAsync(IAppClient.Orders, pick)];
+        List<ServiceNode> full = isEverywhere ? cluster.Nodes : [await cluster.MemberAsync(IAppClient.Orders, pick)];
         Damage damage = new()
         {
             MayFail = route => isEverywhere ? route.IsWrite : FallsBehind(route.Node),
@@ -162,7 +162,8 @@ internal sealed partial class Mistakes(Cluster cluster, Tool tool, NodeChanges n
             await MustSayAsync(full, "disk");
             if (isEverywhere)
             {
-                Exception? e = await Record.ExceptionAsync(() => clients.CallOnceAsync(full[0], VictimOf(pick / 2), CommandKind.Plain));
+                string name = cluster.VictimOf(pick / 2);
+                Exception? e = await Record.ExceptionAsync(() => clients.CallOnceAsync(full[0], name, CommandKind.Plain));
                 bool namesCause = e is ProposalFailedException { Answer: ProposalRefused { Code: RefusalCode.DiskFull } };
                 ThrowUnless(namesCause, "a write is not refused for the full disks", () => e?.Message ?? "it was acknowledged");
             }
@@ -177,7 +178,8 @@ internal sealed partial class Mistakes(Cluster cluster, Tool tool, NodeChanges n
     {
         cluster.Broker.IsAway = true;
         await EventLoop.DelayAsync(Outage);
-        await MustSayAsync([await MemberAsync(VictimOf(0), 0), await MemberAsync(VictimOf(1), 0)], "reader");
+        await MustSayAsync(
+            [await cluster.MemberAsync(cluster.VictimOf(0), 0), await cluster.MemberAsync(cluster.VictimOf(1), 0)], "reader");
         cluster.Broker.IsAway = false;
     });
 
@@ -192,10 +194,4 @@ internal sealed partial class Mistakes(Cluster cluster, Tool tool, NodeChanges n
 
     [GeneratedRegex(@"entry (\d+) \(Hang\)")]
     private static partial Regex HungEntry();
-
-    private string VictimOf(int pick) => pick % 2 == 0 ? IAppClient.Orders : cluster.Model.Streams.Last().Name;
-
-    /// <summary>The leader for the picks 0 and 1, a follower for 2 and 3, and so on.</summary>
-    private async Task<ServiceNode> MemberAsync(string name, int pick) =>
-        (await cluster.MembersAsync(IAppClient.FullNameOf(name))).MaxBy(m => m.Status.Role == Role.Leader == (pick % 4 < 2)).Node;
 }

@@ -39,6 +39,13 @@ internal enum Procedure
     FullDisk,
     ReaderStops,
     CrashOnThrow,
+
+    // From here on, the failures of a machine, which callers on the others must not notice.
+    KillNode,
+    FreezeNode,
+    HungDisk,
+    SlowDisk,
+    SlowLink,
 }
 
 /// <summary>What else happens while a procedure runs.</summary>
@@ -51,6 +58,8 @@ internal enum Disturbance
     KillTool = 4,
     Churn = 8,
     BadCommands = 16,
+    SlowDisk = 32,
+    SlowLink = 64,
 }
 
 /// <param name="Procedure">What the operator does.</param>
@@ -83,7 +92,8 @@ internal sealed record Plan(int Seed, int Nodes, bool IsManual, int SnapshotEver
 
     private static readonly Procedure[] OnDisk = [.. InMemory, Procedure.LoseStores, Procedure.LoseStores, Procedure.LoseStores];
 
-    private static readonly Procedure[] Mistakes = [.. Enum.GetValues<Procedure>().Where(procedure => procedure >= Procedure.Throw)];
+    private static readonly Procedure[] Mistakes =
+        [.. Enum.GetValues<Procedure>().Where(procedure => procedure is >= Procedure.Throw and < Procedure.KillNode)];
 
     private static readonly Procedure[] WithBadCommands =
     [

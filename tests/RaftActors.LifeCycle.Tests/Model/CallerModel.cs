@@ -12,6 +12,9 @@ internal sealed record Damage
     /// <summary>All other requests are innocent.</summary>
     public Func<Route, bool> MayFail { get; init; } = _ => false;
 
+    /// <summary>These nodes are neither called nor probed.</summary>
+    public Func<uint, bool> IsGone { get; init; } = _ => false;
+
     /// <summary>The worst readiness that a node may report.</summary>
     public Func<uint, HealthStatus> Worst { get; init; } = _ => HealthStatus.Healthy;
 

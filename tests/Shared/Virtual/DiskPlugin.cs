@@ -5,11 +5,15 @@ using Akka.Serialization;
 
 namespace RaftActors.Tests.Shared.Virtual;
 
-/// <summary>A journal and a snapshot store on a <see cref="MemoryDisk"/>. Every request takes two milliseconds, in order.</summary>
+/// <summary>
+/// A journal and a snapshot store on a <see cref="MemoryDisk"/>. Every request takes two milliseconds and <see cref="Machine.DiskDelay"/>,
+/// in order.
+/// </summary>
 internal sealed class DiskPlugin : UntypedActor
 {
     private readonly Machine _machine = Machine.Of(Context.System);
     private readonly Serialization _serialization = Context.System.Serialization;
+    private readonly Queue<(object Message, IActorRef Sender, TimeSpan Since)> _waiting = new();
 
     public DiskPlugin(Config config) => _ = config;
 
@@ -18,12 +22,11 @@ internal sealed class DiskPlugin : UntypedActor
         IActorRef sender = Sender;
         EventLoop.Instance.After(TimeSpan.FromMilliseconds(2), () =>
         {
-            if (message is WriteMessages or SaveSnapshot && --_machine.WritesLeft == 0)
+            _waiting.Enqueue((message, sender, EventLoop.Instance.Now));
+            if (_waiting.Count == 1)
             {
-                _machine.Kill();
+                ServeDue();
             }
-
-            Serve(message, sender, _machine.IsKilled ? null : _machine.Disk);
         });
     }
 
@@ -32,6 +35,25 @@ internal sealed class DiskPlugin : UntypedActor
 
     private static void Delete(MemoryDisk.Shelf shelf, long first, long last) =>
         shelf.Keys.Where(n => n >= first && n <= last).Reverse().ToList().ForEach(n => shelf.Remove(n));
+
+    private void ServeDue()
+    {
+        while (_waiting.TryPeek(out (object Message, IActorRef Sender, TimeSpan Since) next))
+        {
+            if (!_machine.IsKilled && EventLoop.Instance.Now - next.Since < _machine.DiskDelay)
+            {
+                EventLoop.Instance.After(TimeSpan.FromMilliseconds(10), ServeDue);
+                return;
+            }
+
+            if (_waiting.Dequeue().Message is WriteMessages or SaveSnapshot && --_machine.WritesLeft == 0)
+            {
+                _machine.Kill();
+            }
+
+            Serve(next.Message, next.Sender, _machine.IsKilled ? null : _machine.Disk);
+        }
+    }
 
     // A killed process gets errors, so that it winds down without waiting for real timeouts.
     private void Serve(object message, IActorRef sender, MemoryDisk? disk)

@@ -9,13 +9,13 @@ internal sealed class LoopDispatcher : MessageDispatcherConfigurator
     private readonly Queued _dispatcher;
 
     public LoopDispatcher(Config config, IDispatcherPrerequisites prerequisites)
-        : base(config, prerequisites) => _dispatcher = new Queued(this) { Throughput = 8 };
+        : base(config, prerequisites) => _dispatcher = new Queued(this, Machine.Of(prerequisites.Settings)) { Throughput = 8 };
 
     public override MessageDispatcher Dispatcher() => _dispatcher;
 
-    private sealed class Queued(MessageDispatcherConfigurator configurator) : MessageDispatcher(configurator)
+    private sealed class Queued(MessageDispatcherConfigurator configurator, Machine machine) : MessageDispatcher(configurator)
     {
-        protected override void ExecuteTask(IRunnable run) => EventLoop.Instance.Post(run);
+        protected override void ExecuteTask(IRunnable run) => machine.Run(run);
 
         protected override void Shutdown()
         {

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
 using Akka.Actor;
+using Akka.Dispatch;
 
 namespace RaftActors.Tests.Shared.Virtual;
 
@@ -24,6 +25,7 @@ internal sealed class Machine
     ];
 
     private readonly int _number = Interlocked.Increment(ref _count);
+    private readonly List<IRunnable> _held = [];
     private volatile bool _isKilled;
 
     public Machine(MemoryNetwork network, MemoryDisk disk)
@@ -44,6 +46,27 @@ internal sealed class Machine
     /// <summary>Its packets are delayed, in both directions.</summary>
     public bool IsPartitioned { get; set; }
 
+    /// <summary>What each of its packets takes longer, in both directions.</summary>
+    public TimeSpan LinkDelay { get; set; }
+
+    /// <summary>What each request to its disk takes longer. A change also applies to the requests that wait.</summary>
+    public TimeSpan DiskDelay { get; set; }
+
+    /// <summary>As after SIGSTOP: its actors do not run and its connections are silent, but stay open; new ones are accepted.</summary>
+    public bool IsFrozen
+    {
+        get;
+        set
+        {
+            lock (_held)
+            {
+                field = value;
+                _held.ForEach(EventLoop.Instance.Post);
+                _held.Clear();
+            }
+        }
+    }
+
     /// <summary>After this many more writes to its disk the process is killed.</summary>
     public int WritesLeft { get; set; } = int.MaxValue;
 
@@ -63,7 +86,25 @@ internal sealed class Machine
         {{string.Join('\n', Dispatchers.Select(d => $"{d}.type = \"{NameOf<LoopDispatcher>()}\""))}}
         """;
 
-    public static Machine Of(ActorSystem system) => All[system.Settings.Config.GetInt(Key)];
+    public static Machine Of(ActorSystem system) => Of(system.Settings);
+
+    public static Machine Of(Settings settings) => All[settings.Config.GetInt(Key)];
+
+    /// <summary>Gives an actor its turn on the event loop, as soon as the machine is not frozen.</summary>
+    public void Run(IRunnable turn)
+    {
+        lock (_held)
+        {
+            if (IsFrozen)
+            {
+                _held.Add(turn);
+            }
+            else
+            {
+                EventLoop.Instance.Post(turn);
+            }
+        }
+    }
 
     public void Kill()
     {
@@ -72,7 +113,7 @@ internal sealed class Machine
             Disk.DetachStates();
         }
 
-        _isKilled = true;
+        (_isKilled, IsFrozen) = (true, false);
         Network.Unplug(this);
     }
 

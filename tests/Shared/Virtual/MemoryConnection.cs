@@ -7,7 +7,7 @@ namespace RaftActors.Tests.Shared.Virtual;
 /// <summary>One end of a connection. As with TCP, a partition delays what is sent, and neither drops nor reorders it.</summary>
 internal sealed class MemoryConnection : AssociationHandle
 {
-    private readonly Queue<IHandleEvent> _inbox = new();
+    private readonly Queue<(IHandleEvent Item, TimeSpan Sent)> _inbox = new();
     private readonly MemoryTransport _transport;
     private bool _isClosed;
 
@@ -47,7 +47,7 @@ internal sealed class MemoryConnection : AssociationHandle
     {
         lock (_inbox)
         {
-            _inbox.Enqueue(item);
+            _inbox.Enqueue((item, EventLoop.Instance.Now));
             if (_inbox.Count == 1)
             {
                 EventLoop.Instance.After(TimeSpan.Zero, Deliver);
@@ -57,18 +57,27 @@ internal sealed class MemoryConnection : AssociationHandle
 
     private void Deliver()
     {
-        bool isCut = new[] { _transport.Machine, Other._transport.Machine }.Any(m => m is { IsPartitioned: true, IsKilled: false });
+        Machine[] ends = [_transport.Machine, Other._transport.Machine];
+        bool isCut = ends.Any(m => !m.IsKilled && (m.IsPartitioned || m.IsFrozen));
         if (!_isClosed && (isCut || !ReadHandlerSource.Task.IsCompleted))
         {
             EventLoop.Instance.After(TimeSpan.FromMilliseconds(isCut ? 50 : 2), Deliver);
             return;
         }
 
-        IHandleEvent[] items;
+        List<IHandleEvent> items = [];
+        TimeSpan sentBy = EventLoop.Instance.Now - ends.Max(m => m.LinkDelay);
         lock (_inbox)
         {
-            items = [.. _inbox];
-            _inbox.Clear();
+            while (_inbox.Count > 0 && _inbox.Peek().Sent <= sentBy)
+            {
+                items.Add(_inbox.Dequeue().Item);
+            }
+
+            if (_inbox.Count > 0)
+            {
+                EventLoop.Instance.After(_inbox.Peek().Sent - sentBy, Deliver);
+            }
         }
 
         foreach (IHandleEvent item in items.Where(i => ReadHandlerSource.Task.IsCompleted && (!_isClosed || i is Disassociated)))
