@@ -176,7 +176,7 @@ var largeTypes = new Dictionary<string, int>
 {
     ["RaftActors.Dcf.Dcf"] = 1277,
     ["RaftActors.Journal.Wal.LogWriter"] = 827,
-    ["RaftActors.Protocol.RaftCore"] = 812,
+    ["RaftActors.Protocol.RaftCore"] = 752,
     ["RaftActors.Protocol.RaftState"] = 742,
     ["RaftActors.RaftStream"] = 652,
     ["RaftActors.TestKit.LocalCluster"] = 1363,

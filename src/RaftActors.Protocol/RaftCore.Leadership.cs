@@ -29,6 +29,7 @@ public sealed partial class RaftCore
         }
 
 #endif
+        leadership.Writes.Continue();
         if (!_review.YieldIfUnfit(leadership))
         {
             _transfers.Continue(leadership);

@@ -30,7 +30,7 @@ public sealed partial class RaftCore
     private void Handle(RaftInput.Received received)
     {
         (NodeId from, PeerMessage message) = received;
-        if (_state.Leadership is { } listening && IsActivity(from, message))
+        if (_state.Leadership is { } listening && _liveness.IsActivity(from, message))
         {
             _leader.Quiescence.OnActivity(listening);
         }

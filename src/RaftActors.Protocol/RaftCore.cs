@@ -15,6 +15,7 @@ public sealed partial class RaftCore
     private readonly LeaderReplication _leader;
     private readonly FollowerReplication _follower;
     private readonly SnapshotTransfer _snapshots;
+    private readonly PeerLiveness _liveness;
     private readonly Succession _succession;
     private readonly LeadershipTransfers _transfers;
     private readonly LeaderReview _review;
@@ -49,6 +50,7 @@ public sealed partial class RaftCore
         _leader = new LeaderReplication(_state, _roles);
         _follower = new FollowerReplication(_state, _roles);
         _election = new ElectionLogic(_state, _roles, _leader);
+        _liveness = new PeerLiveness(_state, _election, _leader);
         _succession = new Succession(_state);
         _transfers = new LeadershipTransfers(_state, _roles, _leader, _succession);
         _review = new LeaderReview(_state, _succession, _transfers);
@@ -224,7 +226,7 @@ public sealed partial class RaftCore
             return _state.Effects;
         }
 
-        NoteActivity(input);
+        _liveness.NoteActivity(input);
         Dispatch(input);
         _founding.Continue(_receive);
         _introductions.ReadOwnTenure();
@@ -313,12 +315,13 @@ public sealed partial class RaftCore
                 break;
 
             case RaftInput.PeerSilent silent:
-                OnPeerSilent(silent.Peer);
+                _liveness.OnPeerSilent(silent.Peer);
                 break;
 
             case RaftInput.PeerAlive alive:
-                OnPeerAlive(alive);
+                _liveness.OnPeerAlive(alive);
                 break;
+
             case RaftInput.EntriesRead read:
                 OnEntriesRead(read.Ticket, read.Batches);
                 break;
@@ -358,6 +361,10 @@ public sealed partial class RaftCore
 
             case RaftInput.DiskSpaceChanged changed:
                 _state.DiskSpace = changed.Space;
+                break;
+
+            case RaftInput.DiskSpeedChanged changed:
+                _state.HasSlowDisk = changed.IsSlow;
                 break;
 
             case RaftInput.Tune tune:

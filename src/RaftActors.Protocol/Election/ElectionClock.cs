@@ -6,6 +6,9 @@ namespace RaftActors.Protocol;
 /// </summary>
 internal sealed class ElectionClock
 {
+    /// <summary>An early turn is one of so many parts of the range.</summary>
+    private const int EarlyParts = 10;
+
     private readonly Timers _timers;
     private readonly SeededRandom _random;
     private TimeSpan _since;
@@ -38,10 +41,19 @@ internal sealed class ElectionClock
     /// <summary>The shortest wait is over already. A part of it is left, so that members that notice one after the other do not all stand at once.</summary>
     public void RestartAfterSilence(TimeSpan now, ElectionTurn turn)
     {
-        (_since, LeaderAliveAt) = (now, null);
-        _timeout = RandomTimeout(turn) - (Options.ElectionTimeoutMin * 0.75);
-        _timers.Start(RaftTimer.Election, _timeout);
+        _timeout = RandomTimeout(turn);
+        EndIn(now, _timeout - (Options.ElectionTimeoutMin * 0.875));
     }
+
+    /// <summary>The wait ends after this time. If a leader is heard before, the whole timeout counts again.</summary>
+    public void EndIn(TimeSpan now, TimeSpan rest)
+    {
+        (_since, LeaderAliveAt) = (now + rest - _timeout, null);
+        _timers.Start(RaftTimer.Election, rest);
+    }
+
+    /// <summary>Between this time and twice as much, so that members that retry part.</summary>
+    public TimeSpan Spread(TimeSpan least) => _random.Between(least, 2 * least);
 
     /// <summary>The leader was heard: the wait begins again, without touching the timer.</summary>
     public void HeardLeader(TimeSpan at) => _since = at > _since ? at : _since;
@@ -73,7 +85,7 @@ internal sealed class ElectionClock
 
     private TimeSpan RandomTimeout(ElectionTurn turn)
     {
-        TimeSpan part = (Options.ElectionTimeoutMax - Options.ElectionTimeoutMin) / turn.Of;
+        TimeSpan part = (Options.ElectionTimeoutMax - Options.ElectionTimeoutMin) / Math.Max(turn.Of, turn.IsEarly ? EarlyParts : 1);
         TimeSpan from = Options.ElectionTimeoutMin + (part * turn.Number);
         return _random.Between(from, from + part);
     }

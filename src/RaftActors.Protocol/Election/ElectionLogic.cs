@@ -14,7 +14,11 @@ internal sealed class ElectionLogic
     /// <summary>Longest election timeouts that a log-only voter leaves to those that can serve. More than the priorities make anybody wait.</summary>
     private const int CaretakerTimeouts = MaxTurnsWaited + 1;
 
+    private const string Silence = "no contact with a leader for an election timeout";
+    private const string Crash = "the leader has closed its connection and refuses a new one";
+
     private readonly RaftState _state;
+    private readonly Failover _failover;
     private readonly RoleTransitions _roles;
     private readonly LeaderReplication _replication;
     private int _turnsWaited;
@@ -28,6 +32,7 @@ internal sealed class ElectionLogic
     public ElectionLogic(RaftState state, RoleTransitions roles, LeaderReplication replication)
     {
         _state = state;
+        _failover = new Failover(state);
         _roles = roles;
         _replication = replication;
     }
@@ -62,17 +67,47 @@ internal sealed class ElectionLogic
         bool isWatched = _state.Clock.LeaderAliveAt is { } alive && NodeHeartbeats.IsFresh(_state, alive);
         if (!_state.Clock.IsDue(_state.Now, isWatched))
         {
-            _turnsWaited = 0;
-            _silentRounds = 0;
-            _hasGivenWay = false;
+            ForgetRounds();
             return;
         }
 
-        const string silence = "no contact with a leader for an election timeout";
+        // With turns, the first voter campaigns so early that the others may still be loyal to the leader.
+        if (!_state.Leader.IsNone && _state.Options is { ElectionOrder: not 0, PreVote: true })
+        {
+            _failover.BeginAfterSilence();
+            ForgetRounds();
+        }
+
+        TakeTurn(_failover.IsAfterCrash ? Crash : Silence);
+    }
+
+    /// <summary>
+    /// The leader's process seems to have ended, so this member neither waits for a timeout nor refuses its vote to others (rabbitmq/ra). If
+    /// only a link is broken, the voters that still hear the leader refuse the pre-vote.
+    /// </summary>
+    private void OnLeaderDown()
+    {
+        TimeSpan wait = _failover.BeginAfterCrash();
+        ForgetRounds();
+        if (wait == TimeSpan.Zero)
+        {
+            TakeTurn(Crash);
+            return;
+        }
+
+        _roles.Follow(NodeId.None, Crash);
+        _state.Clock.EndIn(_state.Now, wait);
+    }
+
+    private void ForgetRounds() => (_turnsWaited, _silentRounds, _hasGivenWay) = (0, 0, false);
+
+    /// <summary>A wait is over: campaigns, or waits again.</summary>
+    private void TakeTurn(string reason)
+    {
         if (StandsByItself && IsMyTurn())
         {
             _turnsWaited = 0;
-            Campaign(silence);
+            Campaign(reason);
             return;
         }
 
@@ -85,21 +120,35 @@ internal sealed class ElectionLogic
 
         if (!_state.Leader.IsNone)
         {
-            _roles.Follow(NodeId.None, silence);
+            _roles.Follow(NodeId.None, reason);
         }
 
-        _state.Clock.Restart(_state.Now);
+        if (_failover.IsAfterCrash && StandsByItself)
+        {
+            _state.Clock.EndIn(_state.Now, _failover.Round);
+        }
+        else
+        {
+            _state.Clock.Restart(_state.Now);
+        }
     }
 
     /// <summary>
     /// The way to a leader of a stream at rest is broken: its next word is awaited again, like in any stream.
     /// </summary>
-    public void OnLeaderUnreachable()
+    /// <param name="isDown">Its process seems to have ended.</param>
+    public void OnLeaderUnreachable(bool isDown)
     {
         if (_state.Quiescence.End(_state.Now))
         {
             _state.LeaderHeardAt = _state.Now;
             _state.Clock.Restart(_state.Now, ElectionTurns.Of(_state));
+        }
+
+        // Without both checks, a campaign would depose a leader that is alive.
+        if (isDown && _state.Options is { PreVote: true, CheckQuorum: true, ManualElection: false })
+        {
+            OnLeaderDown();
         }
     }
 
@@ -134,7 +183,12 @@ internal sealed class ElectionLogic
         // heard each other, and part as soon as ever.
         _silentRounds = _state.Tally is { IsSilent: true } ? Math.Min(_silentRounds + 1, MaxDoublings) : 0;
         const string late = "the election timed out";
-        if (StandsByItself || MayStandAsCaretaker)
+        if (StandsByItself && _failover.IsOn && _state.Role == Role.PreCandidate)
+        {
+            _state.Tally = new VoteTally(_state.Membership);
+            AskForPreVotes();
+        }
+        else if (StandsByItself || MayStandAsCaretaker)
         {
             Campaign(late);
         }
@@ -228,6 +282,12 @@ internal sealed class ElectionLogic
             _roles.BecomeFollower(_state.Term, NodeId.None, NodeId.None, $"member {from} is also campaigning");
         }
 
+        if (verdict == VoteVerdict.Granted && request.PreVote && _state.Role == Role.Follower && _failover.IsAfterCrash)
+        {
+            // The candidate needs time for its disk. Its request for the real vote ends this wait.
+            _state.Clock.EndIn(_state.Now, _state.Clock.Spread(_state.Options.ElectionTimeoutMin / 4));
+        }
+
         // A newer term restarts this member's wait. That counts as a turn, or a preferred member that cannot win would always be first.
         bool hasLostTurn = _state.Term > voter.Term && StandsByItself;
         if (verdict == VoteVerdict.LogIsBehind && !voter.LeaderIsAlive && (MayStandInstead || (hasLostTurn && IsMyTurn())))
@@ -288,6 +348,11 @@ internal sealed class ElectionLogic
         }
 
         _roles.BecomePreCandidate(reason);
+        AskForPreVotes();
+    }
+
+    private void AskForPreVotes()
+    {
         ImmutableArray<NodeId> others = OtherVoters();
         _state.Clock.StartVoteTimer(_silentRounds);
         if (!others.IsEmpty)
@@ -329,6 +394,16 @@ internal sealed class ElectionLogic
 
             case QuorumOutcome.Lost:
                 _roles.BecomeFollower(_state.Term, NodeId.None, NodeId.None, "a quorum rejected its vote request");
+                if (_failover.IsOn)
+                {
+                    _state.Clock.EndIn(_state.Now, _state.Clock.Spread(_failover.Pause));
+                }
+
+                break;
+
+            // The round would wait in vain for the vote of the lost leader.
+            case var _ when !granted && _failover.IsOn:
+                _state.Timers.Start(RaftTimer.Vote, _state.Clock.Spread(_failover.Pause));
                 break;
         }
     }
@@ -433,11 +508,13 @@ internal sealed class ElectionLogic
     /// </summary>
     /// <remarks>
     /// A state machine that is still busy an election timeout after the leader fell silent is far behind. Its member goes last, as does one
-    /// that could not read its storage or is shutting down.
+    /// that could not read its storage, has a slow disk or is shutting down.
     /// </remarks>
-    private bool IsMyTurn() =>
-        _turnsWaited++ >= Math.Min(
-            _state.HasBacklog || _state.IsImpaired || _state.IsShuttingDown ? PrioritiesAbove(int.MinValue) : Preferred(), MaxTurnsWaited);
+    private bool IsMyTurn()
+    {
+        bool goesLast = _state.AppliedIndex < _state.HandedOver || _state.IsImpaired || _state.HasSlowDisk || _state.IsShuttingDown;
+        return _turnsWaited++ >= Math.Min(goesLast ? PrioritiesAbove(int.MinValue) : Preferred(), MaxTurnsWaited);
+    }
 
     /// <summary>How many priorities there are above this member's.</summary>
     private int Preferred()
@@ -452,7 +529,8 @@ internal sealed class ElectionLogic
     }
 
     private int PrioritiesAbove(int priority) => _state.Membership.Members
-        .Where(m => m.Kind == MemberKind.Voter && m.Id != _state.Self && m.Priority > priority).Select(m => m.Priority).Distinct().Count();
+        .Where(m => m.Kind == MemberKind.Voter && m.Id != _state.Self && m.Id != _failover.Lost && m.Priority > priority)
+        .Select(m => m.Priority).Distinct().Count();
 
     private ImmutableArray<NodeId> OtherVoters() =>
         [.. _state.Membership.Peers(_state.Self).Where(_state.Membership.IsVoter)];

@@ -18,18 +18,21 @@ internal static class ElectionTurns
 
         int before = 0;
         int all = 0;
-        ulong own = Place(number, state.Self);
+        bool hasLeader = !state.Leader.IsNone;
+        (long, ulong) own = Rank(state.Membership.Find(state.Self)!);
         foreach (Member member in state.Membership.Members)
         {
             // The leader is the one that is gone when this counts.
             if (member.Kind == MemberKind.Voter && member.Id != state.Leader)
             {
                 all++;
-                before += Place(number, member.Id) < own ? 1 : 0;
+                before += Rank(member).CompareTo(own) < 0 ? 1 : 0;
             }
         }
 
-        return all > 1 ? new ElectionTurn(before, all) : ElectionTurn.Any;
+        return new ElectionTurn(before, all, IsEarly: hasLeader && before == 0);
+
+        (long, ulong) Rank(Member member) => (hasLeader ? -(long)member.Priority : 0, Place(number, member.Id));
     }
 
     private static ulong Place(ulong number, NodeId member) => new SeededRandom((number * 0x9E3779B97F4A7C15) ^ member.Value).Next();
@@ -38,7 +41,8 @@ internal static class ElectionTurns
 /// <summary>The part of the range of election timeouts that a wait is drawn from.</summary>
 /// <param name="Number">Which part, from 0.</param>
 /// <param name="Of">How many parts there are.</param>
-internal readonly record struct ElectionTurn(int Number, int Of)
+/// <param name="IsEarly">The first after a leader. Nobody competes with it, so it takes the beginning of its part.</param>
+internal readonly record struct ElectionTurn(int Number, int Of, bool IsEarly = false)
 {
     /// <summary>The whole range.</summary>
     public static ElectionTurn Any { get; } = new(0, 1);

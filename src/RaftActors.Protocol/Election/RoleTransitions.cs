@@ -68,6 +68,12 @@ internal sealed class RoleTransitions
     {
         Invariant.That(_state.Role == Role.Follower, "Only a follower follows.");
         SetLeader(leader);
+        if (!leader.IsNone && ElectionTurns.Of(_state) is var turn && turn != ElectionTurn.Any)
+        {
+            // The turns depend on who leads.
+            _state.Clock.Restart(_state.Now, turn);
+        }
+
         Announce(reason);
     }
 

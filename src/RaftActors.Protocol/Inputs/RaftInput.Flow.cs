@@ -38,6 +38,13 @@ public abstract partial record RaftInput
     /// <param name="Space">What is left.</param>
     public sealed record DiskSpaceChanged(DiskSpace Space) : RaftInput;
 
+    /// <summary>
+    /// The node's disk has proved clearly slower than those of other voters (<see cref="Effect.SlowWrite"/>), or has recovered. A member
+    /// with a slow disk avoids leading.
+    /// </summary>
+    /// <param name="IsSlow">False when it has recovered.</param>
+    public sealed record DiskSpeedChanged(bool IsSlow) : RaftInput;
+
     /// <summary>The state machine has failed and applies nothing any more. The member still stores the log and votes.</summary>
     public sealed record StateMachineFailed : RaftInput
     {

@@ -49,7 +49,11 @@ public abstract partial record RaftInput
 
     /// <summary>A peer cannot be reached or its replicator restarted: what was in flight to it is lost.</summary>
     /// <param name="Peer">The peer.</param>
-    public sealed record PeerUnreachable(NodeId Peer) : RaftInput;
+    public sealed record PeerUnreachable(NodeId Peer) : RaftInput
+    {
+        /// <summary>Its process seems to have ended, so its followers campaign without a timeout. Safety does not depend on it.</summary>
+        public bool IsDown { get; init; }
+    }
 
     /// <summary>The state machine has applied everything up to <paramref name="Index"/>.</summary>
     /// <param name="Index">The applied index; never goes back.</param>

@@ -10,6 +10,8 @@ internal sealed partial class FollowerReplication
 
     private bool IsDiskFull => _state.DiskSpace != DiskSpace.Enough;
 
+    private Fitness ReportedFitness => _state is { Fitness: Fitness.Fit, HasSlowDisk: true } ? Fitness.Impaired : _state.Fitness;
+
     /// <summary>
     /// The state machine has applied something. A leader that was told to wait is told to go on, without being asked: otherwise it would learn it with the next heartbeat only.
     /// </summary>
@@ -26,7 +28,7 @@ internal sealed partial class FollowerReplication
         {
             LogIndex known = LogIndex.Min(_state.MatchedThisTerm, _state.Log.DurableIndex);
             AppendEntriesReply reply = new(_state.Term, heldUp.Token, true, known, Applied: _state.ReportedApplied);
-            _state.Promise(JournalMark.Zero, _state.Leader, reply with { Fitness = _state.Fitness, IsDiskFull = IsDiskFull });
+            _state.Promise(JournalMark.Zero, _state.Leader, reply with { Fitness = ReportedFitness, IsDiskFull = IsDiskFull });
         }
     }
 

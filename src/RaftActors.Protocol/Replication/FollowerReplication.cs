@@ -121,7 +121,7 @@ internal sealed partial class FollowerReplication
         AppendEntriesReply reply = new(_state.Term, message.Token, true, LogIndex.Max(message.LastIndex, known), Applied: _state.ReportedApplied, Busy: IsBusy())
         {
             MayQuiesce = HasEverythingOf(message),
-            Fitness = _state.Fitness,
+            Fitness = ReportedFitness,
             IsDiskFull = IsDiskFull,
         };
         _state.Promise(_state.Log.MarkOf(message.LastIndex), to, reply);

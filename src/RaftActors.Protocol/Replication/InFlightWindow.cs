@@ -26,6 +26,9 @@ internal sealed class InFlightWindow
     /// <summary>How long the peer takes for an append, its disk included: a running mean; zero until the first answer.</summary>
     public TimeSpan AnswerTime { get; private set; }
 
+    /// <summary>When <see cref="AnswerTime"/> was last measured.</summary>
+    public TimeSpan AnsweredAt { get; private set; }
+
     /// <summary>
     /// True when one more append may leave. The bytes may be exceeded by the last append: it is not measured before it is
     /// built, and a single batch larger than the window must get through too.
@@ -47,6 +50,7 @@ internal sealed class InFlightWindow
         {
             _sent.Dequeue();
             Bytes -= oldest.Bytes;
+            AnsweredAt = now;
             AnswerTime = AnswerTime == TimeSpan.Zero ? now - oldest.At : AnswerTime + ((now - oldest.At - AnswerTime) / Slowness);
         }
     }

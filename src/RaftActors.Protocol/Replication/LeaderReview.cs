@@ -18,6 +18,11 @@ internal sealed class LeaderReview(RaftState state, Succession succession, Leade
     /// <summary>With each heartbeat.</summary>
     public void OnHeartbeat(Leadership leadership)
     {
+        if (YieldIfStalled(leadership))
+        {
+            return;
+        }
+
         if (leadership.Transfer is { } transfer)
         {
             transfers.OnHeartbeat(leadership, transfer);
@@ -43,8 +48,45 @@ internal sealed class LeaderReview(RaftState state, Succession succession, Leade
     /// <returns>True when a transfer has begun.</returns>
     public bool YieldIfUnfit(Leadership leadership)
     {
-        return state is not { Fitness: Fitness.Fit, DiskSpace: DiskSpace.Enough }
-            && leadership.Transfer is null && YieldToFitter(leadership);
+        return leadership.Transfer is null && (state is { Fitness: Fitness.Fit, DiskSpace: DiskSpace.Enough }
+            ? state.HasSlowDisk && YieldToFasterDisk(leadership)
+            : YieldToFitter(leadership));
+    }
+
+    /// <summary>A leader applies only what is on its own disk, so a slow one sets the pace although a quorum is faster.</summary>
+    private bool YieldToFasterDisk(Leadership leadership)
+    {
+        // With these options, another leader would be no faster, or is not for this one to choose.
+        if (state.Options is not { ManualElection: false, ApplyBeforeOwnDisk: false, FullConsensus: false }
+            || state.Now < _nextAttempt || leadership.Change is not null || !succession.IsReplaceable(leadership)
+            || Choose(leadership, peer => succession.IsFit(leadership, peer) && succession.IsPrompt(leadership, peer)) is not { } next)
+        {
+            return false;
+        }
+
+        transfers.Offer(leadership, next, "its disk is slow");
+        return true;
+    }
+
+    /// <summary>A leader whose disk has stopped while the others store its entries is as good as frozen, and is replaced as soon.</summary>
+    private bool YieldIfStalled(Leadership leadership)
+    {
+        RaftOptions options = state.Options;
+        bool isPatient = options.ManualElection || options.ApplyBeforeOwnDisk;
+        TimeSpan timeout = isPatient ? options.ElectionTimeoutMax * 1.5 : options.ElectionTimeoutMin;
+
+        // Its own offer waits for this very disk. Its vote needs the disk too, so the others must be able to elect without it.
+        if (leadership.Writes.FindStalled(timeout) is not { } stalled
+            || leadership.Transfer is not (null or { Ticket: 0, ProbeToken: not null })
+            || !succession.IsReplaceable(leadership)
+            || Choose(leadership, peer => state.IsHeard(peer) && peer.Match >= state.CommitIndex) is not { } next)
+        {
+            return false;
+        }
+
+        state.Emit(stalled);
+        transfers.Begin(leadership, next, "its journal does not answer", drains: false);
+        return true;
     }
 
     /// <summary>No successor can be brought up to date. The others hold every committed entry and do better without this leader.</summary>
@@ -100,16 +142,27 @@ internal sealed class LeaderReview(RaftState state, Succession succession, Leade
             return false;
         }
 
+        PeerProgress? next = Choose(leadership, qualifies);
+        if (next is not null)
+        {
+            transfers.Begin(leadership, next, reason);
+        }
+
+        return next is not null;
+    }
+
+    /// <summary>The successor for an attempt that begins now; null if there is none.</summary>
+    private PeerProgress? Choose(Leadership leadership, Func<PeerProgress, bool> qualifies)
+    {
         // A voter that was asked in vain may be unable to reach the others.
         PeerProgress? next = succession.Best(leadership, p => p.Id != _lastAsked && qualifies(p)) ?? succession.Best(leadership, qualifies);
         if (next is not null)
         {
             _lastAsked = next.Id;
             _nextAttempt = state.Now + (3 * state.Options.ElectionTimeoutMax);
-            transfers.Begin(leadership, next, reason);
         }
 
-        return next is not null;
+        return next;
     }
 
     /// <summary>
@@ -128,7 +181,7 @@ internal sealed class LeaderReview(RaftState state, Succession succession, Leade
         foreach (Member member in state.Membership.Members)
         {
             if (member.Priority > best && leadership.Find(member.Id) is { } peer
-                && succession.IsFit(leadership, peer) && peer.Match >= state.CommitIndex)
+                && succession.IsFit(leadership, peer) && succession.HasFastDisk(leadership, peer) && peer.Match >= state.CommitIndex)
             {
                 best = member.Priority;
                 wanted = peer;

@@ -19,6 +19,7 @@ internal sealed class Leadership
         Applied.Add(NextToken, state.AppliedIndex);
         Lease = new LeaderLease(state);
         Reads = new ReadQueue(state);
+        Writes = new OwnWrites(state);
         Proposals = new UncommittedProposals(state.Options);
         _peers = [.. state.Membership.Peers(state.Self).Select(id => new PeerProgress(id, noOp, NextToken, state.Now, state.Options))];
         foreach (PeerProgress peer in _peers)
@@ -48,6 +49,9 @@ internal sealed class Leadership
 
     /// <summary>How far its state machine was lately.</summary>
     public AppliedHistory Applied { get; } = new();
+
+    /// <summary>How its disk compares with those of its followers.</summary>
+    public OwnWrites Writes { get; }
 
     /// <summary>How many batches clients bring.</summary>
     public BatchRate Rate { get; }

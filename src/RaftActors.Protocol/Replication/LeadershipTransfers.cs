@@ -28,17 +28,22 @@ internal sealed class LeadershipTransfers(RaftState state, RoleTransitions roles
         }
 
         PendingTransfer transfer = new(input.Ticket, target, state.Now + input.Timeout) { IsToAny = input.Target.IsNone, IsWaiting = true };
-        if (input.IsOptional)
-        {
-            transfer = transfer with { ProbeToken = leadership!.NextToken };
-            replication.Sender.SendHeartbeats(leadership);
-        }
+        Advance(leadership!, input.IsOptional ? Probing(leadership!, transfer) : transfer, mayRepeat: false);
+    }
 
-        Advance(leadership!, transfer, mayRepeat: false);
+    /// <summary>The leader still serves, so it transfers only to a target that confirms that it is fit, and leaves no entry open.</summary>
+    public void Offer(Leadership leadership, PeerProgress target, string reason)
+    {
+        PendingTransfer transfer = new(0, target.Id, state.Now + state.Options.ElectionTimeoutMax) { Reason = reason, IsWaiting = true };
+        Advance(leadership, Probing(leadership, transfer), mayRepeat: false);
     }
 
     /// <summary>The leader itself has decided that this peer should lead.</summary>
-    public void Begin(Leadership leadership, PeerProgress target, string? reason = null)
+    /// <param name="leadership">This leader's.</param>
+    /// <param name="target">The successor.</param>
+    /// <param name="reason">Why, in words.</param>
+    /// <param name="drains">False if the open entries will get no result here anyway.</param>
+    public void Begin(Leadership leadership, PeerProgress target, string? reason = null, bool drains = true)
     {
         // The target may be shutting down too, and only its next acknowledgement says so.
         PendingTransfer transfer = new(0, target.Id, state.Now + state.Options.ElectionTimeoutMax)
@@ -46,7 +51,7 @@ internal sealed class LeadershipTransfers(RaftState state, RoleTransitions roles
             Reason = reason,
             IsToAny = state.IsShuttingDown,
         };
-        Advance(leadership, Draining(transfer), mayRepeat: false);
+        Advance(leadership, drains ? Draining(transfer) : transfer with { DrainsUntil = state.Now }, mayRepeat: false);
     }
 
     /// <summary>Steps down at once, and tells the best successor to campaign.</summary>
@@ -156,6 +161,13 @@ internal sealed class LeadershipTransfers(RaftState state, RoleTransitions roles
         }
 
         leadership.Transfer = transfer;
+    }
+
+    private PendingTransfer Probing(Leadership leadership, PendingTransfer transfer)
+    {
+        transfer = transfer with { ProbeToken = leadership.NextToken };
+        replication.Sender.SendHeartbeats(leadership);
+        return transfer;
     }
 
     /// <summary>Whether clients may be made to wait for this target. A leader that has to go takes the best there is.</summary>

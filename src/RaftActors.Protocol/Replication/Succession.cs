@@ -29,7 +29,26 @@ internal sealed class Succession(RaftState state)
         }
 
         TimeSpan limit = (2 * quickest) + state.Options.HeartbeatInterval;
-        return peer.InFlight.AnswerTime <= limit && !peer.IsStalled(state.Now, limit);
+        return peer.InFlight.AnswerTime <= limit && !peer.IsStalled(state.Now, limit) && HasFastDisk(leadership, peer);
+    }
+
+    /// <summary>
+    /// Its disk has not lately been clearly slower than another voter's. Its distance does not count. A member that has not led since its
+    /// start, or runs release 0.4.0 or earlier, does not report a slow disk itself.
+    /// </summary>
+    public bool HasFastDisk(Leadership leadership, PeerProgress peer)
+    {
+        TimeSpan own = RecentAnswerTime(peer) - (peer.RoundTrip.Estimate ?? TimeSpan.Zero);
+        foreach (PeerProgress other in leadership.Peers)
+        {
+            if (other != peer && IsElectable(other) && state.IsHeard(other) && RecentAnswerTime(other) is { Ticks: > 0 } time
+                && own >= OwnWrites.LimitFor(state.Options, time) + (state.Options.HeartbeatInterval / 4))
+            {
+                return false;
+            }
+        }
+
+        return true;
     }
 
     /// <summary>The best of the peers that may lead; null when there is none.</summary>
@@ -66,6 +85,10 @@ internal sealed class Succession(RaftState state)
         state.Membership.Find(peer.Id) is { Kind: MemberKind.Voter } && !peer.IsAnotherIncarnation;
 
     public bool HasWholeLog(PeerProgress peer) => peer.Match == state.Log.Last.Index;
+
+    /// <summary>Zero if it has had nothing to store for long, since its disk may have recovered.</summary>
+    private TimeSpan RecentAnswerTime(PeerProgress peer) =>
+        state.Now - peer.InFlight.AnsweredAt < 5 * state.Options.ElectionTimeoutMax ? peer.InFlight.AnswerTime : TimeSpan.Zero;
 
     private static bool KeepsUp(Leadership leadership, PeerProgress peer)
     {

@@ -18,8 +18,8 @@ internal sealed partial class RaftState
 
     public bool IsImpaired => Now < _impairedUntil;
 
-    /// <summary>The state machine has not yet applied all that it was given.</summary>
-    public bool HasBacklog => AppliedIndex < HandedOver;
+    /// <summary>See <see cref="RaftInput.DiskSpeedChanged"/>.</summary>
+    public bool HasSlowDisk { get; set; }
 
     public void EndServing() => _servingEnded = true;
 

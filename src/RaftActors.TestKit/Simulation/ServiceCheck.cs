@@ -24,6 +24,7 @@ internal sealed class ServiceCheck(CoreCluster cluster, SimulationSchedule sched
         SimulatedMember[] voters = [.. members.Where(m => _membership.MayLead(m.Id))];
         string? failure = _random.Below(4) switch
         {
+            _ when _random.Fork(1).Chance(0.15) => CheckStalledDisk(voters),
             0 => CheckBalancing(voters),
             1 => CheckStorage(members, voters),
             _ => CheckStateMachines(members, voters),
@@ -97,6 +98,23 @@ internal sealed class ServiceCheck(CoreCluster cluster, SimulationSchedule sched
         return cluster.RunUntil(() => returning.AppliedIndex >= needed, Bound)
             ? Serves("after a member has caught up")
             : $"member {returning.Id} is not brought up to date, since member {leader.Id} cannot read what it needs";
+    }
+
+    /// <summary>The leader's disk stops for longer than the clients may wait.</summary>
+    private string? CheckStalledDisk(SimulatedMember[] voters)
+    {
+        SimulatedMember leader = cluster.Leader!;
+        if (voters.Length < 2 || !HasQuorumWithout(leader))
+        {
+            return null;
+        }
+
+        leader.SlowDisk(2 * Bound);
+        string? failure = Serves("although only the leader's disk has stopped");
+
+        // Only a restart ends the write that hangs.
+        cluster.Crash(leader);
+        return failure;
     }
 
     /// <summary>The balancer picks a voter in any state, while a client writes.</summary>

@@ -29,6 +29,7 @@ public static class Simulator
         RandomFlow flow = new(cluster, schedule);
         RandomRot rot = new(cluster, schedule);
         RandomStrangers strangers = new(cluster, schedule);
+        RandomEvidence evidence = new(cluster, schedule);
         RandomFeatures? features = cluster.Features is { } world ? new(cluster, schedule, world) : null;
         SimulationFailure? failure = null;
         try
@@ -45,6 +46,7 @@ public static class Simulator
             flow.Begin();
             rot.Begin();
             strangers.Begin();
+            evidence.Begin();
             features?.Begin();
             cluster.RunFor(schedule.HostileTime);
 
@@ -52,6 +54,7 @@ public static class Simulator
             losses.Stop();
             flow.Stop();
             cluster.HealEverything();
+            evidence.Stop();
             cluster.RunFor(PeacefulTime / 4);
             clients.Stop();
             sessions.Stop();

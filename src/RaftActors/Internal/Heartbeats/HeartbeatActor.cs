@@ -70,6 +70,13 @@ internal sealed class HeartbeatActor(NodeEnvironment environment) : UntypedActor
                 }
 
                 break;
+            case DiskBecameSlow:
+                foreach (Watched leader in _members.Values.Where(m => m.Member.Leads))
+                {
+                    leader.Member.Node.Tell(message);
+                }
+
+                break;
             case PeerFrame frame:
                 Hear(frame);
                 break;

@@ -24,3 +24,6 @@ internal sealed record WatchMember(
 
 /// <summary>From a node: its member knows no leader, or ends.</summary>
 internal sealed record UnwatchMember(StreamLink Link, IActorRef Node) : IDeadLetterSuppression;
+
+/// <summary>From a node, and on to all that lead: quiesced ones would otherwise learn it only from a slow write of their own.</summary>
+internal sealed record DiskBecameSlow : IDeadLetterSuppression;

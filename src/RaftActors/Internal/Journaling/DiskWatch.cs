@@ -21,6 +21,10 @@ internal sealed class DiskWatch(INode node, JournalWrites writes)
                 + "and this member serves no clients until it does"
         : writes.AverageTime >= node.Link.Settings.ElectionTimeoutMin
             ? $"the journal takes {(long)writes.AverageTime.TotalMilliseconds} ms for a write: the disk is slow"
+
+        // A catalog speaks for its tenants, which would all say the same.
+        : node.Link.Definition.IsDeclared && node.Link.Resources.Speed.SlowWriteTime(node.Now) is { } time
+            ? $"the journal takes {(long)time.TotalMilliseconds} ms for a write, far longer than on other nodes: the disk is slow"
         : null;
 
     /// <summary>Why this member gets no entries any more; null when it does.</summary>

@@ -39,7 +39,9 @@ internal sealed class JournalWrites(INode node, EntryTraces traces)
         {
             _writes.Dequeue();
             Bytes -= write.Bytes;
-            _time.Note(node.Now, write.Since);
+            TimeSpan now = node.Now;
+            _time.Note(now, write.Since);
+            node.Link.Resources.Speed.OnWritten(now, now - write.Since);
             RaftMeter.JournalWritten(node.Link, write.Began);
             for (int i = 0; i < write.Traced?.Count; i++)
             {

@@ -85,7 +85,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         FeaturePorts ports = new(Self, stateMachine, _children.Snapshots, channels, applying, _health, snapshots, held, builds, storage);
         _features = new FeatureHost(this, environment, machine, ports);
         ReplaySource replay = new(this, stateMachine, journalReads, storage);
-        _storage = new NodeStorage(this, _children, writes, journalReads, snapshots, _features, replay);
+        _storage = new NodeStorage(this, _children, writes, journalReads, snapshots, _features, replay, environment);
 
         _sessionTime = new SessionTime(this);
         CommandGate gate = new(this, _features, machine);
@@ -96,7 +96,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         Reads reads = new(this, _health, applying, stateMachine, blocked, blockedPeers);
         CommandPages pages = new(this, applying, machine, journalReads, held, stateMachine, clock);
         OperatorRequests operators = new(this, channels, snapshots, held);
-        RequestDeadlines deadlines = new(this, open, writes, disk, _health);
+        RequestDeadlines deadlines = new(this, open, disk, _health);
         StatusRequests statuses = new(this, _children, channels, _health, _timerLag, open, reads, writes, applying, _features, deadlines);
         _requests = new(
             Self, deadlines, open, proposals, reads, pages, statuses, operators, journalReads, snapshots, _features,
@@ -204,7 +204,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         }
         else
         {
-            _storage.NoteDiskSpace();
+            _storage.NoteDisk();
             OnRunning(message);
         }
 
@@ -444,7 +444,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         if (_start is null && !reachability.Reachable)
         {
             _requests.OnUnreachable(reachability.Peer);
-            Step(new RaftInput.PeerUnreachable(reachability.Peer));
+            Step(new RaftInput.PeerUnreachable(reachability.Peer) { IsDown = reachability.IsDown });
         }
     }
 

@@ -3,9 +3,12 @@ using RaftActors.Features;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Compaction;
 using RaftActors.Internal.Compression;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.FeatureHosting;
+using RaftActors.Internal.Heartbeats;
 using RaftActors.Internal.Journaling;
 using RaftActors.Internal.Log;
+using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.StateMachine;
 
@@ -19,11 +22,13 @@ internal sealed class NodeStorage(
     JournalReads reads,
     SnapshotSchedule snapshots,
     FeatureHost features,
-    ReplaySource replay)
+    ReplaySource replay,
+    NodeEnvironment environment)
 {
     private readonly UnreadableStorage _unreadable = new(node, snapshots);
     private JournalTail? _tail;
     private DiskSpace _space;
+    private bool _isSlow;
 
     public void Start(NodeStart start)
     {
@@ -31,9 +36,15 @@ internal sealed class NodeStorage(
         snapshots.Start(start.Snapshot, start.SnapshotBytes, start.IsNewestUnusable, start.MayHaveUnfinishedSnapshots);
     }
 
-    /// <summary>Before each message, so that a member needs no timer to learn of a full disk.</summary>
-    public void NoteDiskSpace()
+    /// <summary>Before each message, so that a member needs no timer to learn of a full or slow disk.</summary>
+    public void NoteDisk()
     {
+        DiskSpeed speed = node.Link.Resources.Speed;
+        if ((speed.MayBeSlow && speed.IsSlow(node.Now)) != _isSlow)
+        {
+            node.Step(new RaftInput.DiskSpeedChanged(_isSlow = !_isSlow));
+        }
+
         if (node.Link.DiskSpace is var space && space != _space)
         {
             node.Step(new RaftInput.DiskSpaceChanged(_space = space));
@@ -79,6 +90,9 @@ internal sealed class NodeStorage(
             case JournalReadFailed failed:
                 reads.OnFailed(failed);
                 return true;
+            case DiskBecameSlow:
+                // NoteDisk has told the core.
+                return true;
             case ReplayWanted wanted:
                 replay.Take(wanted);
                 return true;
@@ -113,8 +127,24 @@ internal sealed class NodeStorage(
             case Effect.RestoreState restore:
                 snapshots.Restore(restore.Snapshot);
                 return true;
+            case Effect.SlowWrite write:
+                OnSlowWrite(write);
+                return true;
             default:
                 return false;
+        }
+    }
+
+    private void OnSlowWrite(Effect.SlowWrite write)
+    {
+        if (write.IsStalled)
+        {
+            LogLines.JournalStalled(node.Log, node.Link.Id, node.Link.Self, write.Took);
+        }
+
+        if (node.Link.Resources.Speed.OnSlowWrite(node.Now, write, node.Core.Options.ElectionTimeoutMax))
+        {
+            environment.Heartbeats.Tell(new DiskBecameSlow());
         }
     }
 }

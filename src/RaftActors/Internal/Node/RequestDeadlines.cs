@@ -1,5 +1,4 @@
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Health;
 using RaftActors.Internal.Journaling;
 
@@ -9,7 +8,7 @@ namespace RaftActors.Internal.Node;
 /// Looks after a node's requests until they are answered: at the latest two longest election timeouts after what they wait for is gone.
 /// One timer serves all of them.
 /// </summary>
-internal sealed class RequestDeadlines(INode node, OpenProposals proposals, JournalWrites writes, DiskWatch disk, MemberHealth health)
+internal sealed class RequestDeadlines(INode node, OpenProposals proposals, DiskWatch disk, MemberHealth health)
 {
     private static readonly object SweepKey = new();
 
@@ -59,7 +58,7 @@ internal sealed class RequestDeadlines(INode node, OpenProposals proposals, Jour
         }
 
         _requests.RemoveAll(TryRelease);
-        StepDownWithStalledJournal();
+        AnswerWithStalledJournal();
     }
 
     public void ForgetAnswered()
@@ -117,22 +116,17 @@ internal sealed class RequestDeadlines(INode node, OpenProposals proposals, Jour
     }
 
     /// <summary>
-    /// A member whose disk does not answer can apply nothing, and as a leader its heartbeats go out as ever: its clients would wait for
-    /// nothing. It steps down if the others can elect a successor without its vote, which needs the disk.
+    /// A member whose disk does not answer can apply nothing, so its clients would wait for nothing. The core transfers leadership if the
+    /// others can elect a successor without this member.
     /// </summary>
-    private void StepDownWithStalledJournal()
+    private void AnswerWithStalledJournal()
     {
         if (!disk.IsSilent)
         {
             return;
         }
 
-        if (node.Core.IsReplaceable)
-        {
-            LogLines.JournalStalled(node.Log, node.Link.Id, node.Link.Self, writes.LongestWait);
-            node.Step(new RaftInput.StepDown { Reason = "its journal does not answer" });
-        }
-        else if (node.Core.Role == Role.Leader)
+        if (node.Core is { Role: Role.Leader, IsReplaceable: false })
         {
             proposals.AnswerInLogSince(node.Now - disk.Timeout, "this member leads, but its journal does not answer");
             health.LogChange();

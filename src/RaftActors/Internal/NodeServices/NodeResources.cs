@@ -21,6 +21,8 @@ internal sealed class NodeResources
 
     public OpenFiles Files { get; set; } = new(static () => null);
 
+    public DiskSpeed Speed { get; } = new();
+
     /// <summary>The worst of the disks that writes need.</summary>
     public DiskSpace Space => _space;
 
