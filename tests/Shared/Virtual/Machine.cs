@@ -70,6 +70,9 @@ internal sealed class Machine
     /// <summary>After this many more writes to its disk the process is killed.</summary>
     public int WritesLeft { get; set; } = int.MaxValue;
 
+    /// <summary>The rate of each of its connections, in each direction.</summary>
+    public int BytesPerSecond { get; set; } = int.MaxValue;
+
     // Akka.Remote times its gate by the real clock.
     public string Hocon => $$"""
         {{Key}} = {{_number}}

@@ -9,6 +9,7 @@ internal sealed class MemoryConnection : AssociationHandle
 {
     private readonly Queue<(IHandleEvent Item, TimeSpan Sent)> _inbox = new();
     private readonly MemoryTransport _transport;
+    private readonly Bottleneck _bottleneck = new();
     private bool _isClosed;
 
     public MemoryConnection(MemoryTransport transport, Address local, Address remote)
@@ -24,7 +25,9 @@ internal sealed class MemoryConnection : AssociationHandle
     {
         if (!Volatile.Read(ref _isClosed))
         {
-            Other.Receive(new InboundPayload(ByteString.CopyFrom(payload.Span)));
+            InboundPayload copy = new(ByteString.CopyFrom(payload.Span));
+            int rate = Math.Min(_transport.Machine.BytesPerSecond, Other._transport.Machine.BytesPerSecond);
+            _bottleneck.Pass(payload.Length, rate, () => Other.Receive(copy));
         }
 
         return true;

@@ -1,0 +1,33 @@
+namespace RaftActors.Tests.Shared.Virtual;
+
+/// <summary>One direction of a connection with a limited rate: what is written waits for all before it. Thread-safe.</summary>
+internal sealed class Bottleneck
+{
+    private readonly Queue<Action> _waiting = new();
+    private TimeSpan _busyUntil;
+
+    public void Pass(int bytes, int bytesPerSecond, Action deliver)
+    {
+        lock (_waiting)
+        {
+            if (bytesPerSecond == int.MaxValue && _waiting.Count == 0)
+            {
+                deliver();
+                return;
+            }
+
+            TimeSpan now = EventLoop.Instance.Now;
+            _busyUntil = (_busyUntil > now ? _busyUntil : now) + TimeSpan.FromSeconds((double)bytes / bytesPerSecond);
+            _waiting.Enqueue(deliver);
+            EventLoop.Instance.After(_busyUntil - now, DeliverFirst);
+        }
+    }
+
+    private void DeliverFirst()
+    {
+        lock (_waiting)
+        {
+            _waiting.Dequeue()();
+        }
+    }
+}
