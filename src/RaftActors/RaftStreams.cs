@@ -150,7 +150,8 @@ public sealed partial class RaftStreams : IExtension
         await RunningRestores.Of(_system).WaitAsync(definition, cancellationToken).ConfigureAwait(false);
         await PrepareDatabasesAsync(definition, cancellationToken).ConfigureAwait(false);
         Interlocked.CompareExchange(ref _nodeId, definition.NodeId.Value, 0);
-        StreamLink link = new(definition, settings) { Resources = Environment.Resources };
+        int maxMessageBytes = Settings.Remoting.MaxMessageBytes;
+        StreamLink link = new(definition, settings) { Resources = Environment.Resources, MaxMessageBytes = maxMessageBytes };
         link.Gate.Outcomes = new CallOutcomes(Environment.Clock);
         TaskCompletionSource started = new(TaskCreationOptions.RunContinuationsAsynchronously);
         Supervisor.Tell(new AddStream(link, started), ActorRefs.NoSender);

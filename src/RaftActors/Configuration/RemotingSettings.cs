@@ -51,6 +51,24 @@ public sealed class RemotingSettings
     /// <summary><c>log-interval</c>.</summary>
     public TimeSpan LogInterval { get; }
 
+    /// <summary>Between members: a result of <see cref="MaxMessageBytes"/> with the headers around it.</summary>
+    internal int MaxAssembledBytes => (int)Math.Min((long)MaxMessageBytes + MinFrame, int.MaxValue);
+
+    /// <summary>For a process that may run no member. Only a member's start checks the section: a client takes the defaults.</summary>
+    internal static RemotingSettings OfClient(Config config)
+    {
+        const string Section = "raft-actors.remoting";
+        Config defaults = RaftSettings.Reference().GetConfig(Section);
+        try
+        {
+            return new(config.HasPath(Section) ? config.GetConfig(Section).WithFallback(defaults) : defaults, Section);
+        }
+        catch (RaftConfigurationException)
+        {
+            return new(defaults, Section);
+        }
+    }
+
     /// <summary>A stream's largest message must fit into what a peer is willing to put together.</summary>
     internal void CheckFits(StreamSettings stream, string streamSection)
     {

@@ -8,7 +8,9 @@ namespace RaftActors.Remoting;
 /// <remarks>
 /// Little-endian. Each answer: token 8, kind 1, length 4, body. The bodies of kinds 1 to 3 are those of the messages A1, R1 and R2 of the
 /// <see cref="ClientMessageSerializer"/>. Kind 4 refuses a whole batch: the number of its requests 4, length 4, reason. Kind 5, without a
-/// body, says that a query is running. Readers skip other kinds.
+/// body, says that a query is running, kind 6 that an answer waits behind other fragments, and kind 7 acknowledges a fragment. Kinds 8 and
+/// 9 are as 1 and 2, with the body of a <see cref="Fragments">fragment</see> for a result, whose message id is the token. Kinds 7 to 9
+/// begin with the <see cref="BatchedRequest.Link"/> instead. Readers skip other kinds.
 /// </remarks>
 internal sealed record AnswerBatch(byte[] Bytes) : IDeadLetterSuppression
 {
@@ -18,10 +20,18 @@ internal sealed record AnswerBatch(byte[] Bytes) : IDeadLetterSuppression
     private const byte OfFailedRead = 3;
     private const byte OfBatch = 4;
     private const byte OfRunningQuery = 5;
+    private const byte OfWaitingAnswer = 6;
+    private const byte OfReceivedFragment = 7;
+    private const byte OfProposalFragment = 8;
+    private const byte OfReadFragment = 9;
 
-    public static int SizeOf(in BatchedAnswer answer) => FixedSize + (answer.Answer is BatchRefused refused
-        ? 8 + AnswerCodec.TextSize(refused.Reason)
-        : answer.Answer is QueryRunning ? 0 : ClientMessageSerializer.SizeOfAnswer(answer.Answer));
+    public static int SizeOf(in BatchedAnswer answer) => FixedSize + answer.Answer switch
+    {
+        BatchRefused refused => 8 + AnswerCodec.TextSize(refused.Reason),
+        BatchNotice => 0,
+        AnswerFragment fragment => ClientMessageSerializer.SizeOfAnswer(fragment.Answer),
+        var whole => ClientMessageSerializer.SizeOfAnswer(whole),
+    };
 
     public static AnswerBatch Of(ReadOnlySpan<BatchedAnswer> answers)
     {
@@ -44,9 +54,15 @@ internal sealed record AnswerBatch(byte[] Bytes) : IDeadLetterSuppression
                 BinaryPrimitives.WriteInt32LittleEndian(rest[FixedSize..], refused.Count);
                 AnswerCodec.WriteText(refused.Reason, rest[(FixedSize + 4)..]);
             }
-            else if (answer.Answer is QueryRunning)
+            else if (answer.Answer is BatchNotice notice)
             {
-                rest[8] = OfRunningQuery;
+                rest[8] = notice == BatchNotice.QueryRunning ? OfRunningQuery
+                    : notice == BatchNotice.AnswerWaits ? OfWaitingAnswer : OfReceivedFragment;
+            }
+            else if (answer.Answer is AnswerFragment fragment)
+            {
+                rest[8] = fragment.Answer is ProposalAnswer ? OfProposalFragment : OfReadFragment;
+                ClientMessageSerializer.WriteAnswer(fragment.Answer, rest[FixedSize..]);
             }
             else
             {
@@ -72,7 +88,7 @@ internal sealed record AnswerBatch(byte[] Bytes) : IDeadLetterSuppression
                 return false;
             }
 
-            if (from[8] is >= OfProposal and <= OfRunningQuery)
+            if (from[8] is >= OfProposal and <= OfReadFragment)
             {
                 if (Read(from[8], rest.Slice(FixedSize, length)) is not { } answer)
                 {
@@ -93,7 +109,14 @@ internal sealed record AnswerBatch(byte[] Bytes) : IDeadLetterSuppression
         OfProposal => ClientMessageSerializer.DecodeAnswer(body, "A1"),
         OfCompletedRead => ClientMessageSerializer.DecodeAnswer(body, "R1"),
         OfFailedRead => ClientMessageSerializer.DecodeAnswer(body, "R2"),
-        OfRunningQuery => QueryRunning.Instance,
+        OfRunningQuery => BatchNotice.QueryRunning,
+        OfWaitingAnswer => BatchNotice.AnswerWaits,
+        OfReceivedFragment => BatchNotice.FragmentReceived,
+        OfProposalFragment or OfReadFragment =>
+            Read(kind == OfReadFragment ? OfCompletedRead : OfProposal, body) is { } part
+            && AnswerFragment.PayloadOf(part).Length > Fragments.HeadSize
+                ? new AnswerFragment(part)
+                : null,
         _ => body.Length >= 4 && AnswerCodec.TryReadText(body.Span[4..], out string? reason, out _)
             ? new BatchRefused(BinaryPrimitives.ReadInt32LittleEndian(body.Span), reason ?? string.Empty)
             : null,
@@ -101,14 +124,35 @@ internal sealed record AnswerBatch(byte[] Bytes) : IDeadLetterSuppression
 }
 
 /// <param name="Token">That of the request.</param>
-/// <param name="Answer">A <see cref="ProposalAnswer"/>, a <see cref="ReadAnswer"/> or one of the records below.</param>
+/// <param name="Answer">A <see cref="ProposalAnswer"/>, a <see cref="ReadAnswer"/> or one of the types below.</param>
 internal readonly record struct BatchedAnswer(long Token, object Answer);
 
 /// <summary>None of this many requests, from the answer's token on, was taken.</summary>
 internal sealed record BatchRefused(int Count, string Reason);
 
-/// <summary>The member is alive and has started the query. Its answer follows.</summary>
-internal sealed record QueryRunning
+internal enum BatchNotice
 {
-    public static QueryRunning Instance { get; } = new();
+    /// <summary>The member is alive and has started the query. Its answer follows.</summary>
+    QueryRunning,
+
+    /// <summary>The answer is ready, and waits until other fragments have been sent.</summary>
+    AnswerWaits,
+
+    /// <summary>One more fragment of a request may be sent on the link.</summary>
+    FragmentReceived,
+}
+
+/// <param name="Answer">A <see cref="ProposalCommitted"/> or <see cref="ReadCompleted"/> whose result is the body of a fragment.</param>
+internal sealed record AnswerFragment(object Answer)
+{
+    public ReadOnlySpan<byte> Body => PayloadOf(Answer).Span;
+
+    public long Token => BinaryPrimitives.ReadInt64LittleEndian(Body);
+
+    /// <summary>Empty for a failure.</summary>
+    public static ReadOnlyMemory<byte> PayloadOf(object answer) =>
+        (answer as ProposalCommitted)?.Result ?? (answer as ReadCompleted)?.Result ?? default;
+
+    public static object WithPayload(object answer, byte[] payload) =>
+        answer is ProposalCommitted committed ? committed with { Result = payload } : (ReadCompleted)answer with { Result = payload };
 }

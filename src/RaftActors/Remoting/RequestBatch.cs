@@ -9,16 +9,16 @@ namespace RaftActors.Remoting;
 /// <remarks>
 /// Little-endian: the token of the first request 8, and their number 4; the others have the following tokens. Each request: kind 1, flags 1
 /// (1 forward, 2 session, 4 span), consistency 1, stream 4, timeout in milliseconds 4, length 4; with flag 2, session 8 and serial 8; with
-/// flag 4, trace ID 16 and span ID 8; with flag 8, run timeout in milliseconds 4; then the data. A batch with anything unknown is refused
-/// as a whole.
+/// flag 4, trace ID 16 and span ID 8; with flag 8, run timeout in milliseconds 4; with flag 16, link 8; then the data, which with flag 32
+/// is the body of a <see cref="Internal.Wire.Fragments">fragment</see>. A batch with anything unknown is refused as a whole.
 /// </remarks>
 internal sealed record RequestBatch(byte[] Bytes) : IDeadLetterSuppression
 {
     /// <summary>The child of <c>/user/raft</c> that takes batches. Part of the wire format: releases up to 0.3.0 have none.</summary>
     public const string Recipient = "clients";
 
-    /// <summary>A node that has this child too reads run timeouts and cancellations. Part of the wire format, since 0.5.0.</summary>
-    public const string LongQueries = "long-queries";
+    /// <summary>A node that has this child too reads flags 8 to 32, and kinds 4 and 5. Part of the wire format, since 0.5.0.</summary>
+    public const string Extensions = "client-extensions";
 
     public const int HeaderSize = 12;
 
@@ -29,6 +29,8 @@ internal sealed record RequestBatch(byte[] Bytes) : IDeadLetterSuppression
     private const byte FlagSession = 2;
     private const byte FlagSpan = 4;
     private const byte FlagRunTimeout = 8;
+    private const byte FlagLink = 16;
+    private const byte FlagFragment = 32;
 
     public static int SizeOf(in BatchedRequest request) => SizeWith(FlagsOf(request)) + request.Data.Length;
 
@@ -84,11 +86,12 @@ internal sealed record RequestBatch(byte[] Bytes) : IDeadLetterSuppression
 
     private static byte FlagsOf(in BatchedRequest request) => (byte)(
         (request.Forward ? FlagForward : 0) | (request.Session == default ? 0 : FlagSession) | (request.IsTraced ? FlagSpan : 0)
-        | (request.RunTimeout > TimeSpan.Zero ? FlagRunTimeout : 0));
+        | (request.RunTimeout > TimeSpan.Zero ? FlagRunTimeout : 0) | (request.Link == 0 ? 0 : FlagLink)
+        | (request.IsFragment ? FlagFragment : 0));
 
     private static int SizeWith(byte flags) =>
         FixedSize + ((flags & FlagSession) == 0 ? 0 : SessionSize) + ((flags & FlagSpan) == 0 ? 0 : SpanSize)
-        + ((flags & FlagRunTimeout) == 0 ? 0 : sizeof(int));
+        + ((flags & FlagRunTimeout) == 0 ? 0 : sizeof(int)) + ((flags & FlagLink) == 0 ? 0 : sizeof(long));
 
     private static Span<byte> Write(in BatchedRequest request, Span<byte> to)
     {
@@ -118,6 +121,12 @@ internal sealed record RequestBatch(byte[] Bytes) : IDeadLetterSuppression
             to = to[sizeof(int)..];
         }
 
+        if ((flags & FlagLink) != 0)
+        {
+            BinaryPrimitives.WriteInt64LittleEndian(to, request.Link);
+            to = to[sizeof(long)..];
+        }
+
         request.Data.Span.CopyTo(to);
         return to[request.Data.Length..];
     }
@@ -126,8 +135,8 @@ internal sealed record RequestBatch(byte[] Bytes) : IDeadLetterSuppression
     {
         request = default;
         ReadOnlySpan<byte> from = rest.Span;
-        if (from.Length < FixedSize || from[0] is < (byte)BatchedKind.Command or > (byte)BatchedKind.Cancel
-            || from[1] > (FlagForward | FlagSession | FlagSpan | FlagRunTimeout) || from[2] > (byte)ReadConsistency.Stale)
+        if (from.Length < FixedSize || from[0] is < (byte)BatchedKind.Command or > (byte)BatchedKind.FragmentReceived
+            || from[1] >= 2 * FlagFragment || from[2] > (byte)ReadConsistency.Stale)
         {
             return false;
         }
@@ -139,6 +148,7 @@ internal sealed record RequestBatch(byte[] Bytes) : IDeadLetterSuppression
             return false;
         }
 
+        int beforeLink = SizeWith((byte)(flags & ~FlagLink));
         StreamId stream = new(BinaryPrimitives.ReadUInt32LittleEndian(from[3..]));
         request = new BatchedRequest((BatchedKind)from[0], stream, TimeSpan.FromMilliseconds(timeout), rest.Slice(start, length))
         {
@@ -149,7 +159,9 @@ internal sealed record RequestBatch(byte[] Bytes) : IDeadLetterSuppression
                 BinaryPrimitives.ReadUInt64LittleEndian(from[(FixedSize + 8)..])),
             Span = (flags & FlagSpan) == 0 ? default : ClientMessageSerializer.ReadSpan(from[SizeWith((byte)(flags & FlagSession))..]),
             RunTimeout = TimeSpan.FromMilliseconds(
-                (flags & FlagRunTimeout) == 0 ? 0 : BinaryPrimitives.ReadInt32LittleEndian(from[(start - sizeof(int))..])),
+                (flags & FlagRunTimeout) == 0 ? 0 : BinaryPrimitives.ReadInt32LittleEndian(from[(beforeLink - sizeof(int))..])),
+            Link = (flags & FlagLink) == 0 ? 0 : BinaryPrimitives.ReadInt64LittleEndian(from[beforeLink..]),
+            IsFragment = (flags & FlagFragment) != 0,
         };
         rest = rest[(start + length)..];
         return true;
@@ -165,8 +177,11 @@ internal enum BatchedKind : byte
     /// <summary>With the stream's <c>session-timeout</c>.</summary>
     OpenSession = 3,
 
-    /// <summary>The caller of the query that had the same token has gone. It has no answer of its own.</summary>
+    /// <summary>Nobody waits for the request that had the same token. It has no answer of its own.</summary>
     Cancel = 4,
+
+    /// <summary>One more fragment of an answer may be sent on the link. It has no answer either.</summary>
+    FragmentReceived = 5,
 }
 
 /// <summary>One request of a <see cref="RequestBatch"/>.</summary>
@@ -183,10 +198,19 @@ internal readonly record struct BatchedRequest(
 
     public ReadConsistency Consistency { get; init; }
 
-    /// <summary>Replaces the timeout for a query that starts in time, and asks for <see cref="QueryRunning"/>; zero for neither.</summary>
+    /// <summary>Replaces the timeout for a query that starts in time, and asks for notices while it runs; zero for neither.</summary>
     public TimeSpan RunTimeout { get; init; }
 
     public SessionSerial Session { get; init; }
+
+    /// <summary>
+    /// Names the client's connection, whose window of fragments must not outlive it; 0 for a client that reads no fragments. Fragments of
+    /// answers and acknowledgements carry it in place of a token.
+    /// </summary>
+    public long Link { get; init; }
+
+    /// <summary>The data is a part of the request's. Each part repeats all other fields, so the first is enough to refuse it.</summary>
+    public bool IsFragment { get; init; }
 
     public bool IsTraced => Span.TraceFlags != ActivityTraceFlags.None;
 }

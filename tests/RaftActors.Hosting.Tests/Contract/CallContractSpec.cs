@@ -64,25 +64,15 @@ public sealed class CallContractSpec(ContractCluster cluster) : IClassFixture<Co
         actorsToo: false);
 
     [Fact]
-    public Task Message_larger_than_a_frame_must_arrive_or_be_refused_with_the_limit() => ForEachAsync(async caller =>
+    public Task Message_larger_than_a_frame_must_arrive() => ForEachAsync(async caller =>
     {
-        Task<int> write = caller.Propose(new Write([Next()], new string('x', 200_000)), default);
-        Task<object> read = caller.Query(new Text(200_000));
-        if (caller.IsRemote)
+        foreach (int length in (int[])[127_000, 200_000, 1_000_000])
         {
-            ProposalFailedException refused = await Assert.ThrowsAsync<ProposalFailedException>(() => write);
-            Assert.True(refused.IsCertainlyNotApplied);
-            Assert.Contains("maximum-frame-size", refused.Message, StringComparison.Ordinal);
-            QueryFailedException failed = await Assert.ThrowsAsync<QueryFailedException>(() => read);
-            Assert.Contains("maximum-frame-size", failed.Message, StringComparison.Ordinal);
-        }
-        else
-        {
-            Assert.Equal((1, 200_000), (await write, ((string)await read).Length));
+            Assert.Equal(1, await caller.Propose(new Write([Next()], new string('x', length)), default));
+            Assert.Equal(length, ((string)await caller.Query(new Text(length))).Length);
         }
 
-        Assert.Equal(1, await caller.Propose(new Write([Next()], new string('x', 127_000)), default));
-        Assert.Equal(127_000, ((string)await caller.Query(new Text(127_000))).Length);
+        Assert.Equal(10_000_000, ((string)await caller.Query(new Text(10_000_000))).Length);
     });
 
     private static long Next() => Interlocked.Increment(ref _last);

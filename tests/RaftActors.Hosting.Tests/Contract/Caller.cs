@@ -9,9 +9,6 @@ internal sealed record Caller(string Stream, Func<Write, CancellationToken, Task
     /// <summary>Its queries may go to any replica.</summary>
     public bool IsRouted { get; init; }
 
-    /// <summary>It reaches members only through the network.</summary>
-    public bool IsRemote { get; init; }
-
     /// <summary>It is an actor, whose messages must be immutable, and which cannot answer once it has stopped.</summary>
     public bool IsActor { get; init; }
 

@@ -35,13 +35,13 @@ public sealed class ContractCluster : IAsyncLifetime
         ActorSystem system = Hosts.System(1);
         StreamClientOptions others = new() { Stream = stream.Stream.Id, Members = [Hosts.Address(2), Hosts.Address(3), Hosts.Address(4)] };
         Callers["client of a member"] = Of(Akka.Hosting.ActorRegistry.For(system).Get<Write>());
-        Callers["remote client"] = Of(system.ActorOf(StreamClient.Props<Write>(system, others))) with { IsRemote = true };
+        Callers["remote client"] = Of(system.ActorOf(StreamClient.Props<Write>(system, others)));
 
         CatalogStream<Write> near = await Catalog(1).CreateAsync("near", [new NodeId(2), new NodeId(1), new NodeId(3)]);
         CatalogStream<Write> far = await Catalog(1).CreateAsync("far", [new NodeId(2), new NodeId(3), new NodeId(4)]);
         Callers["catalog, replica here"] = Of(near);
-        Callers["catalog, replicas elsewhere"] = Of(far) with { IsRemote = true };
-        Callers["catalog, keyed"] = Of(far) with { IsRemote = true, Propose = (c, token) => far.ProposeOnceAsync(NewKey(), c, token) };
+        Callers["catalog, replicas elsewhere"] = Of(far);
+        Callers["catalog, keyed"] = Of(far) with { Propose = (c, token) => far.ProposeOnceAsync(NewKey(), c, token) };
     }
 
     public async Task DisposeAsync() => await Hosts.DisposeAsync();

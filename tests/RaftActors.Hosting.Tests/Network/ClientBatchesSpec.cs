@@ -53,6 +53,15 @@ public sealed class ClientBatchesSpec
         Assert.Contains("is malformed", await AskAsync(web, 2, [.. OpenSession(stock), .. OpenSession(stock)[..^1]]));
         Assert.Contains("does not run on the node", await AskAsync(web, 1, OpenSession(stock + 1)));
         await AskAsync(web, 1, OpenSession(stock));
+
+        // Each has more fragments than may be in flight, and none of them is acknowledged.
+        IActorRef denied = ops.ActorOf(StreamClient.Props<int>(ops, new() { Stream = new(stock), Members = [site.AddressOf(1)] }));
+        for (int i = 0; i < 2; i++)
+        {
+            Task large = denied.Ask<object>(new StreamQuery(new string('x', 1_000_000)), Site.Long);
+            Assert.Contains("lacks the role client", (await Assert.ThrowsAsync<QueryFailedException>(() => large)).Message);
+        }
+
         Assert.Equal(1, (await site.System(1).GetRaftStream(Site.Stream).GetStatusAsync()).Sessions);
 
         static byte[] OpenSession(uint stream) => [3, 0, 0, .. BitConverter.GetBytes(stream), .. BitConverter.GetBytes(60_000), 0, 0, 0, 0];

@@ -30,7 +30,7 @@ public sealed class RaftSettingsSpec
         Assert.Equal(1 << 20, stream.MaxBatchBytes);
         Assert.Equal(64, stream.MaxInFlightAppends);
         Assert.Equal(100_000, stream.MaxUncommittedEntries);
-        Assert.Equal(32 << 20, settings.Remoting.MaxMessageBytes);
+        Assert.Equal(128 << 20, settings.Remoting.MaxMessageBytes);
         Assert.Equal(0, settings.Remoting.MaxFrameBytes);
     }
 
@@ -106,7 +106,7 @@ public sealed class RaftSettingsSpec
     [InlineData("raft-actors.stream-defaults.max-entry-size = 2GiB", "raft-actors.stream-defaults.max-entry-size")]
     [InlineData("raft-actors.stream-defaults.max-entry-size = big", "raft-actors.stream-defaults.max-entry-size")]
     [InlineData("raft-actors.stream-defaults { max-entry-size = 31MiB, max-uncommitted-bytes = 30MiB }", "raft-actors.stream-defaults.max-uncommitted-bytes")]
-    [InlineData("raft-actors.stream-defaults { max-entry-size = 33MiB, max-append-bytes = 1MiB }", "raft-actors.remoting.max-message-bytes")]
+    [InlineData("raft-actors.stream-defaults { max-entry-size = 129MiB, max-uncommitted-bytes = 1GiB }", "raft-actors.remoting.max-message-bytes")]
     [InlineData("raft-actors.stream-defaults.max-batch-entries = 0", "raft-actors.stream-defaults.max-batch-entries")]
     [InlineData("raft-actors.stream-defaults.max-batch-entries = 1.5", "raft-actors.stream-defaults.max-batch-entries")]
     [InlineData("raft-actors.stream-defaults.max-in-flight-bytes = 1000", "raft-actors.stream-defaults.max-in-flight-bytes")]

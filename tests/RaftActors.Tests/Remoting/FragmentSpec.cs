@@ -21,7 +21,7 @@ public sealed class FragmentSpec
     {
         PeerFrame whole = Large(50_000);
         FragmentAssembler assembler = new(MaxMessage, 2);
-        PeerFrame? complete = null;
+        byte[]? complete = null;
         foreach (PeerFrame fragment in Fragments.Split(whole, maxFrame, 9, Stream, From, To))
         {
             Assert.Null(complete);
@@ -29,7 +29,7 @@ public sealed class FragmentSpec
             Assert.True(assembler.TryAdd(Body(fragment).Span, out complete, out string? error), error);
         }
 
-        Assert.Equal(whole.Bytes.ToArray(), complete!.Bytes.ToArray());
+        Assert.Equal(whole.Bytes.ToArray(), complete);
     }
 
     [Fact]
@@ -38,14 +38,14 @@ public sealed class FragmentSpec
         PeerFrame one = Large(9_000);
         PeerFrame two = Large(12_000);
         FragmentAssembler assembler = new(MaxMessage, 2);
-        List<PeerFrame> complete = [];
+        List<byte[]> complete = [];
         PeerFrame[] first = [.. Fragments.Split(one, 1024, 1, Stream, From, To)];
         PeerFrame[] second = [.. Fragments.Split(two, 1024, 2, Stream, From, To)];
         for (int i = 0; i < second.Length; i++)
         {
             foreach (PeerFrame fragment in i < first.Length ? (PeerFrame[])[first[i], second[i]] : [second[i]])
             {
-                Assert.True(assembler.TryAdd(Body(fragment).Span, out PeerFrame? whole, out _));
+                Assert.True(assembler.TryAdd(Body(fragment).Span, out byte[]? whole, out _));
                 if (whole is not null)
                 {
                     complete.Add(whole);
@@ -53,7 +53,7 @@ public sealed class FragmentSpec
             }
         }
 
-        Assert.Equal([one.Bytes.Length, two.Bytes.Length], complete.Select(c => c.Bytes.Length));
+        Assert.Equal([one.Bytes.Length, two.Bytes.Length], complete.Select(c => c.Length));
     }
 
     [Fact]
@@ -63,7 +63,7 @@ public sealed class FragmentSpec
         PeerFrame[] fragments = [.. Fragments.Split(Large(9_000), 1024, 1, Stream, From, To)];
         foreach (PeerFrame fragment in fragments.Where((_, i) => i != 3))
         {
-            Assert.True(assembler.TryAdd(Body(fragment).Span, out PeerFrame? whole, out _));
+            Assert.True(assembler.TryAdd(Body(fragment).Span, out byte[]? whole, out _));
             Assert.Null(whole);
         }
 

@@ -1,5 +1,5 @@
 using RaftActors.Internal.MemberState;
-using RaftActors.Internal.Peers;
+using RaftActors.Internal.Wire;
 using RaftActors.Remoting;
 using Xunit;
 
@@ -12,14 +12,14 @@ public sealed class OutgoingFramesSpec
     private const int MaxBytes = 10;
 
     private readonly List<string> _sent = [];
-    private readonly OutgoingFrames _frames;
+    private readonly OutgoingFrames<PeerFrame> _frames;
 
-    public OutgoingFramesSpec() => _frames = new OutgoingFrames(MaxBytes, maxInFlight: 2, Split, frame => _sent.Add(Text(frame)));
+    public OutgoingFramesSpec() => _frames = new(maxInFlight: 2, frame => _sent.Add(Text(frame)));
 
     [Fact]
     public void No_more_fragments_must_be_under_way_than_the_window_allows()
     {
-        _frames.Send(Frame("large", 50), FrameLane.Append);
+        _frames.SendFragments(Split(Frame("large", 50)), FrameLane.Append);
         Assert.Equal(["large/0", "large/1"], _sent);
 
         _frames.OnFragmentReceived();
@@ -38,7 +38,7 @@ public sealed class OutgoingFramesSpec
     [Fact]
     public void Only_frames_of_the_same_lane_must_wait_behind_fragments()
     {
-        _frames.Send(Frame("large", 30), FrameLane.Append);
+        _frames.SendFragments(Split(Frame("large", 30)), FrameLane.Append);
         _frames.Send(Frame("entry", 5), FrameLane.Append);
         _frames.Send(Frame("answer", 6), FrameLane.Forward);
         _frames.Send(Frame("vote", 4), FrameLane.Free);
@@ -53,15 +53,14 @@ public sealed class OutgoingFramesSpec
     public void What_is_given_up_must_free_its_room_and_the_window()
     {
         ByteBudget room = new(limit: 1000);
-        SendUserMessage message = new(new byte[600], room);
-        Assert.True(room.TryReserve(message.Data.Length));
-        _frames.Send(Frame("user", 30), FrameLane.Free, message);
-        Assert.False(room.TryReserve(message.Data.Length));
+        Assert.True(room.TryReserve(600));
+        _frames.SendFragments(Split(Frame("user", 30)), FrameLane.Free, () => room.Release(600));
+        Assert.False(room.TryReserve(600));
 
         _frames.Clear();
-        Assert.True(room.TryReserve(message.Data.Length));
+        Assert.True(room.TryReserve(600));
         _sent.Clear();
-        _frames.Send(Frame("next", 20), FrameLane.Append);
+        _frames.SendFragments(Split(Frame("next", 20)), FrameLane.Append);
         Assert.Equal(["next/0", "next/1"], _sent);
     }
 

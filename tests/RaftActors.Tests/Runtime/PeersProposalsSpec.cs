@@ -11,7 +11,7 @@ public sealed class PeersProposalsSpec
     private readonly TokenWindow _seen = new();
     private readonly PeersProposals _proposals;
 
-    public PeersProposalsSpec() => _proposals = new PeersProposals(_seen, maxFrameBytes: 250, maxMessageBytes: 1000);
+    public PeersProposalsSpec() => _proposals = new PeersProposals(_seen, maxFrameBytes: 250, largeBytes: 100);
 
     [Fact]
     public void Proposal_that_comes_twice_must_be_taken_once_also_after_a_restart()
@@ -38,10 +38,24 @@ public sealed class PeersProposalsSpec
     }
 
     [Fact]
-    public void Answer_that_no_frame_can_carry_must_become_an_unknown_outcome()
+    public void Large_answer_must_travel_alone_and_not_be_called_lost_before_it_has_left()
     {
-        _proposals.Answer(1, Committed(2000));
-        Assert.IsType<OutcomeUnknown>(Assert.Single(_proposals.NextFrame()!).Answer);
+        for (ulong token = 1; token <= 3; token++)
+        {
+            _proposals.TryTake(token, out _);
+            _proposals.Answer(token, Committed(token == 2 ? 101 : 1));
+        }
+
+        for (ulong token = 1; token <= 3; token++)
+        {
+            Assert.Equal(token, Assert.Single(_proposals.NextFrame()!).Token);
+            _proposals.Sent(1);
+        }
+
+        Assert.Empty(_proposals.Lost([2]));
+        Assert.False(_proposals.IsIdle);
+        _proposals.Released(2);
+        Assert.True(_proposals.IsIdle);
     }
 
     [Fact]

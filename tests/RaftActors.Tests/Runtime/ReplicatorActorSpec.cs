@@ -85,7 +85,7 @@ public sealed class ReplicatorActorSpec : Akka.TestKit.Xunit2.TestKit
         Assert.All(rest.SkipLast(1), f => Assert.Equal(PeerFrameType.Fragment, TypeOf(f)));
         Assert.Equal(PeerFrameType.AppendEntries, TypeOf(rest[^1]));
         FragmentAssembler assembler = new(100_000, 1);
-        PeerFrame? whole = null;
+        byte[]? whole = null;
         foreach (PeerFrame fragment in _wire.Sent.Where(f => TypeOf(f) == PeerFrameType.Fragment))
         {
             Assert.True(PeerFrameHeader.TryRead(fragment.Bytes, out _, out ReadOnlyMemory<byte> body, out _));

@@ -18,6 +18,16 @@ public sealed class ClientBatchSpec
         + "0700000000000000030C000000" + "020000000103000000776879"
         + "0800000000000000040B000000" + "0200000003000000776879";
 
+    private const string Fragment = "0500000000000000" + "05000000" + "03000000" + "6465";
+
+    private const string RequestFragments = "050000000000000002000000"
+        + "02380008000000D007000012000000" + "10270000" + "0900000000000000" + Fragment
+        + "05100000000000D007000000000000" + "0900000000000000";
+
+    private const string AnswerFragments = "05000000000000000600000000" + "09000000000000000700000000"
+        + "09000000000000000827000000" + "010700000000000000020000000000000012000000" + Fragment
+        + "0900000000000000091A000000" + "0700000000000000" + Fragment;
+
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 
     [Fact]
@@ -67,8 +77,35 @@ public sealed class ClientBatchSpec
         Assert.True(new RequestBatch(Convert.FromHexString(Long)).TryRead(requests, out long first, out _));
         Assert.Equal(Long, Convert.ToHexString(RequestBatch.Of(first, [.. requests]).Bytes));
         Assert.True(new AnswerBatch(Convert.FromHexString(Running)).TryRead(answers));
-        Assert.Equal(new BatchedAnswer(5, QueryRunning.Instance), Assert.Single(answers));
+        Assert.Equal(new BatchedAnswer(5, BatchNotice.QueryRunning), Assert.Single(answers));
         Assert.Equal(Running, Convert.ToHexString(AnswerBatch.Of([.. answers]).Bytes));
+    }
+
+    [Fact]
+    public void Forms_for_fragments_must_stay_as_they_were_frozen()
+    {
+        byte[] body = Fragments.Bodies("abcde"u8.ToArray(), 3, 5).Last();
+        BatchedRequest[] requests =
+        [
+            new(BatchedKind.Query, new(8), Timeout, body) { RunTimeout = TimeSpan.FromSeconds(10), Link = 9, IsFragment = true },
+            new(BatchedKind.FragmentReceived, default, Timeout, default) { Link = 9 },
+        ];
+        BatchedAnswer[] answers =
+        [
+            new(5, BatchNotice.AnswerWaits),
+            new(9, BatchNotice.FragmentReceived),
+            new(9, new AnswerFragment(new ProposalCommitted(new(7), new(2), body))),
+            new(9, new AnswerFragment(new ReadCompleted(body, new(7)))),
+        ];
+        List<BatchedRequest> readRequests = [];
+        List<BatchedAnswer> readAnswers = [];
+
+        Assert.Equal(RequestFragments, Convert.ToHexString(RequestBatch.Of(5, requests).Bytes));
+        Assert.True(new RequestBatch(Convert.FromHexString(RequestFragments)).TryRead(readRequests, out long first, out _));
+        Assert.Equal(RequestFragments, Convert.ToHexString(RequestBatch.Of(first, [.. readRequests]).Bytes));
+        Assert.Equal(AnswerFragments, Convert.ToHexString(AnswerBatch.Of(answers).Bytes));
+        Assert.True(new AnswerBatch(Convert.FromHexString(AnswerFragments)).TryRead(readAnswers));
+        Assert.Equal(AnswerFragments, Convert.ToHexString(AnswerBatch.Of([.. readAnswers]).Bytes));
     }
 
     [Fact]
@@ -83,10 +120,12 @@ public sealed class ClientBatchSpec
         Assert.Equal(query, BlockingQuery.Decode(header.Index.Value));
     }
 
-    [Fact]
-    public void Damaged_batches_must_be_read_without_an_exception()
+    [Theory]
+    [InlineData(Requests, Answers)]
+    [InlineData(RequestFragments, AnswerFragments)]
+    public void Damaged_batches_must_be_read_without_an_exception(string requestsAsHex, string answersAsHex)
     {
-        byte[] requests = Convert.FromHexString(Requests), answers = Convert.FromHexString(Answers);
+        byte[] requests = Convert.FromHexString(requestsAsHex), answers = Convert.FromHexString(answersAsHex);
         Assert.All(Enumerable.Range(0, requests.Length), end => Assert.False(new RequestBatch(requests[..end]).TryRead([], out _, out _)));
         Assert.False(new RequestBatch([.. requests, 0]).TryRead([], out _, out _));
         Assert.False(new AnswerBatch(answers[..^1]).TryRead([]));

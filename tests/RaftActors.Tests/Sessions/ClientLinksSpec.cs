@@ -89,6 +89,25 @@ public sealed class ClientLinksSpec : IAsyncLifetime
         Assert.DoesNotContain(_batches.SelectMany(b => b.Requests), r => r.RunTimeout > TimeSpan.Zero || r.Kind == BatchedKind.Cancel);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Earlier_release_must_get_no_fragment_and_the_caller_learn_its_limit(bool readsBatches)
+    {
+        await RestartNodeAsync(readsBatches);
+        await _clients[0].ProposeAsync(new Say("connected"));
+        Say large = new(new string('x', 200_000));
+
+        ProposalFailedException refused = await Assert.ThrowsAsync<ProposalFailedException>(() => _clients[0].ProposeAsync(large));
+        QueryFailedException failed =
+            await Assert.ThrowsAsync<QueryFailedException>(() => _clients[0].Ask<Say>(new StreamQuery(large), Poll.Limit));
+
+        Assert.Equal(RefusalCode.EntryTooLarge, Assert.IsType<ProposalRefused>(refused.Answer).Code);
+        Assert.False(failed.Answer.CanRetry);
+        Assert.All([refused.Message, failed.Message], why => Assert.Contains("maximum-frame-size", why, StringComparison.Ordinal));
+        Assert.DoesNotContain(_batches.SelectMany(b => b.Requests), request => request.IsFragment || request.Link != 0);
+    }
+
     [Fact]
     public async Task Generated_key_that_is_in_use_must_not_count_as_not_applied()
     {

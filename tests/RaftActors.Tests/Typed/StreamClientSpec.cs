@@ -1,6 +1,8 @@
 using Akka.Actor;
 using Akka.Actor.Dsl;
+using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Readers;
+using RaftActors.Internal.Values;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Support;
 
@@ -155,7 +157,7 @@ public sealed class StreamClientSpec : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Result_larger_than_a_frame_must_be_reported_as_applied()
+    public async Task Result_larger_than_a_frame_must_reach_a_client_but_no_plain_message()
     {
         StreamId id = TestConfig.NewStream();
         ActorSystem node = _cluster.System(1);
@@ -169,10 +171,13 @@ public sealed class StreamClientSpec : IAsyncLifetime
         IActorRef client = _elsewhere.ActorOf(StreamClient.Props<int>(
             _elsewhere, new() { Stream = id, Members = [_cluster.Address(1)], Timeout = Poll.Limit }));
 
-        ProposalFailedException e = await Assert.ThrowsAsync<ProposalFailedException>(() => client.Ask<string>(200_000));
+        Assert.Equal(200_000, (await client.Ask<string>(200_000)).Length);
 
-        Assert.False(e.IsCertainlyNotApplied);
-        Assert.Matches("^Applied.*maximum-frame-size", e.Message);
+        byte[] command = new ObjectCodec((ExtendedActorSystem)node).EncodeCommand(200_000, Shape.Of(typeof(int)));
+        ActorSelection member = _elsewhere.ActorSelection($"{((ExtendedActorSystem)node).Provider.DefaultAddress}/user/raft/stream-{id}");
+        ProposalRefused refused = await member.Ask<ProposalRefused>(new Propose(command), Poll.Limit);
+        Assert.Equal(RefusalCode.SessionResultForgotten, refused.Code);
+        Assert.Matches("was applied.*maximum-frame-size", refused.Reason);
     }
 
     private IActorRef Client(Func<StreamClientOptions, StreamClientOptions>? change = null)

@@ -43,6 +43,9 @@ internal abstract class ClientRequest
     /// <inheritdoc cref="RequestGate.AwaitsResources"/>
     public bool IsMemberRetrying => _counted is { AwaitsResources: true };
 
+    /// <summary>The largest answer or result. It holds in this process too, so that a call works on every node or on none.</summary>
+    protected int MaxMessageBytes => _counted?.Context.MaxMessageBytes ?? int.MaxValue;
+
     /// <summary>Answers that anyone who should have answered is gone.</summary>
     public abstract void Abandon(string reason, RefusalCode code);
 

@@ -36,8 +36,7 @@ internal abstract class ForeignProposal(ReadOnlyMemory<byte> data, ulong key, Te
     {
         if (answer is ProposalCommitted { Result.Length: var bytes } && bytes > MaxResultBytes)
         {
-            string why = RemotePayload.TooLarge("result", bytes, MaxResultBytes);
-            answer = new ProposalRefused(RefusalCode.SessionResultForgotten, $"the command was applied, but {why}");
+            answer = PayloadLimits.OfResult(PayloadLimits.ExceedsFrame("result", bytes, MaxResultBytes));
         }
 
         Reply(answer);

@@ -9,7 +9,7 @@ internal abstract class ForeignRead(ReadOnlyMemory<byte> request, ReadConsistenc
 
     protected sealed override void Deliver(ReadAnswer answer) => Reply(
         answer is ReadCompleted { Result.Length: var bytes } && bytes > MaxResultBytes
-            ? new ReadFailed(RemotePayload.TooLarge("answer", bytes, MaxResultBytes), LastLeader, CanRetry: false)
+            ? new ReadFailed(PayloadLimits.ExceedsFrame("answer", bytes, MaxResultBytes), LastLeader, CanRetry: false)
             : answer);
 
     protected abstract void Reply(ReadAnswer answer);

@@ -101,7 +101,7 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
             _isCommitted = true;
             _measure?.Committed();
             NoteAnswer(null);
-            DeliverCommitted(index, term, _result);
+            DeliverResult(index, term);
         }
     }
 
@@ -126,7 +126,7 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
             // Before: when the client goes on, this may be another proposal already.
             _isDue = false;
             _isDeliveredLater = true;
-            DeliverCommitted(_index, _term, _result);
+            DeliverResult(_index, _term);
         }
     }
 
@@ -165,6 +165,18 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
     protected override FailureStreak StreakIn(CallOutcomes outcomes) => outcomes.Writes;
 
     protected virtual void DeliverCommitted(LogIndex index, Term term, ReadOnlyMemory<byte> result) => Deliver(new ProposalCommitted(index, term, result));
+
+    private void DeliverResult(LogIndex index, Term term)
+    {
+        if (_result.Length > MaxMessageBytes)
+        {
+            Deliver(PayloadLimits.OfResult(PayloadLimits.ExceedsMessage("result", _result.Length, MaxMessageBytes)));
+        }
+        else
+        {
+            DeliverCommitted(index, term, _result);
+        }
+    }
 
     /// <summary>Makes it a new proposal.</summary>
     protected void Rearm(ReadOnlyMemory<byte> data, ProposeOptions options)

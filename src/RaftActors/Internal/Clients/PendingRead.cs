@@ -89,7 +89,7 @@ internal abstract class PendingRead(ReadOnlyMemory<byte> request, bool isBarrier
         {
             // A query that takes too long is its caller's mistake.
             NoteOutcome(answer as ReadFailed, counts: answer is ReadCompleted || !(HasStarted || IsRepetition));
-            Deliver(answer);
+            Deliver(WithinLimit(answer));
         }
     }
 
@@ -103,7 +103,7 @@ internal abstract class PendingRead(ReadOnlyMemory<byte> request, bool isBarrier
         else
         {
             // In this order: whoever sees it answered finds the answer.
-            Later = answer;
+            Later = WithinLimit(answer);
             if (Claim())
             {
                 NoteOutcome(answer as ReadFailed);
@@ -113,6 +113,10 @@ internal abstract class PendingRead(ReadOnlyMemory<byte> request, bool isBarrier
 
     /// <summary>What its client will be told.</summary>
     protected ReadAnswer? Later { get; private set; }
+
+    /// <summary>Why a member does not take a query of this length; null if it does.</summary>
+    public static ReadFailed? Refusal(int length, int maxMessageBytes) =>
+        length > maxMessageBytes ? PayloadLimits.OfRead(PayloadLimits.ExceedsMessage("query", length, maxMessageBytes)) : null;
 
     public static ReadFailed Refusal(string reason, RefusalCode code, NodeId leader) =>
         code is RefusalCode.StreamFailed or RefusalCode.StateMachineFailed
@@ -137,6 +141,10 @@ internal abstract class PendingRead(ReadOnlyMemory<byte> request, bool isBarrier
     protected virtual void OnStillRunning()
     {
     }
+
+    private ReadAnswer WithinLimit(ReadAnswer answer) => answer is ReadCompleted { Result.Length: var bytes } && bytes > MaxMessageBytes
+        ? PayloadLimits.OfRead(PayloadLimits.ExceedsMessage("answer", bytes, MaxMessageBytes))
+        : answer;
 }
 
 /// <summary>Asked through a <see cref="RaftStream"/> of this process.</summary>

@@ -122,7 +122,11 @@ internal sealed class RequestGate(StreamContext context)
     /// <summary>Hands a request to the actors, or answers it here when there is nobody to hand it to.</summary>
     public void Submit(ClientRequest request)
     {
-        if (TryCount(request))
+        if (request is PendingRead read && PendingRead.Refusal(read.Request.Length, context.MaxMessageBytes) is { } refusal)
+        {
+            read.Answer(refusal);
+        }
+        else if (TryCount(request))
         {
             Hand(request);
         }

@@ -12,6 +12,9 @@ internal class StreamContext(StreamDefinition definition, StreamSettings setting
 
     public StreamSettings Settings { get; } = settings;
 
+    /// <summary>The node's <c>max-message-bytes</c>.</summary>
+    public int MaxMessageBytes { get; init; } = int.MaxValue;
+
     public StreamId Id => Definition.Id;
 
     public NodeId Self => Definition.NodeId;

@@ -1,15 +1,14 @@
 using System.Diagnostics;
 using RaftActors.Internal.MemberState;
 using RaftActors.Internal.Wire;
-using RaftActors.Remoting;
 
 namespace RaftActors.Internal.Peers;
 
 /// <summary>Proposals that a peer has forwarded to this member: which of them are in hand here, and the answers that wait for their frame.</summary>
 /// <param name="seen">What the peer has forwarded before, also to an earlier life of this.</param>
 /// <param name="maxFrameBytes">How many bytes of answers share a frame.</param>
-/// <param name="maxMessageBytes">The most that the peer would put together.</param>
-internal sealed class PeersProposals(TokenWindow seen, int maxFrameBytes, int maxMessageBytes)
+/// <param name="largeBytes">A result above this has a frame of its own, which others may overtake.</param>
+internal sealed class PeersProposals(TokenWindow seen, int maxFrameBytes, int largeBytes)
 {
     private readonly HashSet<ulong> _inHand = [];
     private readonly Dictionary<ulong, ActivityContext> _traces = [];
@@ -45,12 +44,21 @@ internal sealed class PeersProposals(TokenWindow seen, int maxFrameBytes, int ma
         return true;
     }
 
-    /// <summary>One is answered.</summary>
+    /// <summary>One is answered. A large one stays in hand until it is <see cref="Released"/>, or an inquiry would call it lost.</summary>
     public void Answer(ulong token, ProposalAnswer answer)
     {
-        _inHand.Remove(token);
+        if (!IsLarge(answer))
+        {
+            _inHand.Remove(token);
+        }
+
         _answers.Add((token, answer));
     }
+
+    public bool IsLarge(ProposalAnswer answer) => answer is ProposalCommitted committed && committed.Result.Length > largeBytes;
+
+    /// <summary>The transport has the last fragment of a large answer, or that is given up.</summary>
+    public void Released(ulong token) => _inHand.Remove(token);
 
     /// <summary>The answers that share the next frame; null when there are none. <see cref="Sent"/> lets go of them.</summary>
     public List<(ulong Token, ProposalAnswer Answer)>? NextFrame()
@@ -65,17 +73,9 @@ internal sealed class PeersProposals(TokenWindow seen, int maxFrameBytes, int ma
         for (; count < _answers.Count; count++)
         {
             int size = SizeOf(count);
-            if (count > 0 && bytes + size > maxFrameBytes)
+            if (count > 0 && (bytes + size > maxFrameBytes || IsLarge(_answers[0].Answer) || IsLarge(_answers[count].Answer)))
             {
                 break;
-            }
-
-            if (size > maxMessageBytes - PeerFrameHeader.MaxSize - sizeof(uint))
-            {
-                // The peer would not put it together, and its client would wait for nothing.
-                string reason = $"the answer has {size} bytes, more than members may send each other (max-message-bytes)";
-                _answers[count] = (_answers[count].Token, new OutcomeUnknown(reason));
-                size = SizeOf(count);
             }
 
             bytes += size;

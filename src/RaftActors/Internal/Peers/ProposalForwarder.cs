@@ -16,9 +16,9 @@ namespace RaftActors.Internal.Peers;
 /// <param name="proposals">The peer's proposals that are open here.</param>
 /// <param name="self">The replicator, which receives the answers to those.</param>
 /// <param name="node">The node, which receives the answers to its own.</param>
-/// <param name="send">Sends a frame to the peer.</param>
+/// <param name="send">Sends a frame to the peer, and tells when the transport has it.</param>
 internal sealed class ProposalForwarder(
-    StreamLink link, NodeId peer, PeersProposals proposals, IActorRef self, IActorRef node, Action<PeerFrame> send)
+    StreamLink link, NodeId peer, PeersProposals proposals, IActorRef self, IActorRef node, Action<PeerFrame, FrameLane, Action?> send)
 {
     private Term _drainTerm;
     private ulong _probes;
@@ -45,10 +45,10 @@ internal sealed class ProposalForwarder(
     }
 
     public void Forward(ForwardToPeer forward) =>
-        send(ForwardBody.Encode(forward.Proposals, forward.Term, link.Id, link.Self, peer, forward.Sessions, Identity));
+        Send(ForwardBody.Encode(forward.Proposals, forward.Term, link.Id, link.Self, peer, forward.Sessions, Identity));
 
     public void Inquire(AskAboutForwarded ask) =>
-        send(ForwardBody.EncodeInquiry(ask.Tokens, ask.Inquiry, link.Id, link.Self, peer, Identity));
+        Send(ForwardBody.EncodeInquiry(ask.Tokens, ask.Inquiry, link.Id, link.Self, peer, Identity));
 
     /// <summary>The peer's next proposals belong to these traces.</summary>
     public void Expect(IEnumerable<TracedWrite> traces) => proposals.Expect(traces);
@@ -68,7 +68,17 @@ internal sealed class ProposalForwarder(
     {
         while (proposals.NextFrame() is { } answers)
         {
-            send(ForwardBody.Encode(answers, Term.Zero, link.Id, link.Self, peer, identity: Identity));
+            PeerFrame frame = ForwardBody.Encode(answers, Term.Zero, link.Id, link.Self, peer, identity: Identity);
+            if (proposals.IsLarge(answers[0].Answer))
+            {
+                // On a slow link, other answers must not wait for it, and inquiries must still be answered.
+                SendLarge(frame, answers[0].Token);
+            }
+            else
+            {
+                Send(frame);
+            }
+
             proposals.Sent(answers.Count);
         }
 
@@ -90,7 +100,7 @@ internal sealed class ProposalForwarder(
         {
             _probes += _isProbeValid ? 0UL : 1;
             _isProbeValid = true;
-            send(PeerBody.Encode(new ReadIndexRequest(term, _probes), link.Id, link.Self, peer, link.Status.Identity));
+            Send(PeerBody.Encode(new ReadIndexRequest(term, _probes), link.Id, link.Self, peer, link.Status.Identity));
         }
     }
 
@@ -131,6 +141,16 @@ internal sealed class ProposalForwarder(
         PeerFrameType.ForwardInquiry => TakeInquiry(body, header.Index.Value),
         _ => TakeProposals(body, header.Type == PeerFrameType.ForwardSessionPropose, now),
     };
+
+    private void Send(PeerFrame frame) => send(frame, FrameLane.Forward, null);
+
+    private void SendLarge(PeerFrame frame, ulong token) => send(frame, FrameLane.Free, () =>
+    {
+        proposals.Released(token);
+
+        // A drain may have waited for it.
+        self.Tell(FlushRequests.Instance);
+    });
 
     private string? TakeAnswers(in PeerFrameHeader header, ReadOnlyMemory<byte> body)
     {
@@ -189,7 +209,7 @@ internal sealed class ProposalForwarder(
 
         // Answers that wait for their frame go first. If none is lost, the frame only says that this member is there.
         SendAnswers();
-        send(ForwardBody.Encode(proposals.Lost(tokens), Term.Zero, link.Id, link.Self, peer, inquiry, Identity));
+        Send(ForwardBody.Encode(proposals.Lost(tokens), Term.Zero, link.Id, link.Self, peer, inquiry, Identity));
         return null;
     }
 }

@@ -34,7 +34,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     private readonly FragmentAssembler _assembler;
     private readonly PeerMemory _memory;
     private readonly PeerChannel _channel;
-    private readonly OutgoingFrames _frames;
+    private readonly OutgoingFrames<PeerFrame> _frames;
     private readonly ProposalForwarder _forwarder;
     private readonly RateLimitedLog _badFrames;
     private readonly RateLimitedLog _lacking;
@@ -63,10 +63,10 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         _memory = link.Status.Peer(peer.Id);
         _settings = environment.Settings.Remoting;
         _connection = environment.Transport.Connect(peer.Address);
-        _frames = new OutgoingFrames(environment.MaxFrameBytes, _settings.FragmentsInFlight, Split, Transmit);
-        PeersProposals proposals = new(_memory.Proposals, link.Settings.MaxBatchBytes, _settings.MaxMessageBytes);
-        _forwarder = new ProposalForwarder(link, peer.Id, proposals, Self, Context.Parent, frame => Send(frame, FrameLane.Forward));
-        _assembler = new FragmentAssembler(_settings.MaxMessageBytes, _settings.MaxUnfinishedMessages);
+        _frames = new(_settings.FragmentsInFlight, Transmit);
+        PeersProposals proposals = new(_memory.Proposals, link.Settings.MaxBatchBytes, environment.MaxFrameBytes);
+        _forwarder = new ProposalForwarder(link, peer.Id, proposals, Self, Context.Parent, Send);
+        _assembler = new FragmentAssembler(_settings.MaxAssembledBytes, _settings.MaxUnfinishedMessages);
         _badFrames = new RateLimitedLog(_settings.LogInterval);
         _lacking = new RateLimitedLog(_settings.LogInterval);
     }
@@ -78,7 +78,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     private TimeSpan Now => _environment.Clock.Now;
 
     /// <summary>What a peer may make this member hold, compressed or not.</summary>
-    private int MaxPlainBytes => Math.Max(_settings.MaxMessageBytes, _environment.MaxFrameBytes);
+    private int MaxPlainBytes => Math.Max(_settings.MaxAssembledBytes, _environment.MaxFrameBytes);
 
     public static Props Props(StreamLink link, Member peer, NodeEnvironment environment, PeerChannel channel) =>
         ActorProps.Of(() => new ReplicatorActor(link, peer, environment, channel)).WithDispatcher(NodeEnvironment.Consensus);
@@ -186,7 +186,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 _forwarder.Drain(drain.Term);
                 break;
             case SendUserMessage user:
-                Send(UserMessageBody.Encode(_nextToken++, user.Data, _link.Id, _link.Self, _peer, Identity.OfStream), FrameLane.Free, user);
+                Send(user);
                 break;
             case FlushRequests:
                 _forwarder.SendAnswers();
@@ -247,7 +247,12 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         }
     }
 
-    private void Send(PeerFrame frame, FrameLane lane, SendUserMessage? user = null)
+    private void Send(SendUserMessage user) => Send(
+        UserMessageBody.Encode(_nextToken++, user.Data, _link.Id, _link.Self, _peer, Identity.OfStream),
+        FrameLane.Free,
+        () => user.Room.Release(user.Data.Length));
+
+    private void Send(PeerFrame frame, FrameLane lane, Action? onDone = null)
     {
         if (_can.ReadsCompressed && lane != FrameLane.Append)
         {
@@ -255,7 +260,15 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
             frame = FramePacking.Pack(frame, _link.Settings, _link.Id, _link.Self, _peer);
         }
 
-        _frames.Send(frame, lane, user);
+        if (frame.Bytes.Length > _environment.MaxFrameBytes)
+        {
+            _frames.SendFragments(Split(frame), lane, onDone);
+        }
+        else
+        {
+            _frames.Send(frame, lane, onDone);
+        }
+
         WatchFragments();
     }
 
@@ -390,7 +403,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
 
     private void TakeFragment(ReadOnlyMemory<byte> body)
     {
-        if (!_assembler.TryAdd(body.Span, out PeerFrame? complete, out string? error))
+        if (!_assembler.TryAdd(body.Span, out byte[]? complete, out string? error))
         {
             Refuse(error);
             return;
@@ -399,7 +412,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         Transmit(Fragments.Acknowledge(body.Span, _link.Id, _link.Self, _peer));
         if (complete is not null)
         {
-            Take(complete, whole: true);
+            Take(new PeerFrame(complete), whole: true);
         }
     }
 

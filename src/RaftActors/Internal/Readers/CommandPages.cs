@@ -122,7 +122,7 @@ internal sealed class CommandPages(
             return;
         }
 
-        int maxBytes = Math.Min(PageBytes, (read as ForeignRead)?.MaxResultBytes ?? int.MaxValue);
+        int maxBytes = Math.Min(node.Link.MaxMessageBytes, (read as ForeignRead)?.MaxResultBytes ?? int.MaxValue);
         if (_split.TryContinue(query, maxBytes, clock.Now) is { } part)
         {
             read.Answer(part);

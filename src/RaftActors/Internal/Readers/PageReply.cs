@@ -3,7 +3,10 @@ using RaftActors.Features.Tables;
 
 namespace RaftActors.Internal.Readers;
 
-/// <summary>The answer to a <see cref="PageQuery"/>. A command that is larger than a frame comes in several, from any members.</summary>
+/// <summary>
+/// The answer to a <see cref="PageQuery"/>. A page comes in several, from any members, only if the client or the member runs release 0.4.0
+/// and it exceeds a frame, or if its events exceed <c>max-message-bytes</c>.
+/// </summary>
 /// <remarks>
 /// Little-endian: <see cref="PageStatus"/> 1, index 8, size of the page 4, its CRC-32C 4, then its bytes from the query's offset. A page
 /// has, for each command, its index 8, its entry as a block and its events as a block (<see cref="TableFormat"/>).
@@ -34,7 +37,7 @@ internal sealed record PageReply(PageReply.PageStatus Status, LogIndex Index, in
     {
         if (outcome is PendingCommandPage.Found { Page: { GapEnd: null } page })
         {
-            PageReply whole = Whole(page, maxBytes - HeadSize);
+            PageReply whole = Whole(page, Math.Min(maxBytes, CommandPages.PageBytes) - HeadSize);
             if (!whole.IsLastPart(query.Offset, maxBytes))
             {
                 onSplit?.Invoke(whole);

@@ -6,28 +6,34 @@ using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.NodeServices;
+using RaftActors.Internal.Wire;
 using RaftActors.Remoting;
 
 namespace RaftActors.Internal.Sessions;
 
 /// <summary>
 /// <c>/user/raft/clients</c>: hands the requests in a <see cref="RequestBatch"/> to the members on this node, and returns the answers that
-/// are ready together in one frame for each client process. It keeps nothing about a client but its open queries.
+/// are ready together in one frame for each client process. It keeps nothing about a client but its open queries and fragments.
 /// </summary>
-internal sealed class ClientGateway : UntypedActor
+internal sealed class ClientGateway : UntypedActor, IWithTimers
 {
     private const string NotHere = "the stream does not run on the node that was asked";
+    private const string Busy = "the node has too many bytes on their way to and from clients (max-unfinished-messages)";
+
+    private static readonly object Sweep = new();
 
     private readonly RaftStreams _streams;
     private readonly NodeEnvironment _environment;
     private readonly RateLimitedLog _badFrames;
     private readonly Gathered<Reply> _replies;
-    private readonly int _maxResultBytes = RemotePayload.LimitOf(Context.System);
+    private readonly int _maxFrameBytes = PayloadLimits.FrameOf(Context.System);
+    private readonly int _room = FramePacker.RoomIn(Context.System);
     private readonly FramePacker<BatchedAnswer> _frame;
     private readonly List<BatchedRequest> _requests = [];
 
     // By token alone, which each client process counts from a random number of 62 bits.
     private readonly Dictionary<long, BatchedRead> _reads = [];
+    private readonly Dictionary<(IActorRef Client, long Link), Transfers<AnswerBatch>> _transfers = [];
     private IActorRef _client = ActorRefs.Nobody;
 
     private ClientGateway(RaftStreams streams, NodeEnvironment environment)
@@ -35,8 +41,14 @@ internal sealed class ClientGateway : UntypedActor
         (_streams, _environment) = (streams, environment);
         _badFrames = new RateLimitedLog(environment.Settings.Remoting.LogInterval);
         _replies = new Gathered<Reply>(Self);
-        _frame = new(FramePacker.RoomIn(Context.System), answers => _client.Tell(AnswerBatch.Of(CollectionsMarshal.AsSpan(answers)), null));
+        _frame = new(_room, answers => _client.Tell(AnswerBatch.Of(CollectionsMarshal.AsSpan(answers)), null));
     }
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    private long FreeBytes =>
+        ((long)_environment.Settings.Remoting.MaxMessageBytes * _environment.Settings.Remoting.MaxUnfinishedMessages)
+        - _transfers.Values.Sum(static transfers => transfers.Bytes);
 
     public static Props Props(RaftStreams streams, NodeEnvironment environment) =>
         ActorProps.Of(() => new ClientGateway(streams, environment)).WithDispatcher(NodeEnvironment.Consensus);
@@ -59,6 +71,10 @@ internal sealed class ClientGateway : UntypedActor
                     read.Abandon("the connection to the client was lost", RefusalCode.Cancelled);
                 }
 
+                ForgetTransfers((client, _) => client.Path.Address == lost.RemoteAddress);
+                break;
+            case var _ when ReferenceEquals(message, Sweep):
+                ForgetTransfers((_, transfers) => _environment.Clock.Now - transfers.ProgressAt >= Transfers.LostAfter);
                 break;
             default:
                 Unhandled(message);
@@ -73,7 +89,7 @@ internal sealed class ClientGateway : UntypedActor
             TimeSpan now = _environment.Clock.Now;
             foreach (ref readonly BatchedRequest request in CollectionsMarshal.AsSpan(_requests))
             {
-                Take(request, new Caller(_replies, client, token++), now);
+                Take(request, new Caller(_replies, client, token++, request.Link), now);
             }
         }
         else
@@ -97,40 +113,92 @@ internal sealed class ClientGateway : UntypedActor
     {
         if (request.Kind == BatchedKind.Cancel)
         {
+            KnownTransfers(caller)?.Forget(caller.Token);
             if (_reads.TryGetValue(caller.Token, out BatchedRead? open) && open.Client.Equals(caller.Client))
             {
                 open.Answer(PendingRead.Cancelled);
             }
-
-            return;
         }
-
-        TimeSpan deadline = now + request.Timeout;
-        bool isQuery = request.Kind == BatchedKind.Query;
-        if (!_streams.TryGetStream(request.Stream, out RaftStream? stream))
+        else if (request.Kind == BatchedKind.FragmentReceived)
         {
-            caller.Answer(isQuery ? new ReadFailed(NotHere, NodeId.None, true) : new ProposalRefused(RefusalCode.StreamNotFound, NotHere));
-            return;
+            KnownTransfers(caller)?.OnAcknowledged(now);
+        }
+        else if (request.IsFragment)
+        {
+            TakeFragment(request, caller, now);
+        }
+        else if (KnownTransfers(caller) is { AreWaiting: true } && FreeBytes < 0)
+        {
+            // The result of an applied command is never dropped, so a client that does not fetch its results must not get more.
+            caller.Answer(Overloaded(request));
+        }
+        else if (Admit(request, request.Data.Length, caller) is { } link)
+        {
+            Submit(request, link, caller, now);
+        }
+    }
+
+    private void TakeFragment(in BatchedRequest request, Caller caller, TimeSpan now)
+    {
+        (caller with { Token = caller.Link }).Answer(BatchNotice.FragmentReceived);
+        if (Fragments.LengthIfFirst(request.Data.Span) is { } length)
+        {
+            // The rest of a refused request is then dropped like what follows a gap.
+            if (Admit(request, length, caller) is null)
+            {
+                return;
+            }
+
+            if (length > FreeBytes)
+            {
+                caller.Answer(Overloaded(request));
+                return;
+            }
         }
 
-        StreamLink link = stream.Link;
-        if (isQuery)
+        if (TransfersOf(caller).TryAdd(request.Data.Span, now, out byte[]? whole, out _) && whole is not null)
+        {
+            Take(request with { Data = whole, IsFragment = false }, caller, now);
+        }
+    }
+
+    private static object Overloaded(in BatchedRequest request) =>
+        request.Kind == BatchedKind.Query ? new ReadFailed(Busy, NodeId.None, CanRetry: true) : new Overloaded(Busy);
+
+    /// <summary>The member that takes a request of this length. Otherwise null, and the caller is told why.</summary>
+    private StreamLink? Admit(in BatchedRequest request, int length, Caller caller)
+    {
+        bool isQuery = request.Kind == BatchedKind.Query;
+        object? refusal = !_streams.TryGetStream(request.Stream, out RaftStream? stream)
+            ? isQuery ? new ReadFailed(NotHere, NodeId.None, true) : new ProposalRefused(RefusalCode.StreamNotFound, NotHere)
+            : request.Kind != BatchedKind.Command ? PendingRead.Refusal(length, stream.Link.MaxMessageBytes)
+            : ForeignProposal.Refusal(stream.Link, length, Term.Zero, request.Timeout, request.Session);
+        if (refusal is null)
+        {
+            return stream!.Link;
+        }
+
+        caller.Answer(refusal);
+        return null;
+    }
+
+    private void Submit(in BatchedRequest request, StreamLink link, Caller caller, TimeSpan now)
+    {
+        TimeSpan deadline = now + request.Timeout;
+        int maxResultBytes = caller.Link == 0 ? _maxFrameBytes : int.MaxValue;
+        if (request.Kind == BatchedKind.Query)
         {
             link.Gate.Submit(_reads[caller.Token] = new BatchedRead(request, caller)
             {
                 Deadline = deadline,
                 RunDeadline = request.RunTimeout > TimeSpan.Zero ? now + request.RunTimeout : TimeSpan.Zero,
-                MaxResultBytes = _maxResultBytes,
+                MaxResultBytes = maxResultBytes,
             });
         }
         else if (request.Kind == BatchedKind.OpenSession)
         {
             byte[] control = new OpenSession().ToControl(link.Settings).Encode();
             link.Gate.Submit(new BatchedProposal(control, forward: true, caller) { Kind = EntryKind.Session, Deadline = deadline });
-        }
-        else if (ForeignProposal.Refusal(link, request.Data.Length, Term.Zero, request.Timeout, request.Session) is { } refusal)
-        {
-            caller.Answer(refusal);
         }
         else
         {
@@ -139,7 +207,7 @@ internal sealed class ClientGateway : UntypedActor
                 Session = request.Session,
                 Deadline = deadline,
                 ClientSpan = request.Span,
-                MaxResultBytes = _maxResultBytes,
+                MaxResultBytes = maxResultBytes,
             });
         }
     }
@@ -155,22 +223,77 @@ internal sealed class ClientGateway : UntypedActor
                 _client = reply.Client;
             }
 
-            if (reply.Answer.Answer is ReadAnswer)
+            if (reply.Answer is ReadAnswer)
             {
-                _reads.Remove(reply.Answer.Token);
+                _reads.Remove(reply.Caller.Token);
             }
 
-            _frame.Add(reply.Answer, AnswerBatch.SizeOf(reply.Answer));
+            bool isLarge = reply.Caller.Link != 0 && AnswerFragment.PayloadOf(reply.Answer).Length > _room;
+            if ((isLarge ? SendFragments(reply.Caller, reply.Answer) : reply.Answer) is { } small)
+            {
+                BatchedAnswer answer = new(reply.Caller.Token, small);
+                _frame.Add(answer, AnswerBatch.SizeOf(answer));
+            }
         }
 
         _frame.Flush();
     }
 
-    private readonly record struct Reply(IActorRef Client, BatchedAnswer Answer);
-
-    private readonly record struct Caller(Gathered<Reply> Replies, IActorRef Client, long Token)
+    /// <summary>Returns what the client is told at once, if anything.</summary>
+    private object? SendFragments(Caller caller, object answer)
     {
-        public void Answer(object answer) => Replies.Add(new(Client, new(Token, answer)));
+        ReadOnlyMemory<byte> payload = AnswerFragment.PayloadOf(answer);
+        if (answer is ReadCompleted && payload.Length > FreeBytes)
+        {
+            return new ReadFailed(Busy, NodeId.None, CanRetry: true);
+        }
+
+        Transfers<AnswerBatch> transfers = TransfersOf(caller);
+        bool waits = transfers.AreWaiting;
+        transfers.Send(caller.Token, payload, keepsOrder: false, Wrap, _environment.Clock.Now);
+        return waits ? BatchNotice.AnswerWaits : null;
+
+        AnswerBatch Wrap(byte[] body) => AnswerBatch.Of([new(caller.Link, new AnswerFragment(AnswerFragment.WithPayload(answer, body)))]);
+    }
+
+    private Transfers<AnswerBatch>? KnownTransfers(Caller caller) =>
+        _transfers.Count == 0 ? null : _transfers.GetValueOrDefault((caller.Client, caller.Link));
+
+    private Transfers<AnswerBatch> TransfersOf(Caller caller)
+    {
+        if (_transfers.Count == 0)
+        {
+            Timers.StartPeriodicTimer(Sweep, Sweep, Transfers.LostAfter / 2);
+        }
+
+        return CollectionsMarshal.GetValueRefOrAddDefault(_transfers, (caller.Client, caller.Link), out _)
+            ??= new(_environment.Settings.Remoting, _room, batch => caller.Client.Tell(batch, null));
+    }
+
+    private void ForgetTransfers(Func<IActorRef, Transfers<AnswerBatch>, bool> isLost)
+    {
+        foreach (((IActorRef Client, long) key, Transfers<AnswerBatch> transfers) in _transfers)
+        {
+            if (isLost(key.Client, transfers))
+            {
+                _transfers.Remove(key);
+            }
+        }
+
+        if (_transfers.Count == 0)
+        {
+            Timers.Cancel(Sweep);
+        }
+    }
+
+    private readonly record struct Reply(Caller Caller, object Answer)
+    {
+        public IActorRef Client => Caller.Client;
+    }
+
+    private readonly record struct Caller(Gathered<Reply> Replies, IActorRef Client, long Token, long Link)
+    {
+        public void Answer(object answer) => Replies.Add(new(this, answer));
     }
 
     private sealed class BatchedProposal(ReadOnlyMemory<byte> data, bool forward, Caller caller)
@@ -187,7 +310,7 @@ internal sealed class ClientGateway : UntypedActor
         {
             if (RunDeadline > TimeSpan.Zero)
             {
-                caller.Answer(QueryRunning.Instance);
+                caller.Answer(BatchNotice.QueryRunning);
             }
         }
 

@@ -1,12 +1,13 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.InteropServices;
 using Akka.Actor;
 using Akka.Event;
 using Akka.Remote;
+using RaftActors.Configuration;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.NodeServices;
-using RaftActors.Internal.Timing;
 using RaftActors.Internal.Wire;
 using RaftActors.Remoting;
 
@@ -17,27 +18,23 @@ namespace RaftActors.Internal.Sessions;
 /// <see cref="RequestBatch"/>, whatever their stream and client. It matches the answers, and reports silence; it never repeats anything.
 /// </summary>
 /// <remarks>
-/// A node shows that it reads batches by having their recipient: every release answers Akka's <see cref="Identify"/>, where an unknown
-/// message would be logged as an error. Until then, and again after each change of the connection, commands travel alone. Queries wait
-/// for the answer, because only in a batch can they run for longer than one attempt, or be cancelled.
+/// After each change of the connection, requests wait for a <see cref="NodeProbe"/>: only with a node's extensions can they have large
+/// results, run for longer than one attempt, or be cancelled.
 /// </remarks>
 internal sealed class ClientLinks : UntypedActor, IWithTimers
 {
     private static readonly object Scan = new();
     private static readonly TimeSpan MinScanInterval = TimeSpan.FromMilliseconds(20);
 
-    // A node's port opens before its extension is there, so a "no" is not final. An older release is asked less and less often.
-    private static readonly TimeSpan FirstRetry = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan LongestRetry = TimeSpan.FromSeconds(10);
-
-    private readonly Dictionary<Address, Link> _links = [];
-    private readonly Dictionary<long, (RemoteAttempt Attempt, TimeSpan Deadline)> _open = [];
-    private readonly List<(RemoteAttempt Attempt, TimeSpan Deadline)> _unsent = [];
+    private readonly RemotingSettings _settings = RemotingSettings.OfClient(Context.System.Settings.Config);
+    private readonly Dictionary<Address, NodeLink> _links = [];
+    private readonly Dictionary<long, RemoteAttempt> _open = [];
+    private readonly List<RemoteAttempt> _unsent = [];
     private readonly List<BatchedAnswer> _answers = [];
     private readonly RateLimitedLog _badFrames = new(TimeSpan.FromSeconds(10));
 
-    // Tokens and questions. The answers to an earlier incarnation must match none.
-    private long _next = Random.Shared.NextInt64(long.MaxValue / 2);
+    // Tokens, questions and links. The answers to an earlier incarnation must match none.
+    private long _next = Random.Shared.NextInt64(1, long.MaxValue / 2);
     private TimeSpan _scanAt = TimeSpan.MaxValue;
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -51,7 +48,7 @@ internal sealed class ClientLinks : UntypedActor, IWithTimers
 
     protected override void PostStop()
     {
-        foreach ((RemoteAttempt attempt, _) in _open.Values.Concat(_unsent))
+        foreach (RemoteAttempt attempt in _open.Values.Concat(_unsent))
         {
             attempt.End(null);
         }
@@ -68,22 +65,23 @@ internal sealed class ClientLinks : UntypedActor, IWithTimers
                 Take(batch);
                 break;
             case ActorIdentity { MessageId: long question } identity:
-                _links.Values.FirstOrDefault(link => link.Question == question)?.ReadsBatches = identity.Subject is not null;
-                if (_links.FirstOrDefault(link => link.Value.QueryQuestion == question) is ({ } asked, { } answered))
+                if (_links.FirstOrDefault(link => link.Value.Probe.Take(question, identity.Subject is not null)).Key is { } asked)
                 {
-                    answered.LearnAboutQueries(identity.Subject is not null, Now);
                     SendUnsent(asked);
                 }
 
                 break;
-            case RemotingLifecycleEvent change when RemotingEvents.AddressOf(change) is { } node:
+            case AssociatedEvent { RemoteAddress: var node } when _links.TryGetValue(node, out NodeLink? link):
                 // Another release may be there now.
-                _links.Remove(node);
-                if (change is AssociatedEvent)
-                {
-                    SendUnsent(node);
-                }
-
+                link.Probe = NewProbe(node);
+                SendUnsent(node);
+                break;
+            case AssociatedEvent { RemoteAddress: var node }:
+                SendUnsent(node);
+                break;
+            case RemotingLifecycleEvent change when RemotingEvents.AddressOf(change) is { } node:
+                _links.Remove(node, out NodeLink? lost);
+                lost?.Transfers.Reset();
                 break;
             case var _ when ReferenceEquals(message, Scan):
                 EndOverdue();
@@ -96,85 +94,103 @@ internal sealed class ClientLinks : UntypedActor, IWithTimers
         TimeSpan now = Now;
         foreach (RemoteAttempt attempt in attempts)
         {
-            Send(attempt, now + attempt.Limit, now);
+            if (attempt.IsUnwanted)
+            {
+                Cancel(attempt);
+            }
+            else
+            {
+                attempt.Deadline = now + attempt.Limit;
+                Send(attempt, now);
+            }
         }
 
         Flush();
     }
 
-    private void Send(RemoteAttempt attempt, TimeSpan deadline, TimeSpan now)
+    private void Send(RemoteAttempt attempt, TimeSpan now)
     {
-        if (attempt.IsUnwanted)
+        NodeLink link = CollectionsMarshal.GetValueRefOrAddDefault(_links, attempt.Node, out _)
+            ??= new NodeLink(Context, attempt.Node, _settings, Open) { Id = _next++, Probe = NewProbe(attempt.Node) };
+        NodeReads reads = link.Probe.Reads;
+        if (reads != NodeReads.Extensions && link.Probe.AskIfDue(now) && reads == NodeReads.Unknown)
         {
-            Cancel(attempt);
-            return;
+            attempt.Greet();
         }
 
-        Link link = CollectionsMarshal.GetValueRefOrAddDefault(_links, attempt.Node, out _) ??= new Link(this, attempt.Node);
-        if (attempt.IsRead && link.AsksAboutQueries(now))
+        if (reads == NodeReads.Unknown)
         {
-            _unsent.Add((attempt, deadline));
-            ScanAt(deadline, now);
+            _unsent.Add(attempt);
+            ScanAt(attempt.Deadline, now);
         }
-        else if (link.ReadsBatches)
+        else if (reads != NodeReads.Extensions && attempt.Request.Data.Length > link.MaxFrameBytes)
         {
-            link.Add(attempt, now + attempt.Limit);
-            ScanAt(now + attempt.Limit, now);
+            attempt.EndAsTooLarge(link.MaxFrameBytes);
+        }
+        else if (reads == NodeReads.SingleRequests)
+        {
+            attempt.SendAlone();
         }
         else
         {
-            link.AskIfDue(now);
-            attempt.SendAlone();
+            ScanAt(attempt.Deadline = now + attempt.Limit, now);
+            link.Add(attempt, now);
         }
+    }
+
+    private NodeProbe NewProbe(Address node) => new(Context, node, (_next += NodeProbe.Questions) - NodeProbe.Questions);
+
+    private long Open(RemoteAttempt attempt)
+    {
+        attempt.Token = _next;
+        _open.Add(_next, attempt);
+        return _next++;
+    }
+
+    private bool Close(long token, [NotNullWhen(true)] out RemoteAttempt? attempt)
+    {
+        bool wasOpen = _open.Remove(token, out attempt);
+        attempt?.Transfers?.Forget(token);
+        return wasOpen;
     }
 
     private void SendUnsent(Address node)
     {
-        List<(RemoteAttempt Attempt, TimeSpan Deadline)> due = _unsent.FindAll(q => q.Attempt.Node == node && !q.Attempt.IsReplaced);
-        _unsent.RemoveAll(query => query.Attempt.Node == node);
-        due.ForEach(query => Send(query.Attempt, query.Deadline, Now));
+        List<RemoteAttempt> due = _unsent.FindAll(attempt => attempt.Node == node && !attempt.IsReplaced && !attempt.IsUnwanted);
+        _unsent.RemoveAll(attempt => attempt.Node == node);
+        TimeSpan now = Now;
+        due.ForEach(attempt => Send(attempt, now));
         Flush();
     }
 
     private void Flush()
     {
-        foreach (Link link in _links.Values)
+        foreach (NodeLink link in _links.Values)
         {
             link.Flush();
         }
     }
 
-    private void Cancel(RemoteAttempt query)
+    private void Cancel(RemoteAttempt attempt)
     {
-        Link? link = _links.GetValueOrDefault(query.Node);
+        NodeLink? link = _links.GetValueOrDefault(attempt.Node);
         link?.Flush();
-        if (query.Token is { } token && _open.Remove(token))
+        if (attempt.Token is { } token && Close(token, out _))
         {
-            link?.Cancel(token, query.Request);
+            link?.Cancel(token);
         }
 
-        query.End(PendingRead.Cancelled);
+        if (attempt.IsRead)
+        {
+            attempt.End(PendingRead.Cancelled);
+        }
     }
 
     private void Take(AnswerBatch batch)
     {
         if (batch.TryRead(_answers))
         {
-            foreach ((long token, object answer) in _answers)
-            {
-                if (answer is BatchRefused refused)
-                {
-                    Refuse(token, refused);
-                }
-                else if (answer is QueryRunning)
-                {
-                    OnRunning(token);
-                }
-                else if (_open.Remove(token, out (RemoteAttempt Attempt, TimeSpan) open))
-                {
-                    open.Attempt.End(answer);
-                }
-            }
+            _answers.ForEach(Take);
         }
         else if (_badFrames.MayWrite(Now, out long suppressed))
         {
@@ -185,21 +201,68 @@ internal sealed class ClientLinks : UntypedActor, IWithTimers
         _answers.Clear();
     }
 
-    private void OnRunning(long token)
+    private void Take(BatchedAnswer answer)
     {
-        if (_open.GetValueOrDefault(token).Attempt is { IsUnwanted: false } query)
+        switch (answer.Answer)
         {
-            _open[token] = (query, query.OnRunning(Now));
+            case BatchRefused refused:
+                Refuse(answer.Token, refused);
+                break;
+            case BatchNotice.QueryRunning when _open.GetValueOrDefault(answer.Token) is { IsUnwanted: false } query:
+                query.OnRunning(Now);
+                break;
+            case BatchNotice.AnswerWaits when _open.TryGetValue(answer.Token, out RemoteAttempt? waiting):
+                waiting.Transfers = _links.GetValueOrDefault(waiting.Node)?.Transfers;
+                break;
+            case BatchNotice.FragmentReceived:
+                LinkWith(answer.Token)?.Transfers.OnAcknowledged(Now);
+                break;
+            case AnswerFragment fragment when LinkWith(answer.Token) is { } link:
+                Take(fragment, link);
+                break;
+            case ProposalAnswer or ReadAnswer when Close(answer.Token, out RemoteAttempt? attempt):
+                attempt.End(answer.Answer);
+                break;
+        }
+    }
+
+    private NodeLink? LinkWith(long id) => _links.Values.FirstOrDefault(link => link.Id == id);
+
+    private void Take(AnswerFragment fragment, NodeLink link)
+    {
+        object? answer = null;
+        if (_open.GetValueOrDefault(fragment.Token) is not { IsUnwanted: false } attempt)
+        {
+            link.Transfers.Skip(Now);
+            link.Transfers.Forget(fragment.Token);
+            link.Cancel(fragment.Token);
+        }
+        else if (Fragments.LengthIfFirst(fragment.Body) is { } bytes && bytes > _settings.MaxMessageBytes)
+        {
+            string why = PayloadLimits.ExceedsMessage(attempt.IsRead ? "answer" : "result", bytes, _settings.MaxMessageBytes);
+            answer = attempt.IsRead ? PayloadLimits.OfRead(why) : PayloadLimits.OfResult(why);
+        }
+        else if (link.Transfers.TryAdd(fragment.Body, Now, out byte[]? whole, out _))
+        {
+            attempt.Transfers = link.Transfers;
+            answer = whole is null ? null : AnswerFragment.WithPayload(fragment.Answer, whole);
+        }
+
+        link.Acknowledge();
+        if (answer is not null)
+        {
+            Take(new BatchedAnswer(fragment.Token, answer));
         }
     }
 
     private void Refuse(long first, BatchRefused refused)
     {
-        foreach ((long token, (RemoteAttempt attempt, _)) in _open)
+        foreach (long token in _open.Keys)
         {
-            if (token >= first && token - first < refused.Count)
+            if (token >= first && token - first < refused.Count && Close(token, out RemoteAttempt? attempt))
             {
-                _open.Remove(token);
+                // Nobody acknowledges a fragment that is refused.
+                attempt.Transfers?.Reset();
                 attempt.End(attempt.IsRead
                     ? new ReadFailed(refused.Reason, NodeId.None, CanRetry: false)
                     : new ProposalRefused(RefusalCode.Invalid, refused.Reason));
@@ -210,30 +273,40 @@ internal sealed class ClientLinks : UntypedActor, IWithTimers
     private void EndOverdue()
     {
         TimeSpan now = Now;
-        _unsent.FindAll(query => query.Deadline <= now).ForEach(static query => query.Attempt.End(null));
-        _unsent.RemoveAll(query => query.Deadline <= now);
-        foreach ((long token, (RemoteAttempt attempt, _)) in _open.Where(open => open.Value.Deadline <= now).ToArray())
-        {
-            if (attempt.IsUnwanted)
-            {
-                Cancel(attempt);
-                continue;
-            }
-
-            // A member answers when its time is up, so the recipient may be gone.
-            _links.GetValueOrDefault(attempt.Node)?.AskIfDue(now);
-            _open.Remove(token);
-            if (attempt.IsRead)
-            {
-                attempt.IsOverdue = true;
-                _open.Add(token, (attempt, now + attempt.Limit));
-            }
-
-            attempt.End(null);
-        }
-
+        _unsent.FindAll(attempt => attempt.Deadline <= now).ForEach(static attempt => attempt.End(null));
+        _unsent.RemoveAll(attempt => attempt.Deadline <= now);
+        Array.ForEach([.. _open.Values.Where(attempt => attempt.Deadline <= now)], attempt => OnDeadline(attempt, now));
         _scanAt = TimeSpan.MaxValue;
-        ScanAt(_open.Values.Concat(_unsent).Select(static open => open.Deadline).DefaultIfEmpty(TimeSpan.MaxValue).Min(), now);
+        ScanAt(_open.Values.Concat(_unsent).Select(static attempt => attempt.Deadline).DefaultIfEmpty(TimeSpan.MaxValue).Min(), now);
+    }
+
+    private void OnDeadline(RemoteAttempt attempt, TimeSpan now)
+    {
+        const string TooSlow = "the time was up while it was being transferred. It needs a longer timeout, a faster link or less data";
+        TimeSpan silentAt = attempt.Transfers?.ProgressAt + attempt.Limit ?? now;
+        attempt.Deadline = now + attempt.Limit;
+        if (attempt.IsUnwanted)
+        {
+            Cancel(attempt);
+        }
+        else if (attempt.IsOverdue)
+        {
+            return;
+        }
+        else if (silentAt > now && attempt.CallDeadline > now)
+        {
+            attempt.Deadline = silentAt < attempt.CallDeadline ? silentAt : attempt.CallDeadline;
+        }
+        else
+        {
+            // A member answers when its time is up, so the recipient may be gone.
+            _links.GetValueOrDefault(attempt.Node)?.Probe.AskIfDue(now);
+            attempt.Transfers?.StopSending(attempt.Token!.Value);
+            attempt.IsOverdue = true;
+            attempt.End(silentAt <= now ? null
+                : attempt.IsRead ? new ReadFailed(TooSlow, NodeId.None, CanRetry: true)
+                : new OutcomeUnknown(TooSlow));
+        }
     }
 
     private void ScanAt(TimeSpan due, TimeSpan now)
@@ -242,89 +315,6 @@ internal sealed class ClientLinks : UntypedActor, IWithTimers
         {
             _scanAt = due;
             Timers.StartSingleTimer(Scan, Scan, due - now > MinScanInterval ? due - now : MinScanInterval);
-        }
-    }
-
-    /// <summary>What is known about one node since its connection last changed.</summary>
-    private sealed class Link
-    {
-        private readonly ClientLinks _owner;
-        private readonly ActorSelection _gateway;
-        private readonly ActorSelection _longQueries;
-        private readonly FramePacker<(RemoteAttempt Attempt, TimeSpan Deadline)> _frame;
-        private readonly List<BatchedRequest> _requests = [];
-        private TimeSpan _retry = FirstRetry;
-        private TimeSpan _askAt = TimeSpan.MinValue;
-        private TimeSpan _askAboutQueriesAt = TimeSpan.MinValue;
-        private bool? _runsLongQueries;
-
-        public Link(ClientLinks owner, Address node)
-        {
-            (_owner, Question, QueryQuestion) = (owner, owner._next++, owner._next++);
-            _longQueries = Context.ActorSelection($"{node}/user/raft/{RequestBatch.LongQueries}");
-            _gateway = Context.ActorSelection($"{node}/user/raft/{RequestBatch.Recipient}");
-            _frame = new(FramePacker.RoomIn(Context.System) - RequestBatch.HeaderSize, Send);
-        }
-
-        public long Question { get; }
-
-        public long QueryQuestion { get; }
-
-        public bool ReadsBatches { get; set; }
-
-        /// <summary>True while a query has to wait for the node to say whether it runs long ones.</summary>
-        public bool AsksAboutQueries(TimeSpan now)
-        {
-            if (_runsLongQueries != true && now >= _askAboutQueriesAt)
-            {
-                (_runsLongQueries, _askAboutQueriesAt) = (null, now + FirstRetry);
-                AskIfDue(now);
-                _longQueries.Tell(new Identify(QueryQuestion), _owner.Self);
-            }
-
-            return _runsLongQueries is null;
-        }
-
-        public void LearnAboutQueries(bool runsLongOnes, TimeSpan now)
-        {
-            // Only the "no" of a node that reads batches certainly comes from an older release.
-            (_runsLongQueries, _askAboutQueriesAt) = (runsLongOnes, now + (ReadsBatches ? LongestRetry : FirstRetry));
-            ReadsBatches |= runsLongOnes;
-        }
-
-        public void Cancel(long token, in BatchedRequest query)
-        {
-            if (_runsLongQueries == true)
-            {
-                _gateway.Tell(RequestBatch.Of(token, [new(BatchedKind.Cancel, query.Stream, query.Timeout, default)]), _owner.Self);
-            }
-        }
-
-        public void AskIfDue(TimeSpan now)
-        {
-            if (now >= _askAt)
-            {
-                _gateway.Tell(new Identify(Question), _owner.Self);
-                (_askAt, _retry) = (now + _retry, Backoff.Doubled(_retry, LongestRetry));
-            }
-        }
-
-        public void Add(RemoteAttempt attempt, TimeSpan deadline) => _frame.Add((attempt, deadline), RequestBatch.SizeOf(attempt.Request));
-
-        public void Flush() => _frame.Flush();
-
-        private void Send(List<(RemoteAttempt Attempt, TimeSpan Deadline)> attempts)
-        {
-            long first = _owner._next;
-            foreach ((RemoteAttempt Attempt, TimeSpan Deadline) open in attempts)
-            {
-                open.Attempt.Token = _owner._next;
-                _owner._open.Add(_owner._next++, open);
-                _requests.Add(_runsLongQueries == true ? open.Attempt.Request : open.Attempt.Request with { RunTimeout = TimeSpan.Zero });
-            }
-
-            _gateway.Tell(RequestBatch.Of(first, CollectionsMarshal.AsSpan(_requests)), _owner.Self);
-            _requests.Clear();
         }
     }
 

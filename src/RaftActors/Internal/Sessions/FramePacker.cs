@@ -36,7 +36,8 @@ internal sealed class FramePacker<T>(int room, Action<List<T>> send)
 internal static class FramePacker
 {
     // The other side may have a lower maximum-frame-size than this one, but Akka.Remote allows none below 32,000 bytes.
+    // A fragment has this size too, and its headers fit into the rest.
     private const int MaxSharedBytes = 31_000;
 
-    public static int RoomIn(ActorSystem system) => Math.Min(RemotePayload.LimitOf(system), MaxSharedBytes);
+    public static int RoomIn(ActorSystem system) => Math.Min(PayloadLimits.FrameOf(system), MaxSharedBytes);
 }

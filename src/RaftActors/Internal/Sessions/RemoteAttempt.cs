@@ -1,4 +1,5 @@
 using Akka.Actor;
+using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.Retries;
@@ -16,7 +17,7 @@ internal sealed class RemoteAttempt(StreamCaller caller, Gathered<RemoteAttempt>
 {
     private readonly BatchedRequest _request = request;
 
-    // For a query that is repeated in another form: takes the answer in place of the engine.
+    // For a request that is repeated in another form: takes the answer in place of the engine.
     private TaskCompletionSource<object?>? _repetition;
 
     public ref readonly BatchedRequest Request => ref _request;
@@ -28,7 +29,11 @@ internal sealed class RemoteAttempt(StreamCaller caller, Gathered<RemoteAttempt>
     /// <summary>The member has an answer of its own when the time is up, which says more than silence.</summary>
     public TimeSpan Limit => _request.Timeout + TimeSpan.FromTicks(_request.Timeout.Ticks / 4);
 
-    public bool IsUnwanted => IsRead && attempt.Call.IsAnswered;
+    /// <summary>When its caller stops waiting.</summary>
+    public TimeSpan CallDeadline => attempt.Call.Deadline;
+
+    /// <summary>The engine needs the end of a command's attempt even if the caller has gone.</summary>
+    public bool IsUnwanted => (IsRead || IsOverdue) && attempt.Call.IsAnswered;
 
     /// <summary>The engine has turned to another member.</summary>
     public bool IsReplaced => attempt.Call.Attempt != attempt;
@@ -39,6 +44,12 @@ internal sealed class RemoteAttempt(StreamCaller caller, Gathered<RemoteAttempt>
     /// <summary>For the links: its silence was reported, but its answer is still welcome.</summary>
     public bool IsOverdue { get; set; }
 
+    /// <summary>For the links: when its silence begins to count.</summary>
+    public TimeSpan Deadline { get; set; }
+
+    /// <summary>For the links: it or its answer travels in these fragments or waits behind them, so their progress is no silence.</summary>
+    public Transfers<RequestBatch>? Transfers { get; set; }
+
     public void Send()
     {
         attempt.Call.Remote = IsRead ? this : null;
@@ -48,11 +59,11 @@ internal sealed class RemoteAttempt(StreamCaller caller, Gathered<RemoteAttempt>
     /// <summary>The links look at it again, and find it unwanted.</summary>
     public void Cancel() => links.Add(this);
 
-    /// <summary>The member says that the query is running. Returns when its silence begins to count.</summary>
-    public TimeSpan OnRunning(TimeSpan now)
+    /// <summary>The member says that the query is running.</summary>
+    public void OnRunning(TimeSpan now)
     {
         attempt.Notices++;
-        return (now + _request.Timeout < attempt.Call.Deadline ? now + _request.Timeout : attempt.Call.Deadline) + Limit - _request.Timeout;
+        Deadline = (now + _request.Timeout < CallDeadline ? now + _request.Timeout : CallDeadline) + Limit - _request.Timeout;
     }
 
     /// <summary>The answer to its batch; null for silence.</summary>
@@ -73,6 +84,26 @@ internal sealed class RemoteAttempt(StreamCaller caller, Gathered<RemoteAttempt>
         }
     }
 
+    /// <summary>
+    /// The member runs an earlier release, and the request exceeds a frame. That is final only the second time: a member in this process
+    /// needs no frames, and the next one may have been upgraded.
+    /// </summary>
+    public void EndAsTooLarge(int limit)
+    {
+        string why = PayloadLimits.ExceedsFrame(IsRead ? "query" : "command", _request.Data.Length, limit);
+        bool isFinal = attempt.Call.NeedsLocal;
+        attempt.Call.NeedsLocal = true;
+        Report(IsRead
+            ? new ReadFailed(why, NodeId.None, CanRetry: !isFinal)
+            : new ProposalRefused(isFinal ? RefusalCode.EntryTooLarge : RefusalCode.StreamNotFound, why));
+    }
+
+    /// <summary>
+    /// A request without effect, which every release reads. A node that is dialling this process back in vain answers nothing until it
+    /// sees that the connection is a client's.
+    /// </summary>
+    public void Greet() => caller.SelectionOf(Node).Tell(new CancelProposal(0), ActorRefs.NoSender);
+
     public void SendAlone() => _ = ContinueAsync(AskAsync(_request.Data));
 
     // An earlier build or release refuses a query that it cannot read like one that has thrown. Asking again is harmless in both cases.
@@ -89,7 +120,7 @@ internal sealed class RemoteAttempt(StreamCaller caller, Gathered<RemoteAttempt>
         }
     }
 
-    private async Task<object> RepeatQueryAsync(ReadOnlyMemory<byte> data)
+    private async Task<object> RepeatAsync(ReadOnlyMemory<byte> data)
     {
         TaskCompletionSource<object?> answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
         new RemoteAttempt(caller, links, attempt, _request with { Data = data }) { _repetition = answer }.Send();
@@ -107,8 +138,7 @@ internal sealed class RemoteAttempt(StreamCaller caller, Gathered<RemoteAttempt>
             await Scheduling.LeaveActorThread();
             if (MayBeUnreadable(answer))
             {
-                answer = await caller.Format.AskAgainAsync(_request.Data, answer, IsRead ? RepeatQueryAsync : AskAsync, AskWithAsync)
-                    .ConfigureAwait(false);
+                answer = await caller.Format.AskAgainAsync(_request.Data, answer, RepeatAsync, AskWithAsync).ConfigureAwait(false);
             }
         }
         catch (Exception)

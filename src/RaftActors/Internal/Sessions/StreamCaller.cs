@@ -30,7 +30,7 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
     private static readonly TimeSpan GateDelay = TimeSpan.FromMilliseconds(200);
 
     private readonly Address _ownAddress = codec.System.Provider.DefaultAddress;
-    private readonly int _maxRemoteBytes = RemotePayload.LimitOf(codec.System);
+    private readonly int _maxRemoteBytes = PayloadLimits.FrameOf(codec.System);
     private readonly CallAnswers _answers = CallAnswers.Of(codec.System);
     private Gathered<RemoteAttempt>? _links;
     private RaftStreams? _streams;
@@ -142,7 +142,6 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
         }
 
         NoteLocalLeader(now);
-        call.NeedsLocal = call.Data.Length > _maxRemoteBytes;
         call.MayUseKey = call.Kind == CallKind.Command && call.Data.Length + KeyBytes <= _maxRemoteBytes && MayUseKeys?.Invoke() == true;
         Engine.Submit(call, now);
     }
@@ -254,12 +253,6 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
     private void SendRemotely(Attempt attempt, ReadOnlyMemory<byte> data)
     {
         Call call = attempt.Call;
-        if (data.Length > _maxRemoteBytes)
-        {
-            string why = RemotePayload.TooLarge(call.IsRead ? "query" : "command", data.Length, _maxRemoteBytes);
-            OnAnswer(attempt, call.IsRead ? new ReadFailed(why, NodeId.None, false) : new ProposalRefused(RefusalCode.EntryTooLarge, why));
-            return;
-        }
 
         // Most clients on a node with a replica never ask a remote member, and need not hear of every lost connection.
         if (_links is null)

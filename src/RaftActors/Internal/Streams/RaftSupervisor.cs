@@ -57,7 +57,7 @@ internal sealed class RaftSupervisor : UntypedActor
     {
         Dependencies.Preload();
         Context.ActorOf(ClientGateway.Props(_streams, _environment), RequestBatch.Recipient);
-        Context.ActorOf(Akka.Actor.Props.Empty.WithDispatcher(NodeEnvironment.Consensus), RequestBatch.LongQueries);
+        Context.ActorOf(Akka.Actor.Props.Empty.WithDispatcher(NodeEnvironment.Consensus), RequestBatch.Extensions);
         _streams.Builds.Finalizer = Self;
         _environment.Heartbeats = Context.ActorOf(HeartbeatActor.Props(_environment), "heartbeats");
         TransportAdapter.Of(Context.System)?.Heartbeats = _environment.Heartbeats;

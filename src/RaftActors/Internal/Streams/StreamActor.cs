@@ -53,7 +53,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
     private TimeSpan Now => _environment.Clock.Now;
 
     private int MaxReplyBytes =>
-        Sender.Path.Address.HasGlobalScope ? _maxRemoteBytes ??= RemotePayload.LimitOf(Context.System) : int.MaxValue;
+        Sender.Path.Address.HasGlobalScope ? _maxRemoteBytes ??= PayloadLimits.FrameOf(Context.System) : int.MaxValue;
 
     public static Props Props(StreamLink link, NodeEnvironment environment) =>
         ActorProps.Of(() => new StreamActor(link, environment))

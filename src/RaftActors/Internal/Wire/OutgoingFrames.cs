@@ -1,40 +1,42 @@
-using RaftActors.Remoting;
-
-namespace RaftActors.Internal.Peers;
+namespace RaftActors.Internal.Wire;
 
 /// <summary>
-/// Frames on their way to one peer. A large one goes in fragments, only so many at a time: what the transport does not have yet cannot delay
-/// a heartbeat. Frames of one lane keep their order, those of different lanes overtake each other.
+/// Frames on their way to one peer. A large one goes in fragments, only so many at a time: what the transport does not have yet cannot
+/// delay a heartbeat. Frames of one lane keep their order, those of different lanes overtake each other.
 /// </summary>
-/// <param name="maxBytes">The largest frame that goes as a whole.</param>
 /// <param name="maxInFlight">How many fragments may be under way.</param>
-/// <param name="split">Makes fragments of a larger frame.</param>
 /// <param name="transmit">Gives a frame to the transport.</param>
-internal sealed class OutgoingFrames(
-    int maxBytes, int maxInFlight, Func<PeerFrame, IEnumerable<PeerFrame>> split, Action<PeerFrame> transmit)
+internal sealed class OutgoingFrames<TFrame>(int maxInFlight, Action<TFrame> transmit)
 {
     private readonly Queue<Waiting> _waiting = new();
     private int _inFlight;
 
+    public int MaxInFlight { get; set; } = maxInFlight;
+
     /// <summary>Something waits until the peer has acknowledged fragments.</summary>
     public bool AreWaiting => _waiting.Count > 0;
 
-    /// <summary>Sends a frame as soon as it is its turn.</summary>
+    /// <summary>Sends a whole frame as soon as it is its turn. True if that is now.</summary>
     /// <param name="frame">The frame.</param>
     /// <param name="lane">What it must not overtake.</param>
-    /// <param name="user">The message of the application that it carries: its room is free when the transport has it.</param>
-    public void Send(PeerFrame frame, FrameLane lane, SendUserMessage? user = null)
+    /// <param name="onDone">Called when the transport has it, or it is given up.</param>
+    public bool Send(TFrame frame, FrameLane lane, Action? onDone = null)
     {
-        bool isLarge = frame.Bytes.Length > maxBytes;
-        if (!isLarge && !MustWait(lane))
+        if (MustWait(lane))
         {
-            transmit(frame);
-            Release(user);
-            return;
+            _waiting.Enqueue(new Waiting(Enumerable.Repeat(frame, 1).GetEnumerator(), AreFragments: false, lane, onDone));
+            return false;
         }
 
-        IEnumerable<PeerFrame> frames = isLarge ? split(frame) : [frame];
-        _waiting.Enqueue(new Waiting(frames.GetEnumerator(), isLarge, lane, user));
+        transmit(frame);
+        onDone?.Invoke();
+        return true;
+    }
+
+    /// <summary>The same for the fragments of a large frame. They are enumerated as the window opens.</summary>
+    public void SendFragments(IEnumerable<TFrame> fragments, FrameLane lane, Action? onDone = null)
+    {
+        _waiting.Enqueue(new Waiting(fragments.GetEnumerator(), AreFragments: true, lane, onDone));
         SendWaiting();
     }
 
@@ -50,7 +52,7 @@ internal sealed class OutgoingFrames(
     {
         while (_waiting.TryDequeue(out Waiting? waiting))
         {
-            Release(waiting.User);
+            waiting.OnDone?.Invoke();
         }
 
         _inFlight = 0;
@@ -58,11 +60,11 @@ internal sealed class OutgoingFrames(
 
     private void SendWaiting()
     {
-        while (_inFlight < maxInFlight && _waiting.TryPeek(out Waiting? first))
+        while (_inFlight < MaxInFlight && _waiting.TryPeek(out Waiting? first))
         {
             if (!first.Frames.MoveNext())
             {
-                Release(_waiting.Dequeue().User);
+                _waiting.Dequeue().OnDone?.Invoke();
                 continue;
             }
 
@@ -87,10 +89,8 @@ internal sealed class OutgoingFrames(
         return false;
     }
 
-    private static void Release(SendUserMessage? user) => user?.Room.Release(user.Data.Length);
-
     /// <summary>Fragments of one frame, or one frame behind such.</summary>
-    private sealed record Waiting(IEnumerator<PeerFrame> Frames, bool AreFragments, FrameLane Lane, SendUserMessage? User);
+    private sealed record Waiting(IEnumerator<TFrame> Frames, bool AreFragments, FrameLane Lane, Action? OnDone);
 }
 
 /// <summary>What a frame must not overtake.</summary>
@@ -104,7 +104,7 @@ internal enum FrameLane
 
     /// <summary>
     /// Forwarded proposals, their answers, and questions about them: in order, or what is still on its way in fragments would be taken for
-    /// lost.
+    /// lost. Also the requests of a client.
     /// </summary>
     Forward,
 }

@@ -1,0 +1,113 @@
+using System.Diagnostics.CodeAnalysis;
+using RaftActors.Configuration;
+using RaftActors.Internal.Wire;
+
+namespace RaftActors.Internal.Sessions;
+
+/// <summary>
+/// One end of the large payloads between a client process and a node. They travel one after the other as <see cref="Fragments"/>, each
+/// in a batch of its own, and the other end acknowledges every fragment. Nothing is repeated here: a gap ends in silence.
+/// </summary>
+/// <remarks>
+/// Heartbeats and small calls wait behind the fragments in flight. So the window grows only while those do not queue up on the link.
+/// </remarks>
+/// <param name="settings">The limits.</param>
+/// <param name="room">The bytes of a payload in one fragment.</param>
+/// <param name="transmit">Sends a batch.</param>
+internal sealed class Transfers<TBatch>(RemotingSettings settings, int room, Action<TBatch> transmit)
+{
+    private readonly OutgoingFrames<TBatch> _outgoing = new(Math.Min(2, settings.FragmentsInFlight), transmit);
+    private readonly FragmentAssembler _incoming = new(settings.MaxMessageBytes, maxUnfinished: 1);
+    private readonly HashSet<long> _sending = [];
+    private readonly Queue<(TimeSpan At, bool IsAlone)> _inFlight = new();
+    private TimeSpan _unloadedRoundTrip;
+    private long _outgoingBytes;
+
+    /// <summary>When a fragment last arrived or was acknowledged, or began to be sent without any waiting before it.</summary>
+    public TimeSpan ProgressAt { get; private set; }
+
+    public bool AreWaiting => _outgoing.AreWaiting;
+
+    /// <summary>What it keeps in memory.</summary>
+    public long Bytes => _outgoingBytes + _incoming.Bytes;
+
+    /// <summary>Sends a batch without fragments, behind the payloads that keep their order. False if it has to wait for those.</summary>
+    public bool Send(TBatch batch) => _outgoing.Send(batch, FrameLane.Forward);
+
+    /// <param name="token">That of the request.</param>
+    /// <param name="payload">The command, query, result or answer.</param>
+    /// <param name="keepsOrder">No later batch may overtake it.</param>
+    /// <param name="wrap">Makes the batch for the body of one fragment.</param>
+    /// <param name="now">The time.</param>
+    public void Send(long token, ReadOnlyMemory<byte> payload, bool keepsOrder, Func<byte[], TBatch> wrap, TimeSpan now)
+    {
+        ProgressAt = AreWaiting ? ProgressAt : now;
+        _sending.Add(token);
+        _outgoingBytes += payload.Length;
+        IEnumerable<byte[]> bodies = Fragments.Bodies(payload, room, (ulong)token).TakeWhile(_ => _sending.Contains(token));
+        _outgoing.SendFragments(bodies.Select(Next), keepsOrder ? FrameLane.Forward : FrameLane.Free, OnDone);
+
+        TBatch Next(byte[] body)
+        {
+            // The window opens only where the progress has just been noted.
+            _inFlight.Enqueue((ProgressAt, IsAlone: _inFlight.Count == 0));
+            return wrap(body);
+        }
+
+        void OnDone()
+        {
+            _sending.Remove(token);
+            _outgoingBytes -= payload.Length;
+        }
+    }
+
+    public void OnAcknowledged(TimeSpan now)
+    {
+        ProgressAt = now;
+        if (_inFlight.TryDequeue(out (TimeSpan At, bool IsAlone) sent))
+        {
+            TimeSpan roundTrip = now - sent.At;
+            _unloadedRoundTrip = sent.IsAlone || roundTrip < _unloadedRoundTrip ? roundTrip : _unloadedRoundTrip;
+
+            // A fragment that had none before it says nothing about queueing, so it only allows a second one.
+            int change = roundTrip - _unloadedRoundTrip > Transfers.MaxQueueing ? -1 : sent.IsAlone && _outgoing.MaxInFlight > 1 ? 0 : 1;
+            _outgoing.MaxInFlight = Math.Clamp(_outgoing.MaxInFlight + change, 1, settings.FragmentsInFlight);
+        }
+
+        _outgoing.OnFragmentReceived();
+    }
+
+    /// <inheritdoc cref="FragmentAssembler.TryAdd"/>
+    public bool TryAdd(ReadOnlySpan<byte> body, TimeSpan now, out byte[]? whole, [NotNullWhen(false)] out string? error)
+    {
+        ProgressAt = now;
+        return _incoming.TryAdd(body, out whole, out error);
+    }
+
+    /// <summary>A fragment has arrived that nobody wants.</summary>
+    public void Skip(TimeSpan now) => ProgressAt = now;
+
+    public void StopSending(long token) => _sending.Remove(token);
+
+    public void Forget(long token)
+    {
+        _sending.Remove(token);
+        _incoming.Drop((ulong)token);
+    }
+
+    /// <summary>Gives up what waits to be sent, and opens the window again.</summary>
+    public void Reset()
+    {
+        _outgoing.Clear();
+        _inFlight.Clear();
+    }
+}
+
+internal static class Transfers
+{
+    /// <summary>Without progress for this long, fragments or their acknowledgements were lost, although no connection was.</summary>
+    public static readonly TimeSpan LostAfter = TimeSpan.FromSeconds(10);
+
+    /// <summary>Far below an election timeout and an attempt's, and above the jitter of a busy process.</summary>
+    public static readonly TimeSpan MaxQueueing = TimeSpan.FromMilliseconds(100);
+}
