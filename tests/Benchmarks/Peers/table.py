@@ -47,6 +47,7 @@ def options() -> argparse.Namespace:
     a.add_argument("--data", help="a folder on the disk to measure; the default is the temporary folder")
     a.add_argument("--no-build", action="store_true")
     a.add_argument("--built", metavar="FOLDER", help="another build's programs: ReadmeNode/ReadmeNode.dll, published/ReadmeNode.dll, ...")
+    a.add_argument("--against", metavar="FOLDER", help="another build's ReadmeNode/ReadmeNode.dll, which takes turns with this build's")
     o = a.parse_args()
     if o.rows is None:
         o.rows = list(GOALS) if o.goals else [name for name in ROWS if name != "token"]
@@ -77,6 +78,9 @@ class Measurement:
         for name, row in self.rows.items():
             with failures_noted(row.title, self.failed):
                 self.programs[name] = ["dotnet", build(row.project, o.no_build, row.published, o.built)]
+        if o.against:
+            other = self.rows["against"] = Row("README's program of the other build", base=README)
+            self.programs["against"] = ["dotnet", build(other.project, True, built=o.against)]
         for title, command in (extra.split("=", 1) for extra in o.extra):
             self.rows[title], self.programs[title] = Row(title, project=""), shlex.split(command)
         if o.braft:
