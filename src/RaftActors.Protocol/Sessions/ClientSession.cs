@@ -34,7 +34,7 @@ internal sealed class ClientSession(ulong id, TimeSpan timeout, int maxResults, 
     public TimeSpan ExpiresAt => ActiveAt + Timeout;
 
     /// <summary>Remembers that a command is applied now; the lowest serial makes room, be it this one.</summary>
-    public RememberedResult Add(ulong serial, EntryId entry)
+    public RememberedResult Add(ulong serial, EntryId entry, IResultOverflow? overflow)
     {
         RememberedResult result = new(this, serial, entry) { IsRemembered = true };
         Results.Add(result);
@@ -45,6 +45,11 @@ internal sealed class ClientSession(ulong id, TimeSpan timeout, int maxResults, 
             lowest.IsRemembered = false;
             ChangedSerials?.Add(lowest.Serial);
             Bytes -= lowest.Result.Length;
+            if (lowest.IsForgotten)
+            {
+                overflow?.Remove(lowest.Id);
+            }
+
 #if RAFT_MUTANTS
             if (Mutants.Active == Mutant.OldSerialsAreForgotten)
             {
@@ -58,7 +63,7 @@ internal sealed class ClientSession(ulong id, TimeSpan timeout, int maxResults, 
     }
 
     /// <summary>The result of a command that is still remembered. Which of them are forgotten depends on serials only, so it is the same however the entries were grouped.</summary>
-    public void Keep(RememberedResult result, ReadOnlyMemory<byte> bytes)
+    public void Keep(RememberedResult result, ReadOnlyMemory<byte> bytes, IResultOverflow? overflow)
     {
         if (!result.IsRemembered)
         {
@@ -69,6 +74,7 @@ internal sealed class ClientSession(ulong id, TimeSpan timeout, int maxResults, 
         if (bytes.Length > MaxResultBytes)
         {
             result.IsForgotten = true;
+            overflow?.Add(result.Id, bytes.ToArray());
             return;
         }
 
@@ -80,6 +86,7 @@ internal sealed class ClientSession(ulong id, TimeSpan timeout, int maxResults, 
             if (!lowest.Result.IsEmpty)
             {
                 Bytes -= lowest.Result.Length;
+                overflow?.Add(lowest.Id, lowest.Result);
                 lowest.Result = default;
                 lowest.IsForgotten = true;
                 ChangedSerials?.Add(lowest.Serial);

@@ -51,6 +51,8 @@ public sealed partial class SessionTable
     /// </summary>
     internal List<ClientSession>? Changed { get; set; }
 
+    internal IResultOverflow? Overflow { get; set; }
+
     /// <summary>What <see cref="NextClock"/> is made of. It depends on the history, and may be earlier than the sessions need.</summary>
     internal (TimeSpan Expiry, TimeSpan Fresh) Deadlines => (_nextExpiry, _nextFresh);
 
@@ -82,7 +84,7 @@ public sealed partial class SessionTable
 
         return serial < session.Floor
             ? new SessionVerdict(SessionDecision.SerialTooOld)
-            : new SessionVerdict(SessionDecision.Apply, session.Add(serial, id));
+            : new SessionVerdict(SessionDecision.Apply, session.Add(serial, id, Overflow));
     }
 
     /// <summary>A command has been applied. In the order of the log; later commands may have begun meanwhile.</summary>
@@ -92,7 +94,7 @@ public sealed partial class SessionTable
     {
         ArgumentNullException.ThrowIfNull(command);
         Track(command.Session);
-        command.Session.Keep(command, result);
+        command.Session.Keep(command, result, Overflow);
     }
 
     /// <summary>Carries out a committed entry about sessions.</summary>
@@ -178,8 +180,7 @@ public sealed partial class SessionTable
 
         foreach (ClientSession session in _sessions.Values.Where(s => s.ExpiresAt <= LogTime).ToArray())
         {
-            _sessions.Remove(session.Id);
-            Track(session);
+            Drop(session);
         }
 
         // Up to here it may have been too early, because uses only put expiry off.
@@ -188,8 +189,7 @@ public sealed partial class SessionTable
 
     private void Remove(ClientSession session)
     {
-        _sessions.Remove(session.Id);
-        Track(session);
+        Drop(session);
         if (session.IsFresh)
         {
             _fresh.Remove(session);
@@ -199,6 +199,19 @@ public sealed partial class SessionTable
         {
             _nextExpiry = TimeSpan.MaxValue;
             _nextFresh = TimeSpan.MaxValue;
+        }
+    }
+
+    private void Drop(ClientSession session)
+    {
+        _sessions.Remove(session.Id);
+        Track(session);
+        foreach (RememberedResult result in session.Results.Values)
+        {
+            if (result.IsForgotten)
+            {
+                Overflow?.Remove(result.Id);
+            }
         }
     }
 

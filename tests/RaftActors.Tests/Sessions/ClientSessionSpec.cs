@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 using Akka.Configuration;
+using RaftActors.Internal.NodeServices;
 using RaftActors.Remoting;
 using RaftActors.Tests.Support;
 
@@ -105,6 +106,13 @@ public sealed class ClientSessionSpec
         }
 
         Assert.Equal(RefusalCode.SessionSerialTooOld, Refusal(Propose(node, session, 1, "w1")));
+        Assert.Equal("applied 2: w2", Result(Propose(node, session, 2, "w2")));
+        for (int i = 0; i < 4; i++)
+        {
+            cluster.Advance(ResultCache.Retention / 3);
+            Assert.IsType<ProposalCommitted>(node.Ask<ProposalAnswer>(new KeepSessionAlive(session.SessionId)));
+        }
+
         Assert.Equal(RefusalCode.SessionResultForgotten, Refusal(Propose(node, session, 2, "w2")));
         Assert.Equal("applied 3: w3", Result(Propose(node, session, 3, "w3")));
         Assert.IsType<ProposalCommitted>(node.Ask<ProposalAnswer>(new KeepSessionAlive(session.SessionId)));

@@ -34,6 +34,8 @@ internal sealed record NodeEnvironment(
 
     public NodeResources Resources { get; } = new();
 
+    public ResultCache Results { get; } = new(Clock, ResultCache.DefaultMaxBytes);
+
     public LocalCatalogs Catalogs { get; } = new();
 
     /// <summary>Sends and receives the node heartbeats.</summary>

@@ -11,13 +11,15 @@ namespace RaftActors.Internal.Sessions;
 internal sealed class SessionPass
 {
     private readonly SessionTable _table;
+    private readonly ResultCache.Part _forgotten;
     private readonly SessionVerdict?[] _verdicts;
     private readonly IProposalResult?[] _replies;
     private readonly bool[] _skipped;
 
-    private SessionPass(SessionTable table, ApplyRun run)
+    private SessionPass(SessionTable table, ResultCache.Part forgotten, ApplyRun run)
     {
         _table = table;
+        _forgotten = forgotten;
         _verdicts = new SessionVerdict?[run.Batch.Count];
         _replies = new IProposalResult?[run.Batch.Count];
         _skipped = new bool[run.Batch.Count];
@@ -28,9 +30,9 @@ internal sealed class SessionPass
 
     /// <summary>Goes through a run that has such entries, in order.</summary>
     /// <exception cref="RaftActorsException">An entry about sessions that this version cannot read: going on would make the members differ.</exception>
-    public static SessionPass Begin(SessionTable table, ApplyRun run, bool allowsCurrentFormat)
+    public static SessionPass Begin(SessionTable table, ResultCache.Part forgotten, ApplyRun run, bool allowsCurrentFormat)
     {
-        SessionPass pass = new(table, run);
+        SessionPass pass = new(table, forgotten, run);
         foreach (LogEntry entry in run.Batch)
         {
             if (entry.Id.Index < run.From || entry.Id.Index > run.To)
@@ -118,12 +120,9 @@ internal sealed class SessionPass
         }
     }
 
-    private static ProposalAnswer? Answer(SessionVerdict verdict) => verdict.Decision switch
+    private ProposalAnswer? Answer(SessionVerdict verdict) => verdict.Decision switch
     {
-        SessionDecision.Duplicate when verdict.Result!.IsForgotten => new ProposalRefused(
-            RefusalCode.SessionResultForgotten,
-            $"the command was applied before, as entry {verdict.Result.Id.Index}, but its result was too large to keep (max-session-result-bytes)"),
-        SessionDecision.Duplicate => new ProposalCommitted(verdict.Result!.Id.Index, verdict.Result.Id.Term, verdict.Result.Result),
+        SessionDecision.Duplicate => AnswerAgain(verdict.Result!),
         SessionDecision.NoSession => new ProposalRefused(
             RefusalCode.SessionExpired,
             "there is no such session: it expired, was closed, or was evicted by a newer one (max-sessions)"),
@@ -132,6 +131,13 @@ internal sealed class SessionPass
             "the serial is below what the session remembers (max-session-results), so it may have been applied before"),
         _ => null,
     };
+
+    private ProposalAnswer AnswerAgain(RememberedResult first) => (first.IsForgotten ? _forgotten.Find(first.Id) : first.Result) is { } result
+        ? new ProposalCommitted(first.Id.Index, first.Id.Term, result)
+        : new ProposalRefused(
+            RefusalCode.SessionResultForgotten,
+            $"the command was applied before, as entry {first.Id.Index}. Its result was too large to store (max-session-result-bytes), "
+            + "and is no longer in the leader's memory");
 
     private void Begin(int at, in LogEntry entry)
     {

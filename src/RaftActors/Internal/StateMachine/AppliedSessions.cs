@@ -8,8 +8,9 @@ using RaftActors.Internal.Sessions;
 namespace RaftActors.Internal.StateMachine;
 
 /// <summary>The client sessions: a part of the replicated state that the runtime keeps beside the application's.</summary>
-internal sealed class AppliedSessions(IActorRef node, ICoreWatcher? watcher)
+internal sealed class AppliedSessions(IActorRef node, ResultCache cache, ICoreWatcher? watcher)
 {
+    private readonly ResultCache.Part _forgotten = new(cache);
     private SessionsReport _reported = new(TimeSpan.Zero, null);
     private bool _hasNews;
 
@@ -17,6 +18,14 @@ internal sealed class AppliedSessions(IActorRef node, ICoreWatcher? watcher)
 
     /// <summary>No entry after this one has changed the table.</summary>
     public LogIndex UnchangedSince { get; private set; }
+
+    /// <inheritdoc cref="SessionPass.Begin(SessionTable, ResultCache.Part, ApplyRun, bool)"/>
+    public SessionPass Begin(ApplyRun run, bool allowsCurrentFormat)
+    {
+        cache.Expire();
+        _forgotten.Attach(Table);
+        return SessionPass.Begin(Table, _forgotten, run, allowsCurrentFormat);
+    }
 
     public void Complete(SessionPass pass, ApplyRun run, StreamTables? tables)
     {

@@ -229,7 +229,7 @@ internal sealed class CommandRunner(
         (int commands, hasNoOp, bool concernsSessions) = Count(run);
         if (asksSessions && concernsSessions)
         {
-            pass = SessionPass.Begin(sessions.Table, run, features.Rules.Format > 0);
+            pass = sessions.Begin(run, features.Rules.Format > 0);
         }
 
         return pass is not null ? pass.Admitted(run, commands)
