@@ -34,7 +34,8 @@ public partial class RaftStream<TCommand, TResult>
 
     /// <summary>
     /// Replicates a command, applies it and returns its result. Any member accepts it and forwards it to the leader. The result comes from
-    /// the leader, so a stale read on this member may not reflect the command yet.
+    /// the leader, so a stale read on this member may not reflect the command yet. If the leader fails, this member finds out the outcome
+    /// and retries until the timeout. The command is applied once, in the order of the calls on this member.
     /// </summary>
     /// <param name="command">The command.</param>
     /// <param name="timeout">How long to wait for the outcome; null for the stream's <c>client-timeout</c>.</param>

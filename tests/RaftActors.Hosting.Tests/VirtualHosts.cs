@@ -27,6 +27,9 @@ internal sealed class VirtualHosts(
 
     public override Task StopAsync(params int[] nodes) => Task.Run(() => base.StopAsync(nodes));
 
+    /// <summary>For faults of a running node.</summary>
+    public Machine MachineOf(int node) => Machine.Of(System(node));
+
     /// <summary>The node has an empty disk at its next start.</summary>
     public void LoseDisk(int node) => Assert.True(_disks.TryRemove(node, out _));
 

@@ -109,6 +109,6 @@ public sealed partial class LocalCluster
         object? Decode(byte[] bytes) => codec.Decode(FinalizedRequests.ValueIn(bytes), declared, ValueUse.Request);
     }
 
-    private ObjectCodec CodecOf(NodeId member) =>
+    internal ObjectCodec CodecOf(NodeId member) =>
         new((ExtendedActorSystem)(MemberOf(member).Run?.System ?? throw Error($"member {member} does not run")));
 }

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using RaftActors.Internal.Clients;
 using RaftActors.Internal.Retries;
 
 namespace RaftActors.Tests.Retries;
@@ -258,6 +259,33 @@ public sealed class RetryEngineSpec
     }
 
     private static Address At(string host) => new("akka.tcp", "shop", host, 1);
+
+    [Fact]
+    public void The_late_result_of_an_earlier_attempt_must_end_a_write()
+    {
+        ProposalCommitted committed = new(new LogIndex(7), new Term(1), new byte[2000]);
+        Submit(CallKind.IdempotentCommand);
+        Attempt first = Next();
+        Answer(first, null, first.Timeout);
+        Attempt second = Next();
+
+        Answer(first, committed);
+        Answer(second, new ProposalRefused(RefusalCode.SessionResultForgotten, "too large"));
+
+        Assert.Same(committed, Assert.Single(_engine.Outcomes).Answer);
+    }
+
+    [Fact]
+    public void A_local_member_that_waits_for_a_frozen_leader_must_be_asked_again()
+    {
+        _engine = EngineOf(A, A, B, C);
+        Submit(CallKind.IdempotentCommand);
+        Attempt first = Next();
+
+        Answer(first, ForwardedToLeader.Unanswered, first.Timeout);
+
+        Assert.Equal(A, Next().Member);
+    }
 
     private static RetryEngine EngineOf(Address self, params Address[] members) => new(new(), new MemberRotation(members, self, 0));
 

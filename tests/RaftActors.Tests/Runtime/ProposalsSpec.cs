@@ -48,8 +48,11 @@ public sealed class ProposalsSpec : IChannelHost
         _node.Lead();
         ProposeOptions expecting = new() { ExpectedTerm = _node.Core.Term };
         Assert.False(_proposals.Take(New()));
-        Assert.True(_proposals.Take(New(expecting)));
+        Assert.True(_proposals.Take(New(new ProposeOptions { ExpectedTerm = new Term(_node.Core.Term.Value + 1) })));
+
+        // Naming the current term is the same as naming none.
         _proposals.Take(New(expecting));
+        _proposals.Take(New());
         _proposals.Take(New(expecting));
         _proposals.Flush();
         IEnumerable<ApplyRun> runs = _given;

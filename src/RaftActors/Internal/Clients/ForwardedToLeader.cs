@@ -1,8 +1,10 @@
 namespace RaftActors.Internal.Clients;
 
-/// <summary>A proposal on its way to a leader, or in its hands.</summary>
+/// <summary>A proposal on its way to a leader, or in its hands. That leader is this member itself if it has lost its term since.</summary>
 internal sealed class ForwardedToLeader(PendingProposal proposal, NodeId to, TimeSpan now) : IProposalResult
 {
+    public static OutcomeUnknown Unanswered { get; } = new("the request timed out while the leader had it");
+
     public PendingProposal Proposal { get; } = proposal;
 
     public NodeId To { get; } = to;
@@ -19,8 +21,17 @@ internal sealed class ForwardedToLeader(PendingProposal proposal, NodeId to, Tim
     /// <summary>How often the leader was asked since it was last heard of.</summary>
     public int Asked { get; set; }
 
-    /// <summary>The term in which it was sent, if its entry has its token as the key, by which this member recognizes it.</summary>
-    public Term? MarkedIn { get; init; }
+    /// <summary>The term in which it was sent. A tracked proposal can enter the log in no other.</summary>
+    public Term Term { get; init; }
+
+    /// <summary>Its entry, if it has one, comes after this index.</summary>
+    public LogIndex After { get; init; }
+
+    /// <summary>The leader has given it up, and does not append it any more.</summary>
+    public bool IsFenced { get; set; }
+
+    /// <summary>The number of the first barrier that is proposed after its outcome came into doubt; 0 before.</summary>
+    public long Barrier { get; set; }
 
     /// <summary>Its entry, if this member has seen that committed.</summary>
     public EntryId? Entry { get; set; }

@@ -15,7 +15,11 @@ internal sealed class OpenProposals
     private readonly Dictionary<ulong, ForwardedToLeader> _forwarded = [];
     private readonly Queue<ProposalBatch> _inLog = new();
     private readonly Queue<PendingProposal[]> _committed = new();
+
+    // Tracked entries of a term in which this member led. Unlike forwarded ones, they have no token as their key.
+    private readonly Dictionary<EntryId, ForwardedToLeader> _formerlyOwn = [];
     private PendingProposal[]? _proposing;
+    private LogIndex _missedUpTo;
     private bool _hasStalled;
 
     /// <summary>Nothing is left, but perhaps answered proposals that no sweep has met yet are.</summary>
@@ -30,6 +34,12 @@ internal sealed class OpenProposals
 
     /// <summary>Those that another leader has, by the token that its answer will carry.</summary>
     public Dictionary<ulong, ForwardedToLeader> Forwarded => _forwarded;
+
+    /// <summary>The last committed entry that was searched for tracked proposals.</summary>
+    public EntryId Searched { get; private set; }
+
+    /// <summary>The highest <see cref="PendingProposal.Order"/> of the forwarded tracked proposals that are known to be committed.</summary>
+    public long CommittedOrder { get; set; }
 
     /// <summary>How many entries of the log have somebody who waits for their commitment.</summary>
     public int InLog => _inLog.Sum(static b => b.Waiters.Length);
@@ -74,16 +84,19 @@ internal sealed class OpenProposals
         _leaderless.Enqueue(proposal);
     }
 
-    /// <summary>Those that wait for a leader are as if they had just arrived.</summary>
+    /// <summary>Those that wait for a leader go back among those that have arrived, in the order in which they first did.</summary>
     public void RetryLeaderless()
     {
-        while (_leaderless.TryDequeue(out PendingProposal? proposal))
+        if (_leaderless.Count == 0)
         {
-            if (!proposal.IsAnswered)
-            {
-                Add(proposal);
-            }
+            return;
         }
+
+        PendingProposal[] all = [.. _leaderless.Concat(_arrived).Where(static p => !p.IsAnswered).OrderBy(static p => p.Order)];
+        _leaderless.Clear();
+        _arrived.Clear();
+        ArrivedBytes = 0;
+        Array.ForEach(all, Add);
     }
 
     /// <summary>The core gets these now, and answers at once with <see cref="Accept"/> or <see cref="Refuse"/>.</summary>
@@ -100,7 +113,11 @@ internal sealed class OpenProposals
         _proposing = null;
         foreach (PendingProposal proposal in batch)
         {
-            proposal.ReleaseData();
+            if (!proposal.IsTracked)
+            {
+                proposal.ReleaseData();
+            }
+
             _hasStalled |= proposal.StalledSince is not null;
         }
 
@@ -165,9 +182,19 @@ internal sealed class OpenProposals
         }
     }
 
-    /// <summary>The forwarded proposals in a committed batch that the leader has not answered yet, by position; null for none.</summary>
-    public IProposalResult?[]? ForwardedIn(EntryBatch batch)
+    /// <summary>Searches committed entries for the tracked proposals that no leader has answered yet.</summary>
+    /// <returns>Those that were found, by their position in the batch; null for none.</returns>
+    public IProposalResult?[]? Search(EntryBatch batch, LogIndex from, LogIndex to)
     {
+        // The indexes that a new epoch skips belong to its first batch, and have no entries.
+        LogIndex before = (from == batch.FirstEntryIndex ? batch.FirstIndex : from).Previous;
+        _missedUpTo = before > Searched.Index ? before : _missedUpTo;
+        if (batch.Term > Searched.Term)
+        {
+            ForgetOwnBefore(batch.Term);
+        }
+
+        Searched = new EntryId(batch.Term, to);
         if (_forwarded.Count == 0)
         {
             return null;
@@ -176,9 +203,10 @@ internal sealed class OpenProposals
         IProposalResult?[]? found = null;
         foreach (LogEntry entry in batch)
         {
-            if (entry.Key != 0 && _forwarded.TryGetValue(entry.Key, out ForwardedToLeader? sent) && sent.MarkedIn <= batch.Term)
+            if (entry.Id.Index >= from && entry.Id.Index <= to && Find(entry) is { } sent)
             {
                 sent.Entry = entry.Id;
+                CommittedOrder = Math.Max(CommittedOrder, sent.Proposal.Order);
                 (found ??= new IProposalResult?[batch.Count])[entry.Id.Index - batch.FirstIndex] = sent;
             }
         }
@@ -186,25 +214,59 @@ internal sealed class OpenProposals
         return found;
     }
 
+    /// <summary>False if some entries in this range were not searched, because a snapshot came in their place.</summary>
+    public bool HasSearched(LogIndex after, LogIndex upTo) => _missedUpTo <= after && Searched.Index >= upTo;
+
     /// <summary>Sessions need not wait for this member's state machine: a retry gets the same result from any leader.</summary>
     public void ReleaseCommittedOfSessions(string reason) =>
         AnswerAll([.. _committed.SelectMany(static batch => batch).Where(static p => p.ConcernsSession)], new OutcomeUnknown(reason));
 
-    /// <summary>Nobody here will learn what becomes of the entries in the log.</summary>
-    public void AbandonInLog(string reason)
+    /// <summary>This member no longer leads. Tracked proposals in its log are from now on like those that another leader has.</summary>
+    /// <param name="self">This member.</param>
+    /// <param name="reason">What the others are told.</param>
+    /// <param name="nextToken">Gives a key for <see cref="Forwarded"/>.</param>
+    public void AbandonInLog(NodeId self, string reason, Func<ulong> nextToken)
     {
+        AnswerInLogSince(TimeSpan.MaxValue, reason);
         while (_inLog.TryDequeue(out ProposalBatch? batch))
         {
-            AnswerAll(batch.Waiters, new OutcomeUnknown(reason));
+            // The state machine has the committed part of a batch, and answers it.
+            int committed = (int)Math.Clamp(Searched.Index.Value - batch.First.Index.Value + 1, 0, batch.Waiters.Length);
+            if (committed > 0)
+            {
+                _committed.Enqueue(batch.Waiters[..committed]);
+            }
+
+            for (int i = committed; i < batch.Waiters.Length; i++)
+            {
+                if (!batch.Waiters[i].IsAnswered)
+                {
+                    EntryId id = new(batch.First.Term, batch.First.Index + i);
+                    ForwardedToLeader own = new(batch.Waiters[i], self, batch.Since) { Term = id.Term, After = id.Index.Previous };
+                    _forwarded.Add(nextToken(), _formerlyOwn[id] = own);
+                }
+            }
         }
     }
 
-    /// <summary>Answers those that went into the log before this time and are not committed. Their entries stay in the log.</summary>
+    /// <summary>
+    /// Answers those that went into the log before this time and are not committed. Their entries stay in the log. Tracked ones only note
+    /// the reason, and go on waiting.
+    /// </summary>
     public void AnswerInLogSince(TimeSpan time, string reason)
     {
-        foreach (ProposalBatch batch in _inLog.TakeWhile(b => b.Since <= time))
+        OutcomeUnknown? unknown = null;
+        foreach (PendingProposal proposal in _inLog.TakeWhile(b => b.Since <= time).SelectMany(static b => b.Waiters))
         {
-            AnswerAll(batch.Waiters, new OutcomeUnknown(reason));
+            unknown ??= new OutcomeUnknown(reason);
+            if (proposal.IsTracked)
+            {
+                proposal.Doubt = unknown;
+            }
+            else
+            {
+                proposal.Answer(unknown);
+            }
         }
     }
 
@@ -253,11 +315,31 @@ internal sealed class OpenProposals
         _arrived.Clear();
         _leaderless.Clear();
         _forwarded.Clear();
+        _formerlyOwn.Clear();
         _proposing = null;
         _inLog.Clear();
         _committed.Clear();
         ArrivedBytes = 0;
         Array.ForEach(all, look.Invoke);
+    }
+
+    private void ForgetOwnBefore(Term term)
+    {
+        foreach (EntryId lost in _formerlyOwn.Keys.Where(id => id.Term < term))
+        {
+            _formerlyOwn.Remove(lost);
+        }
+    }
+
+    private ForwardedToLeader? Find(in LogEntry entry)
+    {
+        if (_formerlyOwn.Count > 0 && _formerlyOwn.Remove(entry.Id, out ForwardedToLeader? own))
+        {
+            return own;
+        }
+
+        ForwardedToLeader? sent = entry.Key == 0 ? null : _forwarded.GetValueOrDefault(entry.Key);
+        return sent is { Proposal.IsTracked: true } && sent.Term == entry.Id.Term ? sent : null;
     }
 
     private static void Keep(Queue<PendingProposal> queue, Action<ClientRequest> look)

@@ -55,6 +55,18 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
     /// <summary>Its client wishes to go on before the state machine does.</summary>
     public bool ContinuesInline { get; private set; }
 
+    /// <summary>
+    /// The member can recognize its entry in the log. So it finds out the outcome when a leader fails, and proposes it again if it was
+    /// lost, until the client's time is up.
+    /// </summary>
+    public bool IsTracked { get; set; }
+
+    /// <summary>Its position in the order of arrival at this member.</summary>
+    public long Order { get; set; }
+
+    /// <summary>Why the outcome of a tracked proposal is open. The client is told this if it cannot be found out.</summary>
+    public ProposalAnswer? Doubt { get; set; }
+
     /// <summary>Since when it has been without a log to go into.</summary>
     public TimeSpan? StalledSince { get; set; }
 
@@ -67,6 +79,7 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
     /// <summary>It is certain that no log has it. A cancellation that came too late before is in time now.</summary>
     public void PutBack()
     {
+        Doubt = null;
         if (Interlocked.CompareExchange(ref _place, Queued, Taken) == Taken && _cancelled)
         {
             Cancel();
@@ -141,7 +154,7 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
         {
             _measure?.Answered(answer);
             NoteAnswer(answer is ProposalCommitted ? null : answer);
-            Deliver(answer);
+            Deliver(answer is ProposalCommitted committed ? RefusalOf(committed.Result) ?? answer : answer);
         }
     }
 
@@ -149,7 +162,7 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
         Answer(MayBeInLog ? new OutcomeUnknown(reason) : new ProposalRefused(code, reason));
 
     public override void TimeOut() =>
-        Answer(MayBeInLog ? new OutcomeUnknown("the request timed out") : new NotLeader(NodeId.None, null));
+        Answer(MayBeInLog ? Doubt ?? new OutcomeUnknown("the request timed out") : new NotLeader(NodeId.None, null));
 
     public override void Overload(string reason) => Answer(new Overloaded(reason));
 
@@ -162,15 +175,19 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
 
     protected abstract void Deliver(ProposalAnswer answer);
 
-    protected override FailureStreak StreakIn(CallOutcomes outcomes) => outcomes.Writes;
+    protected override FailureStreak? StreakIn(CallOutcomes outcomes) => outcomes.Writes;
 
     protected virtual void DeliverCommitted(LogIndex index, Term term, ReadOnlyMemory<byte> result) => Deliver(new ProposalCommitted(index, term, result));
 
+    private ProposalAnswer? RefusalOf(ReadOnlyMemory<byte> result) => result.Length > MaxMessageBytes
+        ? PayloadLimits.OfResult(PayloadLimits.ExceedsMessage("result", result.Length, MaxMessageBytes))
+        : null;
+
     private void DeliverResult(LogIndex index, Term term)
     {
-        if (_result.Length > MaxMessageBytes)
+        if (RefusalOf(_result) is { } refusal)
         {
-            Deliver(PayloadLimits.OfResult(PayloadLimits.ExceedsMessage("result", _result.Length, MaxMessageBytes)));
+            Deliver(refusal);
         }
         else
         {
@@ -194,6 +211,7 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
     {
         base.Forget();
         _measure = null;
+        Doubt = null;
         Data = default;
         _result = default;
         _isCommitted = false;
@@ -312,5 +330,16 @@ internal sealed class PeerProposal(
 {
     public override ActivityContext Trace => trace;
 
-    protected override void Deliver(ProposalAnswer answer) => channel.Tell(new ForwardedAnswer(token, answer), ActorRefs.NoSender);
+    /// <summary>Null if its order does not matter to the peer.</summary>
+    public ProposalChain? Chain { get; init; }
+
+    protected override void Deliver(ProposalAnswer answer)
+    {
+        if (ProposalChain.IsReturned(answer))
+        {
+            Chain?.Break();
+        }
+
+        channel.Tell(new ForwardedAnswer(token, answer), ActorRefs.NoSender);
+    }
 }

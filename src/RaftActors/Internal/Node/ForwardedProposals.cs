@@ -18,13 +18,34 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
     private ulong _token = firstToken ^ ((ulong)node.Link.Self.Value << 32);
     private long _inquiry;
 
-    /// <summary>Sends everything that has arrived to the leader. Typed state machines never see an entry's key, so it is free.</summary>
-    public void Send(NodeId leader, IActorRef channel, bool isTyped)
+    // The tracked proposals since the last interruption form a chain, which the leader appends in order.
+    private Term _chainTerm;
+    private ulong? _chainEnd;
+    private bool _isChainBroken;
+    private Term? _refusedIn;
+
+    /// <summary>
+    /// A tracked proposal may have to be sent again, because the term has changed or the leader has not taken it. Later ones have to wait.
+    /// </summary>
+    public bool IsInterrupted => _isChainBroken || _chainTerm != node.Core.Term;
+
+    /// <summary>The last thing heard from the current leader is that it takes nothing. Asking again at once would only spin.</summary>
+    public bool IsLeaderRefusing => _refusedIn == node.Core.Term;
+
+    /// <summary>Those whose outcome only the leader can tell.</summary>
+    private IEnumerable<ForwardedToLeader> Untracked => open.Forwarded.Values.Where(static sent => !sent.Proposal.IsTracked);
+
+    /// <summary>No tracked proposal is left that could be overtaken.</summary>
+    public void Resume() => (_chainTerm, _chainEnd, _isChainBroken) = (node.Core.Term, null, false);
+
+    /// <summary>Sends everything that has arrived to the leader.</summary>
+    public void Send(NodeId leader, IActorRef channel)
     {
-        TimeSpan now = node.Now;
-        Term term = node.Core.Term;
+        (TimeSpan now, Term term, LogIndex committed) = (node.Now, node.Core.Term, node.Core.CommitIndex);
+        _chainEnd = open.Forwarded.Count == 0 ? null : _chainEnd;
         List<ForwardedProposal> frame = [];
         long bytes = 0;
+        bool isTracked = false;
         while (open.PeekArrived() is { } proposal)
         {
             open.TakeArrived();
@@ -35,19 +56,18 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
             }
 
             bool isFull = bytes + proposal.Data.Length > node.Link.Settings.MaxBatchBytes;
-            if (frame.Count > 0 && (isFull || frame[0].ConcernsSession != proposal.ConcernsSession))
+            if (frame.Count > 0 && (isFull || frame[0].ConcernsSession != proposal.ConcernsSession || isTracked != proposal.IsTracked))
             {
-                channel.Tell(new ForwardToPeer(frame, term, frame[0].ConcernsSession));
-                frame = [];
-                bytes = 0;
+                Send(channel, frame, isTracked);
+                (frame, bytes) = ([], 0);
             }
 
             if (proposal.TryTake())
             {
-                bool isMarked = isTyped && proposal is { Key: 0, ConcernsSession: false };
-                open.Forwarded.Add(++_token, new ForwardedToLeader(proposal, leader, now) { MarkedIn = isMarked ? term : null });
-                ulong key = isMarked ? _token : proposal.Key;
-                ForwardedProposal forwarded = new(_token, key, proposal.ExpectedTerm, proposal.ClientDeadline - now, proposal.Data)
+                isTracked = proposal.IsTracked;
+                open.Forwarded.Add(++_token, new ForwardedToLeader(proposal, leader, now) { Term = term, After = committed });
+                (ulong key, Term expected) = isTracked ? (_token, term) : (proposal.Key, proposal.ExpectedTerm);
+                ForwardedProposal forwarded = new(_token, key, expected, proposal.ClientDeadline - now, proposal.Data)
                 {
                     Kind = proposal.Kind,
                     Session = proposal.Session,
@@ -60,11 +80,11 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
 
         if (frame.Count > 0)
         {
-            channel.Tell(new ForwardToPeer(frame, term, frame[0].ConcernsSession));
+            Send(channel, frame, isTracked);
         }
     }
 
-    /// <summary>Passes the leader's answers on.</summary>
+    /// <summary>Passes the leader's answers on. A tracked proposal whose result the leader does not know stays open.</summary>
     /// <returns>What that member did not take, because it does not lead or is stopping: in no log, so another may get it.</returns>
     public IReadOnlyList<PendingProposal> OnAnswers(ForwardedAnswers answers)
     {
@@ -76,23 +96,40 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
         List<PendingProposal> returned = [];
         foreach ((ulong token, ProposalAnswer answer) in answers.Answers)
         {
-            if (!open.Forwarded.Remove(token, out ForwardedToLeader? forwarded) || forwarded.Proposal.IsAnswered)
+            if (!open.Forwarded.Remove(token, out ForwardedToLeader? forwarded) || forwarded.Proposal is not { IsAnswered: false } proposal)
             {
                 continue;
             }
 
-            if (answer is NotLeader or ProposalRefused { Code: RefusalCode.Stopping })
+            if (proposal.IsTracked && answer is OutcomeUnknown or CommittedNotApplied)
             {
-                forwarded.Proposal.PutBack();
-                returned.Add(forwarded.Proposal);
+                open.Forwarded.Add(token, forwarded);
+                forwarded.IsFenced |= proposal.Doubt is null && answers.IsFenced;
+                proposal.Doubt ??= answer;
+                _isChainBroken = true;
+            }
+            else if (answer is NotLeader or ProposalRefused { Code: RefusalCode.Stopping }
+                || (proposal.IsTracked && ProposalChain.IsReturned(answer)))
+            {
+                _isChainBroken |= proposal.IsTracked;
+                _refusedIn = forwarded.Term;
+                returned.Add(proposal);
             }
             else
             {
-                forwarded.Proposal.Answer(answer);
+                _refusedIn = null;
+                open.CommittedOrder = Math.Max(open.CommittedOrder, proposal.IsTracked && answer is ProposalCommitted ? proposal.Order : 0);
+                proposal.Answer(answer);
             }
         }
 
         return returned;
+    }
+
+    public void OnLeadershipLost(string reason)
+    {
+        open.AbandonInLog(node.Link.Self, $"this member no longer leads: {reason}", () => ++_token);
+        _isChainBroken = true;
     }
 
     /// <summary>
@@ -101,19 +138,18 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
     public void OnUnreachable(NodeId peer)
     {
         TimeSpan latest = node.Now + node.Link.Settings.LongestSilence;
-        foreach (ForwardedToLeader forwarded in open.Forwarded.Values.Where(f => f.To == peer))
+        foreach (ForwardedToLeader forwarded in Untracked.Where(f => f.To == peer))
         {
             forwarded.Proposal.ShortenDeadline(latest);
         }
     }
 
     /// <summary>What an earlier leader has not answered waits one more election, and not at all when it is cut off.</summary>
-    /// <remarks>Behind a blocked one, <see cref="StrandedProposals"/> finds the result, so the whole timeout is of use.</remarks>
-    public void OnNewLeader(NodeId leader, BlockedPeers blocked)
+    public void OnNewLeader(NodeId leader)
     {
         TimeSpan now = node.Now;
         TimeSpan afterElection = now + node.Link.Settings.ElectionTimeoutMax;
-        foreach (ForwardedToLeader forwarded in open.Forwarded.Values.Where(f => f.To != leader && !blocked.Contains(f.To)))
+        foreach (ForwardedToLeader forwarded in Untracked.Where(f => f.To != leader))
         {
             forwarded.Proposal.ShortenDeadline(!leader.IsNone && !channels.IsReachable(forwarded.To) ? now : afterElection);
         }
@@ -122,7 +158,7 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
     /// <summary>
     /// Asks the leaders about what they have not answered for a while. If nothing is heard of one at all, the outcome is unknown.
     /// </summary>
-    public void Inquire()
+    public void Sweep()
     {
         if (open.Forwarded.Count == 0)
         {
@@ -132,10 +168,18 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
         TimeSpan now = node.Now;
         TimeSpan wait = node.Link.Settings.ElectionTimeoutMax / 2;
         TimeSpan limit = node.Link.Settings.LongestSilence - (wait / 2);
+
+        // Everything waits for the tracked proposals of a broken chain, of which some were probably lost.
+        TimeSpan waitIfTracked = _isChainBroken ? node.Link.Settings.HeartbeatInterval : wait;
         Dictionary<NodeId, List<ulong>> questions = [];
         foreach ((ulong token, ForwardedToLeader forwarded) in open.Forwarded)
         {
-            if (now - forwarded.KnownAt >= limit && forwarded.Asked >= EnoughQuestions)
+            bool isTracked = forwarded.Proposal.IsTracked;
+            if (now >= forwarded.Proposal.Deadline)
+            {
+                forwarded.Proposal.Answer(forwarded.Proposal.Doubt ?? ForwardedToLeader.Unanswered);
+            }
+            else if (!isTracked && now - forwarded.KnownAt >= limit && forwarded.Asked >= EnoughQuestions)
             {
                 forwarded.Proposal.Answer(new OutcomeUnknown($"member {forwarded.To} received it as leader and has not responded since"));
             }
@@ -144,7 +188,7 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
             {
                 open.Forwarded.Remove(token);
             }
-            else if (now - forwarded.AskedAt >= wait)
+            else if (forwarded.Proposal.Doubt is null && now - forwarded.AskedAt >= (isTracked ? waitIfTracked : wait))
             {
                 forwarded.AskedAt = now;
                 forwarded.AskedIn = _inquiry + 1;
@@ -171,6 +215,18 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
                 channel.Tell(new AskAboutForwarded(tokens, _inquiry));
             }
         }
+    }
+
+    private void Send(IActorRef channel, List<ForwardedProposal> frame, bool isTracked)
+    {
+        long? link = null;
+        if (isTracked)
+        {
+            link = (long?)(frame[0].Token - _chainEnd) ?? 0;
+            _chainEnd = frame[^1].Token;
+        }
+
+        channel.Tell(new ForwardToPeer(frame, node.Core.Term, frame[0].ConcernsSession, link));
     }
 
     /// <summary>The reply to an inquiry names what is not known there; the rest is in good hands.</summary>

@@ -100,7 +100,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         StatusRequests statuses = new(this, _children, channels, _health, _timerLag, open, reads, writes, applying, _features, deadlines);
         _requests = new(
             Self, deadlines, open, proposals, reads, pages, statuses, operators, journalReads, snapshots, _features,
-            blocked, blockedPeers, new StrandedProposals(this, open, applying, blockedPeers, _features));
+            blocked, blockedPeers, new InDoubtProposals(this, open, proposals, applying, _features, Self));
 
         FormerFollowers former = new(this, channels);
         EventStream events = Context.System.EventStream;

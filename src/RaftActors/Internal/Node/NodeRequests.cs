@@ -24,7 +24,7 @@ internal sealed class NodeRequests(
     FeatureHost features,
     BlockedMember blocked,
     BlockedPeers blockedPeers,
-    StrandedProposals stranded)
+    InDoubtProposals inDoubt)
 {
     private bool _isFlushQueued;
 
@@ -86,6 +86,11 @@ internal sealed class NodeRequests(
     /// <summary>Proposals that wait for a leader or for the features are retried by the sweep.</summary>
     public void AfterMessage()
     {
+        if (inDoubt.Review())
+        {
+            RetryLeaderless();
+        }
+
         if (open.Leaderless > 0 || proposals.IsHolding)
         {
             deadlines.EnsureSweep();
@@ -100,7 +105,7 @@ internal sealed class NodeRequests(
         deadlines.Sweep();
         blockedPeers.Expire();
         blocked.Sweep();
-        stranded.Sweep();
+        inDoubt.Invalidate();
         proposals.Sweep();
         reads.Retry();
         Flush();
@@ -134,7 +139,11 @@ internal sealed class NodeRequests(
 
     public void ReviewPages() => pages.Review();
 
-    public void OnForwardedAnswers(ForwardedAnswers answers) => proposals.OnForwardedAnswers(answers);
+    public void OnForwardedAnswers(ForwardedAnswers answers)
+    {
+        proposals.OnForwardedAnswers(answers);
+        inDoubt.Invalidate();
+    }
 
     public void OnPeerBlocked(MemberBlocked notice)
     {
@@ -145,12 +154,13 @@ internal sealed class NodeRequests(
     public void OnLeadershipLost(string reason)
     {
         operators.OnLeadershipLost();
-        open.AbandonInLog($"this member no longer leads: {reason}");
+        proposals.Forwarded.OnLeadershipLost(reason);
+        SweepForwarded();
     }
 
     public void OnNewLeader(NodeId leader, Term term)
     {
-        proposals.Forwarded.OnNewLeader(leader, blockedPeers);
+        proposals.Forwarded.OnNewLeader(leader);
         pages.OnNewLeader(leader);
         SweepForwarded();
         operators.OnNewLeader(leader, term);
@@ -160,6 +170,7 @@ internal sealed class NodeRequests(
     public void RetryLeaderless()
     {
         open.RetryLeaderless();
+        reads.Retry();
         self.Tell(FlushRequests.Instance);
     }
 

@@ -43,6 +43,7 @@ internal sealed class Proposals(
     // Used again and again: the core has the bytes in a batch when it returns. Anyone who watches the core may keep them.
     private readonly List<ProposedEntry>? _entries = isWatched ? null : [];
     private TimeSpan _committedAt;
+    private long _order;
 
     /// <summary>The stream is being stopped: nothing waits for a leader any more.</summary>
     public bool IsStopping { get; private set; }
@@ -56,6 +57,10 @@ internal sealed class Proposals(
     /// <returns>True when a batch is full, and <see cref="Flush"/> should not wait for more.</returns>
     public bool Take(PendingProposal proposal)
     {
+        // Typed state machines never see an entry's key, so a token can take its place. A session or an expected term is the client's
+        // own way to deal with a change of leader.
+        proposal.IsTracked = gate?.IsTyped == true && proposal is { Key: 0, Forward: true, ConcernsSession: false, ExpectedTerm.Value: 0 };
+        proposal.Order = ++_order;
         open.Add(proposal);
         return open.Arrived >= node.Link.Settings.MaxBatchEntries || open.ArrivedBytes >= node.Link.Settings.MaxBatchBytes;
     }
@@ -69,10 +74,16 @@ internal sealed class Proposals(
         }
 
         // The first batch may end the leadership, or everything.
+        bool mayOvertake = gate?.IsTyped == true;
         while (open.PeekArrived() is { } next)
         {
             NodeId leader = node.Core.Leader;
-            if (node.Core.Role == Role.Leader)
+            if (mayOvertake && (open.Leaderless > 0 || forwarded.IsInterrupted))
+            {
+                HoldBackTracked();
+                mayOvertake = false;
+            }
+            else if (node.Core.Role == Role.Leader)
             {
                 Propose();
                 if (IsHolding)
@@ -82,7 +93,7 @@ internal sealed class Proposals(
             }
             else if (channels.Actors.TryGetValue(leader, out IActorRef? channel) && channels.IsReachable(leader))
             {
-                forwarded.Send(leader, channel, isTyped: gate?.IsTyped == true);
+                forwarded.Send(leader, channel);
             }
             else
             {
@@ -138,8 +149,16 @@ internal sealed class Proposals(
     {
         foreach (PendingProposal returned in forwarded.OnAnswers(answers))
         {
-            AwaitLeader(returned);
+            Retry(returned);
         }
+    }
+
+    /// <summary>It was given to a leader, and is certainly in no log. It waits for another try, ahead of those that came after it.</summary>
+    public void Retry(PendingProposal proposal)
+    {
+        proposal.PutBack();
+        proposal.StalledSince ??= node.Now;
+        AwaitLeader(proposal);
     }
 
     /// <summary>What has arrived before still counts; what waits for a leader is refused.</summary>
@@ -160,8 +179,8 @@ internal sealed class Proposals(
     /// </summary>
     public void Sweep()
     {
+        forwarded.Sweep();
         open.Sweep(TimeOutWhenDue);
-        forwarded.Inquire();
         AnswerWhereNothingCommits();
         if (!node.Core.Leader.IsNone)
         {
@@ -183,13 +202,13 @@ internal sealed class Proposals(
         while (_batch.Count < most && open.PeekArrived() is { } next)
         {
             bool isFull = bytes + next.Data.Length > node.Link.Settings.MaxBatchBytes;
-            if ((_batch.Count > 0 && (isFull || next.ExpectedTerm != _batch[0].ExpectedTerm)) || gate?.Holds(next) == true)
+            if ((_batch.Count > 0 && (isFull || TermOf(next) != TermOf(_batch[0]))) || gate?.Holds(next) == true)
             {
                 break;
             }
 
             open.TakeArrived();
-            if (applying.Failure is not null && node.Core.HasSuccessor)
+            if (next is PeerProposal { Chain.IsBroken: true } || (applying.Failure is not null && node.Core.HasSuccessor))
             {
                 AwaitLeader(next);
             }
@@ -223,9 +242,29 @@ internal sealed class Proposals(
         _batch.Clear();
         open.Propose(batch);
         traces.Propose(batch);
-        node.Step(new RaftInput.Propose(Ticket, entries, batch[0].ExpectedTerm));
+        node.Step(new RaftInput.Propose(Ticket, entries, TermOf(batch[0])));
         traces.Proposed();
         _entries?.Clear();
+    }
+
+    // Tracked proposals of peers name the current term, and share a batch with those that name none.
+    private Term TermOf(PendingProposal proposal) => proposal.ExpectedTerm == Term.Zero ? node.Core.Term : proposal.ExpectedTerm;
+
+    /// <summary>Earlier proposals wait for another try, or may need one. The tracked ones that have arrived must not overtake them.</summary>
+    private void HoldBackTracked()
+    {
+        for (int left = open.Arrived; left > 0; left--)
+        {
+            PendingProposal proposal = open.TakeArrived();
+            if (proposal.IsTracked)
+            {
+                AwaitLeader(proposal);
+            }
+            else
+            {
+                open.Add(proposal);
+            }
+        }
     }
 
     private ProposalRefused DiskFullAnswer() => new(
@@ -254,15 +293,19 @@ internal sealed class Proposals(
             return;
         }
 
-        bool mayWait = proposal.Forward && !IsStopping && open.Leaderless < node.Link.Settings.MaxWaitingForLeader;
-        if (!mayWait || MembershipText.WhyItTakesNoPart(node.Core) is not null)
+        // The limit concerns new proposals. One that is retried is counted by max-open-requests.
+        bool hasRoom = open.Leaderless < node.Link.Settings.MaxWaitingForLeader || proposal is { IsTracked: true, StalledSince: not null };
+        if (!proposal.Forward || IsStopping || !hasRoom || MembershipText.WhyItTakesNoPart(node.Core) is not null)
         {
             proposal.Answer(channels.WhoLeads());
             return;
         }
 
         open.AwaitLeader(proposal, node.Now);
-        proposal.ShortenDeadline(proposal.StalledSince!.Value + node.Link.Settings.LongestSilence);
+        if (!proposal.IsTracked)
+        {
+            proposal.ShortenDeadline(proposal.StalledSince!.Value + node.Link.Settings.LongestSilence);
+        }
     }
 
     private void TimeOutWhenDue(ClientRequest request)

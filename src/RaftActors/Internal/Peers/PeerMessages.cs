@@ -14,7 +14,8 @@ internal sealed record AppendToAll(AppendEntries Append, PeerFrame Frame, bool I
 internal sealed record TracedEntries(Term Term, IReadOnlyList<TracedWrite> Entries);
 
 /// <summary>To a replicator: send these proposals to the peer, which leads.</summary>
-internal sealed record ForwardToPeer(IReadOnlyList<ForwardedProposal> Proposals, Term Term, bool Sessions = false);
+internal sealed record ForwardToPeer(
+    IReadOnlyList<ForwardedProposal> Proposals, Term Term, bool Sessions = false, long? Link = null);
 
 /// <summary>To a replicator: a message of the application to the peer.</summary>
 internal sealed record SendUserMessage(byte[] Data, ByteBudget Room);
@@ -23,7 +24,11 @@ internal sealed record SendUserMessage(byte[] Data, ByteBudget Room);
 internal sealed record AskAboutForwarded(IReadOnlyList<ulong> Tokens, long Inquiry);
 
 /// <summary>From a replicator: the peer's answers to what this member forwarded. With the number of an inquiry: everything else that it named is in the peer's hands.</summary>
-internal sealed record ForwardedAnswers(NodeId From, IReadOnlyList<(ulong Token, ProposalAnswer Answer)> Answers, long? Inquiry = null);
+internal sealed record ForwardedAnswers(NodeId From, IReadOnlyList<(ulong Token, ProposalAnswer Answer)> Answers, long? Inquiry = null)
+{
+    /// <summary>None of these proposals can still enter the peer's log. Release 0.4.0 would take one that arrives after an inquiry.</summary>
+    public bool IsFenced { get; init; }
+}
 
 /// <summary>A query blocks a member, or with null no longer does. To a replicator: tell its peer; from one: its peer says so.</summary>
 internal sealed record MemberBlocked(NodeId Member, BlockingQuery? Query);

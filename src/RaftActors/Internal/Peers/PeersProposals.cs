@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using RaftActors.Internal.Clients;
 using RaftActors.Internal.MemberState;
 using RaftActors.Internal.Wire;
 
@@ -13,6 +14,8 @@ internal sealed class PeersProposals(TokenWindow seen, int maxFrameBytes, int la
     private readonly HashSet<ulong> _inHand = [];
     private readonly Dictionary<ulong, ActivityContext> _traces = [];
     private readonly List<(ulong Token, ProposalAnswer Answer)> _answers = [];
+    private ProposalChain _chain = ProposalChain.Broken;
+    private ulong _chainEnd;
 
     /// <summary>Answers that no frame has taken yet.</summary>
     public IReadOnlyList<(ulong Token, ProposalAnswer Answer)> Answers => _answers;
@@ -42,6 +45,21 @@ internal sealed class PeersProposals(TokenWindow seen, int maxFrameBytes, int la
         _inHand.Add(token);
         _traces.Remove(token, out trace);
         return true;
+    }
+
+    /// <summary>The chain of a new frame whose proposals must keep their order.</summary>
+    /// <param name="first">Its first token.</param>
+    /// <param name="last">Its last token.</param>
+    /// <param name="link">How far the token of their predecessor is below the first; 0 begins a chain.</param>
+    public ProposalChain Link(ulong first, ulong last, long link)
+    {
+        if (link != 0 && first - (ulong)link != _chainEnd)
+        {
+            return ProposalChain.Broken;
+        }
+
+        _chainEnd = last;
+        return link == 0 ? _chain = new ProposalChain() : _chain;
     }
 
     /// <summary>One is answered. A large one stays in hand until it is <see cref="Released"/>, or an inquiry would call it lost.</summary>
@@ -87,11 +105,14 @@ internal sealed class PeersProposals(TokenWindow seen, int maxFrameBytes, int la
     public void Sent(int answers) => _answers.RemoveRange(0, answers);
 
     /// <summary>Those of the tokens that nobody here is at: they came never, were answered before, or an earlier life of this had them.</summary>
-    public (ulong Token, ProposalAnswer Answer)[] Lost(ulong[] tokens) =>
-    [
-        .. tokens.Where(t => !_inHand.Contains(t))
-            .Select(t => (t, (ProposalAnswer)new OutcomeUnknown("the proposal, or its answer, was lost on the way between members"))),
-    ];
+    /// <remarks>The peer may propose them again, so none is taken if it still arrives.</remarks>
+    public (ulong Token, ProposalAnswer Answer)[] Lost(ulong[] tokens)
+    {
+        ProposalAnswer lost = new OutcomeUnknown("the proposal, or its answer, was lost on the way between members");
+        ulong[] unknown = Array.FindAll(tokens, token => !_inHand.Contains(token));
+        Array.ForEach(unknown, token => seen.Add(token));
+        return Array.ConvertAll(unknown, token => (token, lost));
+    }
 
     private int SizeOf(int answer) => AnswerCodec.Size(_answers[answer].Answer) + sizeof(ulong);
 }

@@ -45,7 +45,7 @@ internal sealed class ProposalForwarder(
     }
 
     public void Forward(ForwardToPeer forward) =>
-        Send(ForwardBody.Encode(forward.Proposals, forward.Term, link.Id, link.Self, peer, forward.Sessions, Identity));
+        Send(ForwardBody.Encode(forward.Proposals, forward.Term, link.Id, link.Self, peer, forward.Sessions, Identity, forward.Link));
 
     public void Inquire(AskAboutForwarded ask) =>
         Send(ForwardBody.EncodeInquiry(ask.Tokens, ask.Inquiry, link.Id, link.Self, peer, Identity));
@@ -139,7 +139,7 @@ internal sealed class ProposalForwarder(
     {
         PeerFrameType.ForwardReply => TakeAnswers(header, body),
         PeerFrameType.ForwardInquiry => TakeInquiry(body, header.Index.Value),
-        _ => TakeProposals(body, header.Type == PeerFrameType.ForwardSessionPropose, now),
+        _ => TakeProposals(header, body, now),
     };
 
     private void Send(PeerFrame frame) => send(frame, FrameLane.Forward, null);
@@ -161,27 +161,37 @@ internal sealed class ProposalForwarder(
 
         node.Tell(answers.Length == 0 && !header.Accepted
             ? new MemberBlocked(peer, BlockingQuery.Decode(header.Index.Value))
-            : new ForwardedAnswers(peer, answers, header.Accepted ? header.Index.Value : null));
+            : new ForwardedAnswers(peer, answers, header.Accepted ? header.Index.Value : null)
+            {
+                IsFenced = !header.Accepted || header.Term == ForwardBody.Fenced,
+            });
         return null;
     }
 
-    private string? TakeProposals(ReadOnlyMemory<byte> body, bool sessions, TimeSpan now)
+    private string? TakeProposals(in PeerFrameHeader header, ReadOnlyMemory<byte> body, TimeSpan now)
     {
+        bool sessions = header.Type == PeerFrameType.ForwardSessionPropose;
         if (!ForwardBody.TryDecode(body, sessions, out ForwardedProposal[]? forwarded, out string? error))
         {
             return error;
         }
 
         _isProbeValid = false;
+        ProposalChain? chain = null;
         foreach (ForwardedProposal proposal in forwarded)
         {
             if (!proposals.TryTake(proposal.Token, out ActivityContext trace))
             {
+                // A repetition, or an inquiry has overtaken it. Then the peer sends it again, and the rest must not get ahead of it.
+                chain?.Break();
+                chain = header.Accepted ? ProposalChain.Broken : null;
                 continue;
             }
 
+            chain ??= header.Accepted ? proposals.Link(forwarded[0].Token, forwarded[^1].Token, header.Index.Value) : null;
             PeerProposal pending = new(proposal.Data, proposal.Key, proposal.ExpectedTerm, proposal.Token, self, trace)
             {
+                Chain = chain,
                 Kind = proposal.Kind,
                 Session = proposal.Session,
                 Deadline = now + proposal.Remaining,
@@ -209,7 +219,7 @@ internal sealed class ProposalForwarder(
 
         // Answers that wait for their frame go first. If none is lost, the frame only says that this member is there.
         SendAnswers();
-        Send(ForwardBody.Encode(proposals.Lost(tokens), Term.Zero, link.Id, link.Self, peer, inquiry, Identity));
+        Send(ForwardBody.Encode(proposals.Lost(tokens), ForwardBody.Fenced, link.Id, link.Self, peer, inquiry, Identity));
         return null;
     }
 }

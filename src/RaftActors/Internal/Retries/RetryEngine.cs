@@ -86,7 +86,7 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
     /// <summary>Further commands get a new session. Returns the current ones that are idle, and so can be closed.</summary>
     public SessionGrant[] RetireSessions() => _commands.RetireAll();
 
-    /// <summary>An attempt has ended. The result of a query counts even if its silence was reported before.</summary>
+    /// <summary>An attempt has ended. A result counts even if its silence was reported before.</summary>
     /// <param name="attempt">The attempt.</param>
     /// <param name="answer">The member's answer; null if none came.</param>
     /// <param name="now">The time.</param>
@@ -94,7 +94,7 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
     public void OnAnswer(Attempt attempt, object? answer, TimeSpan now, bool isMemberGone = false)
     {
         Call call = attempt.Call;
-        if (attempt != call.Attempt && !(answer is ReadCompleted && _open.Contains(call)))
+        if (attempt != call.Attempt && !(answer is ReadCompleted or ProposalCommitted && _open.Contains(call)))
         {
             return;
         }
@@ -384,6 +384,12 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
     {
         bool mayHop = attempt.Call.Hops < MaxHops;
         if (attempt.Call.SentAt < _localLeaderSince && attempt.Member!.Equals(rotation.Local))
+        {
+            return mayHop;
+        }
+
+        // The local member learns of the next leader first, while another might send the call to the one that is frozen.
+        if (ReferenceEquals(answer, ForwardedToLeader.Unanswered) && attempt.Member!.Equals(rotation.Local))
         {
             return mayHop;
         }

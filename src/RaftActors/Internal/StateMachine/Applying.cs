@@ -48,7 +48,7 @@ internal sealed class Applying(int window, OpenProposals proposals)
             EntryBatch batch = commit.Batches[i];
             LogIndex from = LogIndex.Max(batch.FirstEntryIndex, commit.First);
             LogIndex to = LogIndex.Min(batch.LastIndex, commit.Last);
-            ApplyRun run = new(batch, from, to, proposals.Commit(batch, to)) { Results = proposals.ForwardedIn(batch) };
+            ApplyRun run = new(batch, from, to, proposals.Commit(batch, to)) { Results = proposals.Search(batch, from, to) };
             if (!HasStopped)
             {
                 _waiting.Enqueue(run);

@@ -7,11 +7,23 @@ namespace RaftActors.Internal.Wire;
 /// <summary>The bodies of frames that carry clients' proposals to a leader and their outcomes back. Little-endian, extend-only.</summary>
 internal static class ForwardBody
 {
+    /// <summary>In the term field of the reply to an inquiry: the proposals that it names are dropped if they still arrive.</summary>
+    public static Term Fenced { get; } = new(1);
+
     /// <summary>
     /// Body: count 4, then per proposal token 8, key 8, expected term 8, remaining milliseconds 4, length 4, data. When <paramref name="sessions"/>, between length and data: kind of the entry 1,
-    /// reserved 3, session 8, serial 8.
+    /// reserved 3, session 8, serial 8. Proposals that must keep their order: accepted, and <paramref name="link"/> as index. That is how
+    /// far the token of their predecessor is below the first one here, or 0 if they have none.
     /// </summary>
-    public static PeerFrame Encode(IReadOnlyList<ForwardedProposal> proposals, Term term, StreamId stream, NodeId from, NodeId to, bool sessions = false, FrameIdentity identity = default)
+    public static PeerFrame Encode(
+        IReadOnlyList<ForwardedProposal> proposals,
+        Term term,
+        StreamId stream,
+        NodeId from,
+        NodeId to,
+        bool sessions = false,
+        FrameIdentity identity = default,
+        long? link = null)
     {
         int overhead = sessions ? ForwardedProposal.SessionOverhead : ForwardedProposal.Overhead;
         int size = 4;
@@ -20,7 +32,8 @@ internal static class ForwardBody
             size = checked(size + overhead + proposal.Data.Length);
         }
 
-        PeerFrameHeader header = new(sessions ? PeerFrameType.ForwardSessionPropose : PeerFrameType.ForwardPropose, from, to, term, LogIndex.Zero, false, stream, identity);
+        PeerFrameType type = sessions ? PeerFrameType.ForwardSessionPropose : PeerFrameType.ForwardPropose;
+        PeerFrameHeader header = new(type, from, to, term, new LogIndex(link ?? 0), link is not null, stream, identity);
         byte[] frame = header.Allocate(size);
         Span<byte> body = frame.AsSpan(header.Length);
         BinaryPrimitives.WriteUInt32LittleEndian(body, (uint)proposals.Count);
