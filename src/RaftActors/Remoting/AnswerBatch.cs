@@ -8,9 +8,9 @@ namespace RaftActors.Remoting;
 /// <remarks>
 /// Little-endian. Each answer: token 8, kind 1, length 4, body. The bodies of kinds 1 to 3 are those of the messages A1, R1 and R2 of the
 /// <see cref="ClientMessageSerializer"/>. Kind 4 refuses a whole batch: the number of its requests 4, length 4, reason. Kind 5, without a
-/// body, says that a query is running, kind 6 that an answer waits behind other fragments, and kind 7 acknowledges a fragment. Kinds 8 and
-/// 9 are as 1 and 2, with the body of a <see cref="Fragments">fragment</see> for a result, whose message id is the token. Kinds 7 to 9
-/// begin with the <see cref="BatchedRequest.Link"/> instead. Readers skip other kinds.
+/// body, says that a request is running, kind 6 that an answer waits behind other fragments, and kind 7 acknowledges a fragment. Kinds 8
+/// and 9 are as 1 and 2, with the body of a <see cref="Fragments">fragment</see> for a result, whose message id is the token. Kinds 7 to
+/// 9 begin with the <see cref="BatchedRequest.Link"/> instead. Readers skip other kinds.
 /// </remarks>
 internal sealed record AnswerBatch(byte[] Bytes) : IDeadLetterSuppression
 {
@@ -19,7 +19,7 @@ internal sealed record AnswerBatch(byte[] Bytes) : IDeadLetterSuppression
     private const byte OfCompletedRead = 2;
     private const byte OfFailedRead = 3;
     private const byte OfBatch = 4;
-    private const byte OfRunningQuery = 5;
+    private const byte OfRunningRequest = 5;
     private const byte OfWaitingAnswer = 6;
     private const byte OfReceivedFragment = 7;
     private const byte OfProposalFragment = 8;
@@ -56,7 +56,7 @@ internal sealed record AnswerBatch(byte[] Bytes) : IDeadLetterSuppression
             }
             else if (answer.Answer is BatchNotice notice)
             {
-                rest[8] = notice == BatchNotice.QueryRunning ? OfRunningQuery
+                rest[8] = notice == BatchNotice.Running ? OfRunningRequest
                     : notice == BatchNotice.AnswerWaits ? OfWaitingAnswer : OfReceivedFragment;
             }
             else if (answer.Answer is AnswerFragment fragment)
@@ -109,7 +109,7 @@ internal sealed record AnswerBatch(byte[] Bytes) : IDeadLetterSuppression
         OfProposal => ClientMessageSerializer.DecodeAnswer(body, "A1"),
         OfCompletedRead => ClientMessageSerializer.DecodeAnswer(body, "R1"),
         OfFailedRead => ClientMessageSerializer.DecodeAnswer(body, "R2"),
-        OfRunningQuery => BatchNotice.QueryRunning,
+        OfRunningRequest => BatchNotice.Running,
         OfWaitingAnswer => BatchNotice.AnswerWaits,
         OfReceivedFragment => BatchNotice.FragmentReceived,
         OfProposalFragment or OfReadFragment =>
@@ -132,8 +132,8 @@ internal sealed record BatchRefused(int Count, string Reason);
 
 internal enum BatchNotice
 {
-    /// <summary>The member is alive and has started the query. Its answer follows.</summary>
-    QueryRunning,
+    /// <summary>The member is alive and has started the query, or prolonged the command. Its answer follows.</summary>
+    Running,
 
     /// <summary>The answer is ready, and waits until other fragments have been sent.</summary>
     AnswerWaits,

@@ -198,7 +198,7 @@ internal readonly record struct BatchedRequest(
 
     public ReadConsistency Consistency { get; init; }
 
-    /// <summary>Replaces the timeout for a query that starts in time, and asks for notices while it runs; zero for neither.</summary>
+    /// <summary>Replaces the timeout for a request that makes progress, and asks for notices of that; zero for neither.</summary>
     public TimeSpan RunTimeout { get; init; }
 
     public SessionSerial Session { get; init; }

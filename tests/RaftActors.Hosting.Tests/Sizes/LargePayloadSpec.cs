@@ -25,7 +25,7 @@ public sealed class LargePayloadSpec : IAsyncLifetime
         _cluster = new(4, builder => builder.Services.AddSingleton(_proofs).AddRaftCatalog<Press, Print>("presses"))
         {
             Timeouts = HostCluster.ProductDefaults,
-            Settings = $"raft-actors.remoting.max-message-bytes = {Limit}",
+            Settings = $"raft-actors {{ remoting.max-message-bytes = {Limit}, stream-defaults.session-timeout = 1h }}",
         };
 
     private static TimeSpan Now => EventLoop.Instance.Now;
@@ -140,6 +140,31 @@ public sealed class LargePayloadSpec : IAsyncLifetime
         await SmallCallsAsync(large, () => _follower.ProposeAsync(new Print(1)), TimeSpan.FromSeconds(1));
 
         Assert.Equal(6_000_000, (await large).Length);
+    }
+
+    [Fact]
+    public async Task Commands_must_not_be_repeated_while_members_transfer_them_or_their_results()
+    {
+        Way[] ways = await WaysAsync();
+
+        // A catalog opens its session at the second command.
+        await Task.WhenAll(ways.Concat(ways).Select(way => way.Propose(new Print(0))));
+        await EventLoop.DelayAsync(1);
+        foreach (int node in (int[])[1, 2, 3])
+        {
+            Machine.Of(_cluster.System(node)).BytesPerSecond = 2 * TenMegabits;
+        }
+
+        await Assert.AllAsync(ways, async way =>
+        {
+            // Each transfer takes 1.6 s, which is more than an attempt has. A repetition would be another entry.
+            LogIndex before = (await _leader.Stream.GetStatusAsync()).CommitIndex;
+            Assert.Equal(4_000_000, (await way.Propose(new Print(4_000_000))).Length);
+            Assert.Equal(1, (await way.Propose(new Print(1, Press.Text(4_000_000)))).Length);
+            await EventLoop.DelayAsync(2);
+            LogIndex after = (await _leader.Stream.GetStatusAsync()).CommitIndex;
+            Assert.True(after.Value == before.Value + 2, $"{way.Name}: from {before} to {after}");
+        });
     }
 
     [Fact]

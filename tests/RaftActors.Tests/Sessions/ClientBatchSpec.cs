@@ -77,7 +77,7 @@ public sealed class ClientBatchSpec
         Assert.True(new RequestBatch(Convert.FromHexString(Long)).TryRead(requests, out long first, out _));
         Assert.Equal(Long, Convert.ToHexString(RequestBatch.Of(first, [.. requests]).Bytes));
         Assert.True(new AnswerBatch(Convert.FromHexString(Running)).TryRead(answers));
-        Assert.Equal(new BatchedAnswer(5, BatchNotice.QueryRunning), Assert.Single(answers));
+        Assert.Equal(new BatchedAnswer(5, BatchNotice.Running), Assert.Single(answers));
         Assert.Equal(Running, Convert.ToHexString(AnswerBatch.Of([.. answers]).Bytes));
     }
 

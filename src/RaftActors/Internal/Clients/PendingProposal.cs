@@ -11,6 +11,8 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
     private const int Taken = 1;
     private const int Withdrawn = 2;
 
+    private static readonly TimeSpan ProlongBy = TimeSpan.FromMilliseconds(200);
+
     private int _place;
     private volatile bool _cancelled;
     private volatile bool _isCommitted;
@@ -31,6 +33,9 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
 
     /// <summary>What kind of entry it becomes: a user's, or one about sessions.</summary>
     public EntryKind Kind { get; init; }
+
+    /// <summary>For an attempt that would be repeated after its deadline: when its caller stops waiting.</summary>
+    public TimeSpan RunDeadline { get; init; }
 
     /// <summary>The client session, and the number of the command within it; 0 without one.</summary>
     public SessionSerial Session { get; set; }
@@ -97,6 +102,23 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
         }
 
         return before != Taken;
+    }
+
+    /// <summary>
+    /// Its deadline has passed, but its entry or its result may be in the fragments that the member still exchanges. Another attempt would
+    /// only queue up behind those, so this one gets more time. Only while the leader that has it still leads.
+    /// </summary>
+    public bool TryProlong(StreamLink link, TimeSpan now)
+    {
+        if (now >= RunDeadline || !MayBeInLog || Deadline != ClientDeadline
+            || !(now - link.Status.FragmentAt < link.Settings.ElectionTimeoutMin))
+        {
+            return false;
+        }
+
+        Deadline = now + ProlongBy < RunDeadline ? now + ProlongBy : RunDeadline;
+        OnStillRunning();
+        return true;
     }
 
     /// <summary>The log has its own copy of the bytes. Only for the actor that read them: they are not guarded.</summary>
@@ -176,6 +198,11 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
     protected abstract void Deliver(ProposalAnswer answer);
 
     protected override FailureStreak? StreakIn(CallOutcomes outcomes) => outcomes.Writes;
+
+    /// <summary>It was prolonged.</summary>
+    protected virtual void OnStillRunning()
+    {
+    }
 
     protected virtual void DeliverCommitted(LogIndex index, Term term, ReadOnlyMemory<byte> result) => Deliver(new ProposalCommitted(index, term, result));
 

@@ -14,6 +14,7 @@ internal sealed class PublishedStatus(StreamContext stream)
     private long _applied;
     private long _silentSince = -1;
     private long _commandThrewAt = -1;
+    private long _fragmentAt = -1;
 
     /// <summary>Who leads, as far as this member knows; null before it has heard of anybody.</summary>
     public KnownLeader? Leader
@@ -47,6 +48,13 @@ internal sealed class PublishedStatus(StreamContext stream)
     {
         get => Volatile.Read(ref _commandThrewAt) is >= 0 and var ticks ? new TimeSpan(ticks) : null;
         set => Volatile.Write(ref _commandThrewAt, value?.Ticks ?? -1);
+    }
+
+    /// <summary>When a fragment last came from a peer, or was acknowledged by one; null if none has.</summary>
+    public TimeSpan? FragmentAt
+    {
+        get => Volatile.Read(ref _fragmentAt) is >= 0 and var ticks ? new TimeSpan(ticks) : null;
+        set => Volatile.Write(ref _fragmentAt, value?.Ticks ?? -1);
     }
 
     /// <summary>The status that the member gave last.</summary>

@@ -175,7 +175,8 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
         foreach ((ulong token, ForwardedToLeader forwarded) in open.Forwarded)
         {
             bool isTracked = forwarded.Proposal.IsTracked;
-            if (now >= forwarded.Proposal.Deadline)
+            bool hasSameLeader = forwarded.To == node.Core.Leader && forwarded.Term == node.Core.Term;
+            if (now >= forwarded.Proposal.Deadline && !(hasSameLeader && forwarded.Proposal.TryProlong(node.Link, now)))
             {
                 forwarded.Proposal.Answer(forwarded.Proposal.Doubt ?? ForwardedToLeader.Unanswered);
             }

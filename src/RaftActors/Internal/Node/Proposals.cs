@@ -310,7 +310,7 @@ internal sealed class Proposals(
 
     private void TimeOutWhenDue(ClientRequest request)
     {
-        if (node.Now < request.Deadline)
+        if (node.Now < request.Deadline || (request is PendingProposal slow && slow.TryProlong(node.Link, node.Now)))
         {
             return;
         }

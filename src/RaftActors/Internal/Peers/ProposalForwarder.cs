@@ -20,6 +20,9 @@ namespace RaftActors.Internal.Peers;
 internal sealed class ProposalForwarder(
     StreamLink link, NodeId peer, PeersProposals proposals, IActorRef self, IActorRef node, Action<PeerFrame, FrameLane, Action?> send)
 {
+    // A peer names the timeout of an attempt, which it may prolong, and not that of its caller.
+    private static readonly TimeSpan LongestTransfer = TimeSpan.FromMinutes(1);
+
     private Term _drainTerm;
     private ulong _probes;
     private bool _isProbeValid;
@@ -195,6 +198,7 @@ internal sealed class ProposalForwarder(
                 Kind = proposal.Kind,
                 Session = proposal.Session,
                 Deadline = now + proposal.Remaining,
+                RunDeadline = now + proposal.Remaining + LongestTransfer,
             };
             if (ProposalCheck.Refusal(proposal.Data.Length, proposal.ExpectedTerm, null, link.Settings, proposal.Session) is { } refusal)
             {

@@ -284,6 +284,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     private void OnFragmentReceived()
     {
         Timers.Cancel(FragmentsKey);
+        _link.Status.FragmentAt = Now;
         _frames.OnFragmentReceived();
         WatchFragments();
     }
@@ -409,6 +410,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
             return;
         }
 
+        _link.Status.FragmentAt = Now;
         Transmit(Fragments.Acknowledge(body.Span, _link.Id, _link.Self, _peer));
         if (complete is not null)
         {

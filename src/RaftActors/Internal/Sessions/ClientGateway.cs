@@ -185,13 +185,14 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
     private void Submit(in BatchedRequest request, StreamLink link, Caller caller, TimeSpan now)
     {
         TimeSpan deadline = now + request.Timeout;
+        TimeSpan runDeadline = request.RunTimeout > TimeSpan.Zero ? now + request.RunTimeout : TimeSpan.Zero;
         int maxResultBytes = caller.Link == 0 ? _maxFrameBytes : int.MaxValue;
         if (request.Kind == BatchedKind.Query)
         {
             link.Gate.Submit(_reads[caller.Token] = new BatchedRead(request, caller)
             {
                 Deadline = deadline,
-                RunDeadline = request.RunTimeout > TimeSpan.Zero ? now + request.RunTimeout : TimeSpan.Zero,
+                RunDeadline = runDeadline,
                 MaxResultBytes = maxResultBytes,
             });
         }
@@ -206,6 +207,7 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
             {
                 Session = request.Session,
                 Deadline = deadline,
+                RunDeadline = runDeadline,
                 ClientSpan = request.Span,
                 MaxResultBytes = maxResultBytes,
             });
@@ -299,6 +301,8 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
     private sealed class BatchedProposal(ReadOnlyMemory<byte> data, bool forward, Caller caller)
         : ForeignProposal(data, key: 0, Term.Zero, forward)
     {
+        protected override void OnStillRunning() => caller.Answer(BatchNotice.Running);
+
         protected override void Reply(ProposalAnswer answer) => caller.Answer(answer);
     }
 
@@ -310,7 +314,7 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
         {
             if (RunDeadline > TimeSpan.Zero)
             {
-                caller.Answer(BatchNotice.QueryRunning);
+                caller.Answer(BatchNotice.Running);
             }
         }
 

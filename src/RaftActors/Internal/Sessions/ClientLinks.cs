@@ -208,8 +208,8 @@ internal sealed class ClientLinks : UntypedActor, IWithTimers
             case BatchRefused refused:
                 Refuse(answer.Token, refused);
                 break;
-            case BatchNotice.QueryRunning when _open.GetValueOrDefault(answer.Token) is { IsUnwanted: false } query:
-                query.OnRunning(Now);
+            case BatchNotice.Running when _open.GetValueOrDefault(answer.Token) is { IsUnwanted: false } running:
+                running.OnRunning(Now);
                 break;
             case BatchNotice.AnswerWaits when _open.TryGetValue(answer.Token, out RemoteAttempt? waiting):
                 waiting.Transfers = _links.GetValueOrDefault(waiting.Node)?.Transfers;

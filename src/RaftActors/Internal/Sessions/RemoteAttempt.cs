@@ -59,10 +59,10 @@ internal sealed class RemoteAttempt(StreamCaller caller, Gathered<RemoteAttempt>
     /// <summary>The links look at it again, and find it unwanted.</summary>
     public void Cancel() => links.Add(this);
 
-    /// <summary>The member says that the query is running.</summary>
+    /// <summary>The member says that the request is running.</summary>
     public void OnRunning(TimeSpan now)
     {
-        attempt.Notices++;
+        attempt.Notices += IsRead ? 1 : 0;
         Deadline = (now + _request.Timeout < CallDeadline ? now + _request.Timeout : CallDeadline) + Limit - _request.Timeout;
     }
 

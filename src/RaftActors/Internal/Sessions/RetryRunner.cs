@@ -115,6 +115,7 @@ internal abstract class RetryRunner(RetryEngine engine, RaftClock clock)
                 Kind = call.Request is null ? EntryKind.Normal : EntryKind.Session,
                 Session = call.Serial,
                 Deadline = deadline,
+                RunDeadline = memberNow + attempt.RunTimeout,
             };
     }
 

@@ -264,7 +264,7 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
         BatchedKind kind = call.IsRead ? BatchedKind.Query : call.Request is null ? BatchedKind.Command : BatchedKind.OpenSession;
         new RemoteAttempt(this, _links, attempt, new BatchedRequest(kind, options.Stream, ForWire(attempt.Timeout), data)
         {
-            RunTimeout = call.IsRead ? ForWire(attempt.RunTimeout) : TimeSpan.Zero,
+            RunTimeout = ForWire(attempt.RunTimeout),
             Forward = attempt.Forward,
 
             // As a local member reads it. An undefined value would have the whole batch refused, with the calls of others.
