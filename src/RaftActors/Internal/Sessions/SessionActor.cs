@@ -215,6 +215,9 @@ internal sealed class SessionActor : RetryActor
     private void MarkOver()
     {
         _isOver = true;
+
+        // A later command could still be in the mailbox when this actor stops, and would be told that the node is stopping.
+        _handle.End(Over);
         _session?.MarkOver();
     }
 
