@@ -222,8 +222,8 @@ public enum StreamHealth
     Removed = 6,
 
     /// <summary>
-    /// Participates, but a disk write takes as long as an election timeout, or the disk does not respond at all, in which case
-    /// <see cref="StreamStatus.IsReady"/> is false too. This ends when the disk recovers.
+    /// Participates, but a disk write takes as long as an election timeout or far longer than on other voters, or the disk does not respond
+    /// at all, in which case <see cref="StreamStatus.IsReady"/> is false too. This ends when the disk recovers.
     /// </summary>
     SlowDisk = 7,
 

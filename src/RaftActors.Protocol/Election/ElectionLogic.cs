@@ -82,8 +82,8 @@ internal sealed class ElectionLogic
     }
 
     /// <summary>
-    /// The leader's process seems to have ended, so this member neither waits for a timeout nor refuses its vote to others (rabbitmq/ra). If
-    /// only a link is broken, the voters that still hear the leader refuse the pre-vote.
+    /// The leader's process seems to have ended, so this member neither waits for a timeout nor refuses its vote (as in rabbitmq/ra).
+    /// If only a link is broken, the voters that still hear the leader refuse the pre-vote.
     /// </summary>
     private void OnLeaderDown()
     {
@@ -125,7 +125,7 @@ internal sealed class ElectionLogic
 
         if (_failover.IsAfterCrash && StandsByItself)
         {
-            _state.Clock.EndIn(_state.Now, _failover.Round);
+            _state.Clock.EndIn(_state.Now, _failover.Pause);
         }
         else
         {
@@ -463,8 +463,10 @@ internal sealed class ElectionLogic
     /// cannot serve and so will transfer leadership anyway.
     /// </summary>
     private bool MayStandInstead =>
-        _state.Role == Role.Follower && MayStand && !_state.Options.ManualElection && !_state.IsImpaired
-        && (Preferred() == 0 || !CanServe);
+        _state.Role == Role.Follower && !_state.Options.ManualElection && !_state.IsImpaired
+        && (MayStand
+            ? Preferred() == 0 || !CanServe || _failover.IsAfterCrash
+            : _failover.IsOn && _state is { IsLogOnlyVoter: true, WasRemoved: false, IsJoining: false });
 
     /// <summary>
     /// A voter that cannot serve may hold entries that the others lack (<see cref="RaftState.IsLogOnlyVoter"/>). It votes and is elected by
@@ -508,12 +510,14 @@ internal sealed class ElectionLogic
     /// </summary>
     /// <remarks>
     /// A state machine that is still busy an election timeout after the leader fell silent is far behind. Its member goes last, as does one
-    /// that could not read its storage, has a slow disk or is shutting down.
+    /// that could not read its storage, has a slow disk or is shutting down. After a crash, the turns have covered the priorities.
     /// </remarks>
     private bool IsMyTurn()
     {
         bool goesLast = _state.AppliedIndex < _state.HandedOver || _state.IsImpaired || _state.HasSlowDisk || _state.IsShuttingDown;
-        return _turnsWaited++ >= Math.Min(goesLast ? PrioritiesAbove(int.MinValue) : Preferred(), MaxTurnsWaited);
+        return _failover.IsAfterCrash
+            ? !goesLast || _failover.HaveAllTried
+            : _turnsWaited++ >= Math.Min(goesLast ? PrioritiesAbove(int.MinValue) : Preferred(), MaxTurnsWaited);
     }
 
     /// <summary>How many priorities there are above this member's.</summary>

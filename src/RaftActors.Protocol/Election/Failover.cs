@@ -21,14 +21,17 @@ internal sealed class Failover(RaftState state)
     /// <summary>The leader that was given up, whose priority nobody waits for; none if it is not on.</summary>
     public NodeId Lost => IsOn ? _lost : NodeId.None;
 
-    /// <summary>After a crash, the time in which every voter has had its turn.</summary>
-    public TimeSpan Round => Stagger * _turns;
+    /// <summary>After a crash, every voter has had its turn.</summary>
+    public bool HaveAllTried => state.Now - _beganAt >= Stagger * _turns;
 
     /// <summary>The least pause before a new round. It grows with the time that has passed, and so with load and slow disks.</summary>
-    public TimeSpan Pause => TimeSpan.FromTicks(Math.Max(Stagger.Ticks / 4, (state.Now - _beganAt).Ticks / 2));
+    public TimeSpan Pause => TimeSpan.FromTicks(Math.Max(state.Options.HeartbeatInterval.Ticks / 8, (state.Now - _beganAt).Ticks / 2));
 
-    /// <summary>Between the turns of two voters: enough to connect and to win a pre-vote.</summary>
-    private TimeSpan Stagger => state.Options.HeartbeatInterval / 2;
+    /// <summary>
+    /// Between the turns of two voters: enough to connect, and for the requests of hundreds of streams to arrive. A later turn matters only
+    /// if the first voter cannot campaign, because whoever refuses it for its log takes its place at once.
+    /// </summary>
+    private TimeSpan Stagger => state.Options.HeartbeatInterval * 2;
 
     /// <summary>The leader has been silent for an election timeout.</summary>
     public void BeginAfterSilence() => (_lost, _isCrash, _contactAt, _beganAt) = (state.Leader, false, state.LeaderContactAt, state.Now);

@@ -1,8 +1,8 @@
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// Compares a leader's disk with those of its followers. An entry that is committed before it is on the leader's disk was stored by a quorum
-/// without the leader, so under another leader its client would have had its result by then. Followers need not report anything for that.
+/// Compares a leader's disk with those of its followers, which need not report anything for that. An entry that is committed before it is
+/// on the leader's disk was stored by a quorum without the leader: under another one, its client would have had the result by then.
 /// </summary>
 internal sealed class OwnWrites(RaftState state)
 {

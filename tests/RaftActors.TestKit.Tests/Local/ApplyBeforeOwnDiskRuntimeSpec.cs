@@ -32,7 +32,9 @@ public sealed class ApplyBeforeOwnDiskRuntimeSpec
         using LocalCluster cluster = New(72, "apply-before-own-disk = off", out NodeId leader);
         cluster.FailJournal(leader, JournalFault.Stall);
         ClusterCall<ProposalAnswer> write = cluster.BeginPropose(leader, "waits"u8.ToArray());
-        cluster.Advance(TimeSpan.FromSeconds(2));
+
+        // Any longer, and it would transfer its leadership.
+        cluster.Advance(TimeSpan.FromMilliseconds(900));
         Assert.False(write.IsCompleted);
         StreamStatus status = cluster.Status(leader);
         Assert.True(status.CommitIndex > status.DurableIndex);

@@ -78,7 +78,7 @@ public sealed class SlowDiskSpec
         using VirtualCluster cluster = new();
         (VirtualNode leader, VirtualNode follower) = (cluster.Leader(), cluster.Follower());
         (VirtualNode slow, VirtualNode other) = hasLed ? (leader, follower) : (follower, leader);
-        MembershipChange preferred = new MembershipChange.Replace([.. cluster.Members.Select(m => m with { Priority = m.Id == slow.Id ? 5 : 0 })]);
+        MembershipChange.Replace preferred = new([.. cluster.Members.Select(m => m with { Priority = m.Id == slow.Id ? 5 : 0 })]);
         Assert.IsType<MembershipCommitted>(cluster.Wait(leader.Stream.ChangeMembershipAsync(preferred)));
         cluster.Local.DelayJournal(slow.Id, FromMilliseconds(100));
         WriteFor(cluster, other, FromSeconds(4));
