@@ -1,7 +1,6 @@
 using Akka.Actor;
 using Akka.Hosting;
 using RaftActors.Configuration;
-using RaftActors.Hosting.Health;
 using RaftActors.Transport;
 
 namespace RaftActors.Hosting;
@@ -31,7 +30,6 @@ public static class RaftClientExtensions
         configure?.Invoke(options);
         return builder
             .WithRaftRemoting(options.Tls)
-            .WithHealthCheck("raft-clients", RaftHealth.AreClientsServedAsync, tags: ["raft", "ready"])
             .WithActors((system, registry) => registry.Register<TCommand>(system.ActorOf(
                 StreamClient.Props<TCommand>(system, new StreamClientOptions
                 {

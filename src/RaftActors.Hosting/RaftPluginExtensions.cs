@@ -2,6 +2,8 @@ using System.ComponentModel;
 using Akka.Hosting;
 using Microsoft.Extensions.Configuration;
 using RaftActors.Configuration;
+using RaftActors.Hosting.Health;
+using RaftActors.Internal.Network;
 using RaftActors.Transport;
 
 namespace RaftActors.Hosting;
@@ -10,9 +12,15 @@ namespace RaftActors.Hosting;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class RaftPluginExtensions
 {
+    // Without it, a quarantine between the application's actors would cut this node's calls too.
+    private static readonly string Adapter = $$"""
+        akka.remote.adapters.{{AdapterProvider.Name}} = "{{typeof(AdapterProvider).FullName}},RaftActors"
+        akka.remote.dot-netty.tcp.applied-adapters = [{{AdapterProvider.Name}}]
+        """;
+
     /// <summary>
-    /// Prepares remoting for a <see cref="StreamClient"/> that the library starts itself, and makes the host stop the actor system last.
-    /// <c>WithRaftClient</c> does the same.
+    /// Prepares remoting for a <see cref="StreamClient"/> that the library starts itself, adds the health check "raft-clients", and makes
+    /// the host stop the actor system last. <c>WithRaftClient</c> does the same.
     /// </summary>
     /// <param name="builder">The actor system's builder.</param>
     /// <param name="tls">Mutual TLS for all remoting of this actor system; null to leave it as it is.</param>
@@ -20,7 +28,8 @@ public static class RaftPluginExtensions
     public static AkkaConfigurationBuilder WithRaftRemoting(this AkkaConfigurationBuilder builder, RaftTlsOptions? tls)
     {
         ArgumentNullException.ThrowIfNull(builder);
-        builder.AddHocon(RaftTransport.Config, HoconAddMode.Append);
+        builder.AddHocon(RaftTransport.Config.WithFallback(Adapter), HoconAddMode.Append)
+            .WithHealthCheck("raft-clients", RaftHealth.AreClientsServedAsync, tags: ["raft", "ready"]);
         if (tls is not null)
         {
             // The transport adapter among these settings enforces the options.

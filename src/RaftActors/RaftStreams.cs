@@ -11,6 +11,7 @@ using RaftActors.Internal.Databases;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Health;
 using RaftActors.Internal.Log;
+using RaftActors.Internal.Network;
 using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Stores;
 using RaftActors.Internal.Streams;
@@ -150,8 +151,12 @@ public sealed partial class RaftStreams : IExtension
         await RunningRestores.Of(_system).WaitAsync(definition, cancellationToken).ConfigureAwait(false);
         await PrepareDatabasesAsync(definition, cancellationToken).ConfigureAwait(false);
         Interlocked.CompareExchange(ref _nodeId, definition.NodeId.Value, 0);
-        int maxMessageBytes = Settings.Remoting.MaxMessageBytes;
-        StreamLink link = new(definition, settings) { Resources = Environment.Resources, MaxMessageBytes = maxMessageBytes };
+        StreamLink link = new(definition, settings)
+        {
+            Resources = Environment.Resources,
+            MaxMessageBytes = Settings.Remoting.MaxMessageBytes,
+            Quarantines = QuarantineWatch.Find(ActorSystem),
+        };
         link.Gate.Outcomes = new CallOutcomes(Environment.Clock);
         TaskCompletionSource started = new(TaskCreationOptions.RunContinuationsAsynchronously);
         Supervisor.Tell(new AddStream(link, started), ActorRefs.NoSender);

@@ -48,6 +48,8 @@ public sealed class AkkaRemoteTransport : IPeerTransport
         {
             TlsCheck.CheckNode(system, remote.RemoteSettings);
             SharedPort.Refuse(config);
+            DowningCheck.Check(system);
+            _ = QuarantineWatch.Of(system);
         }
     }
 

@@ -107,7 +107,9 @@ public sealed class GuestSpec
 
         Assert.All(Keys(node.Root.GetChildObject("akka").GetChildObject("remote")),
             k => Assert.Contains($"{k}`", manual, StringComparison.Ordinal));
-        Assert.Equal(["run-by-clr-shutdown-hook", "stdout-logger-class", "mailbox-type", "transport-class"], Keys(client.Root));
+        Assert.Equal(
+            ["applied-adapters", "mailbox-type", "raft-actors", "run-by-clr-shutdown-hook", "stdout-logger-class", "transport-class"],
+            Keys(client.Root).Order());
         Assert.All(Keys(client.Root), k => Assert.Contains($"{k}`", manual, StringComparison.Ordinal));
 
         static IEnumerable<string> Keys(Akka.Configuration.Hocon.HoconValue section) =>

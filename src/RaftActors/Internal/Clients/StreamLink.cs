@@ -1,5 +1,6 @@
 using RaftActors.Configuration;
 using RaftActors.Internal.MemberState;
+using RaftActors.Internal.Network;
 using RaftActors.Internal.NodeServices;
 
 namespace RaftActors.Internal.Clients;
@@ -16,6 +17,8 @@ internal sealed class StreamLink : StreamContext
 
     /// <summary>Those of its node.</summary>
     public NodeResources Resources { get; init; } = new();
+
+    public QuarantineWatch? Quarantines { get; init; }
 
     /// <summary>A catalog's own entries are few and small, and deleting a stream needs them.</summary>
     public DiskSpace DiskSpace => Resources.Space is not DiskSpace.Enough and var space && !Definition.IsCatalog ? space : DiskSpace.Enough;

@@ -38,6 +38,17 @@ internal sealed class NetworkLogLines(ILoggingAdapter log)
     public void NearMiss(string key, string meant) =>
         log.Event(118).Warning("The setting {Key} is unknown and has no effect. Did you mean {Meant}?", key, meant);
 
+    public void Quarantined(string peer) => log.Event(120).Warning(
+        "There is a quarantine between this node and [{Remote}]. RaftActors' own messages pass it if both have the transport adapter of "
+        + "a release after 0.4.0. The application's actors stay cut off until one of the two restarts.",
+        peer);
+
+    public void DowningIgnoresVoters(string strategy) => log.Event(121).Warning(
+        "Akka.Cluster downs nodes by the strategy {Strategy}, which knows nothing of voters. In a partition, or when one link breaks, "
+        + "it can shut down their majority, and no stream serves until they are restarted. Call WithRaftLease and "
+        + "WithRaftSplitBrainResolver on every node, or run the voters outside the cluster. See docs/LEASES.md.",
+        strategy);
+
     public void AdapterMissing(string section) => log.Event(119).Warning(
         "{Section}.applied-adapters does not list raft-actors: consensus shares Akka.Remote's queues with the application, and a "
         + "restarted node may not receive its peers' messages. Add it, or set akka.remote.use-passive-connections = off.",

@@ -178,8 +178,9 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
     private string? Shortage() => !node.Link.Definition.IsDeclared ? null
         : node.Link.Resources.WhyDiskFull ?? (node.Link.Definition.IsCatalog ? node.Link.Resources.WhyFilesLow : null);
 
-    private Finding? NoLeader() =>
-        node.Core.Leader.IsNone ? (StreamHealth.NoLeader, WithConflicts(MembershipText.WhyNoLeader(node.Core, node.Link))) : null;
+    private Finding? NoLeader() => node.Core.Leader.IsNone
+        ? (StreamHealth.NoLeader, WithQuarantines(WithConflicts(MembershipText.WhyNoLeader(node.Core, node.Link))))
+        : null;
 
     private Finding? DiskPreventsCatchingUp() => !_hasCaughtUp && disk.IsSilent ? (StreamHealth.SlowDisk, disk.WhySlow) : null;
 
@@ -200,6 +201,9 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
         : _leaderHad > node.Core.AppliedIndex
             ? $"this member has applied {node.Core.AppliedIndex}, and the leader had committed {_leaderHad} at first contact"
         : $"this member has applied {node.Core.AppliedIndex} of the {node.Core.LastEntry.Index} entries in its log since it started";
+
+    private string WithQuarantines(string reason) =>
+        node.Link.Quarantines?.Explain(reason, node.Core.Membership.Members.Select(member => member.Address)) ?? reason;
 
     private string WithConflicts(string reason) =>
         node.Core.DescribeConflicts(node.Now) is { } conflicts ? $"{reason}; {conflicts}" : reason;

@@ -2,6 +2,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Akka.Actor;
 using Akka.Event;
+using Akka.Remote;
 using Akka.Remote.Transport;
 using Akka.Serialization;
 using Google.Protobuf;
@@ -10,8 +11,8 @@ using RaftActors.Remoting;
 namespace RaftActors.Internal.Network;
 
 /// <summary>
-/// One connection, between Akka.Remote and the transport. It enforces the peer's rights, delivers peer frames directly, and closes
-/// connections that Akka.Remote would keep although they no longer work.
+/// One connection, between Akka.Remote and the transport. It enforces the peer's rights and its quarantine, delivers peer frames directly,
+/// and closes connections that Akka.Remote would keep although they no longer work.
 /// </summary>
 internal sealed class Association : AssociationHandle, IHandleEventListener
 {
@@ -24,6 +25,8 @@ internal sealed class Association : AssociationHandle, IHandleEventListener
     private volatile IHandleEventListener? _akka;
     private volatile Endpoint? _peer;
     private volatile bool _isClient;
+    private volatile Quarantine? _quarantine;
+    private long _shownUid;
     private byte[] _senderPath = [];
     private IActorRef? _sender;
     private int _silentTicks;
@@ -61,6 +64,13 @@ internal sealed class Association : AssociationHandle, IHandleEventListener
     /// </summary>
     public bool IsCrossed { get; set; }
 
+    /// <summary>Null unless only RaftActors' own messages may pass.</summary>
+    public Quarantine? Quarantine
+    {
+        get => _quarantine;
+        set => _quarantine = value;
+    }
+
     /// <summary>A client or an operator has opened it, and Akka.Remote keeps no state for that peer.</summary>
     public bool IsFromClient => IsInbound && _isClient && _peer is { } peer && Table.MayForget(peer);
 
@@ -92,12 +102,34 @@ internal sealed class Association : AssociationHandle, IHandleEventListener
     {
         if (_peer is not { } peer || !WireEnvelope.TryRead(payload.Span, out WireEnvelope envelope))
         {
+            int command = ControlPdu.CommandOf(payload.Span);
+            if (command == ControlPdu.Quarantined)
+            {
+                TakeOverQuarantine(isOwn: true);
+            }
+            else if (command == 0 && Quarantine is not null)
+            {
+                return true;
+            }
+
             // A new connection refuses the handshake only if the peer has already closed it. Told so, Akka.Remote would ignore the
             // Disassociated that follows, and offer the handshake again until its handshake timeout.
             return Outbox.Write(payload) || (!IsInbound && Origin is null);
         }
 
-        if (_rights?.MayReceive(envelope.Message) == false)
+        if (Quarantine is { } quarantine && !Quarantine.LetsPass(envelope))
+        {
+            quarantine.Bounce(envelope, _adapter.ActorSystem);
+            if (envelope.IsSystemMessage)
+            {
+                // Akka.Remote would send it again for ever.
+                _akka!.Notify(new InboundPayload(WireEnvelope.AckOf(payload.Span)));
+            }
+
+            return true;
+        }
+
+        if (_rights?.MayReceive(envelope.Message) == false || HasStaleAck(envelope))
         {
             return true;
         }
@@ -211,7 +243,12 @@ internal sealed class Association : AssociationHandle, IHandleEventListener
         {
             End(null);
         }
-        else
+        else if (command == ControlPdu.Quarantined && TakeOverQuarantine(isOwn: false) is { IsOwn: true })
+        {
+            // If both have quarantined each other, Akka.Remote tells neither. An application that is told may shut itself down.
+            End(null);
+        }
+        else if (command != 0 || Quarantine is null)
         {
             _akka!.Notify(pdu);
         }
@@ -226,6 +263,13 @@ internal sealed class Association : AssociationHandle, IHandleEventListener
         if (IsInbound && Admit(origin) is not null)
         {
             return;
+        }
+
+        _shownUid = uid;
+        if (_adapter.Quarantines.Find(_peer!, uid) is { } quarantine)
+        {
+            (Quarantine, _shownUid) = (quarantine, quarantine.Alias);
+            pdu = new InboundPayload(ControlPdu.WithUid(pdu.Payload.Span, _shownUid));
         }
 
         // Akka.Remote now stops reading the peer's earlier connection but goes on writing to it, though it may be half-open.
@@ -249,6 +293,24 @@ internal sealed class Association : AssociationHandle, IHandleEventListener
             return;
         }
 
+        if (Quarantine is { } quarantine && !Quarantine.LetsPass(envelope))
+        {
+            if (quarantine.IsOwn)
+            {
+                // The peer has missed the refusal, or has no adapter that keeps to it. It gets Akka.Remote's answer.
+                _ = Outbox.Write(ControlPdu.Refusal);
+                QuarantineWatch.Of(_adapter.ActorSystem).OnRefusal(peer);
+                End(null);
+            }
+
+            return;
+        }
+
+        if (HasStaleAck(envelope))
+        {
+            return;
+        }
+
         if (envelope.IsSystemMessage)
         {
             Table.RecordSystemMessage(peer);
@@ -265,6 +327,45 @@ internal sealed class Association : AssociationHandle, IHandleEventListener
         {
             CloseCrossed(peer);
         }
+    }
+
+    // No system message passes a quarantine. Akka.Remote answers the acknowledgement of one that it does not know with another quarantine.
+    private bool HasStaleAck(WireEnvelope envelope) => envelope.HasAck && Quarantine is not null;
+
+    /// <summary>One side has just refused the other on this connection. From the next one on, RaftActors' messages pass again.</summary>
+    private Quarantine? TakeOverQuarantine(bool isOwn)
+    {
+        if (_peer is not { } peer || Uid is not { } uid)
+        {
+            return null;
+        }
+
+        ExtendedActorSystem system = _adapter.ActorSystem;
+        QuarantineWatch watch = QuarantineWatch.Of(system);
+        bool isNew = _adapter.Quarantines.TryAdd(peer, uid, Table);
+        Quarantine? quarantine = _adapter.Quarantines.Find(peer, uid);
+        if (isOwn)
+        {
+            quarantine?.OnRefused(_shownUid);
+        }
+        else if (watch.HasQuarantined(peer, uid))
+        {
+            quarantine?.IsOwn = true;
+        }
+        else if (isNew)
+        {
+            // Akka.Remote loses this event if the next connection arrives first, and no further refusal would repeat it.
+            Address own = system.Provider.DefaultAddress;
+            system.EventStream.Publish(new ThisActorSystemQuarantinedEvent(own, new(own.Protocol, peer.System, peer.Host, peer.Port)));
+        }
+
+        watch.OnRefusal(peer);
+        if (isNew)
+        {
+            _adapter.Log.Quarantined(peer.ToString());
+        }
+
+        return quarantine;
     }
 
     private bool TryDeliver(WireEnvelope envelope, ReadOnlyMemory<byte> pdu)

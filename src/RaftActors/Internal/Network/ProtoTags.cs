@@ -19,6 +19,8 @@ internal static class ProtoTags
     public const int ContainerAck = 0x0A;
     public const int ContainerEnvelope = 0x12;
 
+    public const int AckCumulative = 0x09;
+
     public const int EnvelopeRecipient = 0x0A;
     public const int EnvelopeMessage = 0x12;
     public const int EnvelopeSender = 0x22;

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
+using Akka.Remote;
 using Akka.Remote.Transport;
 using RaftActors.Configuration;
 using RaftActors.Internal.Diagnostics;
@@ -32,6 +33,8 @@ internal sealed class TransportAdapter(Transport inner, ExtendedActorSystem syst
     public ExtendedActorSystem ActorSystem => system;
 
     public AssociationTable Associations { get; } = new();
+
+    public QuarantineTable Quarantines { get; } = new();
 
     public NetworkLogLines Log { get; } = new(Logging.GetLogger(system, typeof(TransportAdapter)));
 
@@ -72,7 +75,14 @@ internal sealed class TransportAdapter(Transport inner, ExtendedActorSystem syst
         int maxSilentTicks = config.GetTimeSpan($"{FailureDetector}.acceptable-heartbeat-pause") == AkkaDefaultPause
             ? (int)Math.Ceiling(config.GetTimeSpan($"{FailureDetector}.heartbeat-interval") / Tick) + MemberPauseSeconds
             : int.MaxValue;
-        _ticks = system.Scheduler.Advanced.ScheduleRepeatedlyCancelable(Tick, Tick, () => Associations.Tick(maxSilentTicks));
+        TimeSpan quarantine = ((IRemoteActorRefProvider)system.Provider).RemoteSettings.QuarantineDuration is { Ticks: > 0 } finite
+            ? finite
+            : TimeSpan.MaxValue;
+        _ticks = system.Scheduler.Advanced.ScheduleRepeatedlyCancelable(Tick, Tick, () =>
+        {
+            Associations.Tick(maxSilentTicks);
+            Quarantines.Tick(quarantine, Associations);
+        });
 
         TaskCompletionSource<IAssociationEventListener> above = new(TaskCreationOptions.RunContinuationsAsynchronously);
         _ = AcceptAsync(above.Task, below);

@@ -44,6 +44,15 @@ internal readonly ref struct WireEnvelope
         return !fields.IsEmpty;
     }
 
+    /// <summary>The PDU that acknowledges the system message in this one, and all before it.</summary>
+    public static ByteString AckOf(ReadOnlySpan<byte> pdu)
+    {
+        byte[] ack = [ProtoTags.PduPayload, 11, ProtoTags.ContainerAck, 9, ProtoTags.AckCumulative, 0, 0, 0, 0, 0, 0, 0, 0];
+        ReadOnlySpan<byte> fields = ProtoReader.BytesOf(ProtoReader.BytesOf(pdu, ProtoTags.PduPayload), ProtoTags.ContainerEnvelope);
+        ProtoReader.BytesOf(fields, ProtoTags.EnvelopeSequence).CopyTo(ack.AsSpan(^sizeof(long)));
+        return UnsafeByteOperations.UnsafeWrap(ack);
+    }
+
     /// <summary>
     /// Gives a request of a client or an operator the node's own host and port. Akka.Remote drops what is addressed to a forwarded port
     /// or to another name of the host. The system name stays, so that a request for another cluster is still dropped.

@@ -45,7 +45,12 @@ internal readonly ref struct WireMessage(int serializer, ReadOnlySpan<byte> mani
         ProtoReader.BytesOf(message, ProtoTags.MessageBytes));
 
     /// <summary>Whether it is a selection of <c>user/raft</c> or of one child of it, without wildcards or <c>..</c>.</summary>
-    public bool SelectsRaft()
+    public bool SelectsRaft() => Selects(isService: false);
+
+    /// <summary>Whether it is a selection of <c>system/raft-*</c> or of one child of it, likewise.</summary>
+    public bool SelectsRaftService() => Selects(isService: true);
+
+    private bool Selects(bool isService)
     {
         int depth = 0;
         ProtoReader reader = new(IsSelection ? Bytes : default);
@@ -59,8 +64,8 @@ internal readonly ref struct WireMessage(int serializer, ReadOnlySpan<byte> mani
             ReadOnlySpan<byte> name = ProtoReader.BytesOf(reader.Bytes, ProtoTags.ElementName);
             bool matches = depth++ switch
             {
-                0 => name.SequenceEqual("user"u8),
-                1 => name.SequenceEqual("raft"u8),
+                0 => name.SequenceEqual(isService ? "system"u8 : "user"u8),
+                1 => isService ? name.StartsWith("raft-"u8) : name.SequenceEqual("raft"u8),
                 _ => !name.StartsWith(".."u8),
             };
             if (!matches || ProtoReader.NumberOf(reader.Bytes, ProtoTags.ElementType) != ChildName)

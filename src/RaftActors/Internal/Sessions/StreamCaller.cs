@@ -7,6 +7,7 @@ using RaftActors.Internal.Clients;
 using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.MemberState;
+using RaftActors.Internal.Network;
 using RaftActors.Internal.Retries;
 using RaftActors.Internal.Versions;
 using RaftActors.Remoting;
@@ -124,7 +125,7 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
         Run((engine, now) => engine.OnMembersChanged(Resolve(members, codec.System), now));
 
     /// <inheritdoc cref="ClientHealth.Review"/>
-    public string? WhyFailing() => Health.Review(this);
+    public string? WhyFailing() => Health.Review(this) is { } why ? QuarantineWatch.Of(codec.System).Explain(why, options.Members) : null;
 
     /// <summary>Whatever becomes of the requests: a session that is not closed expires.</summary>
     public void CloseSessions() => Run((engine, now) => Array.ForEach([.. engine.Sessions], session => Close(session, now)));

@@ -2,6 +2,7 @@ using System.Diagnostics.Metrics;
 using System.Runtime.CompilerServices;
 using Akka.Actor;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Network;
 
 namespace RaftActors.Internal.Sessions;
 
@@ -14,7 +15,11 @@ internal static class WatchedClients
     static WatchedClients() => RaftMeter.Parts.First.CreateObservableGauge(
         "raftactors.clients.failing", CountFailing, "{client}", "Clients whose calls have only failed or waited for ten seconds.");
 
-    public static void Add(StreamCaller caller, string name) => Names.AddOrUpdate(caller, name);
+    public static void Add(StreamCaller caller, string name)
+    {
+        _ = QuarantineWatch.Of(caller.Codec.System);
+        Names.AddOrUpdate(caller, name);
+    }
 
     public static void Remove(StreamCaller caller) => Names.Remove(caller);
 

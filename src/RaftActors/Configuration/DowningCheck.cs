@@ -1,0 +1,30 @@
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Event;
+using RaftActors.Internal.Diagnostics;
+
+namespace RaftActors.Configuration;
+
+/// <summary>
+/// Warns if Akka.Cluster may shut down the majority of the voters. Each of Akka's strategies can: all of them down both ends of one broken
+/// link, and every side of a partition that leaves no majority.
+/// </summary>
+internal static class DowningCheck
+{
+    /// <summary>Checks a system that is about to host members. A provider of the application's own is its own business.</summary>
+    public static void Check(ExtendedActorSystem system)
+    {
+        Config config = system.Settings.Config;
+        string provider = config.GetString("akka.cluster.downing-provider-class", "") ?? "";
+        bool isAutomatic = provider.Length == 0
+            ? !ScalarText.TryReadSwitch(config.GetString("akka.cluster.auto-down-unreachable-after", "off"), out _)
+            : provider.StartsWith("Akka.Cluster.", StringComparison.Ordinal) && !provider.Contains("NoDowning", StringComparison.Ordinal);
+        if (system.Settings.HasCluster && isAutomatic)
+        {
+            string strategy = provider.Contains("SplitBrainResolver", StringComparison.Ordinal)
+                ? config.GetString("akka.cluster.split-brain-resolver.active-strategy", "keep-majority")
+                : "auto-down";
+            new NetworkLogLines(Logging.GetLogger(system, typeof(DowningCheck))).DowningIgnoresVoters(strategy);
+        }
+    }
+}
