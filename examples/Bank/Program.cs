@@ -25,14 +25,16 @@ builder.Services.AddAkka("bank", akka =>
     {
         akka.WithRaft(configuration.GetSection("Raft"))
             .WithRaftPersistence(journalBuilder: TagDeposits)
-            .WithRaftLease(configuration.GetSection("Lease"));
+            .WithRaftLease(configuration.GetSection("Lease"))
+            .WithRaftSplitBrainResolver();
     }
     else
     {
         // The voters run elsewhere, and this node has no data.
         akka.WithRemoting("127.0.0.1", configuration.GetValue<int>("Port"))
             .WithRaftPersistence(configuration.GetSection("Persistence"), TagDeposits)
-            .WithRaftLease(configuration.GetSection("Lease"));
+            .WithRaftLease(configuration.GetSection("Lease"))
+            .WithRaftSplitBrainResolver();
     }
 
     // From here on it is plain Akka.NET.
@@ -51,7 +53,10 @@ builder.Services.AddAkka("bank", akka =>
         .WithSingleton<Ledger>("ledger", (_, registry, _) => Restarting(Props.Create<Ledger>(registry.Get<Account>())));
 });
 
+builder.Services.AddHealthChecks();
+
 WebApplication app = builder.Build();
+app.MapRaftHealthChecks();
 app.MapBank();
 BankDemo.StopWithDemo(app);
 await app.RunAsync();

@@ -5,6 +5,7 @@ using Akka.Hosting;
 using Akka.Remote.Hosting;
 using OpenTelemetry.Metrics;
 using RaftActors;
+using RaftActors.Coordination;
 using RaftActors.Hosting;
 
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
@@ -14,15 +15,16 @@ builder.Services.AddAkka("shop", akka =>
 {
     if (raft["NodeId"] is not null)
     {
-        akka.WithRaft(raft).WithRaftStream<Counter>("counter");
+        akka.WithRaft(raft).WithRaftStream<Counter>("counter").WithRaftLease();
     }
     else
     {
-        akka.WithRemoting("localhost", builder.Configuration.GetValue<int>("Port"));
+        akka.WithRemoting("localhost", builder.Configuration.GetValue<int>("Port")).WithRaftLease(lease => lease.Voters = holders);
     }
 
     // The same on every server, whether it holds the stream or not.
     akka.WithRaftClient<Add>("counter", client => client.Members = holders)
+        .WithRaftSplitBrainResolver()
         .WithClustering(new ClusterOptions { SeedNodes = [.. holders.Select(address => $"akka.tcp://shop@{address}")] });
 });
 

@@ -26,4 +26,16 @@ internal static class LogLines
 
     public static void WakeUpFailed(ILoggingAdapter log, string owner, string reason) =>
         log.Event(831).Debug("{Owner} could not be woken, and learns of its turn with its next renewal: {Reason}", owner, reason);
+
+    public static void Downs(ILoggingAdapter log, string nodes, string survivors) => log.Event(832).Warning(
+        "The split brain resolver downs [{Nodes}]. It keeps [{Survivors}], which reach each other and have a quorum of the voters.",
+        nodes, survivors);
+
+    public static void ResolverWaits(ILoggingAdapter log, string nodes) => log.Event(833).Warning(
+        "[{Nodes}] are still unreachable. The split brain resolver downs nobody until a quorum of the voters are members of this cluster "
+        + "and reach each other.",
+        nodes);
+
+    public static void DownsItself(ILoggingAdapter log, string voter) =>
+        log.Event(834).Warning("The split brain resolver downs this node: the cluster of [{Voter}] has continued without it.", voter);
 }

@@ -3,6 +3,7 @@ using Akka.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using RaftActors.Coordination.Downing;
 using RaftActors.Coordination.Holder;
 using RaftActors.Coordination.Table;
 using RaftActors.Hosting;
@@ -13,7 +14,7 @@ namespace RaftActors.Coordination;
 public static class RaftLeaseExtensions
 {
     // Akka copies the last section from its own defaults of the second, so it does not follow what is set there.
-    private static readonly string[] GuardedSections =
+    internal static readonly string[] GuardedSections =
         ["akka.cluster.singleton", "akka.cluster.sharding", "akka.cluster.sharded-daemon-process.sharding"];
 
     /// <summary>
@@ -53,6 +54,20 @@ public static class RaftLeaseExtensions
     {
         ArgumentNullException.ThrowIfNull(section);
         return builder.WithRaftLease(section.BindRaftOptions);
+    }
+
+    /// <summary>
+    /// Gives Akka.Cluster a split brain resolver that never downs the majority of the voters, for a cluster that has them among its
+    /// members. Call it on every node, together with <c>WithRaftLease</c>. It waits for Akka's <c>stable-after</c>. A resolver that the
+    /// application chooses itself takes precedence.
+    /// </summary>
+    /// <param name="builder">The actor system's builder.</param>
+    public static AkkaConfigurationBuilder WithRaftSplitBrainResolver(this AkkaConfigurationBuilder builder)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        return builder
+            .AddHocon($"{DowningProvider.Setting} = \"{typeof(DowningProvider).FullName}, RaftActors.Coordination\"", HoconAddMode.Append)
+            .WithActors((system, _) => DowningProvider.Start((ExtendedActorSystem)system));
     }
 
     /// <summary>Lets constructors and endpoints ask for <see cref="RaftLocks"/>.</summary>

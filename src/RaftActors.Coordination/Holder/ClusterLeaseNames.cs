@@ -69,7 +69,7 @@ internal static class ClusterLeaseNames
     {
         public static ActorCell? Cell => Context as ActorCell;
 
-        // By name, because this package does not depend on Akka.Cluster.
+        // By name, because this package depends neither on Akka.Cluster.Tools nor on sharding.
         public static string? Role => Context?.Props.Arguments?.Select(argument => argument?.GetType() switch
         {
             { Name: "ClusterSingletonManagerSettings" or "ClusterShardingSettings" } settings =>

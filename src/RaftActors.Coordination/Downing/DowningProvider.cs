@@ -1,0 +1,63 @@
+using Akka.Actor;
+using Akka.Cluster;
+using Akka.Cluster.SBR;
+using RaftActors.Coordination.Holder;
+
+namespace RaftActors.Coordination.Downing;
+
+/// <summary>Named in <c>akka.cluster.downing-provider-class</c> by <c>WithRaftSplitBrainResolver</c>; Akka.Cluster creates it.</summary>
+internal sealed class DowningProvider(ActorSystem system, Cluster cluster) : IDowningProvider
+{
+    public const string Setting = "akka.cluster.downing-provider-class";
+
+    private readonly SplitBrainResolverProvider _akka = new(system, cluster);
+
+    // No resolver can down voters of another actor system, and none of them could decide for this cluster.
+    private readonly string? _outsider = system.Settings.Config.GetStringList($"{CoordinationSettings.Path}.voters", []).FirstOrDefault(
+        voter => voter.Contains("://", StringComparison.Ordinal) && !voter.Contains($"://{system.Name}@", StringComparison.Ordinal));
+
+    public TimeSpan DownRemovalMargin => _akka.DownRemovalMargin;
+
+    /// <summary>Our resolver is not started from here, because only under a path of RaftActors do its messages pass a quarantine.</summary>
+    public Props? DowningActorProps => _outsider is null ? null : _akka.DowningActorProps;
+
+    /// <summary>Starts the resolver, unless the application has chosen another.</summary>
+    /// <exception cref="RaftConfigurationException">The leases are missing, or have other voters than this cluster's.</exception>
+    public static void Start(ExtendedActorSystem system)
+    {
+        if (!system.Settings.HasCluster || Cluster.Get(system).DowningProvider is not DowningProvider provider)
+        {
+            return;
+        }
+
+        RaftLocks locks = RaftLocks.Get(system);
+        if (provider._outsider is null)
+        {
+            CheckGuards(system);
+            TimeSpan stableAfter = system.Settings.Config.GetTimeSpan("akka.cluster.split-brain-resolver.stable-after");
+            system.SystemActorOf(Props.Create(() => new ResolverActor(locks, stableAfter)), ResolverActor.Name);
+        }
+        else if (system.Settings.Config.GetInt("raft-actors.node-id", 0) != 0)
+        {
+            throw new RaftConfigurationException(
+                nameof(RaftLeaseOptions.Voters),
+                provider._outsider,
+                "must be empty on a node of WithRaft: WithRaftSplitBrainResolver protects the voters of the leases");
+        }
+    }
+
+    private static void CheckGuards(ActorSystem system)
+    {
+        foreach (string setting in RaftLeaseExtensions.GuardedSections.Select(section => $"{section}.use-lease"))
+        {
+            if (string.IsNullOrEmpty(system.Settings.Config.GetString(setting, null)))
+            {
+                throw new RaftConfigurationException(
+                    setting,
+                    null,
+                    "must be set, as GuardSingletonsAndShards does: with WithRaftSplitBrainResolver, only their leases stop the "
+                    + "singletons and shards of a node that is cut off");
+            }
+        }
+    }
+}

@@ -1,0 +1,268 @@
+using Akka.Actor;
+using Akka.Cluster;
+using Akka.Event;
+using RaftActors.Coordination.Table;
+using ClusterMember = Akka.Cluster.Member;
+
+namespace RaftActors.Coordination.Downing;
+
+/// <summary>
+/// The split brain resolver, on every member of the cluster. While any member is unreachable, all probe each other and report whom they
+/// miss. A voter among the <see cref="Connectivity.Survivors"/> downs the rest, under a lock, since its reports may differ from another's.
+/// </summary>
+/// <remarks>
+/// A side without a quorum waits, because it cannot tell whether any other side has one. It downs itself when it hears that it has been
+/// removed. Time is counted in ticks, so that a pause of this process blames nobody.
+/// </remarks>
+internal sealed class ResolverActor(RaftLocks locks, TimeSpan stableAfter) : UntypedActor, IWithTimers
+{
+    public const string Name = "raft-resolver";
+
+    // How long a member may be silent, and how long its report counts.
+    private const int SilentTicks = 3;
+
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+    private static readonly object Tick = new Local();
+
+    private readonly Cluster _cluster = Cluster.Get(Context.System);
+    private readonly ILoggingAdapter _log = Context.GetLogger();
+    private readonly int _stableTicks = Math.Max((int)Math.Ceiling(stableAfter / Interval), SilentTicks + 2);
+    private readonly Dictionary<Address, long> _heardAt = [];
+    private readonly Dictionary<Address, (IReadOnlySet<Address> Missed, long At)> _reports = [];
+    private readonly Dictionary<UniqueAddress, long> _excludedSince = [];
+    private Voters? _voters;
+    private long _now;
+    private long? _probingSince;
+    private long? _removedSince;
+    private RaftLock? _lock;
+    private long _releaseAt;
+    private bool _isAcquiring;
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    private Address Own => _cluster.SelfAddress;
+
+    protected override void PreStart() => Timers.StartPeriodicTimer(Tick, Tick, Interval);
+
+    protected override void PostStop() => Release();
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case var _ when ReferenceEquals(message, Tick):
+                OnTick();
+                break;
+            case ActorIdentity { Subject: { } there } when _probingSince is not null:
+                _heardAt[there.Path.Address] = _now;
+                break;
+            case string text:
+                OnMessage(ResolverMessage.Decode(text), text);
+                break;
+            case VotersKnown known:
+                _voters = known.Membership is { } membership ? new Voters(membership, Own) : _voters;
+                break;
+            case Acquired acquired:
+                (_lock, _releaseAt, _isAcquiring) = (acquired.Lock, _now + SilentTicks, false);
+                if (_lock is not null && _probingSince is not null)
+                {
+                    Decide(_cluster.State);
+                }
+
+                break;
+        }
+    }
+
+    // The cluster's leader removes the others by itself, reachable or not.
+    private static bool Stays(ClusterMember member) =>
+        member.Status is not (MemberStatus.Down or MemberStatus.Exiting or MemberStatus.Removed);
+
+    private static ActorSelection At(Address node, string actor) => Context.ActorSelection(new RootActorPath(node) / "system" / actor);
+
+    private void OnTick()
+    {
+        if (++_now >= _releaseAt || _lock is { IsHeld: false })
+        {
+            Release();
+        }
+
+        ClusterEvent.CurrentClusterState state = _cluster.State;
+        ClusterMember[] unreachable = [.. state.Members.Where(member => Stays(member) && state.Unreachable.Contains(member))];
+        if (unreachable.Length > 0 || _voters is null || _now % _stableTicks == 0)
+        {
+            ReadVoters();
+        }
+
+        if (unreachable.Length == 0 || !Stays(_cluster.SelfMember))
+        {
+            (_probingSince, _removedSince) = (null, null);
+            _heardAt.Clear();
+            _reports.Clear();
+            _excludedSince.Clear();
+            return;
+        }
+
+        _probingSince ??= _now;
+        if (_now - _probingSince == 3 * _stableTicks)
+        {
+            LogLines.ResolverWaits(_log, string.Join(", ", unreachable.Select(member => member.Address)));
+        }
+
+        Probe(state, unreachable);
+        Decide(state);
+    }
+
+    private void ReadVoters()
+    {
+        if (locks.Settings.Voters.Count == 0 && RaftStreams.Get(Context.System).TryGetStream(LockStateMachine.StreamId, out var stream))
+        {
+            _ = stream.GetStatusAsync().PipeTo(
+                Self, success: status => new VotersKnown(status.Membership), failure: _ => new VotersKnown(null));
+        }
+    }
+
+    private void Probe(ClusterEvent.CurrentClusterState state, ClusterMember[] unreachable)
+    {
+        HashSet<Address> missed = [.. state.Members.Where(Stays).Select(member => member.Address).Where(IsMissed)];
+        _reports[Own] = (missed, _now);
+        string report = new ResolverMessage.Missed(Own, missed).Encode();
+        foreach (Address other in state.Members.Select(member => member.Address).Where(address => address != Own))
+        {
+            // Every member answers this, also one with another resolver, but not through a quarantine.
+            At(other, "cluster").Tell(new Identify(null), Self);
+            if (!IsMissed(other))
+            {
+                At(other, Name).Tell(report, Self);
+            }
+        }
+
+        foreach (ClusterMember other in unreachable)
+        {
+            At(other.Address, Name).Tell(new ResolverMessage.AmIMember(_cluster.SelfUniqueAddress.Uid).Encode(), Self);
+        }
+    }
+
+    // With the failure detector, whatever blocks the cluster is a broken link, such as a member whose successor answers the probes.
+    private bool IsMissed(Address member) => member != Own
+        && (!_cluster.FailureDetector.IsAvailable(member)
+            || _now - _heardAt.GetValueOrDefault(member, _probingSince ?? _now) > SilentTicks);
+
+    private void OnMessage(ResolverMessage? message, string text)
+    {
+        ClusterEvent.CurrentClusterState state = _cluster.State;
+        switch (message)
+        {
+            case ResolverMessage.Missed report when _probingSince is not null && report.By != Own:
+                _reports[report.By] = (report.Members, _now);
+                if (Sender.Path.Address == report.By)
+                {
+                    // Those whom it misses need its report too.
+                    foreach (ClusterMember other in state.Members.Where(m => report.Members.Contains(m.Address) && m.Address != Own))
+                    {
+                        RelayTo(other.Address);
+                    }
+                }
+
+                break;
+            case ResolverMessage.AmIMember(var uid) when HasQuorum(state):
+                if (!state.Members.Any(member => member.Address == Sender.Path.Address && member.UniqueAddress.Uid == uid))
+                {
+                    Sender.Tell(new ResolverMessage.Removed(uid).Encode(), Self);
+                }
+
+                break;
+            case ResolverMessage.Removed(var uid) when uid == _cluster.SelfUniqueAddress.Uid && _probingSince is not null:
+                OnRemoved();
+                break;
+        }
+
+        void RelayTo(Address other)
+        {
+            if (!IsMissed(other))
+            {
+                At(other, Name).Tell(text, Self);
+            }
+        }
+    }
+
+    private bool HasQuorum(ClusterEvent.CurrentClusterState state) => _cluster.SelfMember.Status == MemberStatus.Up
+        && _voters is { } voters
+        && voters.IsQuorum(state.Members.Where(m => Stays(m) && !state.Unreachable.Contains(m)).Select(m => m.Address).ToHashSet());
+
+    private void OnRemoved()
+    {
+        // Every member has heard of one that is up. The news of a join may still be on its way.
+        _removedSince ??= _now;
+        if (_cluster.SelfMember.Status is MemberStatus.Up or MemberStatus.Leaving || _now - _removedSince >= _stableTicks)
+        {
+            LogLines.DownsItself(_log, Sender.Path.Address.ToString());
+            _probingSince = null;
+            _cluster.Down(Own);
+        }
+    }
+
+    private void Decide(ClusterEvent.CurrentClusterState state)
+    {
+        ClusterMember[] members = [.. state.Members.Where(Stays)];
+        HashSet<Address>? survivors = SurvivorsOf(state, members);
+        HashSet<UniqueAddress> excluded = [.. members.Where(m => survivors?.Contains(m.Address) == false).Select(m => m.UniqueAddress)];
+        foreach (UniqueAddress back in _excludedSince.Keys.Where(member => !excluded.Contains(member)).ToArray())
+        {
+            _excludedSince.Remove(back);
+        }
+
+        Address[] overdue =
+            [.. excluded.Where(m => !_excludedSince.TryAdd(m, _now) && _now - _excludedSince[m] >= _stableTicks).Select(m => m.Address)];
+        if (overdue.Length == 0 || !survivors!.Contains(Own))
+        {
+            return;
+        }
+
+        if (_lock is { IsHeld: true })
+        {
+            LogLines.Downs(_log, string.Join(", ", overdue.Order()), string.Join(", ", survivors.Order()));
+            Array.ForEach(overdue, _cluster.Down);
+
+            // The next to decide must know of this, or each of two could down another voter.
+            _releaseAt = _now + (2 * _stableTicks);
+        }
+        else if (_lock is null && !_isAcquiring)
+        {
+            _isAcquiring = true;
+            _ = locks.TryAcquireAsync($"{Context.System.Name}-{Name}")
+                .PipeTo(Self, success: held => new Acquired(held), failure: _ => new Acquired(null));
+        }
+    }
+
+    /// <summary>Null on a node that is no voter, and so does not know who is.</summary>
+    private HashSet<Address>? SurvivorsOf(ClusterEvent.CurrentClusterState state, ClusterMember[] members)
+    {
+        if (_voters is not { } voters)
+        {
+            return null;
+        }
+
+        // A restarted voter votes already, but joins only when its predecessor has been removed, which an unreachable member prevents.
+        Address[] rejoining =
+        [
+            .. state.Members.Where(m => m.Status == MemberStatus.Down && _now - _heardAt.GetValueOrDefault(m.Address, int.MinValue) <= 1)
+                .Select(m => m.Address),
+        ];
+        Connectivity links = new(
+            members.Select(member => member.Address).ToHashSet(),
+            _reports.Where(r => _now - r.Value.At <= SilentTicks).ToDictionary(r => r.Key, r => r.Value.Missed));
+        return links.Survivors(voters.Addresses, nodes => voters.IsQuorum(nodes.Concat(rejoining).ToHashSet()));
+    }
+
+    private void Release()
+    {
+        _ = _lock?.DisposeAsync().AsTask();
+        _lock = null;
+    }
+
+    private record Local : INoSerializationVerificationNeeded, IDeadLetterSuppression;
+
+    private sealed record VotersKnown(StreamMembership? Membership) : Local;
+
+    private sealed record Acquired(RaftLock? Lock) : Local;
+}
