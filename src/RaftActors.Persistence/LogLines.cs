@@ -16,4 +16,9 @@ internal static class LogLines
         "Sharding remembers entities in the replicated journal, and one election can exceed Akka's default timeouts, which restarts "
         + "shards. Set waiting-for-state-timeout and updating-state-timeout in {Section} to 10s.",
         section);
+
+    public static void ShardingSharesJournal(ILoggingAdapter log, string setting, string plugin) => log.Event(927).Warning(
+        "Shards recover through the journal plugin of their entities, so they wait behind them, and are restarted if there are many. "
+        + "Set {Setting}, or JournalPluginId of their options, to {Plugin}: the same journal with a queue of its own.",
+        setting, plugin);
 }

@@ -27,6 +27,7 @@ public sealed class RaftPersistence : IExtension
     internal RaftPersistence(ExtendedActorSystem system)
     {
         system.Settings.InjectTopLevelFallback(Defaults);
+        _ = ShardingJournal.Of(system);
         PersistenceSettings settings = PersistenceSettings.Read(system.Settings.Config);
         (bool isVoter, IReadOnlyList<string> voters) = VoterRole.Of(system, settings);
         try
@@ -42,11 +43,14 @@ public sealed class RaftPersistence : IExtension
                 e);
         }
 
+        Readiness = new JournalReadiness(Client);
         Started = isVoter ? StartMemberAsync(system, RaftStreams.Get(system), settings) : Task.CompletedTask;
         OnlyVoterStarted = voters.Count == 1 ? Started : Task.CompletedTask;
     }
 
     internal JournalClient Client { get; }
+
+    internal JournalReadiness Readiness { get; }
 
     /// <summary>Completes when this node's member, if it has one, has recovered its log.</summary>
     internal Task Started { get; }

@@ -14,8 +14,10 @@ public static class RaftPersistenceHostingExtensions
 {
     /// <summary>
     /// Stores the events and snapshots of persistent actors in a replicated stream, and enables <see cref="RaftReadJournal"/>. Without
-    /// <see cref="RaftPersistenceOptions.Voters"/>, this node is a voter of that stream, which needs <c>WithRaft</c>. Sharding's
-    /// <c>waiting-for-state-timeout</c> and <c>updating-state-timeout</c> become 10 s, to outlast an election, unless you set them.
+    /// <see cref="RaftPersistenceOptions.Voters"/>, this node is a voter of that stream, which needs <c>WithRaft</c>. With them,
+    /// the readiness check "raft-journal" fails while they do not answer. Unless you set them, sharding's <c>waiting-for-state-timeout</c>
+    /// and <c>updating-state-timeout</c> become 10 s, to outlast an election, and its <c>journal-plugin-id</c> gives shards a queue of
+    /// recoveries apart from their entities.
     /// </summary>
     /// <param name="builder">The actor system's builder.</param>
     /// <param name="configure">Changes the options; null for the defaults.</param>
@@ -47,7 +49,17 @@ public static class RaftPersistenceHostingExtensions
             builder.WithSnapshot(new RaftSnapshotOptions(isDefaultPlugin: false), snapshotBuilder);
         }
 
+        // A voter's readiness follows its member.
+        if (options.Voters.Count > 0)
+        {
+            builder.WithHealthCheck(
+                JournalReadiness.Name,
+                (system, _, token) => RaftPersistence.Get(system).Readiness.CheckAsync(token),
+                tags: ["raft", "ready"]);
+        }
+
         ShardingTimeouts.Raise(builder);
+        ShardingJournal.Choose(builder);
         return builder
             .AddSetup(new HostedStart())
             .AddHocon(options.ToConfig().WithFallback(RaftPersistence.DefaultConfig()), HoconAddMode.Append)

@@ -1,6 +1,4 @@
 using Akka.Actor;
-using Akka.Configuration;
-using Akka.Configuration.Hocon;
 using Akka.Event;
 using Akka.Hosting;
 
@@ -15,7 +13,6 @@ internal static class ShardingTimeouts
     private const string Section = "akka.cluster.sharding";
     private const string Raised = "10s";
 
-    // Akka.Cluster.Hosting mixes Akka's defaults into the application's configuration, where only their spelling tells them apart.
     private static readonly Setting Waiting = new($"{Section}.waiting-for-state-timeout", AkkaDefault: "2 s");
     private static readonly Setting Updating = new($"{Section}.updating-state-timeout", AkkaDefault: "5 s");
 
@@ -24,9 +21,7 @@ internal static class ShardingTimeouts
     {
         foreach (Setting setting in (Setting[])[Waiting, Updating])
         {
-            Config raised = ConfigurationFactory.ParseString($"{setting.Path} = {Raised}");
-            raised.GetValue(setting.Path).NewValue(new LateValue(builder, setting));
-            builder.AddHocon(raised, HoconAddMode.Prepend);
+            new LateDefault(builder, setting.Path, setting.AkkaDefault, static _ => Raised).Add();
         }
     }
 
@@ -43,32 +38,6 @@ internal static class ShardingTimeouts
     }
 
     private sealed record Setting(string Path, string AkkaDefault);
-
-    /// <summary>Decided when it is read, because the builder has no callback between its last HOCON and the first shard region.</summary>
-    private sealed class LateValue(AkkaConfigurationBuilder builder, Setting setting) : IHoconElement
-    {
-        public bool IsString() => true;
-
-        public string GetString()
-        {
-            for (Config? layer = builder.Configuration.GetOrElse(Config.Empty); layer is not null; layer = layer.Fallback)
-            {
-                if (layer.GetValue(setting.Path) is { } value
-                    && !value.Values.Exists(static element => element is LateValue)
-                    && value.GetString() is { } text
-                    && text != setting.AkkaDefault)
-                {
-                    return text;
-                }
-            }
-
-            return Raised;
-        }
-
-        public bool IsArray() => false;
-
-        public IList<HoconValue> GetArray() => [];
-    }
 
     /// <summary>An extension, so that it runs once in each actor system.</summary>
     private sealed class Check : IExtension

@@ -17,6 +17,7 @@ internal sealed class ReplicatedJournal(Config config) : AsyncWriteJournal
     private readonly PluginClient _plugin = new(Context, config);
     private readonly OpenRecoveries _recoveries = OpenRecoveries.Of(Context.System);
     private readonly ActorSystem _system = Context.System;
+    private readonly string _pluginId = Context.Self.Path.Name;
 
     // Akka names the recovering actor in its request, but not to ReplayMessagesAsync, which continues that request on another thread.
     private readonly AsyncLocal<SnapshotRange?> _newerSnapshots = new();
@@ -29,6 +30,7 @@ internal sealed class ReplicatedJournal(Config config) : AsyncWriteJournal
         Refusals.CheckId(persistenceId);
         ShardingTimeouts.WarnIfTooShort(_system, persistenceId);
         await _plugin.OnlyVoterStarted.WaitAsync(cancellationToken).ConfigureAwait(false);
+        ShardingJournal.Of(_system).WarnIfShared(_pluginId, persistenceId);
         return await Client.Events.ReadHighestAsync(persistenceId, cancellationToken).ConfigureAwait(false);
     }
 
