@@ -10,8 +10,13 @@ internal sealed class Diary : ReceivePersistentActor
     private IActorRef _asker = ActorRefs.Nobody;
 
     public Diary(string id)
+        : this(id, journal: "")
     {
-        PersistenceId = id;
+    }
+
+    public Diary(string id, string journal)
+    {
+        (PersistenceId, JournalPluginId) = (id, journal);
         Recover<string>(_entries.Add);
         Recover<SnapshotOffer>(offer => _entries.AddRange((string[])offer.Snapshot));
         Command<string>(entry => Write([entry]));

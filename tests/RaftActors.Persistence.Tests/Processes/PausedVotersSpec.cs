@@ -1,0 +1,66 @@
+using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
+using Xunit.Abstractions;
+
+namespace RaftActors.Persistence.Tests.Processes;
+
+/// <summary>Pauses that Akka.Remote's death watch answers with quarantines, on three processes of <see cref="WatchingProgram"/>.</summary>
+public sealed class PausedVotersSpec(ITestOutputHelper output) : IDisposable
+{
+    private static readonly int[] Nodes = [1, 2, 3];
+
+    private readonly WebProcesses _nodes = new(output);
+    private readonly long[] _written = new long[Nodes.Length + 1];
+
+    [Fact]
+    public Task The_journal_must_outlast_the_quarantines_of_two_voters() => PauseTwoAsync(
+        TimeSpan.Zero, "--Raft:Hocon=akka.remote.watch-failure-detector { heartbeat-interval = 300ms, acceptable-heartbeat-pause = 4s }");
+
+    [Fact]
+    [Trait("Tier", "Extended")]
+    public Task The_journal_must_outlast_them_with_all_defaults() => PauseTwoAsync(TimeSpan.FromSeconds(20));
+
+    public void Dispose() => _nodes.Dispose();
+
+    private async Task PauseTwoAsync(TimeSpan atLeast, params string[] settings)
+    {
+        string program = typeof(WatchingProgram).Assembly.Location;
+        Array.ForEach(Nodes, n => _nodes.Start(n, _nodes.Application(n, program, [.. _nodes.RaftArguments(n, Nodes), .. settings])));
+        await WriteAsync(Nodes);
+        await Task.WhenAll(from node in Nodes from other in Nodes select SeenAsync(node, "found", other));
+
+        // Akka.Remote can quarantine only a process whose heartbeat it has had.
+        await Task.Delay(TimeSpan.FromSeconds(2));
+        foreach ((int paused, int[] watchers) in new[] { (3, new[] { 1, 2 }), (2, [1]) })
+        {
+            _nodes[paused].Signal("STOP");
+            Task pause = Task.Delay(atLeast);
+            await Task.WhenAll(watchers.Select(node => SeenAsync(node, "terminated", paused)));
+            await Task.WhenAll(watchers.Select(node => SeenAsync(node, "quarantined", paused)));
+
+            // In the second pause, the majority is two nodes with a quarantine between them.
+            await WriteAsync([.. Nodes.Where(node => node != paused)]);
+            await pause;
+            _nodes[paused].Signal("CONT");
+            _nodes.Note($"node {paused} continues");
+            await WriteAsync(Nodes);
+            _nodes.Note("all nodes have written");
+        }
+
+        await Task.WhenAll(Nodes.Select(node => _nodes.GetAsync(node, "/health/ready")));
+        foreach (int node in Nodes)
+        {
+            Assert.DoesNotContain("returned", (await _nodes.GetAsync(node, "/seen")).Body, StringComparison.Ordinal);
+        }
+    }
+
+    private Task<WebReply> SeenAsync(int node, string what, int other) =>
+        _nodes.GetAsync(node, "/seen", $"{what} {_nodes.AddressOf(other)}");
+
+    // One attempt each, once the node listens: a failed write would stop the actor.
+    private Task WriteAsync(int[] nodes) => Task.WhenAll(nodes.Select(async node =>
+    {
+        await _nodes.GetAsync(node, "/seen");
+        Assert.Equal(++_written[node], (await _nodes.TrySendAsync(node, HttpMethod.Post, "/write"))?.As<long>());
+    }));
+}
