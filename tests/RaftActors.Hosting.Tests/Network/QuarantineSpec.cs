@@ -89,13 +89,13 @@ public sealed class QuarantineSpec
         await cluster.Catalog(1).CreateAsync("during");
         await AssertCutAsync(cluster.System(1), cluster.System(2), echo);
 
-        // Akka.Remote times its own marker by the real clock.
-        long start = TimeProvider.System.GetTimestamp();
-        do
+        // Each message prolongs it, here until Akka.Remote's own marker has expired, which goes by the real clock.
+        for (long start = Environment.TickCount64; Environment.TickCount64 - start < 500;)
         {
-            await Task.Delay(TimeSpan.FromSeconds(30), Poll.Time);
+            await Task.Delay(TimeSpan.FromSeconds(5), Poll.Time);
+            await AssertCutAsync(cluster.System(1), cluster.System(2), echo);
         }
-        while (TimeProvider.System.GetElapsedTime(start) < TimeSpan.FromMilliseconds(500));
+
         await Task.Delay(TimeSpan.FromSeconds(30), Poll.Time);
 
         await ConnectAsync(cluster.System(1), cluster.System(2));
