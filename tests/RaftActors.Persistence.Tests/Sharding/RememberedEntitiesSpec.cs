@@ -52,7 +52,7 @@ public sealed class RememberedEntitiesSpec(ITestOutputHelper output)
     public async Task Fifty_thousand_entities_must_come_back_on_three_nodes_without_a_restart_of_a_shard()
     {
         const int Count = 50_000;
-        await using ShardedHosts hosts = new() { Shards = 100, Settings = Environment.GetEnvironmentVariable("BASE") ?? "" };
+        await using ShardedHosts hosts = new() { Shards = 100 };
         await hosts.StartNodesAsync(1, 2, 3);
         await hosts.UntilMembersAsync(1, 2, 3);
         await Parallel.ForAsync(
