@@ -36,6 +36,6 @@ internal static class LogLines
         + "and reach each other.",
         nodes);
 
-    public static void DownsItself(ILoggingAdapter log, string voter) =>
-        log.Event(834).Warning("The split brain resolver downs this node: the cluster of [{Voter}] has continued without it.", voter);
+    public static void DownsItself(ILoggingAdapter log, string reason) =>
+        log.Event(834).Warning("The split brain resolver downs this node: {Reason}.", reason);
 }

@@ -69,6 +69,7 @@ public sealed class ResolverSpec
     [InlineData("missed akka.tcp://app@host:1")]
     [InlineData("member? -17")]
     [InlineData("removed 17")]
+    [InlineData("undecided")]
     public void Messages_must_keep_their_format(string text) => Assert.Equal(text, ResolverMessage.Decode(text)!.Encode());
 
     [Theory]

@@ -28,13 +28,16 @@ internal sealed class ResolverActor(RaftLocks locks, TimeSpan stableAfter) : Unt
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly int _stableTicks = Math.Max((int)Math.Ceiling(stableAfter / Interval), SilentTicks + 2);
     private readonly Dictionary<Address, long> _heardAt = [];
+    private readonly Dictionary<Address, long> _undecidedAt = [];
     private readonly Dictionary<Address, (IReadOnlySet<Address> Missed, long At)> _reports = [];
     private readonly Dictionary<UniqueAddress, long> _excludedSince = [];
     private Voters? _voters;
     private long _now;
     private long? _probingSince;
     private long? _removedSince;
+    private long? _quarantinedSince;
     private RaftLock? _lock;
+    private long _acquiredAt;
     private long _releaseAt;
     private bool _isAcquiring;
 
@@ -63,7 +66,7 @@ internal sealed class ResolverActor(RaftLocks locks, TimeSpan stableAfter) : Unt
                 _voters = known.Membership is { } membership ? new Voters(membership, Own) : _voters;
                 break;
             case Acquired acquired:
-                (_lock, _releaseAt, _isAcquiring) = (acquired.Lock, _now + SilentTicks, false);
+                (_lock, _acquiredAt, _releaseAt, _isAcquiring) = (acquired.Lock, _now, _now + (2 * SilentTicks), false);
                 if (_lock is not null && _probingSince is not null)
                 {
                     Decide(_cluster.State);
@@ -95,8 +98,9 @@ internal sealed class ResolverActor(RaftLocks locks, TimeSpan stableAfter) : Unt
 
         if (unreachable.Length == 0 || !Stays(_cluster.SelfMember))
         {
-            (_probingSince, _removedSince) = (null, null);
+            (_probingSince, _removedSince, _quarantinedSince) = (null, null, null);
             _heardAt.Clear();
+            _undecidedAt.Clear();
             _reports.Clear();
             _excludedSince.Clear();
             return;
@@ -164,12 +168,13 @@ internal sealed class ResolverActor(RaftLocks locks, TimeSpan stableAfter) : Unt
                 }
 
                 break;
-            case ResolverMessage.AmIMember(var uid) when HasQuorum(state):
-                if (!state.Members.Any(member => member.Address == Sender.Path.Address && member.UniqueAddress.Uid == uid))
-                {
-                    Sender.Tell(new ResolverMessage.Removed(uid).Encode(), Self);
-                }
-
+            case ResolverMessage.AmIMember(var uid) when Stays(_cluster.SelfMember):
+                bool isRemoved = HasQuorum(state)
+                    && !state.Members.Any(m => m.Address == Sender.Path.Address && m.UniqueAddress.Uid == uid);
+                Sender.Tell(isRemoved ? new ResolverMessage.Removed(uid).Encode() : new ResolverMessage.Undecided().Encode(), Self);
+                break;
+            case ResolverMessage.Undecided when _probingSince is not null:
+                _undecidedAt[Sender.Path.Address] = _now;
                 break;
             case ResolverMessage.Removed(var uid) when uid == _cluster.SelfUniqueAddress.Uid && _probingSince is not null:
                 OnRemoved();
@@ -195,10 +200,15 @@ internal sealed class ResolverActor(RaftLocks locks, TimeSpan stableAfter) : Unt
         _removedSince ??= _now;
         if (_cluster.SelfMember.Status is MemberStatus.Up or MemberStatus.Leaving || _now - _removedSince >= _stableTicks)
         {
-            LogLines.DownsItself(_log, Sender.Path.Address.ToString());
-            _probingSince = null;
-            _cluster.Down(Own);
+            DownSelf($"the cluster of {Sender.Path.Address} has continued without it");
         }
+    }
+
+    private void DownSelf(string reason)
+    {
+        LogLines.DownsItself(_log, reason);
+        _probingSince = null;
+        _cluster.Down(Own);
     }
 
     private void Decide(ClusterEvent.CurrentClusterState state)
@@ -213,12 +223,13 @@ internal sealed class ResolverActor(RaftLocks locks, TimeSpan stableAfter) : Unt
 
         Address[] overdue =
             [.. excluded.Where(m => !_excludedSince.TryAdd(m, _now) && _now - _excludedSince[m] >= _stableTicks).Select(m => m.Address)];
-        if (overdue.Length == 0 || !survivors!.Contains(Own))
+        _quarantinedSince = survivors is null && IsNeedlessAndQuarantined(members) ? _quarantinedSince ?? _now : null;
+        if (_now - _quarantinedSince >= _stableTicks && TryLock() && _now - _acquiredAt > SilentTicks)
         {
-            return;
+            // By now, the lock's previous holder counts as silent if it has done the same.
+            DownSelf("quarantines keep the voters apart, which only a restart ends, and the others have a quorum");
         }
-
-        if (_lock is { IsHeld: true })
+        else if (overdue.Length > 0 && survivors!.Contains(Own) && TryLock())
         {
             LogLines.Downs(_log, string.Join(", ", overdue.Order()), string.Join(", ", survivors.Order()));
             Array.ForEach(overdue, _cluster.Down);
@@ -226,12 +237,26 @@ internal sealed class ResolverActor(RaftLocks locks, TimeSpan stableAfter) : Unt
             // The next to decide must know of this, or each of two could down another voter.
             _releaseAt = _now + (2 * _stableTicks);
         }
-        else if (_lock is null && !_isAcquiring)
+    }
+
+    private bool TryLock()
+    {
+        if (_lock is null && !_isAcquiring)
         {
             _isAcquiring = true;
             _ = locks.TryAcquireAsync($"{Context.System.Name}-{Name}")
                 .PipeTo(Self, success: held => new Acquired(held), failure: _ => new Acquired(null));
         }
+
+        return _lock is { IsHeld: true };
+    }
+
+    /// <summary>Akka.Remote quarantines members in a partition that lasts for minutes. Waiting would then never end.</summary>
+    private bool IsNeedlessAndQuarantined(ClusterMember[] members)
+    {
+        Address[] others = [.. members.Select(member => member.Address).Where(a => a != Own && _voters?.Addresses.Contains(a) == true)];
+        Address[] apart = [.. others.Where(a => IsMissed(a) && _now - _undecidedAt.GetValueOrDefault(a, int.MinValue) <= SilentTicks)];
+        return apart.Length > 0 && _voters!.IsQuorum(others.Where(a => !IsMissed(a)).Concat(apart).ToHashSet());
     }
 
     /// <summary>Null on a node that is no voter, and so does not know who is.</summary>

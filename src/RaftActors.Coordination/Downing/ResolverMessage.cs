@@ -13,6 +13,7 @@ internal abstract record ResolverMessage
             new Missed(reporter, members.Select(AddressOf).OfType<Address>().ToHashSet()),
         ["member?", var uid] when int.TryParse(uid, CultureInfo.InvariantCulture, out int number) => new AmIMember(number),
         ["removed", var uid] when int.TryParse(uid, CultureInfo.InvariantCulture, out int number) => new Removed(number),
+        ["undecided"] => new Undecided(),
         _ => null,
     };
 
@@ -30,6 +31,12 @@ internal abstract record ResolverMessage
     public sealed record AmIMember(int Uid) : ResolverMessage
     {
         public override string Encode() => string.Create(CultureInfo.InvariantCulture, $"member? {Uid}");
+    }
+
+    /// <summary>The other answer: the sender runs and stays, but cannot say that the one who asks has been removed.</summary>
+    public sealed record Undecided : ResolverMessage
+    {
+        public override string Encode() => "undecided";
     }
 
     /// <summary>The cluster that has the quorum does not include the process with this UID.</summary>

@@ -4,6 +4,7 @@ using Akka.Cluster.Hosting;
 using Akka.Cluster.Hosting.SBR;
 using Akka.Event;
 using Akka.Hosting;
+using Akka.Remote;
 using RaftActors.Coordination;
 using RaftActors.FaultInjection.Tests.Chaos;
 using RaftActors.Tests.Shared;
@@ -84,6 +85,37 @@ public sealed class SplitBrainSpec : IAsyncLifetime
         await _hosts.StartNodesAsync(2);
 
         await UntilServedByAsync(1, 2);
+    }
+
+    [Fact]
+    [Trait("Tier", "Extended")]
+    public async Task Voters_that_have_all_quarantined_each_other_must_restart_one_at_a_time()
+    {
+        await StartAsync(3, Quick);
+        Cluster[] all = [.. _hosts.Founders.Select(node => Cluster.Get(_hosts.System(node)))];
+
+        Cut([1], [2, 3]);
+        Cut([2], [3]);
+        foreach ((Cluster by, UniqueAddress on) in from a in all from b in all where a != b select (a, b.SelfUniqueAddress))
+        {
+            ((IRemoteActorRefProvider)by.System.Provider).Quarantine(on.Address, on.Uid);
+        }
+
+        await _hosts.WarnedAsync("downs nobody");
+        _links!.HealAll();
+
+        for (int restarts = 1; restarts <= 2; restarts++)
+        {
+            await Poll.UntilAsync(() => _hosts.Running.Any(HasEnded));
+            await Task.Delay(TimeSpan.FromSeconds(restarts == 1 ? 15 : 0));
+            int ended = Assert.Single(_hosts.Running, HasEnded);
+            await _hosts.StopAsync(ended);
+            await _hosts.StartNodesAsync(ended);
+        }
+
+        await UntilServedByAsync(1, 2, 3);
+
+        bool HasEnded(int node) => _hosts.System(node).WhenTerminated.IsCompleted;
     }
 
     /// <param name="calls">R is our resolver, C clustering with Akka's default, and K with the application's choice.</param>
