@@ -61,7 +61,8 @@ public sealed class RememberedEntitiesSpec(ITestOutputHelper output)
         hosts.Log.Clear();
 
         await TimeAsync("after a restart of all nodes", () => hosts.StartNodesAsync(1, 2, 3));
-        await TimeAsync("after one node has left", () => hosts.StopAsync(3));
+        int busiest = hosts.Entities.Keys.CountBy(entity => entity.Node).MaxBy(node => node.Value).Key;
+        await TimeAsync("after the busiest node has left", () => hosts.StopAsync(busiest));
 
         async Task TimeAsync(string when, Func<Task> step)
         {
