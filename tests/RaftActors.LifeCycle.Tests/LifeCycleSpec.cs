@@ -59,6 +59,21 @@ public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess
         lives.RunAsync($"21 4 automatic 100000 {steps}", $"22 4 automatic 25 disk {steps}");
 
     [Fact]
+    public Task Callers_on_healthy_nodes_do_not_notice_a_failed_node() => lives.RunAsync(
+        "24 4 automatic 100000 KillNode:0 FreezeNode:1 HungDisk:61 SlowDisk:0 SlowLink:1",
+        "25 4 automatic 100000 KillNode:1 HungDisk:0 SlowDisk:60");
+
+    [Theory]
+    [Trait("Tier", "Extended")]
+    [InlineData("KillNode:0 KillNode:1 KillNode:2 KillNode:3 FreezeNode:0 FreezeNode:1 FreezeNode:2 FreezeNode:3")]
+    [InlineData("HungDisk:0 HungDisk:1 HungDisk:2 HungDisk:3 HungDisk:60 HungDisk:61")]
+    [InlineData("SlowDisk:0 SlowDisk:1 SlowDisk:2 SlowDisk:3 SlowDisk:60 SlowDisk:61")]
+    [InlineData("SlowLink:0 SlowLink:1 SlowLink:2 SlowLink:3 SlowLink:60")]
+    [InlineData("Deploy:1+SlowDisk Replace+SlowLink Backup+SlowDisk Drain+SlowDisk Restore+SlowLink")]
+    public Task Every_variant_of_a_failed_node_is_hidden_in_memory_and_on_disk(string steps) =>
+        lives.RunAsync($"26 5 automatic 100000 {steps}", $"27 4 automatic 25 disk {steps}");
+
+    [Fact]
     public Task A_service_keeps_its_promises_through_random_lives() => RunSeedsAsync(first: 1, count: 2);
 
     [Fact]

@@ -95,6 +95,8 @@ internal sealed record Plan(int Seed, int Nodes, bool IsManual, int SnapshotEver
     private static readonly Procedure[] Mistakes =
         [.. Enum.GetValues<Procedure>().Where(procedure => procedure is >= Procedure.Throw and < Procedure.KillNode)];
 
+    private static readonly Procedure[] Failures = [.. Enum.GetValues<Procedure>().Where(procedure => procedure >= Procedure.KillNode)];
+
     private static readonly Procedure[] WithBadCommands =
     [
         Procedure.Deploy, Procedure.DeployTypesOnly, Procedure.DeployLogicOnly, Procedure.FinishDeployment, Procedure.RollBack,
@@ -113,7 +115,12 @@ internal sealed record Plan(int Seed, int Nodes, bool IsManual, int SnapshotEver
                 procedure, random.Next(120), random.GetItems(faults, 1)[0] | (random.Next(3) == 0 ? Disturbance.Churn : 0))),
         ]);
         Step mistake = new(random.GetItems(Mistakes, 1)[0], random.Next(120), Disturbance.None);
-        return plan with { Steps = [.. plan.Steps.Insert(random.Next(Length), mistake).Select(AddBadCommands)] };
+        Step[] steps = [.. plan.Steps.Insert(random.Next(Length), mistake).Select(AddBadCommands)];
+
+        // Drawn last and taken last, so that the steps before them are those that a seed has always had.
+        Disturbance slowness = random.Next(2) == 0 ? Disturbance.SlowDisk : Disturbance.SlowLink;
+        Step slowed = new(random.GetItems(isOnDisk ? OnDisk : InMemory, 1)[0], random.Next(120), slowness);
+        return plan with { Steps = [.. steps, slowed, new(random.GetItems(Failures, 1)[0], random.Next(120), Disturbance.None)] };
 
         // With a second fault, a decision may need the operator in the middle of the procedure.
         Step AddBadCommands(Step step) => WithBadCommands.Contains(step.Procedure)
