@@ -18,10 +18,11 @@ internal sealed class DemoRun(DemoOptions options, IDemoView view)
         DemoFiles files = DemoFiles.Prepare(options.Fresh, view.Say);
         Ledger ledger = new(files.Ledger);
         List<InputLine> input = RealInput.Read(files.Repository, options.MaxLines);
+        await new FailoverScene(view).PlayAsync(Path.Combine(files.Data, "counter"), cancellation);
         await using KvCluster cluster = new(files.Nodes);
         try
         {
-            view.Say($"Run {ledger.Run}: starting three nodes; data in {Path.GetRelativePath(files.Repository, files.Data)}");
+            view.Say($"Run {ledger.Run}: starting three KvServer nodes; data in {Path.GetRelativePath(files.Repository, files.Data)}");
             await cluster.StartAllAsync(StartPatience).WaitAsync(cancellation);
             int leader = await cluster.WaitForLeaderAsync(Patience).WaitAsync(cancellation);
             view.Say($"Nodes {string.Join(", ", cluster.NodeIds.Select(n => $"{n} (process {cluster[n].ProcessId}, clients at {cluster.EndpointOf(n)})"))}; node {leader} leads.");
@@ -105,8 +106,7 @@ internal sealed class DemoRun(DemoOptions options, IDemoView view)
             }
 
             int leader = await cluster.WaitForLeaderAsync(Patience).WaitAsync(cancellation);
-            load.Interrupted();
-            await cluster.KillAsync(leader);
+            await load.InterruptAsync(() => cluster.KillAsync(leader));
             view.Say($"  kill -9 of node {leader}, the leader, after {load.Acknowledged} acknowledged lines");
             while (load.Failover is null)
             {

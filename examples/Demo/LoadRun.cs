@@ -22,6 +22,7 @@ internal sealed class LoadRun(KvCluster cluster, IReadOnlyList<(string Key, byte
     private int _done;
     private long _refused;
     private long _unknown;
+    private long _killedAt;
     private long _interruptedAt = long.MaxValue;
     private long _firstAfter = long.MaxValue;
 
@@ -44,14 +45,19 @@ internal sealed class LoadRun(KvCluster cluster, IReadOnlyList<(string Key, byte
         get
         {
             long first = Interlocked.Read(ref _firstAfter);
-            return first == long.MaxValue ? null : Stopwatch.GetElapsedTime(Interlocked.Read(ref _interruptedAt), first);
+            return first == long.MaxValue ? null : Stopwatch.GetElapsedTime(_killedAt, first);
         }
     }
 
     public IEnumerable<(string Key, byte[] Value)> AcknowledgedWrites => writes.Where((_, i) => _acknowledged[i]);
 
-    /// <summary>The clock of the failover starts.</summary>
-    public void Interrupted() => Interlocked.Exchange(ref _interruptedAt, Stopwatch.GetTimestamp());
+    /// <summary>Starts the clock of the failover. Writes sent before the process has ended do not stop it: it may answer them.</summary>
+    public async Task InterruptAsync(Func<Task> kill)
+    {
+        _killedAt = Stopwatch.GetTimestamp();
+        await kill();
+        Interlocked.Exchange(ref _interruptedAt, Stopwatch.GetTimestamp());
+    }
 
     /// <summary>Completes when every line is acknowledged.</summary>
     public async Task RunAsync(CancellationToken cancellation)

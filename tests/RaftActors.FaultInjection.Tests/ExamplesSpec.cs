@@ -39,6 +39,8 @@ public sealed class ExamplesSpec
             Enumerable.Range(1, 20_000).Select(i => $"line {i}: \u00e9\u00e8 \U0001F600 {new string('x', i % 100)}"));
         TestProgram demo = TestProgram.Dotnet("Demo.dll").In(folder.Path);
         string output = await RunAsync(demo);
+        Assert.Matches(@"pause: \d+ ms; failed requests: 0 of \d+", output);
+        Assert.Contains("each acknowledged request got a number of its own", output, StringComparison.Ordinal);
         Assert.Contains("kill -9 of node", output, StringComparison.Ordinal);
         Assert.Contains("Nothing lost", output, StringComparison.Ordinal);
         Assert.Contains("all 4 nodes have applied entry", output, StringComparison.Ordinal);
