@@ -75,6 +75,12 @@ public enum Mutant
     /// <summary>A leader keeps its lease although it asked another member to take over leadership.</summary>
     LeaseSurvivesTransfer,
 
+    /// <summary>A follower that takes its leader for dead campaigns while that may hold a lease.</summary>
+    CampaignAfterCrashIgnoresLease,
+
+    /// <summary>A follower that takes its leader for dead votes for another while that may hold a lease.</summary>
+    VoteAfterCrashIgnoresLease,
+
     /// <summary>The configured member list is in force at every start, until the log or a snapshot holds a membership.</summary>
     MemberListCountsAtEveryStart,
 

@@ -87,6 +87,7 @@ public sealed class MutantSpec(ITestOutputHelper output) : IDisposable
         Mutant.MemberListCountsAtEveryStart or Mutant.EmptyNodesFoundWithoutAsking or Mutant.JournalOfAnotherNodeIsUsed => "edits",
         Mutant.StreamsAreMixed => "strangers",
         Mutant.LeaseIgnoresDrift or Mutant.LeaseSurvivesTransfer => "leases",
+        Mutant.CampaignAfterCrashIgnoresLease or Mutant.VoteAfterCrashIgnoresLease => "firewall",
         Mutant.FullConsensusWithoutQuorum or Mutant.FullConsensusOfQuorum => "consensus",
         Mutant.SnapshotBeforeOwnDisk => "ahead",
         Mutant.StoppedLeaderStepsDownAtOnce or Mutant.SlowLeaderStays or Mutant.TransferIgnoresBacklog
@@ -140,6 +141,7 @@ public sealed class MutantSpec(ITestOutputHelper output) : IDisposable
         {
             Assert.Null(Simulator.Run(SimulationSchedule.Of(seed)).Failure);
             Assert.Null(Simulator.Run(SimulationSchedule.Of(seed, "features")).Failure);
+            Assert.Null(Simulator.Run(SimulationSchedule.Of(seed, "firewall")).Failure);
         }
     }
 

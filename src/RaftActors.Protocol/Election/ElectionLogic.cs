@@ -89,6 +89,13 @@ internal sealed class ElectionLogic
     {
         TimeSpan wait = _failover.BeginAfterCrash();
         ForgetRounds();
+#if RAFT_MUTANTS
+        if (Mutants.Active == Mutant.VoteAfterCrashIgnoresLease)
+        {
+            _state.LeaderContactAt -= _state.Options.ElectionTimeoutMin;
+        }
+
+#endif
         if (wait == TimeSpan.Zero)
         {
             TakeTurn(Crash);

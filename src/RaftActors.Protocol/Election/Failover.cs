@@ -46,6 +46,9 @@ internal sealed class Failover(RaftState state)
 
         // A proxy or a firewall gives the same signs while the leader serves lease reads, and a candidate votes for itself.
         TimeSpan leaseEnd = state.LeaderContactAt + state.Options.ElectionTimeoutMin;
+#if RAFT_MUTANTS
+        leaseEnd = Mutants.Active == Mutant.CampaignAfterCrashIgnoresLease ? state.Now : leaseEnd;
+#endif
         _beganAt = state.Options.LeaseReads && leaseEnd > state.Now ? leaseEnd : state.Now;
         return _beganAt - state.Now + (Stagger * turn.Number);
     }

@@ -9,10 +9,11 @@ internal sealed class RandomEvidence(CoreCluster cluster, SimulationSchedule sch
     private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(10);
 
     private readonly SimulationRandom _random = new SimulationRandom(schedule.Seed).Fork(501);
+    private TimeSpan _nextFirewall;
 
     public void Begin()
     {
-        if (cluster.Profile.Faults != FaultKinds.None && _random.Chance(0.5))
+        if (cluster.Profile.Firewall || (cluster.Profile.Faults != FaultKinds.None && _random.Chance(0.5)))
         {
             cluster.Time.Repeat(() => _random.Between(TimeSpan.Zero, 2 * LookEvery), () => cluster.Time.Now >= schedule.HostileTime, Turn);
         }
@@ -44,6 +45,31 @@ internal sealed class RandomEvidence(CoreCluster cluster, SimulationSchedule sch
         else if (cluster.Profile.Faults.HasFlag(FaultKinds.SlowDisk) && _random.Chance(0.03))
         {
             member.Take(new RaftInput.DiskSpeedChanged(member.DiskDelay > TimeSpan.Zero || _random.Chance(0.2)));
+        }
+        else if (member.IsLeader && cluster.Profile.Firewall && cluster.Time.Now >= _nextFirewall && _random.Chance(0.2))
+        {
+            CutOneByOne(member);
+        }
+    }
+
+    /// <summary>The leader's lease then rests on one follower alone, which loses it just when the others have begun to campaign.</summary>
+    private void CutOneByOne(SimulatedMember leader)
+    {
+        _nextFirewall = cluster.Time.Now + (2 * SimulationProfile.ElectionTimeoutMax);
+        cluster.HealLinks();
+        SimulatedMember last = _random.Pick(cluster.Members);
+        foreach (SimulatedMember follower in cluster.Members.Where(m => m != leader))
+        {
+            TimeSpan lease = SimulationProfile.ElectionTimeoutMin;
+            cluster.Time.In(follower == last ? _random.Between(lease, lease * 1.3) : TimeSpan.Zero, () =>
+            {
+                if (cluster.Time.Now < schedule.HostileTime && !follower.IsPaused)
+                {
+                    cluster.Cut(leader, follower);
+                    cluster.Cut(follower, leader);
+                    follower.Take(new RaftInput.PeerUnreachable(leader.Id) { IsDown = true });
+                }
+            });
         }
     }
 }

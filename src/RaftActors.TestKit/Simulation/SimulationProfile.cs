@@ -17,12 +17,13 @@ public sealed record SimulationProfile
     /// consensus, applying before the own disk, lease reads, sessions or other quorums. edits: edited member lists, swapped disks. unfit:
     /// state machines that stop or hang, storage that a leader cannot read, balancing. defaults: everything, with quiescence, coalescing
     /// and deferred appends on together, as the runtime's reference.conf has them. features: versions, skips, state comparison, time,
-    /// timers, keys, readers and rebuilds, amid the faults of network, storage and time.
+    /// timers, keys, readers and rebuilds, amid the faults of network, storage and time. firewall: lease reads, and leaders that look dead
+    /// to one follower after the other.
     /// </remarks>
     public static IReadOnlyList<string> Names { get; } =
     [
         "all", "calm", "network", "storage", "time", "crashes", "operators", "sessions", "quorums", "disasters", "losses", "leases",
-        "consensus", "ahead", "strangers", "edits", "unfit", "defaults", "restores", "features", "mistakes",
+        "consensus", "ahead", "strangers", "edits", "unfit", "defaults", "restores", "features", "mistakes", "firewall",
     ];
 
     /// <summary>Members that vote and apply.</summary>
@@ -75,6 +76,9 @@ public sealed record SimulationProfile
 
     /// <summary>Members that run but cannot serve, or cannot feed their followers.</summary>
     internal bool Unfitness { get; init; }
+
+    /// <summary>The links of a leader are reset one after the other (<see cref="RandomEvidence"/>).</summary>
+    internal bool Firewall { get; init; }
 
     /// <summary>The members run the replicated features too.</summary>
     internal bool Features { get; init; }
@@ -277,6 +281,7 @@ public sealed record SimulationProfile
             "operators" => quiet with { Operators = 1 },
             "sessions" => all with { Sessions = random.Fork(43).Between(2, 4), SnapshotEvery = random.Fork(44).Pick([5, 20, 60]) },
             "leases" => WithLeases(all, random.Fork(34)),
+            "firewall" => Calm with { Firewall = true, Leases = true, ElectionOrder = all.ElectionOrder, SubmitEvery = all.SubmitEvery },
             "losses" => all with { Voters = Math.Max(3, all.Voters), Quorums = false, Quorum = QuorumRule.Majority, BitRot = false, Losses = true },
             "restores" => all with { Voters = Math.Max(3, all.Voters), Quorums = false, Quorum = QuorumRule.Majority, BitRot = false, Losses = true, OldDisks = true },
             "strangers" => all with { Strangers = true, OldStarts = 0 },
