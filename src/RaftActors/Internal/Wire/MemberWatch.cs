@@ -20,6 +20,8 @@ internal sealed class MemberWatch : UntypedActor, IWithTimers
     /// <summary>Between two lines about a member that stays away.</summary>
     public static readonly TimeSpan ReminderInterval = TimeSpan.FromMinutes(10);
 
+    private static readonly object WarmUp = new();
+
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly Dictionary<Address, Neighbour> _neighbours = [];
 
@@ -38,6 +40,14 @@ internal sealed class MemberWatch : UntypedActor, IWithTimers
             case Watch watch:
                 NeighbourAt(watch.Member).Bundles =
                     watch.Bundler is { } bundler ? new BundleNegotiation(watch.Member, bundler, Context, Timers) : null;
+                if (watch.Bundler is not null)
+                {
+                    Timers.StartSingleTimer(WarmUp, WarmUp, FailoverWarmup.Delay);
+                }
+
+                break;
+            case var _ when ReferenceEquals(message, WarmUp):
+                FailoverWarmup.Start();
                 break;
             case Subscribe subscribe:
                 NeighbourAt(subscribe.Member).Add(subscribe.Channel);

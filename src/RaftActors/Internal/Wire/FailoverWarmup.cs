@@ -1,0 +1,62 @@
+using System.Reflection;
+using System.Runtime.CompilerServices;
+
+namespace RaftActors.Internal.Wire;
+
+/// <summary>
+/// Compiles the code that a follower first runs when its leader fails. The JIT would otherwise do so while clients wait, one method after
+/// the other, which takes several times as long as the election. It runs once in a process, on a thread of its own.
+/// </summary>
+internal static class FailoverWarmup
+{
+    /// <summary>The start of the process goes first.</summary>
+    public static readonly TimeSpan Delay = TimeSpan.FromSeconds(2);
+
+    private const BindingFlags Declared =
+        BindingFlags.DeclaredOnly | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Instance | BindingFlags.Static;
+
+    private static readonly string[] Folders = ["Network", "Peers", "Election", "Heartbeats", "Clients", "Node"];
+
+    // The compiler generates these for every record, and a failover calls hardly any.
+    private static readonly string[] Boilerplate =
+        ["ToString", "PrintMembers", "Equals", "GetHashCode", "Deconstruct", "op_Equality", "op_Inequality", "get_EqualityContract"];
+
+    private static int _hasStarted;
+
+    public static void Start()
+    {
+        if (Interlocked.Exchange(ref _hasStarted, 1) == 0)
+        {
+            new Thread(Run) { Name = "raft-warmup", IsBackground = true, Priority = ThreadPriority.Lowest }.UnsafeStart();
+        }
+    }
+
+    /// <summary>Generic code is compiled for each use, so it is left out.</summary>
+    private static IEnumerable<MethodBase> Methods() =>
+        typeof(RaftCore).Assembly.GetTypes()
+            .Concat(typeof(FailoverWarmup).Assembly.GetTypes().InFolders())
+            .Where(type => !type.ContainsGenericParameters && !type.IsSubclassOf(typeof(Delegate)))
+            .SelectMany(type => type.GetMethods(Declared).Concat<MethodBase>(type.GetConstructors(Declared & ~BindingFlags.Static)))
+            .Where(method => method is { IsAbstract: false, ContainsGenericParameters: false } && !Boilerplate.Contains(method.Name));
+
+    private static IEnumerable<Type> InFolders(this Type[] types)
+    {
+        HashSet<string?> namespaces = [.. Folders.Select(folder => $"{nameof(RaftActors)}.{nameof(Internal)}.{folder}")];
+        return types.Where(type => namespaces.Contains(type.Namespace));
+    }
+
+    private static void Run()
+    {
+        try
+        {
+            foreach (MethodBase method in Methods())
+            {
+                RuntimeHelpers.PrepareMethod(method.MethodHandle);
+            }
+        }
+        catch (Exception)
+        {
+            // The JIT still compiles the rest at its first use.
+        }
+    }
+}
