@@ -21,7 +21,8 @@ internal sealed class CrashProbe : IHandleEventListener
     private readonly TimeSpan _began;
     private int _hasEnded;
 
-    private CrashProbe(IScheduler scheduler, Action onDown) => (_scheduler, _onDown, _began) = (scheduler, onDown, scheduler.MonotonicClock);
+    private CrashProbe(IScheduler scheduler, Action onDown) =>
+        (_scheduler, _onDown, _began) = (scheduler, onDown, scheduler.MonotonicClock);
 
     /// <summary>Calls <paramref name="onDown"/> at most once, on any thread.</summary>
     public static void Start(Transport transport, IScheduler scheduler, Endpoint member, Action onDown) =>
