@@ -120,7 +120,7 @@ internal sealed class ResolverActor(RaftLocks locks, TimeSpan stableAfter) : Unt
     {
         if (locks.Settings.Voters.Count == 0 && RaftStreams.Get(Context.System).TryGetStream(LockStateMachine.StreamId, out var stream))
         {
-            _ = stream.GetStatusAsync().PipeTo(
+            _ = stream.GetStatusAsync(CancellationToken.None).PipeTo(
                 Self, success: status => new VotersKnown(status.Membership), failure: _ => new VotersKnown(null));
         }
     }
@@ -244,7 +244,7 @@ internal sealed class ResolverActor(RaftLocks locks, TimeSpan stableAfter) : Unt
         if (_lock is null && !_isAcquiring)
         {
             _isAcquiring = true;
-            _ = locks.TryAcquireAsync($"{Context.System.Name}-{Name}")
+            _ = locks.TryAcquireAsync($"{Context.System.Name}-{Name}", CancellationToken.None)
                 .PipeTo(Self, success: held => new Acquired(held), failure: _ => new Acquired(null));
         }
 
