@@ -15,11 +15,11 @@ public sealed class ForwardOrderSpec
     [Fact]
     public void A_frame_must_join_the_chain_only_after_its_predecessor()
     {
-        ProposalChain chain = _proposals.Link(first: 10, last: 12, link: 0);
+        ProposalChain chain = _proposals.Link(first: 10, last: 12, link: 0)!;
 
-        Assert.True(_proposals.Link(first: 17, last: 17, link: 1).IsBroken);
+        Assert.True(_proposals.Link(first: 17, last: 17, link: 1)!.IsBroken);
         Assert.Same(chain, _proposals.Link(first: 15, last: 16, link: 3));
-        Assert.True(_proposals.Link(first: 18, last: 18, link: 1).IsBroken);
+        Assert.True(_proposals.Link(first: 18, last: 18, link: 1)!.IsBroken);
         Assert.False(chain.IsBroken);
     }
 
@@ -27,7 +27,11 @@ public sealed class ForwardOrderSpec
     public void A_proposal_that_was_called_lost_must_not_be_taken_any_more()
     {
         Assert.Single(_proposals.Lost([7]));
-        Assert.False(_proposals.TryTake(7, out _));
+        Assert.Null(_proposals.Link(first: 6, last: 7, link: 0));
+        Assert.NotNull(_proposals.Link(first: 8, last: 8, link: 0));
+
+        // The peer has restarted.
+        Assert.NotNull(_proposals.Link(first: ulong.MaxValue / 2, last: ulong.MaxValue / 2, link: 0));
     }
 
     [Fact]

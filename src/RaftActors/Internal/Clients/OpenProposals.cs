@@ -227,9 +227,11 @@ internal sealed class OpenProposals
     /// <param name="nextToken">Gives a key for <see cref="Forwarded"/>.</param>
     public void AbandonInLog(NodeId self, string reason, Func<ulong> nextToken)
     {
-        AnswerInLogSince(TimeSpan.MaxValue, reason);
+        OutcomeUnknown unknown = new(reason);
         while (_inLog.TryDequeue(out ProposalBatch? batch))
         {
+            Array.ForEach(batch.Waiters, proposal => Doubt(proposal, unknown));
+
             // The state machine has the committed part of a batch, and answers it.
             int committed = (int)Math.Clamp(Searched.Index.Value - batch.First.Index.Value + 1, 0, batch.Waiters.Length);
             if (committed > 0)
@@ -250,22 +252,17 @@ internal sealed class OpenProposals
     }
 
     /// <summary>
-    /// Answers those that went into the log before this time and are not committed. Their entries stay in the log. Tracked ones only note
-    /// the reason, and go on waiting.
+    /// Answers those that went into the log before this time and are not committed. Their entries stay in the log. Tracked ones go on
+    /// waiting, also those of peers.
     /// </summary>
     public void AnswerInLogSince(TimeSpan time, string reason)
     {
         OutcomeUnknown? unknown = null;
         foreach (PendingProposal proposal in _inLog.TakeWhile(b => b.Since <= time).SelectMany(static b => b.Waiters))
         {
-            unknown ??= new OutcomeUnknown(reason);
-            if (proposal.IsTracked)
+            if (proposal is not PeerProposal { Chain: not null })
             {
-                proposal.Doubt = unknown;
-            }
-            else
-            {
-                proposal.Answer(unknown);
+                Doubt(proposal, unknown ??= new OutcomeUnknown(reason));
             }
         }
     }
@@ -340,6 +337,18 @@ internal sealed class OpenProposals
 
         ForwardedToLeader? sent = entry.Key == 0 ? null : _forwarded.GetValueOrDefault(entry.Key);
         return sent is { Proposal.IsTracked: true } && sent.Term == entry.Id.Term ? sent : null;
+    }
+
+    private static void Doubt(PendingProposal proposal, OutcomeUnknown unknown)
+    {
+        if (proposal.IsTracked)
+        {
+            proposal.Doubt = unknown;
+        }
+        else
+        {
+            proposal.Answer(unknown);
+        }
     }
 
     private static void Keep(Queue<PendingProposal> queue, Action<ClientRequest> look)

@@ -15,6 +15,7 @@ internal sealed class PublishedStatus(StreamContext stream)
     private long _silentSince = -1;
     private long _commandThrewAt = -1;
     private long _fragmentAt = -1;
+    private long _firstLedTerm;
 
     /// <summary>Who leads, as far as this member knows; null before it has heard of anybody.</summary>
     public KnownLeader? Leader
@@ -48,6 +49,13 @@ internal sealed class PublishedStatus(StreamContext stream)
     {
         get => Volatile.Read(ref _commandThrewAt) is >= 0 and var ticks ? new TimeSpan(ticks) : null;
         set => Volatile.Write(ref _commandThrewAt, value?.Ticks ?? -1);
+    }
+
+    /// <summary>The first term in which this member has led since its stream was started; null if there is none.</summary>
+    public Term? FirstLedTerm
+    {
+        get => Volatile.Read(ref _firstLedTerm) is > 0 and var term ? new Term(term) : null;
+        set => Volatile.Write(ref _firstLedTerm, value?.Value ?? 0);
     }
 
     /// <summary>When a fragment last came from a peer, or was acknowledged by one; null if none has.</summary>

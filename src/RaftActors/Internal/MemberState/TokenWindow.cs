@@ -8,6 +8,25 @@ internal sealed class TokenWindow
     private readonly Lock _lock = new();
     private readonly HashSet<ulong> _set = [];
     private readonly Queue<ulong> _order = new();
+    private ulong? _floor;
+
+    /// <summary>True at and below the floor. A peer counts its tokens up from a random number, so one far away is of another run.</summary>
+    public bool IsPassed(ulong token)
+    {
+        lock (_lock)
+        {
+            return _floor - token < uint.MaxValue;
+        }
+    }
+
+    /// <summary>Raises the floor. Unlike the window, it never forgets.</summary>
+    public void Pass(ulong token)
+    {
+        lock (_lock)
+        {
+            _floor = IsPassed(token) ? _floor : token;
+        }
+    }
 
     /// <summary>False when the token has been seen.</summary>
     public bool Add(ulong token)

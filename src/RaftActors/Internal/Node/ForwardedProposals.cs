@@ -101,11 +101,16 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
                 continue;
             }
 
-            if (proposal.IsTracked && answer is OutcomeUnknown or CommittedNotApplied)
+            // A leader of release 0.4.0 that has restarted may refuse the repetition of a frame that it has committed.
+            bool isContradicted = forwarded.Entry is not null && answer is NotLeader or Overloaded or ProposalRefused
+            {
+                Code: not RefusalCode.SessionResultForgotten,
+            };
+            if (proposal.IsTracked && (isContradicted || answer is OutcomeUnknown or CommittedNotApplied))
             {
                 open.Forwarded.Add(token, forwarded);
                 forwarded.IsFenced |= proposal.Doubt is null && answers.IsFenced;
-                proposal.Doubt ??= answer;
+                proposal.Doubt ??= isContradicted ? new OutcomeUnknown("it is committed, but its leader has restarted") : answer;
                 _isChainBroken = true;
             }
             else if (answer is NotLeader or ProposalRefused { Code: RefusalCode.Stopping }

@@ -40,7 +40,7 @@ internal sealed class InDoubtProposals(
         }
 
         EndBarrier();
-        bool needsBarrier = false;
+        TimeSpan barrierUntil = TimeSpan.MinValue;
         bool mayBeOvertaken = false;
         _hasDoubts = false;
         foreach ((ulong token, ForwardedToLeader sent) in open.Forwarded)
@@ -57,13 +57,14 @@ internal sealed class InDoubtProposals(
             if (isInDoubt && sent.Proposal.IsTracked)
             {
                 sent.Barrier = sent.Barrier == 0 ? _barriers + 1 : sent.Barrier;
-                needsBarrier |= sent.Barrier > _passed.Number;
+                bool isLater = sent.Barrier > _passed.Number && sent.Proposal.Deadline > barrierUntil;
+                barrierUntil = isLater ? sent.Proposal.Deadline : barrierUntil;
             }
         }
 
-        if (needsBarrier)
+        if (barrierUntil > node.Now)
         {
-            BeginBarrier();
+            BeginBarrier(barrierUntil);
         }
 
         _reviewed = News();
@@ -126,14 +127,13 @@ internal sealed class InDoubtProposals(
 
     private bool CanFindOut() => applying.Failure is null && !proposals.IsStopping && MembershipText.WhyItTakesNoPart(node.Core) is null;
 
-    private void BeginBarrier()
+    private void BeginBarrier(TimeSpan deadline)
     {
         bool isTooSoon = _noBarrierBefore.Term == node.Core.Term && node.Now < _noBarrierBefore.Time;
         if (_barrier is null && !isTooSoon && !node.Core.Leader.IsNone && CanFindOut())
         {
             _barriers++;
             _noBarrierBefore.Term = node.Core.Term;
-            TimeSpan deadline = node.Now + node.Link.Settings.ClientTimeout;
             _barrier = LogBarrier.Begin(node.Link, deadline, () => self.Tell(FlushRequests.Instance, ActorRefs.NoSender));
         }
     }

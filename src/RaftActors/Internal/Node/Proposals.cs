@@ -293,8 +293,9 @@ internal sealed class Proposals(
             return;
         }
 
-        // The limit concerns new proposals. One that is retried is counted by max-open-requests.
-        bool hasRoom = open.Leaderless < node.Link.Settings.MaxWaitingForLeader || proposal is { IsTracked: true, StalledSince: not null };
+        // Tracked proposals that are retried, or only wait for their turn, are limited by max-open-requests.
+        bool hasRoom = open.Leaderless < node.Link.Settings.MaxWaitingForLeader
+            || (proposal.IsTracked && (proposal.StalledSince is not null || !node.Core.Leader.IsNone));
         if (!proposal.Forward || IsStopping || !hasRoom || MembershipText.WhyItTakesNoPart(node.Core) is not null)
         {
             proposal.Answer(channels.WhoLeads());

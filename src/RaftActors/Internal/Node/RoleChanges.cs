@@ -46,6 +46,7 @@ internal sealed class RoleChanges(
         }
 
         _lastRole = change;
+        node.Link.Status.FirstLedTerm ??= change.Role == Role.Leader ? change.Term : null;
         node.Link.Status.Leading.SetElected(change.Role == Role.Leader ? change.Term : Term.Zero, events);
         if (!change.Leader.IsNone && (change.Leader, change.Term) != (node.Link.Status.Leader?.Leader, node.Link.Status.Leader?.Term))
         {

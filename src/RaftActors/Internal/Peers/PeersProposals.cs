@@ -51,14 +51,20 @@ internal sealed class PeersProposals(TokenWindow seen, int maxFrameBytes, int la
     /// <param name="first">Its first token.</param>
     /// <param name="last">Its last token.</param>
     /// <param name="link">How far the token of their predecessor is below the first; 0 begins a chain.</param>
-    public ProposalChain Link(ulong first, ulong last, long link)
+    /// <returns>Null if the frame is a repetition, or has been overtaken by a later one or by an inquiry. It must be dropped.</returns>
+    public ProposalChain? Link(ulong first, ulong last, long link)
     {
+        if (seen.IsPassed(first))
+        {
+            return null;
+        }
+
         if (link != 0 && first - (ulong)link != _chainEnd)
         {
             return ProposalChain.Broken;
         }
 
-        _chainEnd = last;
+        seen.Pass(_chainEnd = last);
         return link == 0 ? _chain = new ProposalChain() : _chain;
     }
 
@@ -105,12 +111,12 @@ internal sealed class PeersProposals(TokenWindow seen, int maxFrameBytes, int la
     public void Sent(int answers) => _answers.RemoveRange(0, answers);
 
     /// <summary>Those of the tokens that nobody here is at: they came never, were answered before, or an earlier life of this had them.</summary>
-    /// <remarks>The peer may propose them again, so none is taken if it still arrives.</remarks>
+    /// <remarks>The peer may propose them again, so none joins a chain if it still arrives.</remarks>
     public (ulong Token, ProposalAnswer Answer)[] Lost(ulong[] tokens)
     {
         ProposalAnswer lost = new OutcomeUnknown("the proposal, or its answer, was lost on the way between members");
         ulong[] unknown = Array.FindAll(tokens, token => !_inHand.Contains(token));
-        Array.ForEach(unknown, token => seen.Add(token));
+        Array.ForEach(unknown, seen.Pass);
         return Array.ConvertAll(unknown, token => (token, lost));
     }
 

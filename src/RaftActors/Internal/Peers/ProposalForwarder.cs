@@ -181,17 +181,21 @@ internal sealed class ProposalForwarder(
 
         _isProbeValid = false;
         ProposalChain? chain = null;
+        if (header.Accepted && forwarded.Length > 0
+            && (chain = proposals.Link(forwarded[0].Token, forwarded[^1].Token, header.Index.Value)) is null)
+        {
+            return null;
+        }
+
         foreach (ForwardedProposal proposal in forwarded)
         {
             if (!proposals.TryTake(proposal.Token, out ActivityContext trace))
             {
-                // A repetition, or an inquiry has overtaken it. Then the peer sends it again, and the rest must not get ahead of it.
+                // Its first copy came too early and was returned, so it is missing from the chain.
                 chain?.Break();
-                chain = header.Accepted ? ProposalChain.Broken : null;
                 continue;
             }
 
-            chain ??= header.Accepted ? proposals.Link(forwarded[0].Token, forwarded[^1].Token, header.Index.Value) : null;
             PeerProposal pending = new(proposal.Data, proposal.Key, proposal.ExpectedTerm, proposal.Token, self, trace)
             {
                 Chain = chain,
@@ -200,7 +204,12 @@ internal sealed class ProposalForwarder(
                 Deadline = now + proposal.Remaining,
                 RunDeadline = now + proposal.Remaining + LongestTransfer,
             };
-            if (ProposalCheck.Refusal(proposal.Data.Length, proposal.ExpectedTerm, null, link.Settings, proposal.Session) is { } refusal)
+            if (chain is not null && !(header.Term >= link.Status.FirstLedTerm))
+            {
+                // Any refusal would say that it is in no log, but the frame may repeat one that an earlier process has taken.
+                pending.Answer(new OutcomeUnknown("the leader has restarted"));
+            }
+            else if (ProposalCheck.Refusal(proposal.Data.Length, proposal.ExpectedTerm, null, link.Settings, proposal.Session) is { } refusal)
             {
                 pending.Answer(refusal);
             }
