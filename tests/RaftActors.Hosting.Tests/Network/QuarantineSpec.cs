@@ -173,7 +173,8 @@ public sealed class QuarantineSpec
             return;
         }
 
-        Assert.Equal(HealthStatus.Healthy, (await cluster.ReadinessAsync(node)).Status);
+        // Akka.Remote times its gate by the real clock, and all of one check's virtual seconds can pass within it.
+        await UntilReadyAsync();
         await AssertCutAsync(client, voter, ofVoter);
         await AssertCutAsync(voter, client, ofClient);
 
