@@ -3,6 +3,7 @@ using Akka.Event;
 using Akka.Remote;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Network;
+using RaftActors.Internal.NodeServices;
 using RaftActors.Remoting;
 
 namespace RaftActors.Internal.Wire;
@@ -47,7 +48,7 @@ internal sealed class MemberWatch : UntypedActor, IWithTimers
 
                 break;
             case var _ when ReferenceEquals(message, WarmUp):
-                FailoverWarmup.Start();
+                FailoverWarmup.Start(failure => LeadershipLogLines.WarmupFailed(_log, failure));
                 break;
             case Subscribe subscribe:
                 NeighbourAt(subscribe.Member).Add(subscribe.Channel);

@@ -1,7 +1,7 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
 
-namespace RaftActors.Internal.Wire;
+namespace RaftActors.Internal.NodeServices;
 
 /// <summary>
 /// Compiles the code that a follower first runs when its leader fails. The JIT would otherwise do so while clients wait, one method after
@@ -23,29 +23,24 @@ internal static class FailoverWarmup
 
     private static int _hasStarted;
 
-    public static void Start()
+    /// <param name="onFailure">Nothing but the first failover's speed depends on this, so a failure does not end the process.</param>
+    public static void Start(Action<Exception> onFailure)
     {
         if (Interlocked.Exchange(ref _hasStarted, 1) == 0)
         {
-            new Thread(Run) { Name = "raft-warmup", IsBackground = true, Priority = ThreadPriority.Lowest }.UnsafeStart();
+            new Thread(() => Run(onFailure)) { Name = "raft-warmup", IsBackground = true, Priority = ThreadPriority.Lowest }.UnsafeStart();
         }
     }
 
     /// <summary>Generic code is compiled for each use, so it is left out.</summary>
-    private static IEnumerable<MethodBase> Methods() =>
+    public static IEnumerable<MethodBase> Methods() =>
         typeof(RaftCore).Assembly.GetTypes()
             .Concat(typeof(FailoverWarmup).Assembly.GetTypes().InFolders())
             .Where(type => !type.ContainsGenericParameters && !type.IsSubclassOf(typeof(Delegate)))
             .SelectMany(type => type.GetMethods(Declared).Concat<MethodBase>(type.GetConstructors(Declared & ~BindingFlags.Static)))
             .Where(method => method is { IsAbstract: false, ContainsGenericParameters: false } && !Boilerplate.Contains(method.Name));
 
-    private static IEnumerable<Type> InFolders(this Type[] types)
-    {
-        HashSet<string?> namespaces = [.. Folders.Select(folder => $"{nameof(RaftActors)}.{nameof(Internal)}.{folder}")];
-        return types.Where(type => namespaces.Contains(type.Namespace));
-    }
-
-    private static void Run()
+    public static void Run(Action<Exception> onFailure)
     {
         try
         {
@@ -54,9 +49,15 @@ internal static class FailoverWarmup
                 RuntimeHelpers.PrepareMethod(method.MethodHandle);
             }
         }
-        catch (Exception)
+        catch (Exception e)
         {
-            // The JIT still compiles the rest at its first use.
+            onFailure(e);
         }
+    }
+
+    private static IEnumerable<Type> InFolders(this Type[] types)
+    {
+        HashSet<string?> namespaces = [.. Folders.Select(folder => $"{nameof(RaftActors)}.{nameof(Internal)}.{folder}")];
+        return types.Where(type => namespaces.Contains(type.Namespace));
     }
 }
