@@ -34,7 +34,7 @@ public sealed class OpenProposalsSpec
     }
 
     [Fact]
-    public void Sweep_must_see_everything_that_waits_also_behind_a_batch_that_does_not_end()
+    public void Sweep_must_see_everything_that_waits_here_also_behind_a_batch_that_does_not_end()
     {
         PendingProposal[] stuck = InLog(1, 1);
         PendingProposal[] half = InLog(2, 2);
@@ -50,7 +50,8 @@ public sealed class OpenProposalsSpec
         done[0].Commit(new LogIndex(4), First);
         List<ClientRequest> seen = [];
         _open.Sweep(seen.Add);
-        Assert.Equal([.. others, stuck[0], half[1]], seen);
+        Assert.Equal([others[0], others[1], stuck[0], half[1]], seen);
+        Assert.Single(_open.Forwarded);
         Assert.Equal(2, _open.Batches);
 
         // The order stays, so that the oldest goes first.

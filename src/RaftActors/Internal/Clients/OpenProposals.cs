@@ -267,14 +267,17 @@ internal sealed class OpenProposals
         }
     }
 
-    /// <summary>Shows every proposal that is not answered to <paramref name="look"/>, then lets go of what is answered.</summary>
+    /// <summary>
+    /// Shows every proposal that is not answered to <paramref name="look"/>, then lets go of what is answered. Those that another leader
+    /// has are not shown: their deadlines depend on that leader.
+    /// </summary>
     public void Sweep(Action<ClientRequest> look)
     {
         Keep(_arrived, look);
         Keep(_leaderless, look);
         foreach ((ulong token, ForwardedToLeader forwarded) in _forwarded)
         {
-            if (!IsOpen(forwarded.Proposal, look))
+            if (forwarded.Proposal.IsAnswered)
             {
                 _forwarded.Remove(token);
             }

@@ -113,8 +113,7 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
                 proposal.Doubt ??= isContradicted ? new OutcomeUnknown("it is committed, but its leader has restarted") : answer;
                 _isChainBroken = true;
             }
-            else if (answer is NotLeader or ProposalRefused { Code: RefusalCode.Stopping }
-                || (proposal.IsTracked && ProposalChain.IsReturned(answer)))
+            else if (ProposalChain.IsReturned(answer, proposal.IsTracked))
             {
                 _isChainBroken |= proposal.IsTracked;
                 _refusedIn = forwarded.Term;
