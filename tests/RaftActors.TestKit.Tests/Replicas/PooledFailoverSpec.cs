@@ -2,6 +2,8 @@ using RaftActors.Internal.Codecs;
 using RaftActors.Protocol;
 using RaftActors.Remoting;
 using RaftActors.Tests.Shared;
+using static RaftActors.TestKit.Tests.Replicas.FailoverCalls;
+using static RaftActors.TestKit.Tests.Replicas.Notebook;
 
 namespace RaftActors.TestKit.Tests.Replicas;
 
@@ -13,7 +15,7 @@ public sealed class PooledFailoverSpec
     [Fact]
     public void A_duplicate_frame_at_a_restarted_leader_must_not_cause_a_retry()
     {
-        using Calls c = new(TestSeed.Or(1));
+        using FailoverCalls c = new(TestSeed.Or(1));
         PeerFrame? copy = null;
         c.Cluster.Network.Rewrite = (_, _, f) =>
             TypeOf(f) == PeerFrameType.ForwardReply ? null : TypeOf(f) == PeerFrameType.ForwardPropose ? copy ??= f : f;
@@ -38,7 +40,7 @@ public sealed class PooledFailoverSpec
     [InlineData(17_000)]
     public void A_late_frame_must_be_dropped_however_many_calls_came_since(int calls)
     {
-        using Calls c = new(TestSeed.Or(1));
+        using FailoverCalls c = new(TestSeed.Or(1));
         PeerFrame? late = null;
         c.Cluster.Network.Rewrite = (_, _, f) =>
         {
@@ -69,7 +71,7 @@ public sealed class PooledFailoverSpec
     [InlineData("lost")]
     public void Twenty_thousand_pipelined_calls_must_get_their_results(string fault)
     {
-        using Calls c = new(TestSeed.Or(1));
+        using FailoverCalls c = new(TestSeed.Or(1));
         if (fault == "crash")
         {
             c.Send(c.Follower, Patient, 20_000);
@@ -96,7 +98,7 @@ public sealed class PooledFailoverSpec
     [InlineData("client-timeout = 500ms", 0.6, false)]
     public void Calls_with_a_long_timeout_must_get_their_results_on_slow_disks(string settings, double sync, bool losesFrame)
     {
-        using Calls c = new(TestSeed.Or(1), settings);
+        using FailoverCalls c = new(TestSeed.Or(1), settings);
         foreach (NodeId member in c.Cluster.Members)
         {
             c.Cluster.DelayJournal(member, TimeSpan.FromSeconds(sync));
@@ -119,7 +121,7 @@ public sealed class PooledFailoverSpec
     [InlineData("lease-reads.enabled = on", MemberKind.Voter, 0)]
     public void Every_kind_of_command_must_get_its_own_answer(string settings, MemberKind kind, int idle)
     {
-        using Calls c = new(TestSeed.Or(1), settings, 5);
+        using FailoverCalls c = new(TestSeed.Or(1), settings, 5);
         if (kind != MemberKind.Voter)
         {
             c.Cluster.ChangeMember(c.Follower, kind);
@@ -158,7 +160,7 @@ public sealed class PooledFailoverSpec
     [Fact]
     public void A_command_that_has_timed_out_must_not_be_applied_after_a_later_one()
     {
-        using Calls c = new(TestSeed.Or(1));
+        using FailoverCalls c = new(TestSeed.Or(1));
         PeerFrame? late = null;
         c.Cluster.Network.Rewrite = (_, _, f) => TypeOf(f) == PeerFrameType.ForwardPropose && (late ??= f) is not null ? null : f;
         c.Send(c.Follower, new ProposeOptions { Timeout = TimeSpan.FromMilliseconds(200) });
@@ -181,7 +183,7 @@ public sealed class PooledFailoverSpec
         foreach (int seed in TestSeed.Range(1, 4))
         {
             Random random = new(seed);
-            using Calls c = new(seed, settings, 5);
+            using FailoverCalls c = new(seed, settings, 5);
             LocalCluster cluster = c.Cluster;
             NodeId[] callers = [c.Leader, c.Follower];
             for (int step = 0; step < 8; step++)
@@ -209,7 +211,7 @@ public sealed class PooledFailoverSpec
                     for (int i = random.Next(2, 10); i > 0; i--)
                     {
                         CancellationToken token = random.Next(4) == 0 && milliseconds < 9 ? cancel.Token : default;
-                        c.Send(callers[random.Next(2)], Patient, random.Next(1, 4), token);
+                        c.Send(callers[random.Next(2)], Patient, random.Next(1, 4), token: token);
                         cluster.Advance(TimeSpan.FromMilliseconds(random.NextDouble() * milliseconds));
                     }
                 }
@@ -226,7 +228,7 @@ public sealed class PooledFailoverSpec
     [InlineData("restart caller")]
     public void Operations_must_not_disturb_calls_that_are_in_doubt(string what)
     {
-        using Calls c = new(TestSeed.Or(1), "", 5);
+        using FailoverCalls c = new(TestSeed.Or(1), "", 5);
         c.Cluster.Network.Rewrite = (from, _, f) => from == c.Leader && TypeOf(f) == PeerFrameType.ForwardReply ? null : f;
         c.Send(c.Follower, null, 5);
         c.Cluster.Pass(0.05);
@@ -254,117 +256,5 @@ public sealed class PooledFailoverSpec
         }
 
         c.Check(c.Follower, mayFail: what == "restart caller");
-    }
-
-    private static PeerFrameType TypeOf(PeerFrame frame) => (PeerFrameType)frame.Bytes.Span[1];
-
-    public interface IOrder;
-
-    public sealed record Note(uint From, int Number) : IOrder, ICommand<Receipt>;
-
-    public sealed record Silent : IOrder;
-
-    public sealed record Bad(bool Rejects) : IOrder;
-
-    public sealed record Receipt(int Position);
-
-    private sealed class Register : IStateMachine<IOrder>, IApply<Note, Receipt>, IApply<Silent>, IApply<Bad>
-    {
-        public List<Note> Seen { get; } = [];
-
-        public Receipt Apply(Note command)
-        {
-            Seen.Add(command);
-            return new Receipt(Seen.Count - 1);
-        }
-
-        public void Apply(Silent command)
-        {
-        }
-
-        public void Apply(Bad command) =>
-            throw (command.Rejects ? (Exception)new CommandRejectedException("no") : new InvalidOperationException("bug"));
-    }
-
-    private sealed class Call(Note note, ValueTask<ProposalOutcome> task, bool mayBeCancelled)
-    {
-        public Note Note => note;
-
-        public bool MayBeCancelled => mayBeCancelled;
-
-        public ProposalAnswer? Answer { get; private set; }
-
-        public bool Poll() => (Answer ??= task.IsCompleted ? task.Result.Answer : null) is not null;
-    }
-
-    private sealed class Calls : IDisposable
-    {
-        private readonly List<Call> _all = [];
-
-        public Calls(int seed, string settings = "", int members = 3)
-        {
-            Cluster = Clusters.Start((ulong)seed, _ => new Register(), settings, members);
-            Cluster.UntilAll(status => status.IsReady);
-            Cluster.Pass(1);
-            (Leader, Follower) = (Cluster.Serving(), Cluster.Follower());
-        }
-
-        public LocalCluster Cluster { get; }
-
-        public NodeId Leader { get; }
-
-        public NodeId Follower { get; }
-
-        public List<Note> Seen(NodeId member) => Cluster.TypedStateMachine<Register>(member).Seen;
-
-        public void Send(NodeId member, ProposeOptions? options = null, int count = 1, CancellationToken token = default)
-        {
-            _all.ForEach(call => call.Poll());
-            Cluster.Begin(member, "propose", stream =>
-            {
-                for (int i = 0; i < count; i++)
-                {
-                    Note note = new(member.Value, _all.Count);
-                    _all.Add(new(note, stream.ProposePooledAsync(Cluster.Encode(member, note), options, token, true), token.CanBeCanceled));
-                }
-
-                return Task.FromResult("sent");
-            }, reason => reason);
-        }
-
-        public void Check(NodeId witness, bool mayFail = false)
-        {
-            for (int i = 0; i < 130 && _all.Count(call => !call.Poll()) > 0; i++)
-            {
-                Cluster.Pass(0.5);
-            }
-
-            Cluster.Pass(3);
-
-            // The answers of a batch are delivered on the thread pool.
-            SpinWait.SpinUntil(() => _all.Count(call => !call.Poll()) == 0, TimeSpan.FromSeconds(30));
-            List<Note> seen = Seen(witness);
-            HashSet<Note> applied = [.. seen];
-            List<string> problems = [.. seen.GroupBy(n => n).Where(g => g.Count() > 1).Select(g => $"TWICE {g.Key}")];
-            problems.AddRange(seen.GroupBy(n => n.From).Where(g => !g.SequenceEqual(g.OrderBy(n => n.Number))).Select(_ => "OUT OF ORDER"));
-            foreach (Call call in _all)
-            {
-                string? problem = call.Answer switch
-                {
-                    null => "HANGS",
-                    ProposalCommitted done => seen.ElementAtOrDefault(PositionIn(done)) == call.Note ? null : "WRONG RESULT",
-                    not OutcomeUnknown when applied.Contains(call.Note) => $"APPLIED BUT {call.Answer}",
-                    _ => mayFail || call.MayBeCancelled ? null : $"FAILED at member {call.Note.From}: {call.Answer}",
-                };
-                problems.AddRange(problem is null ? [] : [problem]);
-            }
-
-            string all = string.Join("; ", problems.CountBy(p => p).Take(5).Select(p => $"{p.Value} x {p.Key}"));
-            Assert.True(problems.Count == 0, $"{Cluster}: {all}");
-
-            int PositionIn(ProposalCommitted done) => TypedAnswers.ResultOf<Receipt>(Cluster.CodecOf(witness), done).Position;
-        }
-
-        public void Dispose() => Cluster.Dispose();
     }
 }
