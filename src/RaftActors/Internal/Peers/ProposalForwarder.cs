@@ -147,7 +147,7 @@ internal sealed class ProposalForwarder(
 
     private void Send(PeerFrame frame) => send(frame, FrameLane.Forward, null);
 
-    private void SendLarge(PeerFrame frame, ulong token) => send(frame, FrameLane.Free, () =>
+    private void SendLarge(PeerFrame frame, ulong token) => send(frame, FrameLane.BySize, () =>
     {
         proposals.Released(token);
 

@@ -63,7 +63,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         _memory = link.Status.Peer(peer.Id);
         _settings = environment.Settings.Remoting;
         _connection = environment.Transport.Connect(peer.Address);
-        _frames = new(_settings.FragmentsInFlight, Transmit);
+        _frames = new(_settings.FragmentsInFlight, Transmit, _settings.MaxUnfinishedMessages);
         PeersProposals proposals = new(_memory.Proposals, link.Settings.MaxBatchBytes, environment.MaxFrameBytes);
         _forwarder = new ProposalForwarder(link, peer.Id, proposals, Self, Context.Parent, Send);
         _assembler = new FragmentAssembler(_settings.MaxAssembledBytes, _settings.MaxUnfinishedMessages);
@@ -262,7 +262,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
 
         if (frame.Bytes.Length > _environment.MaxFrameBytes)
         {
-            _frames.SendFragments(Split(frame), lane, onDone);
+            _frames.SendFragments(Split(frame), lane, onDone, frame.Bytes.Length);
         }
         else
         {

@@ -5,7 +5,7 @@ using RaftActors.Internal.Wire;
 namespace RaftActors.Internal.Sessions;
 
 /// <summary>
-/// One end of the large payloads between a client process and a node. They travel one after the other as <see cref="Fragments"/>, each
+/// One end of the large payloads between a client process and a node. They travel as <see cref="Fragments"/>, each
 /// in a batch of its own, and the other end acknowledges every fragment. Nothing is repeated here: a gap ends in silence.
 /// </summary>
 /// <remarks>
@@ -16,8 +16,12 @@ namespace RaftActors.Internal.Sessions;
 /// <param name="transmit">Sends a batch.</param>
 internal sealed class Transfers<TBatch>(RemotingSettings settings, int room, Action<TBatch> transmit)
 {
-    private readonly OutgoingFrames<TBatch> _outgoing = new(Math.Min(2, settings.FragmentsInFlight), transmit);
-    private readonly FragmentAssembler _incoming = new(settings.MaxMessageBytes, maxUnfinished: 1);
+    private const int SizeClasses = OutgoingFrames<TBatch>.SizeClasses;
+
+    private readonly OutgoingFrames<TBatch> _outgoing = new(Math.Min(2, settings.FragmentsInFlight), transmit, SizeClasses);
+
+    // A payload that its sender has stopped stays until its call ends, and must not displace one that is still arriving.
+    private readonly FragmentAssembler _incoming = new(settings.MaxMessageBytes, maxUnfinished: 2 * SizeClasses);
     private readonly HashSet<long> _sending = [];
     private readonly Queue<(TimeSpan At, bool IsAlone)> _inFlight = new();
     private TimeSpan _unloadedRoundTrip;
@@ -45,7 +49,7 @@ internal sealed class Transfers<TBatch>(RemotingSettings settings, int room, Act
         _sending.Add(token);
         _outgoingBytes += payload.Length;
         IEnumerable<byte[]> bodies = Fragments.Bodies(payload, room, (ulong)token).TakeWhile(_ => _sending.Contains(token));
-        _outgoing.SendFragments(bodies.Select(Next), keepsOrder ? FrameLane.Forward : FrameLane.Free, OnDone);
+        _outgoing.SendFragments(bodies.Select(Next), keepsOrder ? FrameLane.Forward : FrameLane.BySize, OnDone, payload.Length);
 
         TBatch Next(byte[] body)
         {

@@ -6,15 +6,23 @@ namespace RaftActors.Internal.Wire;
 /// </summary>
 /// <param name="maxInFlight">How many fragments may be under way.</param>
 /// <param name="transmit">Gives a frame to the transport.</param>
-internal sealed class OutgoingFrames<TFrame>(int maxInFlight, Action<TFrame> transmit)
+/// <param name="maxUnfinished">How many frames the peer puts together at once.</param>
+internal sealed class OutgoingFrames<TFrame>(int maxInFlight, Action<TFrame> transmit, int maxUnfinished = 1)
 {
-    private readonly Queue<Waiting> _waiting = new();
+    public const int SizeClasses = 4;
+
+    // They take turns, a fragment at a time. The first also has all lanes but FrameLane.BySize.
+    private readonly Queue<Waiting>[] _queues =
+        [.. Enumerable.Range(0, Math.Min(maxUnfinished, SizeClasses)).Select(static _ => new Queue<Waiting>())];
+
+    private int _waiting;
     private int _inFlight;
+    private int _turn;
 
     public int MaxInFlight { get; set; } = maxInFlight;
 
     /// <summary>Something waits until the peer has acknowledged fragments.</summary>
-    public bool AreWaiting => _waiting.Count > 0;
+    public bool AreWaiting => _waiting > 0;
 
     /// <summary>Sends a whole frame as soon as it is its turn. True if that is now.</summary>
     /// <param name="frame">The frame.</param>
@@ -24,7 +32,8 @@ internal sealed class OutgoingFrames<TFrame>(int maxInFlight, Action<TFrame> tra
     {
         if (MustWait(lane))
         {
-            _waiting.Enqueue(new Waiting(Enumerable.Repeat(frame, 1).GetEnumerator(), AreFragments: false, lane, onDone));
+            _waiting++;
+            _queues[0].Enqueue(new Waiting(Enumerable.Repeat(frame, 1).GetEnumerator(), AreFragments: false, lane, onDone));
             return false;
         }
 
@@ -34,9 +43,11 @@ internal sealed class OutgoingFrames<TFrame>(int maxInFlight, Action<TFrame> tra
     }
 
     /// <summary>The same for the fragments of a large frame. They are enumerated as the window opens.</summary>
-    public void SendFragments(IEnumerable<TFrame> fragments, FrameLane lane, Action? onDone = null)
+    public void SendFragments(IEnumerable<TFrame> fragments, FrameLane lane, Action? onDone = null, int bytes = 0)
     {
-        _waiting.Enqueue(new Waiting(fragments.GetEnumerator(), AreFragments: true, lane, onDone));
+        int sizeClass = lane != FrameLane.BySize || bytes <= 128 << 10 ? 0 : bytes <= 1 << 20 ? 1 : bytes <= 8 << 20 ? 2 : 3;
+        _waiting++;
+        _queues[Math.Min(sizeClass, _queues.Length - 1)].Enqueue(new Waiting(fragments.GetEnumerator(), AreFragments: true, lane, onDone));
         SendWaiting();
     }
 
@@ -50,9 +61,12 @@ internal sealed class OutgoingFrames<TFrame>(int maxInFlight, Action<TFrame> tra
     /// <summary>What waits is given up, and nothing is under way any more.</summary>
     public void Clear()
     {
-        while (_waiting.TryDequeue(out Waiting? waiting))
+        foreach (Queue<Waiting> queue in _queues)
         {
-            waiting.OnDone?.Invoke();
+            while (queue.Count > 0)
+            {
+                EndFirst(queue);
+            }
         }
 
         _inFlight = 0;
@@ -60,24 +74,42 @@ internal sealed class OutgoingFrames<TFrame>(int maxInFlight, Action<TFrame> tra
 
     private void SendWaiting()
     {
-        while (_inFlight < MaxInFlight && _waiting.TryPeek(out Waiting? first))
+        for (; _inFlight < MaxInFlight && AreWaiting; _turn = (_turn + 1) % _queues.Length)
+        {
+            SendUpToFragment(_queues[_turn]);
+        }
+    }
+
+    private void SendUpToFragment(Queue<Waiting> queue)
+    {
+        while (queue.TryPeek(out Waiting? first))
         {
             if (!first.Frames.MoveNext())
             {
-                _waiting.Dequeue().OnDone?.Invoke();
+                EndFirst(queue);
                 continue;
             }
 
             transmit(first.Frames.Current);
-            _inFlight += first.AreFragments ? 1 : 0;
+            if (first.AreFragments)
+            {
+                _inFlight++;
+                return;
+            }
         }
+    }
+
+    private void EndFirst(Queue<Waiting> queue)
+    {
+        _waiting--;
+        queue.Dequeue().OnDone?.Invoke();
     }
 
     private bool MustWait(FrameLane lane)
     {
-        if (lane != FrameLane.Free)
+        if (lane is FrameLane.Append or FrameLane.Forward)
         {
-            foreach (Waiting waiting in _waiting)
+            foreach (Waiting waiting in _queues[0])
             {
                 if (waiting.Lane == lane)
                 {
@@ -98,6 +130,12 @@ internal enum FrameLane
 {
     /// <summary>Whatever needs no order, heartbeats too: they speak only of what the peer is known to have.</summary>
     Free,
+
+    /// <summary>
+    /// A caller's payload that needs no order. It waits only for those of a similar size, so one of 100 MB does not use up the timeouts of
+    /// all others.
+    /// </summary>
+    BySize,
 
     /// <summary>Entries must not overtake the entries before them.</summary>
     Append,
