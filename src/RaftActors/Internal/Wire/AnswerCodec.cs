@@ -119,7 +119,7 @@ internal static class AnswerCodec
         }
     }
 
-    internal static int TextSize(string? text) => text is null ? 0 : Encoding.UTF8.GetByteCount(text);
+    internal static int TextSize(string? text) => Encoding.UTF8.GetByteCount(Shortened(text));
 
     internal static int WriteText(string? text, Span<byte> target)
     {
@@ -129,10 +129,13 @@ internal static class AnswerCodec
             return 4;
         }
 
-        int length = Encoding.UTF8.GetBytes(text, target[4..]);
+        int length = Encoding.UTF8.GetBytes(Shortened(text), target[4..]);
         BinaryPrimitives.WriteUInt32LittleEndian(target, (uint)length);
         return 4 + length;
     }
+
+    // A reason may quote an exception of any length, and Akka.Remote drops an answer that exceeds a frame. This fits into the smallest.
+    private static ReadOnlySpan<char> Shortened(ReadOnlySpan<char> text) => text[..Math.Min(text.Length, 8000)];
 
     internal static bool TryReadText(ReadOnlySpan<byte> span, out string? text, out int length)
     {
