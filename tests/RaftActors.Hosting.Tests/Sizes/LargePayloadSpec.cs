@@ -132,6 +132,74 @@ public sealed class LargePayloadSpec : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Smaller_results_must_not_wait_for_a_much_larger_one_on_a_follower()
+    {
+        Machine.Of(_cluster.System(_followerNode)).BytesPerSecond = TenMegabits;
+
+        Task large = _follower.ProposeAsync(new Print(4_000_000), TimeSpan.FromSeconds(10));
+        await EventLoop.DelayAsync(0.1);
+        await SmallCallsAsync(large, () => _follower.ProposeAsync(new Print(154_000)), TimeSpan.FromSeconds(2));
+        await large;
+    }
+
+    [Fact]
+    public async Task Smaller_payloads_must_not_wait_for_a_much_larger_one_on_a_node_without_a_replica()
+    {
+        await Task.WhenAll(_far.ProposeAsync(new Print(0)), _far.ProposeAsync(new Print(0)));
+        await EventLoop.DelayAsync(1);
+        Machine.Of(_cluster.System(4)).BytesPerSecond = TenMegabits;
+
+        // The small command has to follow the one of ordinary size.
+        Task large = Task.WhenAll(_far.QueryAsync(new Proof(4_000_000)), _far.ProposeAsync(new Print(1, Press.Text(4_000_000))));
+        await EventLoop.DelayAsync(0.1);
+        await SmallCallsAsync(
+            large,
+            () => Task.WhenAll(
+                _far.ProposeAsync(new Print(1, Press.Text(40_000))), _far.ProposeAsync(new Print(1)), _far.QueryAsync(new Proof(154_000))),
+            TimeSpan.FromSeconds(1.5));
+        await large;
+    }
+
+    [Fact]
+    public async Task Waits_and_subscriptions_must_get_a_value_whose_transfer_outlasts_the_timeout_of_a_call()
+    {
+        string text = Press.Text(2_500_000);
+        LogIndex before = (await _far.QueryWithIndexAsync(new Printed())).Index;
+        await _far.ProposeAsync(new Print(0, text));
+
+        // Each takes 25 s.
+        Machine.Of(_cluster.System(4)).BytesPerSecond = 100_000;
+        using CancellationTokenSource limit = new(TimeSpan.FromSeconds(90), Poll.Time);
+        Assert.True(text == (await _far.SubscribeAsync(before, limit.Token).FirstAsync()).Command.Text);
+        Assert.True(text == await _far.WaitForAsync(new Proof(text.Length), _ => true, limit.Token));
+        Assert.Equal([text.Length], _proofs);
+    }
+
+    [Fact]
+    public async Task Failure_with_a_long_message_must_arrive_on_every_path() => await Assert.AllAsync(await WaysAsync(), async way =>
+    {
+        TimeSpan start = Now;
+        QueryFailedException e = await Assert.ThrowsAsync<QueryFailedException>(() => way.Query(new Misprint(200_000)));
+
+        Assert.True(!e.Answer.CanRetry && e.Message.Contains(Press.Text(100), StringComparison.Ordinal), way.Name);
+        Assert.InRange(Now - start, TimeSpan.Zero, TimeSpan.FromSeconds(1));
+    });
+
+    [Fact]
+    public async Task Result_must_not_be_transferred_after_its_command_is_cancelled()
+    {
+        Machine.Of(_cluster.System(4)).BytesPerSecond = TenMegabits;
+        using CancellationTokenSource cancellation = new(TimeSpan.FromSeconds(0.5), Poll.Time);
+
+        await Assert.ThrowsAsync<ProposalCanceledException>(() => _far.ProposeAsync(new Print(6_000_000), cancellation.Token));
+        TimeSpan start = Now;
+        await _far.ProposeAsync(new Print(1_250_000));
+
+        Assert.InRange(Now - start, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(2));
+        Assert.Equal(3, await _far.QueryAsync(new Printed()));
+    }
+
+    [Fact]
     public async Task Result_must_reach_a_follower_on_a_slow_link_and_let_small_ones_pass()
     {
         Machine.Of(_cluster.System(_followerNode)).BytesPerSecond = TenMegabits;
@@ -193,6 +261,32 @@ public sealed class LargePayloadSpec : IAsyncLifetime
 
         Assert.True((await Task.WhenAll(calls)).SequenceEqual([text, Press.Text(5)]));
         Assert.Equal(2, await _far.QueryAsync(new Printed()));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Commands_in_transfer_must_be_applied_once_when_the_leader_fails(bool isKilled)
+    {
+        Way[] ways = (await WaysAsync())[1..];
+        Machine leader = _cluster.MachineOf((int)(await _leader.Stream.GetStatusAsync()).Leader.Value);
+        leader.BytesPerSecond = TenMegabits;
+        Print[] commands = [new(300_000), new(1, Press.Text(200_000))];
+        Task<string>[] calls = [.. ways.SelectMany(way => commands.Select(way.Propose))];
+        await EventLoop.DelayAsync(0.7);
+
+        Assert.Contains(calls, call => !call.IsCompleted);
+        leader.IsFrozen = true;
+        if (isKilled)
+        {
+            leader.Kill();
+        }
+
+        string[] results = await Task.WhenAll(calls);
+        leader.IsFrozen = false;
+
+        Assert.Equal(ways.SelectMany(_ => commands.Select(command => command.Length)), results.Select(result => result.Length));
+        Assert.Equal(1 + calls.Length, await _far.QueryAsync(new Printed()));
     }
 
     [Fact]
@@ -261,5 +355,5 @@ public sealed class LargePayloadSpec : IAsyncLifetime
         ];
     }
 
-    private sealed record Way(string Name, Func<Print, Task<string>> Propose, Func<Proof, Task<string>> Query);
+    private sealed record Way(string Name, Func<Print, Task<string>> Propose, Func<IQuery<string>, Task<string>> Query);
 }

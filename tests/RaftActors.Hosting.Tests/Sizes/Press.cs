@@ -7,12 +7,16 @@ public sealed record Print(int Length, string Text = "") : ICommand<string>;
 
 public sealed record Proof(int Length, string Text = "") : IQuery<string>;
 
+/// <summary>Throws an exception whose message has that length.</summary>
+public sealed record Misprint(int Length) : IQuery<string>;
+
 public sealed record Printed : IQuery<int>;
 
 /// <summary>The lengths that queries have asked for, on all nodes.</summary>
 public sealed class Proofs : ConcurrentQueue<int>;
 
-public sealed class Press(Proofs proofs) : IStateMachine<Print>, IApply<Print, string>, IAnswer<Proof, string>, IAnswer<Printed, int>
+public sealed class Press(Proofs proofs)
+    : IStateMachine<Print>, IApply<Print, string>, IAnswer<Proof, string>, IAnswer<Misprint, string>, IAnswer<Printed, int>
 {
     private int _printed;
 
@@ -36,6 +40,8 @@ public sealed class Press(Proofs proofs) : IStateMachine<Print>, IApply<Print, s
         proofs.Enqueue(query.Length);
         return Reply(query.Length, query.Text);
     }
+
+    public string Answer(Misprint query) => throw new KeyNotFoundException(Text(query.Length));
 
     public int Answer(Printed query) => _printed;
 

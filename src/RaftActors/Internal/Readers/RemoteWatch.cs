@@ -37,15 +37,15 @@ internal sealed class RemoteWatch(
     public async Task<(TAnswer Answer, LogIndex Index)> QueryWithIndexAsync<TAnswer>(IQuery<TAnswer> query, CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(query);
-        ReadAnswer answer = await Current.QueryAsync(Codec.EncodeQuery(query), cancellation).ConfigureAwait(false);
-        return TypedAnswers.WithIndex<TAnswer>(Codec, answer);
+        AwaitedCall<ReadAnswer> call = new(CallKind.Query, Codec.EncodeQuery(query)) { Deadline = Clock.Now + timeout };
+        return TypedAnswers.WithIndex<TAnswer>(Codec, await Current.SendAsync(call, cancellation).ConfigureAwait(false));
     }
 
     public IAsyncEnumerable<AppliedCommand<TCommand>> SubscribeAsync<TCommand>(LogIndex after, CancellationToken cancellation) =>
         Current.FollowAsync<TCommand>(after, cancellation);
 
-    protected override Task<ReadAnswer> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation) =>
-        SendAsync(new AwaitedCall<ReadAnswer>(CallKind.Query, query) { Deadline = Clock.Now + timeout }, cancellation);
+    protected override Task<ReadAnswer> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation) => SendAsync(
+        new AwaitedCall<ReadAnswer>(CallKind.Query, query) { Deadline = Clock.Now + timeout, IsRepeatedOnTimeout = true }, cancellation);
 
     // If members refuse the request, as those of 0.3.0 do, the caller polls.
     protected override async Task ChangeAsync(LogIndex after, CancellationToken cancellation)
@@ -155,6 +155,7 @@ internal sealed class RemoteWatch(
             Consistency = ReadConsistency.Stale,
             Wait = PageQuery.Wait,
             Deadline = Clock.Now + timeout + (2 * PageQuery.Wait),
+            IsRepeatedOnTimeout = true,
         },
         cancellation);
 

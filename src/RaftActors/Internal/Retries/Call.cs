@@ -30,6 +30,9 @@ internal class Call(CallKind kind, ReadOnlyMemory<byte> data = default) : Client
     /// <summary>How long a member may hold it on purpose. That is added to the timeout of each attempt.</summary>
     public TimeSpan Wait { get; init; }
 
+    /// <summary>Its caller would only start over after a timeout, so an answer that keeps arriving may outlast the deadline.</summary>
+    public bool IsRepeatedOnTimeout { get; init; }
+
     /// <summary>The request of a <see cref="CallKind.Session"/> call.</summary>
     public SessionRequest? Request { get; init; }
 

@@ -231,8 +231,11 @@ internal sealed class ClientLinks : UntypedActor, IWithTimers
     private void Take(AnswerFragment fragment, NodeLink link)
     {
         object? answer = null;
-        if (_open.GetValueOrDefault(fragment.Token) is not { IsUnwanted: false } attempt)
+        RemoteAttempt? attempt = _open.GetValueOrDefault(fragment.Token);
+        if (attempt is not { IsCallerGone: false })
         {
+            // The engine still needs the end of a command's attempt, but not its result.
+            answer = attempt is { IsRead: false } ? AnswerFragment.WithPayload(fragment.Answer, []) : null;
             link.Transfers.Skip(Now);
             link.Transfers.Forget(fragment.Token);
             link.Cancel(fragment.Token);
@@ -244,7 +247,7 @@ internal sealed class ClientLinks : UntypedActor, IWithTimers
         }
         else if (link.Transfers.TryAdd(fragment.Body, Now, out byte[]? whole, out _))
         {
-            attempt.Transfers = link.Transfers;
+            attempt.OnFragment(link.Transfers, Now);
             answer = whole is null ? null : AnswerFragment.WithPayload(fragment.Answer, whole);
         }
 

@@ -30,10 +30,13 @@ internal sealed class RemoteAttempt(StreamCaller caller, Gathered<RemoteAttempt>
     public TimeSpan Limit => _request.Timeout + TimeSpan.FromTicks(_request.Timeout.Ticks / 4);
 
     /// <summary>When its caller stops waiting.</summary>
-    public TimeSpan CallDeadline => attempt.Call.Deadline;
+    public TimeSpan CallDeadline { get; private set; } = attempt.Call.Deadline;
+
+    /// <summary>The call was cancelled, or has its answer.</summary>
+    public bool IsCallerGone => attempt.Call.IsAnswered;
 
     /// <summary>The engine needs the end of a command's attempt even if the caller has gone.</summary>
-    public bool IsUnwanted => (IsRead || IsOverdue) && attempt.Call.IsAnswered;
+    public bool IsUnwanted => (IsRead || IsOverdue) && IsCallerGone;
 
     /// <summary>The engine has turned to another member.</summary>
     public bool IsReplaced => attempt.Call.Attempt != attempt;
@@ -64,6 +67,13 @@ internal sealed class RemoteAttempt(StreamCaller caller, Gathered<RemoteAttempt>
     {
         attempt.Notices += IsRead ? 1 : 0;
         Deadline = (now + _request.Timeout < CallDeadline ? now + _request.Timeout : CallDeadline) + Limit - _request.Timeout;
+    }
+
+    /// <summary>A part of its answer has arrived.</summary>
+    public void OnFragment(Transfers<RequestBatch> transfers, TimeSpan now)
+    {
+        Transfers = transfers;
+        CallDeadline = attempt.Call.IsRepeatedOnTimeout && now + Limit > CallDeadline ? now + Limit : CallDeadline;
     }
 
     /// <summary>The answer to its batch; null for silence.</summary>
