@@ -17,6 +17,14 @@ internal sealed class Shops(int nodes, ITestOutputHelper output) : WebProcesses(
         $"--Raft:Hocon=raft-actors.stream-defaults {{ snapshot-every-entries = {SnapshotEvery}, snapshot-reserved-entries = 2 }}",
     ]));
 
+    /// <summary>Repeats a command of today's <c>raftactors</c> program until it succeeds.</summary>
+    public Task<ProcessResult> ToolAsync(int node, params string[] command)
+    {
+        string tool = Path.Combine(EarlierVersion.OutputOf("RaftActors.Node"), "RaftActors.Node.dll");
+        TestProgram program = TestProgram.Dotnet(tool, [.. command, "--node", AddressOf(node), "--stream", "stock"]);
+        return Poll.UntilAsync(() => program.RunAsync(), result => result.Code == 0, what: $"{command[0]} at node {node}");
+    }
+
     /// <summary>Brings an item to this count, however often the request has to be repeated.</summary>
     public Task SetAsync(int node, string item, int count) => Poll.UntilAsync(
         async () => await TryAddAsync(node, 0, PathOf(item)) is { } before

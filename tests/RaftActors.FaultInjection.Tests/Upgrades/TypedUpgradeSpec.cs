@@ -1,6 +1,4 @@
 using System.Text;
-using RaftActors.Tests.Shared;
-using RaftActors.Tests.Shared.Processes;
 using Xunit.Abstractions;
 
 namespace RaftActors.FaultInjection.Tests.Upgrades;
@@ -85,7 +83,7 @@ public sealed class TypedUpgradeSpec(ITestOutputHelper output)
         // Node 3 is upgraded under an earlier leader. Then it leads, while node 1 restarts without an upgrade.
         foreach ((int leader, int member, string program) in new[] { (2, 3, today), (3, 1, earlier) })
         {
-            await ToolAsync(shops, leader, "transfer", "--to", $"{leader}");
+            await shops.ToolAsync(leader, "transfer", "--to", $"{leader}");
             await shops.KillAsync(member);
             await WriteAsync(shops, leader);
             await WriteAsync(shops, leader);
@@ -93,8 +91,8 @@ public sealed class TypedUpgradeSpec(ITestOutputHelper output)
             await AssertStockAsync(shops, member);
             await (program == today ? shops.LoggedAsync(leader, "sending snapshot") : shops.LoggedAsync(member, "is installed"));
 
-            await ToolAsync(shops, leader, "transfer", "--to", $"{leader}");
-            (await ToolAsync(shops, member, "rebuild")).MustBe(0, "the member restarts from the leader");
+            await shops.ToolAsync(leader, "transfer", "--to", $"{leader}");
+            (await shops.ToolAsync(member, "rebuild")).MustBe(0, "the member restarts from the leader");
             await WriteAsync(shops, 1, 2, 3);
             await AssertStockAsync(shops, member);
         }
@@ -104,13 +102,6 @@ public sealed class TypedUpgradeSpec(ITestOutputHelper output)
         shops.Start(3, earlier);
         await WriteAsync(shops, 1, 2, 3);
         await AssertStockAsync(shops, 3);
-    }
-
-    private static Task<ProcessResult> ToolAsync(Shops shops, int node, params string[] command)
-    {
-        string tool = Path.Combine(EarlierVersion.OutputOf("RaftActors.Node"), "RaftActors.Node.dll");
-        TestProgram program = TestProgram.Dotnet(tool, [.. command, "--node", shops.AddressOf(node), "--stream", "stock"]);
-        return Poll.UntilAsync(() => program.RunAsync(), result => result.Code == 0, what: $"{command[0]} at node {node}");
     }
 
     private async Task WriteAsync(Shops shops, params int[] nodes)
