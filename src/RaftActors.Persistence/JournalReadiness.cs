@@ -8,7 +8,7 @@ namespace RaftActors.Persistence;
 /// The health check <c>raft-journal</c> of a node that is no voter. It reads from the journal, so it also fails on an idle node.
 /// Thread-safe.
 /// </summary>
-internal sealed class JournalReadiness(JournalClient client)
+internal sealed class JournalReadiness(JournalClient client, bool isVoter)
 {
     public const string Name = "raft-journal";
 
@@ -21,6 +21,11 @@ internal sealed class JournalReadiness(JournalClient client)
 
     public async Task<HealthCheckResult> CheckAsync(CancellationToken cancellation)
     {
+        if (isVoter)
+        {
+            return HealthCheckResult.Healthy("this node is a voter, and as ready as its member");
+        }
+
         Task probe;
         lock (_gate)
         {

@@ -43,7 +43,7 @@ public sealed class RaftPersistence : IExtension
                 e);
         }
 
-        Readiness = new JournalReadiness(Client);
+        Readiness = new JournalReadiness(Client, isVoter);
         Started = isVoter ? StartMemberAsync(system, RaftStreams.Get(system), settings) : Task.CompletedTask;
         OnlyVoterStarted = voters.Count == 1 ? Started : Task.CompletedTask;
     }

@@ -49,15 +49,9 @@ public static class RaftPersistenceHostingExtensions
             builder.WithSnapshot(new RaftSnapshotOptions(isDefaultPlugin: false), snapshotBuilder);
         }
 
-        // A voter's readiness follows its member.
-        if (options.Voters.Count > 0)
-        {
-            builder.WithHealthCheck(
-                JournalReadiness.Name,
-                (system, _, token) => RaftPersistence.Get(system).Readiness.CheckAsync(token),
-                tags: ["raft", "ready"]);
-        }
-
+        // On every node, because HOCON can name the voters too.
+        builder.WithHealthCheck(
+            JournalReadiness.Name, (system, _, token) => RaftPersistence.Get(system).Readiness.CheckAsync(token), tags: ["raft", "ready"]);
         ShardingTimeouts.Raise(builder);
         ShardingJournal.Choose(builder);
         return builder
