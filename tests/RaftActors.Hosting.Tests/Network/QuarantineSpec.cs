@@ -15,8 +15,10 @@ namespace RaftActors.Hosting.Tests.Network;
 public sealed class QuarantineSpec
 {
     private const string NoAdapter = "akka.remote { dot-netty.tcp.applied-adapters = [], use-passive-connections = off }";
+    private const string VotersKey = "akka.persistence.raft.voters";
 
-    private static readonly TimeSpan Seconds = TimeSpan.FromSeconds(5);
+    // Akka.Remote times its gate by the real clock, and on a fast machine many virtual seconds pass within a real millisecond.
+    private const string NoGate = "akka.remote.retry-gate-closed-for = 0.001ms";
 
     [Theory]
     [InlineData(false)]
@@ -35,17 +37,21 @@ public sealed class QuarantineSpec
 
         await Task.WhenAll(imposed.Select(link => ImposeAsync(link.A, link.B)));
 
-        await DepositEverywhereAsync(cluster, from: 1).WaitAsync(Seconds, Poll.Time);
+        await DepositEverywhereAsync(cluster, from: 1);
         await (await cluster.Catalog(4).CreateAsync("new")).ProposeAsync(new Deposit(1));
         await Task.WhenAll(links.Select((link, i) => AssertCutAsync(link.A, link.B, echoes[i])));
         await Task.Delay(TimeSpan.FromSeconds(30), Poll.Time);
-        await DepositEverywhereAsync(cluster, from: 5).WaitAsync(Seconds, Poll.Time);
+        await DepositEverywhereAsync(cluster, from: 5);
         await Task.WhenAll(links.Select((link, i) => AssertCutAsync(link.A, link.B, echoes[i])));
         await cluster.ReadyAsync();
         Assert.Equal(
             isMutual ? [] : imposed.Select(link => $"{AddressOf(link.A)} {AddressOf(link.B)}").Order(),
             told.SelectMany(node => node.All<ThisActorSystemQuarantinedEvent>()).Select(e => $"{e.RemoteAddress} {e.LocalAddress}")
                 .Distinct().Order());
+
+        // The tool asks one node, and the others move the replicas.
+        (int code, string output) = await cluster.ToolAsync("nodes drain --id 3");
+        Assert.True(code == 0, output);
 
         // The quarantine was about that process.
         await cluster.StopAsync(4);
@@ -74,7 +80,7 @@ public sealed class QuarantineSpec
             await Poll.UntilAsync(() => events.All<QuarantinedEvent>().Any());
         }
 
-        await cluster.Catalog(2).CreateAsync("after").WaitAsync(Seconds, Poll.Time);
+        await cluster.Catalog(2).CreateAsync("after");
         await AssertCutAsync(first, second, echo);
     }
 
@@ -85,11 +91,16 @@ public sealed class QuarantineSpec
         await cluster.StartAllAsync();
         await cluster.ReadyAsync();
         IActorRef echo = await ConnectAsync(cluster.System(1), cluster.System(2));
-        await ImposeAsync(cluster.System(1), cluster.System(2));
-        await cluster.Catalog(1).CreateAsync("during");
+
+        // Akka.Remote's own marker goes by the real clock, so on a slow machine it can expire before the first refusal.
+        await Poll.UntilAsync(() =>
+        {
+            Impose(cluster.System(1), cluster.System(2));
+            return cluster.HasLogged("There is a quarantine between");
+        });
         await AssertCutAsync(cluster.System(1), cluster.System(2), echo);
 
-        // Each message prolongs it, here until Akka.Remote's own marker has expired, which goes by the real clock.
+        // Each message prolongs it, here until that marker has expired.
         for (long start = Environment.TickCount64; Environment.TickCount64 - start < 500;)
         {
             await Task.Delay(TimeSpan.FromSeconds(5), Poll.Time);
@@ -128,7 +139,7 @@ public sealed class QuarantineSpec
         await cluster.StopAsync(2);
         await cluster.StartAsync(2);
         await cluster.ReadyAsync();
-        await Task.Delay(Seconds, Poll.Time);
+        await Task.Delay(TimeSpan.FromSeconds(5), Poll.Time);
         await cluster.StopAsync(2);
         StreamStatus alone = await Poll.UntilAsync(
             () => cluster.System(1).GetRaftStream("accounts").GetStatusAsync(), status => status.Health == StreamHealth.NoLeader);
@@ -149,7 +160,8 @@ public sealed class QuarantineSpec
         await cluster.StartHostAsync(node, host => host.Services.AddHealthChecks(), (akka, _) => WithEcho(akka)
             .AddHocon("akka.actor.provider = remote\nakka.remote.dot-netty.tcp { hostname = client, port = 1 }", HoconAddMode.Prepend)
             .AddHocon(settings, HoconAddMode.Prepend)
-            .WithRaftPersistence(journal => journal.Voters = [cluster.Address(1)]));
+            .AddHocon(isByClient ? "" : $"{VotersKey} = [\"{cluster.Address(1)}\"]", HoconAddMode.Prepend)
+            .WithRaftPersistence(journal => journal.Voters = isByClient ? [cluster.Address(1)] : []));
         Assert.Equal(HealthStatus.Unhealthy, (await cluster.ReadinessAsync(node)).Status);
         await cluster.StartAsync(1);
         await UntilReadyAsync();
@@ -173,17 +185,15 @@ public sealed class QuarantineSpec
             return;
         }
 
-        // Akka.Remote times its gate by the real clock, and all of one check's virtual seconds can pass within it.
         await UntilReadyAsync();
         await AssertCutAsync(client, voter, ofVoter);
         await AssertCutAsync(voter, client, ofClient);
 
-        Task UntilReadyAsync() => Poll.UntilAsync(
-            () => cluster.ReadinessAsync(node), report => report.Status == HealthStatus.Healthy, TimeSpan.FromSeconds(15));
+        Task UntilReadyAsync() => Poll.UntilAsync(() => cluster.ReadinessAsync(node), report => report.Status == HealthStatus.Healthy);
     }
 
     private static AkkaConfigurationBuilder WithEcho(AkkaConfigurationBuilder akka) =>
-        akka.WithActors((system, _) => system.ActorOf(Props.Create<Site.Echo>(), "echo"));
+        akka.AddHocon(NoGate, HoconAddMode.Prepend).WithActors((system, _) => system.ActorOf(Props.Create<Site.Echo>(), "echo"));
 
     private static VirtualHosts Cluster(int nodes, string settings = "", Action<AkkaConfigurationBuilder>? more = null) => new(
         nodes,

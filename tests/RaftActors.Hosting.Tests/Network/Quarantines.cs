@@ -24,12 +24,16 @@ internal static class Quarantines
     }
 
     /// <summary>As Akka.Remote's death watch and Akka.Cluster do it.</summary>
+    public static void Impose(ActorSystem by, ActorSystem on) =>
+        ((IRemoteActorRefProvider)((ExtendedActorSystem)by).Provider).Quarantine(AddressOf(on), AddressUidExtension.Uid(on));
+
+    /// <summary>Returns when Akka.Remote has announced it.</summary>
     public static Task ImposeAsync(ActorSystem by, ActorSystem on)
     {
         Recorder events = new(by, typeof(QuarantinedEvent));
         return Poll.UntilAsync(() =>
         {
-            ((IRemoteActorRefProvider)((ExtendedActorSystem)by).Provider).Quarantine(AddressOf(on), AddressUidExtension.Uid(on));
+            Impose(by, on);
             return events.All<QuarantinedEvent>().Any(e => e.Address == AddressOf(on));
         });
     }
@@ -44,7 +48,8 @@ internal static class Quarantines
         heard.Actor.Tell(echo);
 
         await Poll.UntilAsync(() => heard.All<DeadLetter>().Any(letter => message.Equals(letter.Message)));
-        await Poll.UntilAsync(() => heard.All<ActorIdentity>().Any() && heard.All<Terminated>().Any(), TimeSpan.FromSeconds(8));
+        await Poll.UntilAsync(() => heard.All<ActorIdentity>().Any() && heard.All<Terminated>().Any());
+        Assert.False(heard.All<Terminated>().Single().AddressTerminated, "It has waited for the failure detector.");
         Assert.Null(heard.All<ActorIdentity>().Single().Subject);
         Assert.Empty(heard.All<string>());
     }

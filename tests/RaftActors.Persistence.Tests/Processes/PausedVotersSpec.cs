@@ -27,10 +27,7 @@ public sealed class PausedVotersSpec(ITestOutputHelper output) : IDisposable
         string program = typeof(WatchingProgram).Assembly.Location;
         Array.ForEach(Nodes, n => _nodes.Start(n, _nodes.Application(n, program, [.. _nodes.RaftArguments(n, Nodes), .. settings])));
         await WriteAsync(Nodes);
-        await Task.WhenAll(from node in Nodes from other in Nodes select SeenAsync(node, "found", other));
-
-        // Akka.Remote can quarantine only a process whose heartbeat it has had.
-        await Task.Delay(TimeSpan.FromSeconds(2));
+        await Task.WhenAll(from node in Nodes from other in Nodes where other != node select SeenAsync(node, "heard", other));
         foreach ((int paused, int[] watchers) in new[] { (3, new[] { 1, 2 }), (2, [1]) })
         {
             _nodes[paused].Signal("STOP");

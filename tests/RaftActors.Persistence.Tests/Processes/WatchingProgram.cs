@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
+using Akka.Event;
 using Akka.Hosting;
 using Akka.Remote;
 using Microsoft.AspNetCore.Builder;
@@ -21,10 +22,12 @@ internal static class WatchingProgram
         builder.Services.AddAkka("app", akka => akka
             .WithRaft(builder.Configuration.GetSection("Raft"))
             .WithRaftPersistence()
+            .AddHocon("akka.loglevel = DEBUG", HoconAddMode.Prepend)
             .WithActors((system, registry) =>
             {
                 IActorRef watcher = system.ActorOf(Props.Create(() => new Watcher(nodes, seen)), "watcher");
                 system.EventStream.Subscribe(watcher, typeof(QuarantinedEvent));
+                system.EventStream.Subscribe(watcher, typeof(Debug));
                 registry.Register<Diary>(Diary.Start(system, $"diary-{builder.Configuration["Raft:NodeId"]}"));
             }));
         WebApplication app = builder.Build();
@@ -51,6 +54,11 @@ internal static class WatchingProgram
             });
             Receive<Terminated>(end => seen[$"terminated {Of(end.ActorRef.Path.Address)}"] = true);
             Receive<QuarantinedEvent>(quarantine => seen[$"quarantined {Of(quarantine.Address)}"] = true);
+
+            // Akka.Remote can quarantine only a process whose heartbeat it has had, and says so nowhere else.
+            Receive<Debug>(line => Array.ForEach(
+                Array.FindAll(nodes, n => $"{line.Message}".EndsWith($"rsp from [akka.tcp://app@{n}]", StringComparison.Ordinal)),
+                node => seen[$"heard {node}"] = true));
 
             static string Of(Address node) => $"{node.Host}:{node.Port}";
         }

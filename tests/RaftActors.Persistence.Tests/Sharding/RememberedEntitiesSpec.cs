@@ -103,6 +103,10 @@ public sealed class RememberedEntitiesSpec(ITestOutputHelper output)
         IActorRef later = cluster.System(1).ActorOf(Props.Create(() => new Diary(Id, ShardingJournal.PluginId)));
 
         Assert.Equal(["entity"], await later.Ask<string[]>(new Diary.Read(), Poll.Limit));
+
+        // As after a rollback to a release without that plugin.
+        await later.Ask<long>("second", Poll.Limit);
+        Assert.Equal(["entity", "second"], await Diary.Start(cluster.System(1), Id).Ask<string[]>(new Diary.Read(), Poll.Limit));
     }
 
     private sealed class Reverser : IEventAdapter
