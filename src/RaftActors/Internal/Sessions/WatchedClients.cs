@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using System.Runtime.CompilerServices;
 using Akka.Actor;
+using RaftActors.Configuration;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Network;
 
@@ -18,6 +19,7 @@ internal static class WatchedClients
     public static void Add(StreamCaller caller, string name)
     {
         _ = QuarantineWatch.Of(caller.Codec.System);
+        DowningCheck.Check(caller.Codec.System, caller.Options.Members);
         Names.AddOrUpdate(caller, name);
     }
 
