@@ -57,17 +57,16 @@ public static class RaftLeaseExtensions
     }
 
     /// <summary>
-    /// Gives Akka.Cluster a split brain resolver that never downs the majority of the voters, for a cluster that has them among its
-    /// members. Call it on every node, together with <c>WithRaftLease</c>. It waits for Akka's <c>stable-after</c>. A resolver that the
-    /// application chooses itself takes precedence.
+    /// Gives Akka.Cluster a split brain resolver that never downs the majority of the voters. Call it on every node, together with
+    /// <c>WithRaftLease</c>. It waits for Akka's <c>stable-after</c>. While no voter is a member of the cluster, Akka's resolver decides.
+    /// A resolver or strategy that the application chooses itself takes precedence.
     /// </summary>
     /// <param name="builder">The actor system's builder.</param>
     public static AkkaConfigurationBuilder WithRaftSplitBrainResolver(this AkkaConfigurationBuilder builder)
     {
         ArgumentNullException.ThrowIfNull(builder);
-        return builder
-            .AddHocon($"{DowningProvider.Setting} = \"{typeof(DowningProvider).FullName}, RaftActors.Coordination\"", HoconAddMode.Append)
-            .WithActors((system, _) => DowningProvider.Start((ExtendedActorSystem)system));
+        DowningProvider.Choose(builder);
+        return builder.WithActors((system, _) => DowningProvider.Start((ExtendedActorSystem)system));
     }
 
     /// <summary>Lets constructors and endpoints ask for <see cref="RaftLocks"/>.</summary>

@@ -70,6 +70,7 @@ public sealed class ResolverSpec
     [InlineData("member? -17")]
     [InlineData("removed 17")]
     [InlineData("undecided")]
+    [InlineData("voter")]
     public void Messages_must_keep_their_format(string text) => Assert.Equal(text, ResolverMessage.Decode(text)!.Encode());
 
     [Theory]

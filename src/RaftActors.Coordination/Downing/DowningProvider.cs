@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Cluster.SBR;
+using Akka.Hosting;
 using RaftActors.Coordination.Holder;
 
 namespace RaftActors.Coordination.Downing;
@@ -8,8 +9,6 @@ namespace RaftActors.Coordination.Downing;
 /// <summary>Named in <c>akka.cluster.downing-provider-class</c> by <c>WithRaftSplitBrainResolver</c>; Akka.Cluster creates it.</summary>
 internal sealed class DowningProvider(ActorSystem system, Cluster cluster) : IDowningProvider
 {
-    public const string Setting = "akka.cluster.downing-provider-class";
-
     private readonly SplitBrainResolverProvider _akka = new(system, cluster);
 
     // No resolver can down voters of another actor system, and none of them could decide for this cluster.
@@ -20,6 +19,16 @@ internal sealed class DowningProvider(ActorSystem system, Cluster cluster) : IDo
 
     /// <summary>Our resolver is not started from here, because only under a path of RaftActors do its messages pass a quarantine.</summary>
     public Props? DowningActorProps => _outsider is null ? null : _akka.DowningActorProps;
+
+    /// <summary>Makes this the provider, unless the application names another or one of Akka's strategies, earlier or later.</summary>
+    public static void Choose(AkkaConfigurationBuilder builder) =>
+        new LateDefault(builder, "akka.cluster.downing-provider-class", akkaDefault: null, static config =>
+        {
+            Type provider = config.HasPath("akka.cluster.split-brain-resolver.active-strategy")
+                ? typeof(SplitBrainResolverProvider)
+                : typeof(DowningProvider);
+            return $"{provider.FullName}, {provider.Assembly.GetName().Name}";
+        }).Add();
 
     /// <summary>Starts the resolver, unless the application has chosen another.</summary>
     /// <exception cref="RaftConfigurationException">The leases are missing, or have other voters than this cluster's.</exception>
@@ -35,7 +44,8 @@ internal sealed class DowningProvider(ActorSystem system, Cluster cluster) : IDo
         {
             CheckGuards(system);
             TimeSpan stableAfter = system.Settings.Config.GetTimeSpan("akka.cluster.split-brain-resolver.stable-after");
-            system.SystemActorOf(Props.Create(() => new ResolverActor(locks, stableAfter)), ResolverActor.Name);
+            Props ofAkka = provider._akka.DowningActorProps.WithDispatcher(Cluster.Get(system).Settings.UseDispatcher);
+            system.SystemActorOf(Props.Create(() => new ResolverActor(locks, stableAfter, ofAkka)), ResolverActor.Name);
         }
         else if (system.Settings.Config.GetInt("raft-actors.node-id", 0) != 0)
         {

@@ -12,9 +12,10 @@ namespace RaftActors.Coordination.Downing;
 /// </summary>
 /// <remarks>
 /// A side without a quorum waits, because it cannot tell whether any other side has one. It downs itself when it hears that it has been
-/// removed. Time is counted in ticks, so that a pause of this process blames nobody.
+/// removed. Time is counted in ticks, so that a pause of this process blames nobody. A cluster that has no voter among its members has
+/// nobody to decide and nobody to protect, so Akka's resolver runs there.
 /// </remarks>
-internal sealed class ResolverActor(RaftLocks locks, TimeSpan stableAfter) : UntypedActor, IWithTimers
+internal sealed class ResolverActor(RaftLocks locks, TimeSpan stableAfter, Props ofAkka) : UntypedActor, IWithTimers
 {
     public const string Name = "raft-resolver";
 
@@ -31,8 +32,13 @@ internal sealed class ResolverActor(RaftLocks locks, TimeSpan stableAfter) : Unt
     private readonly Dictionary<Address, long> _undecidedAt = [];
     private readonly Dictionary<Address, (IReadOnlySet<Address> Missed, long At)> _reports = [];
     private readonly Dictionary<UniqueAddress, long> _excludedSince = [];
+    private readonly HashSet<Address> _announced = [];
+    private IReadOnlySet<ClusterMember> _unreachable = new HashSet<ClusterMember>();
     private Voters? _voters;
+    private bool _hasLeader;
+    private IActorRef? _akka;
     private long _now;
+    private long? _voterlessSince;
     private long? _probingSince;
     private long? _removedSince;
     private long? _quarantinedSince;
@@ -56,6 +62,9 @@ internal sealed class ResolverActor(RaftLocks locks, TimeSpan stableAfter) : Unt
             case var _ when ReferenceEquals(message, Tick):
                 OnTick();
                 break;
+            case ClusterEvent.CurrentClusterState fresh:
+                _unreachable = fresh.Unreachable.ToHashSet();
+                break;
             case ActorIdentity { Subject: { } there } when _probingSince is not null:
                 _heardAt[there.Path.Address] = _now;
                 break;
@@ -63,7 +72,8 @@ internal sealed class ResolverActor(RaftLocks locks, TimeSpan stableAfter) : Unt
                 OnMessage(ResolverMessage.Decode(text), text);
                 break;
             case VotersKnown known:
-                _voters = known.Membership is { } membership ? new Voters(membership, Own) : _voters;
+                _voters = known.Status is { } status ? new Voters(status.Membership, Own) : _voters;
+                _hasLeader = known.Status is { Leader.IsNone: false };
                 break;
             case Acquired acquired:
                 (_lock, _acquiredAt, _releaseAt, _isAcquiring) = (acquired.Lock, _now, _now + (2 * SilentTicks), false);
@@ -89,14 +99,21 @@ internal sealed class ResolverActor(RaftLocks locks, TimeSpan stableAfter) : Unt
             Release();
         }
 
+        if (!_cluster.IsTerminated)
+        {
+            // In Cluster.State, a member that another has quarantined stays unreachable even after that one's removal.
+            _cluster.SendCurrentClusterState(Self);
+        }
+
         ClusterEvent.CurrentClusterState state = _cluster.State;
-        ClusterMember[] unreachable = [.. state.Members.Where(member => Stays(member) && state.Unreachable.Contains(member))];
+        ClusterMember[] unreachable = [.. state.Members.Where(member => Stays(member) && _unreachable.Contains(member))];
         if (unreachable.Length > 0 || _voters is null || _now % _stableTicks == 0)
         {
             ReadVoters();
         }
 
-        if (unreachable.Length == 0 || !Stays(_cluster.SelfMember))
+        LookForVoters(state);
+        if (unreachable.Length == 0 || !Stays(_cluster.SelfMember) || _akka is not null)
         {
             (_probingSince, _removedSince, _quarantinedSince) = (null, null, null);
             _heardAt.Clear();
@@ -121,7 +138,35 @@ internal sealed class ResolverActor(RaftLocks locks, TimeSpan stableAfter) : Unt
         if (locks.Settings.Voters.Count == 0 && RaftStreams.Get(Context.System).TryGetStream(LockStateMachine.StreamId, out var stream))
         {
             _ = stream.GetStatusAsync(CancellationToken.None).PipeTo(
-                Self, success: status => new VotersKnown(status.Membership), failure: _ => new VotersKnown(null));
+                Self, success: status => new VotersKnown(status), failure: _ => new VotersKnown(null));
+        }
+    }
+
+    private void LookForVoters(ClusterEvent.CurrentClusterState state)
+    {
+        HashSet<Address> members = [.. state.Members.Select(member => member.Address)];
+        if (locks.Settings.Voters.Count == 0)
+        {
+            foreach (Address other in members.Where(address => address != Own && _now % (_stableTicks / 4) == 0))
+            {
+                At(other, Name).Tell(new ResolverMessage.Voter().Encode(), Self);
+            }
+
+            return;
+        }
+
+        _announced.IntersectWith(members);
+        bool isVoterless = members.Count > 0 && _announced.Count == 0
+            && !members.Overlaps(locks.Settings.Voters.Select(voter => Voters.AddressOf(voter, Own)));
+        _voterlessSince = isVoterless ? _voterlessSince ?? _now : null;
+        if (_now - _voterlessSince >= _stableTicks)
+        {
+            _akka ??= Context.ActorOf(ofAkka);
+        }
+        else if (_akka is not null)
+        {
+            Context.Stop(_akka);
+            _akka = null;
         }
     }
 
@@ -173,6 +218,9 @@ internal sealed class ResolverActor(RaftLocks locks, TimeSpan stableAfter) : Unt
                     && !state.Members.Any(m => m.Address == Sender.Path.Address && m.UniqueAddress.Uid == uid);
                 Sender.Tell(isRemoved ? new ResolverMessage.Removed(uid).Encode() : new ResolverMessage.Undecided().Encode(), Self);
                 break;
+            case ResolverMessage.Voter:
+                _announced.Add(Sender.Path.Address);
+                break;
             case ResolverMessage.Undecided when _probingSince is not null:
                 _undecidedAt[Sender.Path.Address] = _now;
                 break;
@@ -192,7 +240,7 @@ internal sealed class ResolverActor(RaftLocks locks, TimeSpan stableAfter) : Unt
 
     private bool HasQuorum(ClusterEvent.CurrentClusterState state) => _cluster.SelfMember.Status == MemberStatus.Up
         && _voters is { } voters
-        && voters.IsQuorum(state.Members.Where(m => Stays(m) && !state.Unreachable.Contains(m)).Select(m => m.Address).ToHashSet());
+        && voters.IsQuorum(state.Members.Where(m => Stays(m) && !_unreachable.Contains(m)).Select(m => m.Address).ToHashSet());
 
     private void OnRemoved()
     {
@@ -215,7 +263,13 @@ internal sealed class ResolverActor(RaftLocks locks, TimeSpan stableAfter) : Unt
     {
         ClusterMember[] members = [.. state.Members.Where(Stays)];
         HashSet<Address>? survivors = SurvivorsOf(state, members);
-        HashSet<UniqueAddress> excluded = [.. members.Where(m => survivors?.Contains(m.Address) == false).Select(m => m.UniqueAddress)];
+
+        // Whom an exiting member has missed stays unreachable until that member is down, which keeps the leader from removing it.
+        HashSet<UniqueAddress> excluded =
+        [
+            .. members.Concat(state.Members.Where(m => m.Status == MemberStatus.Exiting && _unreachable.Contains(m)))
+                .Where(m => survivors?.Contains(m.Address) == false).Select(m => m.UniqueAddress),
+        ];
         foreach (UniqueAddress back in _excludedSince.Keys.Where(member => !excluded.Contains(member)).ToArray())
         {
             _excludedSince.Remove(back);
@@ -229,8 +283,9 @@ internal sealed class ResolverActor(RaftLocks locks, TimeSpan stableAfter) : Unt
             // By now, the lock's previous holder counts as silent if it has done the same.
             DownSelf("quarantines keep the voters apart, which only a restart ends, and the others have a quorum");
         }
-        else if (overdue.Length > 0 && survivors!.Contains(Own) && TryLock())
+        else if (overdue.Length > 0 && survivors!.Contains(Own) && _hasLeader && TryLock())
         {
+            // A member without a leader may have missed a change of the voters. Every quorum includes one that has a leader.
             LogLines.Downs(_log, string.Join(", ", overdue.Order()), string.Join(", ", survivors.Order()));
             Array.ForEach(overdue, _cluster.Down);
 
@@ -287,7 +342,7 @@ internal sealed class ResolverActor(RaftLocks locks, TimeSpan stableAfter) : Unt
 
     private record Local : INoSerializationVerificationNeeded, IDeadLetterSuppression;
 
-    private sealed record VotersKnown(StreamMembership? Membership) : Local;
+    private sealed record VotersKnown(StreamStatus? Status) : Local;
 
     private sealed record Acquired(RaftLock? Lock) : Local;
 }

@@ -14,12 +14,19 @@ internal abstract record ResolverMessage
         ["member?", var uid] when int.TryParse(uid, CultureInfo.InvariantCulture, out int number) => new AmIMember(number),
         ["removed", var uid] when int.TryParse(uid, CultureInfo.InvariantCulture, out int number) => new Removed(number),
         ["undecided"] => new Undecided(),
+        ["voter"] => new Voter(),
         _ => null,
     };
 
     public abstract string Encode();
 
     private static Address? AddressOf(string text) => Address.TryParse(text, out Address? address) ? address : null;
+
+    /// <summary>The sender hosts the lock stream. The others may know it under another name than the cluster does.</summary>
+    public sealed record Voter : ResolverMessage
+    {
+        public override string Encode() => "voter";
+    }
 
     /// <summary>The members that do not answer one of them.</summary>
     public sealed record Missed(Address By, IReadOnlySet<Address> Members) : ResolverMessage

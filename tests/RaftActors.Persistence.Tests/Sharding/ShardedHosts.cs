@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
+using Akka.Actor.Dsl;
 using Akka.Cluster;
 using Akka.Cluster.Hosting;
 using Akka.Cluster.Sharding;
@@ -21,8 +22,14 @@ internal sealed class ShardedHosts : HostCluster
 
     public int Shards { get; init; } = 12;
 
-    /// <summary>Runs before the rest of a node's setup.</summary>
+    /// <summary>Runs after the settings, and before the rest of a node's setup.</summary>
     public Action<int, AkkaConfigurationBuilder>? Prepare { get; set; }
+
+    /// <summary>The voters have the name of the cluster's actor systems, but do not join it.</summary>
+    public bool AreVotersOutside { get; init; }
+
+    /// <summary>What the other nodes call a voter, if not by its address.</summary>
+    public Func<int, string>? Alias { get; set; }
 
     /// <summary>The node of each entity that has recovered and still runs.</summary>
     public ConcurrentDictionary<(string Id, int Node), bool> Entities { get; } = new();
@@ -45,7 +52,7 @@ internal sealed class ShardedHosts : HostCluster
         ActorRegistry.For(System(node)).Get<Entity>().Ask<long>(entity, timeout ?? Poll.Limit);
 
     public Task UntilMembersAsync(params int[] nodes) => Poll.UntilAsync(
-        () => Task.FromResult(nodes.Select(node => Cluster.Get(System(node)).State).ToArray()),
+        () => Task.WhenAll(nodes.Select(StateAsync)),
         views => views.All(view => view.Unreachable.Count == 0 && view.Members.All(member => member.Status == MemberStatus.Up)
             && view.Members.Select(member => member.Address.Port!.Value).Order().SequenceEqual(nodes.Select(Port).Order())),
         what: $"the members are {string.Join(", ", nodes)}");
@@ -54,10 +61,24 @@ internal sealed class ShardedHosts : HostCluster
         (await this[node].GetRequiredService<HealthCheckService>().CheckHealthAsync(check => check.Tags.Contains("ready"))).Status
         != HealthStatus.Unhealthy;
 
+    // Cluster.State misses it when a quarantined member is reachable again.
+    private Task<ClusterEvent.CurrentClusterState> StateAsync(int node)
+    {
+        TaskCompletionSource<ClusterEvent.CurrentClusterState> answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        Cluster.Get(System(node)).SendCurrentClusterState(System(node).ActorOf(actor => actor.Receive<ClusterEvent.CurrentClusterState>(
+            (state, context) =>
+            {
+                answer.SetResult(state);
+                context.Stop(context.Self);
+            })));
+        return answer.Task.WaitAsync(Poll.Limit);
+    }
+
     private void Configure(int node, AkkaConfigurationBuilder akka)
     {
+        akka.AddHocon(Settings, HoconAddMode.Prepend);
         Prepare?.Invoke(node, akka);
-        string[] voters = Founders.Contains(node) ? [] : [.. Founders.Select(Address)];
+        string[] voters = Founders.Contains(node) ? [] : [.. Founders.Select(Alias ?? Address)];
         if (voters is [])
         {
             akka.WithRaft(raft => (raft.NodeId, raft.DataPath, raft.Nodes) =
@@ -68,11 +89,15 @@ internal sealed class ShardedHosts : HostCluster
             akka.AddHocon($"akka.remote.dot-netty.tcp {{ hostname = \"{HostName}\", port = {Port(node)} }}", HoconAddMode.Append);
         }
 
-        akka.AddHocon(Settings, HoconAddMode.Prepend)
-            .WithRaftPersistence(journal => journal.Voters = voters)
-            .WithRaftLease(lease => lease.Voters = voters)
-            .WithRaftSplitBrainResolver()
-            .WithClustering(new ClusterOptions { SeedNodes = [.. Founders.Select(seed => $"akka.tcp://{Name}@{Address(seed)}")] })
+        akka.WithRaftPersistence(journal => journal.Voters = voters).WithRaftLease(lease => lease.Voters = voters);
+        if (AreVotersOutside && voters is [])
+        {
+            return;
+        }
+
+        IEnumerable<int> seeds = AreVotersOutside ? [4] : Founders;
+        akka.WithRaftSplitBrainResolver()
+            .WithClustering(new ClusterOptions { SeedNodes = [.. seeds.Select(seed => $"akka.tcp://{Name}@{Address(seed)}")] })
             .WithShardRegion<Entity>(
                 "entities",
                 id => Props.Create(() => new Entity(id, node, Entities)),

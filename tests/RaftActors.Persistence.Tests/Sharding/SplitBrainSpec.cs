@@ -1,3 +1,4 @@
+using Akka;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Cluster.Hosting;
@@ -7,6 +8,7 @@ using Akka.Hosting;
 using Akka.Remote;
 using RaftActors.Coordination;
 using RaftActors.FaultInjection.Tests.Chaos;
+using RaftActors.Hosting;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.Persistence.Tests.Sharding;
@@ -16,6 +18,8 @@ namespace RaftActors.Persistence.Tests.Sharding;
 public sealed class SplitBrainSpec : IAsyncLifetime
 {
     private const string Warning = "knows nothing of voters";
+    private const string Provider = "akka.cluster.downing-provider-class";
+    private const string OfAkka = nameof(Akka.Cluster.SBR.SplitBrainResolverProvider);
 
     // Only what shortens the waits.
     private const string Quick = """
@@ -92,7 +96,7 @@ public sealed class SplitBrainSpec : IAsyncLifetime
     public async Task Voters_that_have_all_quarantined_each_other_must_restart_one_at_a_time()
     {
         await StartAsync(3, Quick);
-        Cluster[] all = [.. _hosts.Founders.Select(node => Cluster.Get(_hosts.System(node)))];
+        Cluster[] all = [.. _hosts.Founders.Select(ClusterOf)];
 
         Cut([1], [2, 3]);
         Cut([2], [3]);
@@ -118,28 +122,134 @@ public sealed class SplitBrainSpec : IAsyncLifetime
         bool HasEnded(int node) => _hosts.System(node).WhenTerminated.IsCompleted;
     }
 
-    /// <param name="calls">R is our resolver, C clustering with Akka's default, and K with the application's choice.</param>
-    /// <param name="isOurs">Whether ours is in force. Otherwise there is a warning.</param>
+    [Fact]
+    [Trait("Tier", "Extended")]
+    public async Task A_cluster_without_voters_must_still_down_a_lost_node()
+    {
+        await StartAsync(6, new ShardedHosts { Settings = Quick, AreVotersOutside = true });
+
+        Cut([6], [1, 2, 3, 4, 5]);
+
+        await UntilServedByAsync(4, 5);
+    }
+
+    [Fact]
+    [Trait("Tier", "Extended")]
+    public async Task Nodes_that_know_the_voters_by_other_names_must_leave_the_decision_to_them()
+    {
+        ShardedHosts hosts = new() { Settings = Quick };
+        hosts.Alias = voter => $"localhost:{hosts.Port(voter)}";
+        await StartAsync(4, hosts);
+
+        // Akka's resolver would down a node that is alone.
+        Cut([4], [1, 2, 3]);
+
+        await _hosts.WarnedAsync("downs nobody");
+        Assert.Equal(MemberStatus.Up, Cluster.Get(_hosts.System(4)).SelfMember.Status);
+    }
+
+    [Fact]
+    [Trait("Tier", "Extended")]
+    public async Task A_node_that_exits_while_it_misses_another_must_not_block_the_cluster()
+    {
+        await StartAsync(4, $"{Quick}\nakka.coordinated-shutdown.phases.cluster-exiting.timeout = 90s");
+        (Cluster first, Cluster missed, Cluster leaving) = (ClusterOf(1), ClusterOf(2), ClusterOf(4));
+        TaskCompletionSource<Done> handOver = new();
+        CoordinatedShutdown.Get(leaving.System).AddTask(CoordinatedShutdown.PhaseClusterExiting, "slow", () => handOver.Task);
+        leaving.Leave(leaving.SelfAddress);
+        await Poll.UntilAsync(() => leaving.SelfMember.Status == MemberStatus.Exiting);
+
+        ((IRemoteActorRefProvider)leaving.System.Provider).Quarantine(missed.SelfAddress, missed.SelfUniqueAddress.Uid);
+        await Poll.UntilAsync(() => first.State.Unreachable.Count > 0);
+        handOver.SetResult(Done.Instance);
+
+        await UntilServedByAsync(1, 2, 3);
+    }
+
+    [Fact]
+    [Trait("Tier", "Extended")]
+    public async Task A_node_that_has_quarantined_a_voter_must_be_downed_and_then_forgotten()
+    {
+        await StartAsync(4, Quick);
+
+        ((IRemoteActorRefProvider)ClusterOf(4).System.Provider).Quarantine(ClusterOf(1).SelfAddress, ClusterOf(1).SelfUniqueAddress.Uid);
+
+        await _hosts.UntilMembersAsync(1, 2, 3);
+        await Task.Delay(TimeSpan.FromSeconds(3));
+        _hosts.Log.Clear();
+        await Task.Delay(TimeSpan.FromSeconds(12));
+        await UntilServedByAsync(1, 2, 3);
+        Assert.False(_hosts.HasLogged($"[{ClusterOf(1).SelfAddress}] are still unreachable"));
+    }
+
+    [Fact]
+    [Trait("Tier", "Extended")]
+    public async Task A_former_voter_that_has_missed_its_removal_must_not_decide()
+    {
+        await StartAsync(3, $"{Quick}\nakka.cluster.split-brain-resolver.stable-after = 15s");
+        int[] ends = [.. _hosts.Founders.Take(2).OrderBy(_hosts.Port)];
+        await _hosts.StopAsync(3);
+        foreach (int removed in (int[])[3, ends[0]])
+        {
+            await Poll.RetryAsync(
+                () => _hosts.System(ends[1]).GetRaftStream("raft-locks").RemoveMemberAsync(new NodeId((uint)removed)),
+                e => e is RaftActorsException);
+        }
+
+        // It would be the first to decide, and by the old voters it would down the only one that is left.
+        _hosts.Prepare += (_, akka) => akka.AddHocon("akka.cluster.split-brain-resolver.stable-after = 5s", HoconAddMode.Prepend);
+        await _hosts.StartNodesAsync(3);
+        await _hosts.UntilMembersAsync(1, 2, 3);
+        Cut([1], [2]);
+
+        await UntilServedByAsync(ends[1], 3);
+    }
+
+    /// <param name="calls">
+    /// R is our resolver and C clustering with Akka's default. The application's choices: K in the options, and in appended HOCON
+    /// S a strategy, P Akka's provider, and N none.
+    /// </param>
+    /// <param name="provider">The one in force. There is a warning of Akka's.</param>
     [Theory]
-    [InlineData("RC", true)]
-    [InlineData("CR", true)]
-    [InlineData("RK", false)]
-    [InlineData("KR", false)]
-    [InlineData("C", false)]
-    public async Task The_choice_of_the_application_must_stay_and_be_warned_of(string calls, bool isOurs)
+    [InlineData("RC", "DowningProvider")]
+    [InlineData("CR", "DowningProvider")]
+    [InlineData("RK", OfAkka)]
+    [InlineData("KR", OfAkka)]
+    [InlineData("RCS", OfAkka)]
+    [InlineData("SCR", OfAkka)]
+    [InlineData("RCP", OfAkka)]
+    [InlineData("RCN", nameof(NoDowning))]
+    [InlineData("C", OfAkka)]
+    public async Task The_choice_of_the_application_must_stay_and_be_warned_of(string calls, string provider)
     {
         await using HostCluster cluster = new(1, streams: akka => calls.Aggregate(akka.WithRaftLease(), (_, call) => call switch
         {
             'R' => akka.WithRaftSplitBrainResolver(),
             'C' => akka.WithClustering(),
+            'S' => akka.AddHocon("akka.cluster.split-brain-resolver.active-strategy = keep-oldest", HoconAddMode.Append),
+            'P' => akka.AddHocon($"{Provider} = \"Akka.Cluster.SBR.{OfAkka}, Akka.Cluster\"", HoconAddMode.Append),
+            'N' => akka.AddHocon($"{Provider} = \"\"", HoconAddMode.Append),
             _ => akka.WithClustering(new ClusterOptions { SplitBrainResolver = new KeepMajorityOption() }),
         }));
         await cluster.StartAllAsync();
-        cluster.System(1).Log.Warning("The end.");
-        await cluster.WarnedAsync("The end.");
 
-        Assert.Equal(isOurs, Cluster.Get(cluster.System(1)).DowningProvider is not Akka.Cluster.SBR.SplitBrainResolverProvider);
-        Assert.Equal(!isOurs, cluster.HasLogged(Warning, LogLevel.WarningLevel));
+        Assert.Equal(provider, Cluster.Get(cluster.System(1)).DowningProvider.GetType().Name);
+        Assert.Equal(provider == OfAkka ? 1 : 0, await WarningsAsync(cluster, 1));
+    }
+
+    [Theory]
+    [InlineData("", 1)]
+    [InlineData("akka.tcp://raftactors@", 0)]
+    public async Task A_node_that_is_no_voter_must_be_warned_if_its_resolver_can_down_them(string system, int warnings)
+    {
+        await using HostCluster cluster = new(1);
+        string[] voters = [system + cluster.Address(1)];
+        await cluster.StartHostAsync(2, null, (akka, _) => akka
+            .AddHocon($"akka.remote.dot-netty.tcp {{ hostname = \"{cluster.HostName}\", port = {cluster.Port(2)} }}", HoconAddMode.Append)
+            .WithRaftPersistence(journal => journal.Voters = voters).WithRaftLease(lease => lease.Voters = voters).WithClustering());
+
+        await Poll.UntilAsync(async () => await WarningsAsync(cluster, 2) >= warnings);
+        Assert.Equal(warnings, await WarningsAsync(cluster, 2));
     }
 
     [Fact]
@@ -162,6 +272,17 @@ public sealed class SplitBrainSpec : IAsyncLifetime
         }
     }
 
+    private static async Task<int> WarningsAsync(HostCluster cluster, int node)
+    {
+        string end = $"{Guid.NewGuid()}";
+        cluster.System(node).Log.Warning(end);
+        await cluster.WarnedAsync(end);
+        return cluster.Log.Count(
+            line => line.LogLevel() == LogLevel.WarningLevel && $"{line.Message}".Contains(Warning, StringComparison.Ordinal));
+    }
+
+    private Cluster ClusterOf(int node) => Cluster.Get(_hosts.System(node));
+
     private async Task CutOffTwoAsync(string settings)
     {
         await StartAsync(5, settings);
@@ -171,25 +292,28 @@ public sealed class SplitBrainSpec : IAsyncLifetime
         Cut([2, 3], others);
 
         await UntilServedByAsync(2, 3);
-        bool[] ready = await Task.WhenAll(_hosts.Running.Select(_hosts.IsReadyAsync));
-        Assert.Equal([false, true, true, false, false], ready);
+        await Poll.UntilAsync(
+            () => Task.WhenAll(_hosts.Running.Select(_hosts.IsReadyAsync)), ready => ready is [false, true, true, false, false]);
         _links!.HealAll();
         await Task.WhenAll(ends).WaitAsync(Poll.Limit);
         await UntilServedByAsync(2, 3);
         Assert.False(_hosts.HasLogged(Warning));
     }
 
-    private async Task StartAsync(int size, string settings)
+    private Task StartAsync(int size, string settings) => StartAsync(size, new ShardedHosts { Settings = settings });
+
+    private async Task StartAsync(int size, ShardedHosts hosts)
     {
         int[] nodes = [.. Enumerable.Range(1, size)];
-        _hosts = new() { Settings = settings };
+        _hosts = hosts;
         Dictionary<int, (int Public, int Own)> ports = nodes.ToDictionary(node => node, node => (_hosts.Port(node), _hosts.NewPort()));
         _hosts.Prepare = (node, akka) => akka.AddHocon(
             $"akka.remote.dot-netty.tcp {{ port = {ports[node].Own}, public-port = {ports[node].Public} }}", HoconAddMode.Prepend);
         (_links = new(ports)).Open();
         await _hosts.StartNodesAsync(nodes);
-        await _hosts.UntilMembersAsync(nodes);
-        await Task.WhenAll(Ids.Select(id => _hosts.WriteAsync(1, id)));
+        int[] members = hosts.AreVotersOutside ? nodes[3..] : nodes;
+        await _hosts.UntilMembersAsync(members);
+        await WriteAllAsync(members[0]);
     }
 
     private void Cut(int[] these, int[] those)
@@ -207,8 +331,10 @@ public sealed class SplitBrainSpec : IAsyncLifetime
         await Poll.UntilAsync(
             () => Task.FromResult(_hosts.Entities.Keys.ToArray()),
             running => running.Length == Ids.Length && running.All(entity => nodes.Contains(entity.Node)));
-        long[] counts = await Task.WhenAll(Ids.Select(id => Poll.RetryAsync(
-            () => _hosts.WriteAsync(nodes[0], id, TimeSpan.FromSeconds(5)), e => e is AskTimeoutException)));
-        Assert.All(counts, count => Assert.True(count > 1));
+        Assert.All(await WriteAllAsync(nodes[0]), count => Assert.True(count > 1));
     }
+
+    // A shard that moves or loses its lease drops messages.
+    private Task<long[]> WriteAllAsync(int node) => Task.WhenAll(Ids.Select(
+        id => Poll.RetryAsync(() => _hosts.WriteAsync(node, id, TimeSpan.FromSeconds(5)), e => e is AskTimeoutException)));
 }

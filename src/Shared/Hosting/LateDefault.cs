@@ -2,7 +2,7 @@ using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using Akka.Hosting;
 
-namespace RaftActors.Persistence;
+namespace RaftActors;
 
 /// <summary>
 /// Replaces one of Akka's defaults, but no value that the application adds to the builder, earlier or later. It is decided when it is
@@ -10,9 +10,9 @@ namespace RaftActors.Persistence;
 /// </summary>
 /// <param name="builder">The actor system's builder.</param>
 /// <param name="path">The setting.</param>
-/// <param name="akkaDefault">Akka.Cluster.Hosting mixes it into the application's configuration, where only its spelling tells.</param>
+/// <param name="akkaDefault">If Akka.Cluster.Hosting mixes it into the application's configuration, where only its spelling tells.</param>
 /// <param name="instead">Our default, given the whole configuration.</param>
-internal sealed class LateDefault(AkkaConfigurationBuilder builder, string path, string akkaDefault, Func<Config, string> instead)
+internal sealed class LateDefault(AkkaConfigurationBuilder builder, string path, string? akkaDefault, Func<Config, string> instead)
     : IHoconElement
 {
     public void Add()
