@@ -9,8 +9,11 @@ namespace RaftActors.Internal.NodeServices;
 /// </summary>
 internal static class FailoverWarmup
 {
-    /// <summary>The start of the process goes first.</summary>
+    /// <summary>The start of the process goes first: this counts from the last stream that has started.</summary>
     public static readonly TimeSpan Delay = TimeSpan.FromSeconds(2);
+
+    /// <summary>Streams that start later than this after the first do not postpone it.</summary>
+    public static readonly TimeSpan MaxDelay = TimeSpan.FromSeconds(30);
 
     private const BindingFlags Declared =
         BindingFlags.DeclaredOnly | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Instance | BindingFlags.Static;

@@ -25,6 +25,7 @@ internal sealed class MemberWatch : UntypedActor, IWithTimers
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly Dictionary<Address, Neighbour> _neighbours = [];
+    private TimeSpan? _firstPeerAt;
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -41,17 +42,15 @@ internal sealed class MemberWatch : UntypedActor, IWithTimers
             case Watch watch:
                 NeighbourAt(watch.Member).Bundles =
                     watch.Bundler is { } bundler ? new BundleNegotiation(watch.Member, bundler, Context, Timers) : null;
-                if (watch.Bundler is not null)
-                {
-                    Timers.StartSingleTimer(WarmUp, WarmUp, FailoverWarmup.Delay);
-                }
-
+                _firstPeerAt ??= watch.Bundler is null ? null : Context.System.Scheduler.MonotonicClock;
+                PostponeWarmUp();
                 break;
             case var _ when ReferenceEquals(message, WarmUp):
                 FailoverWarmup.Start(failure => LeadershipLogLines.WarmupFailed(_log, failure));
                 break;
             case Subscribe subscribe:
                 NeighbourAt(subscribe.Member).Add(subscribe.Channel);
+                PostponeWarmUp();
                 break;
             case Unsubscribe unsubscribe:
                 NeighbourAt(unsubscribe.Member).Remove(unsubscribe.Channel);
@@ -75,6 +74,14 @@ internal sealed class MemberWatch : UntypedActor, IWithTimers
             case ActorIdentity { Subject: { } actor, MessageId: long question }:
                 _neighbours.GetValueOrDefault(actor.Path.Address)?.Bundles?.OnAnswer(question);
                 break;
+        }
+    }
+
+    private void PostponeWarmUp()
+    {
+        if (Context.System.Scheduler.MonotonicClock - _firstPeerAt < FailoverWarmup.MaxDelay)
+        {
+            Timers.StartSingleTimer(WarmUp, WarmUp, FailoverWarmup.Delay);
         }
     }
 
