@@ -35,6 +35,7 @@ public sealed class KillSpec(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public async Task Minority_must_refuse_or_leave_open_and_serve_stale_reads_only()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(

@@ -8,6 +8,7 @@ using Xunit.Abstractions;
 namespace RaftActors.FaultInjection.Tests;
 
 /// <summary>KvServer's RAFT ADD, REMOVE, TRANSFER and MEMBERS with processes, under load.</summary>
+[Trait("Tier", "Extended")]
 public sealed class LiveMembersSpec(ITestOutputHelper output)
 {
     [Fact]

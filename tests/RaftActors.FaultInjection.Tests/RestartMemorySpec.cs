@@ -12,10 +12,14 @@ public sealed class RestartMemorySpec(ITestOutputHelper output)
     private const int Writes = 500;
     private const int ValueBytes = 1 << 20;
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Node_that_wrote_large_values_starts_again_within_the_heap_that_it_had(bool writeAheadLog)
+    [Fact]
+    public Task Node_that_wrote_large_values_starts_again_within_the_heap_that_it_had() => RunAsync(writeAheadLog: true);
+
+    [Fact]
+    [Trait("Tier", "Extended")]
+    public Task The_same_holds_with_the_SQL_journal() => RunAsync(writeAheadLog: false);
+
+    private async Task RunAsync(bool writeAheadLog)
     {
         string files = Directory.CreateTempSubdirectory("kv-wal-").FullName;
         try

@@ -6,6 +6,7 @@ using Xunit.Abstractions;
 namespace RaftActors.FaultInjection.Tests;
 
 /// <summary>Increments through sessions while leaders are killed: none is lost, none is executed twice.</summary>
+[Trait("Tier", "Extended")]
 public sealed class SessionKillSpec(ITestOutputHelper output)
 {
     private const int Kills = 4;

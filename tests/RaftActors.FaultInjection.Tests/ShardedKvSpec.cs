@@ -7,6 +7,7 @@ using RaftActors.Tests.Shared.Processes;
 namespace RaftActors.FaultInjection.Tests;
 
 /// <summary>The example with many streams: a shard is split, a server joins, one is killed, while an outside client counts.</summary>
+[Trait("Tier", "Extended")]
 public sealed class ShardedKvSpec
 {
     private static readonly string BuildOutput =

@@ -3,6 +3,7 @@ using Xunit.Abstractions;
 namespace RaftActors.FaultInjection.Tests;
 
 /// <summary>SIGTERM in mid load.</summary>
+[Trait("Tier", "Extended")]
 public sealed class SignalSpec(ITestOutputHelper output)
 {
     [Fact]

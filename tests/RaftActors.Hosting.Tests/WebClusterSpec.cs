@@ -35,6 +35,7 @@ public sealed class WebClusterSpec(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public async Task Servers_must_answer_their_requests_and_leave_the_cluster_on_SIGTERM()
     {
         await StartAsync();

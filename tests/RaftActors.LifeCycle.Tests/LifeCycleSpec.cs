@@ -74,11 +74,11 @@ public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess
         lives.RunAsync($"26 5 automatic 100000 {steps}", $"27 4 automatic 25 disk {steps}");
 
     [Fact]
-    public Task A_service_keeps_its_promises_through_random_lives() => RunSeedsAsync(first: 1, count: 2);
+    public Task A_service_keeps_its_promises_through_a_random_life() => RunSeedsAsync(first: 1, count: 1);
 
     [Fact]
     [Trait("Tier", "Extended")]
-    public Task A_service_keeps_its_promises_through_more_random_lives() => RunSeedsAsync(first: 3, count: 8);
+    public Task A_service_keeps_its_promises_through_more_random_lives() => RunSeedsAsync(first: 2, count: 9);
 
     private Task RunSeedsAsync(int first, int count) => lives.RunAsync(TestSeed.Range(first, count).Select(seed => $"{Plan.Draw(seed)}"));
 }

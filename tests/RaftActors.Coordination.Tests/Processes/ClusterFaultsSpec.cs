@@ -43,6 +43,7 @@ public sealed class ClusterFaultsSpec(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public async Task With_three_raftactors_nodes_a_paused_killed_or_isolated_holder_must_never_write_after_its_successor()
     {
         await using ProcessCluster cluster = new(nodes: 4, output);

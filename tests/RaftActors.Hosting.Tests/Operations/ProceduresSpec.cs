@@ -32,6 +32,16 @@ public sealed class ProceduresSpec(ITestOutputHelper output) : IAsyncLifetime
     }
 
     [NamespacesFact]
+    public async Task Clients_and_the_tool_must_work_from_other_hosts_and_lose_no_write()
+    {
+        await FoundAsync();
+        await WhileWritingAsync(StatusAsync, TransferAsync, GrowAsync);
+
+        NoNodeMustHaveLoggedAnError();
+    }
+
+    [NamespacesFact]
+    [Trait("Tier", "Extended")]
     public async Task Procedures_of_the_manual_must_work_from_other_hosts_and_lose_no_write()
     {
         await FoundAsync();
@@ -43,8 +53,11 @@ public sealed class ProceduresSpec(ITestOutputHelper output) : IAsyncLifetime
         await RecoverAsync();
         await RestoreAsync();
 
-        Assert.All(_shop.NodeLines, line => Assert.False(Regex.IsMatch(line, "Unsafe remoting| fail: | crit: "), line));
+        NoNodeMustHaveLoggedAnError();
     }
+
+    private void NoNodeMustHaveLoggedAnError() =>
+        Assert.All(_shop.NodeLines, line => Assert.False(Regex.IsMatch(line, "Unsafe remoting| fail: | crit: "), line));
 
     private async Task FoundAsync()
     {

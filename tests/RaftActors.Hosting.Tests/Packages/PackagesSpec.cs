@@ -65,6 +65,7 @@ public sealed class PackagesSpec(PackagesFixture made, ITestOutputHelper log) : 
     }
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public async Task Fresh_console_application_must_run_three_nodes()
     {
         await made.RunAsync(made.Folder, "dotnet", "new", "console", "-o", "Counter");

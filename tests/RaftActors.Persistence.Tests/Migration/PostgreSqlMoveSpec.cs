@@ -6,6 +6,7 @@ using RaftActors.Tests.Shared.Processes;
 
 namespace RaftActors.Persistence.Tests.Migration;
 
+[Trait("Tier", "Extended")]
 public sealed class PostgreSqlMoveSpec(PostgreSqlServer server) : IClassFixture<PostgreSqlServer>
 {
     private const string Tables = """default { schema-name = "Shop", journal.table-name = events, snapshot.table-name = states }""";

@@ -11,7 +11,13 @@ namespace RaftActors.Persistence.Tests.Processes;
 public sealed class BankFaultsSpec(ITestOutputHelper output)
 {
     [Fact]
-    public async Task Every_acknowledged_deposit_must_exist_once_after_the_leader_is_killed_paused_isolated_and_stopped()
+    public Task Every_acknowledged_deposit_must_exist_once_after_the_leader_is_killed_and_stopped() => RunAsync(alsoSilences: false);
+
+    [Fact]
+    [Trait("Tier", "Extended")]
+    public Task The_same_must_hold_when_it_is_also_paused_and_isolated() => RunAsync(alsoSilences: true);
+
+    private async Task RunAsync(bool alsoSilences)
     {
         using BankProcesses bank = new(nodes: 3, output);
         await using PeerLinks links = new(bank.Nodes.ToDictionary(node => node, node => (bank.PortOf(node), bank.PortOf(node, "own"))));
@@ -21,9 +27,12 @@ public sealed class BankFaultsSpec(ITestOutputHelper output)
 
         await LoseLeaderAsync(leader => _ = bank.KillAsync(leader), _ => { });
 
-        // When it continues, its accounts still have deposits in their mailboxes, and successors elsewhere.
-        await LoseLeaderAsync(leader => bank[leader].Signal("STOP"), leader => bank[leader].Signal("CONT"));
-        await LoseLeaderAsync(Isolate, _ => links.HealAll());
+        if (alsoSilences)
+        {
+            // When it continues, its accounts still have deposits in their mailboxes, and successors elsewhere.
+            await LoseLeaderAsync(leader => bank[leader].Signal("STOP"), leader => bank[leader].Signal("CONT"));
+            await LoseLeaderAsync(Isolate, _ => links.HealAll());
+        }
 
         int leaving = await LeaderAsync();
         await bank.TerminateAsync(leaving);

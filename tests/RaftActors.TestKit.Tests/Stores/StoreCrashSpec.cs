@@ -18,10 +18,15 @@ public sealed class StoreCrashSpec
     [InlineData(Operation.Compact, Compacting)]
     [InlineData(Operation.Send, "export, sync the store, save a snapshot block, delete a snapshot block")]
     [InlineData(Operation.Install, Replacing)]
-    [InlineData(Operation.Rebuild, Replacing)]
-    [InlineData(Operation.Refetch, Replacing)]
     public void Nothing_must_be_lost_or_repeated_when_the_store_loses_what_it_has_not_synced(Operation operation, string expected) =>
         Assert.Empty(expected.Split(", ").Except(Scene.AtEveryStep(operation, (scene, n) => Crash(scene, n, losesUnsynced: true))));
+
+    [Theory]
+    [Trait("Tier", "Extended")]
+    [InlineData(Operation.Rebuild)]
+    [InlineData(Operation.Refetch)]
+    public void The_same_must_hold_when_the_store_is_replaced_for_another_reason(Operation operation) =>
+        Nothing_must_be_lost_or_repeated_when_the_store_loses_what_it_has_not_synced(operation, Replacing);
 
     /// <summary>The store is as far ahead of the journal as it can be.</summary>
     [Theory]

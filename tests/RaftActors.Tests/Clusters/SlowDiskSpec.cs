@@ -5,7 +5,6 @@ using static System.TimeSpan;
 namespace RaftActors.Tests.Clusters;
 
 /// <summary>Leadership leaves a disk that is clearly slower than the others, and only such a disk.</summary>
-[Trait("Tier", "Quick")]
 public sealed class SlowDiskSpec
 {
     private static readonly TimeSpan Fast = FromMilliseconds(20);
