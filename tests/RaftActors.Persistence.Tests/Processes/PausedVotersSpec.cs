@@ -33,7 +33,6 @@ public sealed class PausedVotersSpec(ITestOutputHelper output) : IDisposable
             _nodes[paused].Signal("STOP");
             Task pause = Task.Delay(atLeast);
             await Task.WhenAll(watchers.Select(node => SeenAsync(node, "terminated", paused)));
-            await Task.WhenAll(watchers.Select(node => SeenAsync(node, "quarantined", paused)));
 
             // In the second pause, the majority is two nodes with a quarantine between them.
             await WriteAsync([.. Nodes.Where(node => node != paused)]);
@@ -42,6 +41,10 @@ public sealed class PausedVotersSpec(ITestOutputHelper output) : IDisposable
             _nodes.Note($"node {paused} continues");
             await WriteAsync(Nodes);
             _nodes.Note("all nodes have written");
+
+            // Not Akka.Remote's QuarantinedEvent: a node that was dialling the paused one only refuses its next handshake.
+            string quarantine = $"There is a quarantine between this node and [app@{_nodes.AddressOf(paused)}]";
+            await Task.WhenAll(watchers.Select(node => _nodes[node].PrintsAsync(quarantine)));
         }
 
         await Task.WhenAll(Nodes.Select(node => _nodes.GetAsync(node, "/health/ready")));

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Event;
 using Akka.Hosting;
-using Akka.Remote;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using RaftActors.Hosting;
@@ -26,7 +25,6 @@ internal static class WatchingProgram
             .WithActors((system, registry) =>
             {
                 IActorRef watcher = system.ActorOf(Props.Create(() => new Watcher(nodes, seen)), "watcher");
-                system.EventStream.Subscribe(watcher, typeof(QuarantinedEvent));
                 system.EventStream.Subscribe(watcher, typeof(Debug));
                 registry.Register<Diary>(Diary.Start(system, $"diary-{builder.Configuration["Raft:NodeId"]}"));
             }));
@@ -53,7 +51,6 @@ internal static class WatchingProgram
                 }
             });
             Receive<Terminated>(end => seen[$"terminated {Of(end.ActorRef.Path.Address)}"] = true);
-            Receive<QuarantinedEvent>(quarantine => seen[$"quarantined {Of(quarantine.Address)}"] = true);
 
             // Akka.Remote can quarantine only a process whose heartbeat it has had, and says so nowhere else.
             Receive<Debug>(line => Array.ForEach(
