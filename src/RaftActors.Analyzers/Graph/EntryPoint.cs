@@ -21,7 +21,7 @@ internal sealed record EntryPoint(INamedTypeSymbol Machine, IMethodSymbol Method
     // By name, with any number of type arguments.
     private static bool IsContract(INamedTypeSymbol type) => type.Name switch
     {
-        "IStateMachine" or "ITimedStateMachine" or "IApply" or "ITimedApply" or "ISnapshotOf" or "IStreamedSnapshots" =>
+        "IStateMachine" or "ITimedStateMachine" or "IApply" or "ITimedApply" or "ISnapshotOf" or "IStreamedSnapshots" or "IMovedFrom" =>
             type.Namespace() == "RaftActors",
         "SqliteStateMachine" => type.Namespace() == "RaftActors.Sqlite",
         _ => false,
@@ -30,7 +30,7 @@ internal sealed record EntryPoint(INamedTypeSymbol Machine, IMethodSymbol Method
     private static Rule RulesOf(IMethodSymbol member, INamedTypeSymbol machine) => member.Name switch
     {
         // Only typed commands are rejected, and a store undoes what a rejected command wrote. An engine of one's own needs its files.
-        "Apply" or "OnVersionRaised" =>
+        "Apply" or "OnVersionRaised" or "Import" =>
             machine.Is("RaftActors.Sqlite.SqliteStateMachine") ? Rule.All & ~Rule.LateRejection
             : machine.Is("RaftActors.IStateOnDisk") ? Rule.All & ~(Rule.LateRejection | Rule.IO)
             : member.Name == "Apply" && member.ContainingType.IsGenericType ? Rule.All

@@ -135,6 +135,13 @@ internal sealed class IdempotencyTable : FeatureTable
 
     public override void Open(IRecordStore records, LogIndex applied) => Use(new KeysOnDisk(records));
 
+    public override void MoveTo(IRecordStore records)
+    {
+        Record[] keys = ((KeysInMemory)_keys).ToArray();
+        Use(new KeysOnDisk(records));
+        Array.ForEach(keys, Add);
+    }
+
     public override void Flush() => ((KeysOnDisk)_keys).Flush();
 
     private static void Write(BinaryWriter to, Record record)

@@ -9,7 +9,7 @@ internal sealed record MachineTraits
 {
     public bool SupportsSnapshots { get; init; }
 
-    /// <summary>Its state is in a store of its own, and its snapshots have content only when that is asked for.</summary>
+    /// <summary>Its state is in a store of its own, or will move there. Snapshots then have content only when that is asked for.</summary>
     public bool IsOnDisk { get; init; }
 
     public int Version { get; init; }

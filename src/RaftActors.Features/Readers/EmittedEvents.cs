@@ -144,6 +144,15 @@ internal sealed class EmittedEvents
         Use(stored, stored.KnownAfter, stored.Bytes);
     }
 
+    public void MoveTo(IRecordStore records)
+    {
+        (IEventStorage inMemory, _storage, _added) = (_storage, new EventsOnDisk(records), 0);
+        foreach ((long index, byte[] events) in inMemory.After(0))
+        {
+            _storage.Add(index, events);
+        }
+    }
+
     /// <summary>Deletes somewhat more than the batch has added, so that no batch stalls on a backlog.</summary>
     public void Flush(ImmutableSortedDictionary<string, long> readers, FeatureOptions? options)
     {

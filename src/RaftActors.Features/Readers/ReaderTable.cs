@@ -105,7 +105,7 @@ internal sealed class ReaderTable : FeatureTable
 
     public override void Load(SectionReader sections, LogIndex snapshot)
     {
-        Positions = Positions.Clear();
+        (_records, Positions, Ineffective.Added) = (null, Positions.Clear(), null);
         BinaryReader? from = sections.Open(ReadersSection);
         for (int left = from?.ReadInt32() ?? 0; left > 0; left--)
         {
@@ -126,6 +126,20 @@ internal sealed class ReaderTable : FeatureTable
 
         _storedIneffective = IneffectiveRecords.Open(records, Ineffective, applied);
         Events.Open(records);
+    }
+
+    public override void MoveTo(IRecordStore records)
+    {
+        _records = records;
+        foreach ((string name, long position) in Positions)
+        {
+            records.PutNumbers(RecordKeys.Of(RecordKeys.Readers, name), [position]);
+        }
+
+        IneffectiveView known = Ineffective.View;
+        _storedIneffective = IneffectiveRecords.Open(records, Ineffective, known.KnownAfter);
+        known.Within(known.KnownAfter.Next, new LogIndex(long.MaxValue)).ForEach(index => Ineffective.Add(new LogIndex(index)));
+        Events.MoveTo(records);
     }
 
     public override void Flush()

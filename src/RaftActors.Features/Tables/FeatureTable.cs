@@ -31,6 +31,9 @@ internal abstract class FeatureTable
     /// <summary>Replaces its content with that of a state on disk. It may then write there whenever it is changed by an entry.</summary>
     public abstract void Open(IRecordStore records, LogIndex applied);
 
+    /// <summary>Keeps its content, which is in memory, in this empty store from now on. The store's batch is open.</summary>
+    public abstract void MoveTo(IRecordStore records);
+
     /// <summary>Writes what the store still lacks, in the open batch.</summary>
     public abstract void Flush();
 

@@ -16,6 +16,13 @@ internal sealed class SessionRecords(IRecordStore records)
     // Many sessions can expire with one entry, so their results are deleted over the next batches.
     private readonly Queue<(ulong Session, Queue<ulong> Serials)> _garbage = [];
 
+    /// <summary>For a state that moves into this empty store: the next <see cref="Flush"/> writes the whole table.</summary>
+    public static SessionRecords Adopt(IRecordStore records, SessionTable table)
+    {
+        table.TrackAll();
+        return new(records);
+    }
+
     /// <summary>The stored table, which tracks its changes for <see cref="Flush"/>.</summary>
     public SessionTable Load()
     {

@@ -68,6 +68,9 @@ internal sealed class StreamTables
     /// <summary>The state is on disk: replaces the content with the records of that store, and keeps it there from now on.</summary>
     public void Open(IRecordStore records, LogIndex applied) => Array.ForEach(_tables, table => table.Open(records, applied));
 
+    /// <inheritdoc cref="FeatureTable.MoveTo"/>
+    public void MoveTo(IRecordStore records) => Array.ForEach(_tables, table => table.MoveTo(records));
+
     /// <summary>Writes what has changed, in the open batch.</summary>
     public void Flush() => Array.ForEach(_tables, static table => table.Flush());
 

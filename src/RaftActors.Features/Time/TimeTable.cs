@@ -42,6 +42,8 @@ internal sealed class TimeTable : FeatureTable
 
     public override void Open(IRecordStore records, LogIndex applied) => Time = (_stored = new(records, Summary.Time, 1))[0];
 
+    public override void MoveTo(IRecordStore records) => _stored = new(records, Summary.Time, 1);
+
     public override void Flush() => _stored!.Write([Time]);
 }
 

@@ -154,6 +154,16 @@ internal sealed class TimerTable : FeatureTable
 
     public override void Open(IRecordStore records, LogIndex applied) => Use(new TimersOnDisk(records));
 
+    public override void MoveTo(IRecordStore records)
+    {
+        IEnumerable<PendingTimer> pending = _timers.Due(long.MaxValue, default);
+        Use(new TimersOnDisk(records) { LastId = LastId });
+        foreach (PendingTimer timer in pending)
+        {
+            Add(timer);
+        }
+    }
+
     public override void Flush() => ((TimersOnDisk)_timers).Flush();
 
     private static List<byte[]> Batch(IEnumerable<PendingTimer> timers, int maxEntries, long maxBytes)

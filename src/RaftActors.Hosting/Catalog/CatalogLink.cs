@@ -13,6 +13,7 @@ using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Retries;
 using RaftActors.Internal.Sessions;
 using RaftActors.Internal.Timing;
+using RaftActors.Internal.Stores;
 using RaftActors.Internal.TypedMachines;
 
 namespace RaftActors.Hosting.Catalog;
@@ -71,10 +72,17 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
             ? new Build(sample.StateMachineVersion, LogRules.CurrentFormat, typed.Finalized.Schema.Bytes)
             : new Build(sample.StateMachineVersion, 0, []);
         bool isOnDisk = sample is ITypedMachine { Store: not null };
+        bool lacksImport = sample is ITypedMachine { Store: not null, Movable: null };
         sample.OnShutdown();
         CatalogKey key = CatalogKey.Of(name, FirstId);
         LocalCatalogs catalogs = Streams.Environment.Catalogs;
-        catalogs.Add(new LocalCatalog(key, build, whyNotReady, IsDrained, beginDrain) { IsOnDisk = isOnDisk });
+        catalogs.Add(new LocalCatalog(key, build, whyNotReady, IsDrained, beginDrain)
+        {
+            IsOnDisk = isOnDisk,
+            WhyUnfit = finalized => lacksImport && WrongKindOfStateException.IsBuildInMemory(finalized.Version, finalized.Schema)
+                ? WrongKindOfStateException.NeedsMove
+                : null,
+        });
 
         // Streams of the HOCON configuration may still be starting.
         foreach (StreamId id in Streams.Settings.Streams.Select(s => s.Id).Union(Streams.Streams).Where(key.Contains))

@@ -83,9 +83,12 @@ internal static class RaftHealth
 
     private static IEnumerable<string> OutdatedCatalogs(RaftStreams node) =>
         from catalog in node.Environment.Catalogs.All
-        let finalized = node.Builds.OfTenants(catalog.Key.Name)?.Build.Version
-        where finalized > catalog.Build.Version
-        select $"catalog {catalog.Key.Name} has finalized state machine version {finalized}; this node has {catalog.Build.Version}";
+        let finalized = node.Builds.OfTenants(catalog.Key.Name)?.Build
+        let unfit = finalized is null ? null : catalog.WhyUnfit(finalized)
+        where unfit is not null || finalized?.Version > catalog.Build.Version
+        select unfit is not null
+            ? $"catalog {catalog.Key.Name}: {unfit}"
+            : $"catalog {catalog.Key.Name} has finalized state machine version {finalized!.Version}; this node has {catalog.Build.Version}";
 
     private static bool IsInTransit(StreamStatus status) =>
         status.Health is StreamHealth.Starting or StreamHealth.CatchingUp or StreamHealth.Removed or StreamHealth.Stopped

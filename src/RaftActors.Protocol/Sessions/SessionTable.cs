@@ -215,6 +215,17 @@ public sealed partial class SessionTable
         }
     }
 
+    /// <summary>Begins to track changes, with everything counting as changed: the state moves into an empty store.</summary>
+    internal void TrackAll()
+    {
+        Changed = [];
+        foreach (ClientSession session in _sessions.Values)
+        {
+            Track(session);
+            session.ChangedSerials!.UnionWith(session.Results.Keys);
+        }
+    }
+
     private void Track(ClientSession session)
     {
         if (Changed is not null && session.ChangedSerials is null)

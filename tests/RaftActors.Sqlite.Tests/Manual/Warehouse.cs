@@ -59,3 +59,25 @@ public sealed class SecondWarehouse : Warehouse
         }
     }
 }
+
+public sealed class WarehouseInMemory : IStateMachine<IStockCommand>, ISnapshotOf<Dictionary<string, long>>,
+    IApply<Receive, long>, IApply<Ship, long>, IAnswer<StockOf, long>
+{
+    private Dictionary<string, long> _stock = [];
+
+    public long Apply(Receive command) => _stock[command.Item] = _stock.GetValueOrDefault(command.Item) + command.Count;
+
+    public long Apply(Ship command) => Apply(new Receive(command.Item, -command.Count));
+
+    public long Answer(StockOf query) => _stock.GetValueOrDefault(query.Item);
+
+    public Dictionary<string, long> Save() => _stock;
+
+    public void Load(Dictionary<string, long> state) => _stock = state;
+}
+
+public sealed class MovedWarehouse : Warehouse, IMovedFrom<WarehouseInMemory>
+{
+    public void Import(WarehouseInMemory machine) =>
+        Connection.Execute("INSERT INTO stock (item, count) VALUES (@Key, @Value)", machine.Save());
+}

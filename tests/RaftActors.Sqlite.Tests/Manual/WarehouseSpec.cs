@@ -1,12 +1,29 @@
 using RaftActors.Hosting;
+using RaftActors.TestKit;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.Sqlite.Tests.Manual;
 
-/// <summary>The programs of docs/SQLITE.md, on a node.</summary>
+/// <summary>The programs of docs/SQLITE.md and docs/STATE.md, on a node.</summary>
 [Trait("Tier", "Quick")]
 public sealed class WarehouseSpec
 {
+    [Fact]
+    public void Stock_must_move_from_memory()
+    {
+        bool hasMoved = false;
+        using LocalCluster cluster = new(1, () => hasMoved ? new MovedWarehouse() : (object)new WarehouseInMemory(), seed: 1);
+        NodeId member = cluster.WaitForLeader();
+        cluster.Propose(member, new Receive("nail", 5));
+        cluster.Stop(member);
+        hasMoved = true;
+        cluster.Restart(member);
+        cluster.Advance(TimeSpan.FromSeconds(10));
+
+        Assert.Throws<CommandRejectedException>(() => cluster.Propose(member, new Ship("nail", 6)));
+        Assert.Equal(5, cluster.Query(member, new StockOf("nail")));
+    }
+
     [Theory]
     [InlineData(1)]
     [InlineData(2)]

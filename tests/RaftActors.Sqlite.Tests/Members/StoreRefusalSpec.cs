@@ -25,7 +25,7 @@ public sealed class StoreRefusalSpec
         await cluster.StopAsync(1);
 
         isOnDisk = true;
-        Assert.Contains("in memory", await WhyNotServingAsync(cluster), StringComparison.Ordinal);
+        Assert.Contains("implement IMovedFrom", await WhyNotServingAsync(cluster), StringComparison.Ordinal);
 
         isOnDisk = false;
         await cluster.StartAsync(1);
@@ -72,9 +72,10 @@ public sealed class StoreRefusalSpec
             return refusal.ToString();
         }
 
-        StreamStatus status = await cluster.System(1).GetRaftStream("ledger").UntilAsync(s => s.IsReady || s.FailureReason is not null);
+        StreamStatus status = await cluster.System(1).GetRaftStream("ledger")
+            .UntilAsync(s => s.IsReady || s.Health is StreamHealth.Failed or StreamHealth.NeedsUpgrade);
         await cluster.StopAsync(1);
-        return status.FailureReason;
+        return status.HealthReason;
     }
 
     internal sealed class LedgerInBoth : SqliteStateMachine, IStateMachine<Book>, ISnapshotOf<long>, IApply<Book, long>

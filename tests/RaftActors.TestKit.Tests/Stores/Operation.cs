@@ -23,4 +23,7 @@ public enum Operation
 
     /// <summary>It starts without its store, and fetches the state.</summary>
     Refetch,
+
+    /// <summary>It is the only member, and moves its state from memory to disk while commands arrive.</summary>
+    Move,
 }

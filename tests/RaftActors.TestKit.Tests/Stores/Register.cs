@@ -22,7 +22,7 @@ internal enum RegisterFlaw
 }
 
 /// <summary>A list on disk, which shows every command that is lost, repeated or reordered.</summary>
-internal sealed class Register(StoreDisk disk, RegisterFlaw flaw = RegisterFlaw.None)
+internal class Register(StoreDisk disk, RegisterFlaw flaw = RegisterFlaw.None)
     : IStateOnDisk, IStateMachine<IRegisterCommand>, IApply<Enter, int>, ITimedApply<EnterTwice, int>, IAnswer<Entered, long[]>
 {
     /// <summary>The first entry, which the raise to version 1 writes.</summary>

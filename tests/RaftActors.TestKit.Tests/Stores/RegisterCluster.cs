@@ -1,5 +1,6 @@
 using Akka.Actor;
 using RaftActors.Internal.Codecs;
+using RaftActors.Internal.Stores;
 using RaftActors.Protocol;
 using RaftActors.TestKit.Tests.Replicas;
 
@@ -19,16 +20,24 @@ internal sealed class RegisterCluster : IDisposable
     private readonly ulong _session;
     private ulong _serial;
 
-    public RegisterCluster(ulong seed, int members = 3, bool hasThreads = false)
+    public RegisterCluster(ulong seed, int members = 3, bool hasThreads = false, bool isInMemory = false)
     {
+        IsInMemory = isInMemory;
         _disks = Enumerable.Range(1, members).ToDictionary(n => new NodeId((uint)n), _ => new StoreDisk { HasThreads = hasThreads });
-        Cluster = Clusters.Start(seed, member => new Register(_disks[member]), Settings, members);
-        Cluster.UntilAll(status => status.EffectiveVersion == 1);
+        Cluster = Clusters.Start(
+            seed,
+            member => IsInMemory ? new RegisterInMemory() : isInMemory ? new MovedRegister(_disks[member]) : new Register(_disks[member]),
+            Settings,
+            members);
+        Cluster.UntilAll(status => status.EffectiveVersion == (isInMemory ? 0 : 1));
         _session = SessionGrant.Of(Cluster.Wait(Cluster.Begin<ProposalAnswer>(
             Cluster.Serving(), "open", s => s.Ref.Ask<ProposalAnswer>(new OpenSession(null)), why => new OutcomeUnknown(why))))!.SessionId;
     }
 
     public LocalCluster Cluster { get; }
+
+    /// <summary>Once this is false, a member that starts has the build that moves the state to disk.</summary>
+    public bool IsInMemory { get; set; }
 
     public StoreDisk DiskOf(NodeId member) => _disks[member];
 
@@ -63,7 +72,7 @@ internal sealed class RegisterCluster : IDisposable
     public void AssertExactlyOnce(NodeId witness)
     {
         Cluster.RunUntil(() => _sent.TrueForAll(sent => sent.Call.IsCompleted));
-        Cluster.UntilAll(status => status is { IsReady: true, Health: StreamHealth.Healthy });
+        Cluster.UntilAll(status => status is { IsReady: true, Health: StreamHealth.Healthy, EffectiveVersion: 1 });
         for (int attempt = 0; Cluster.Serving() != witness; attempt++)
         {
             Assert.InRange(attempt, 0, 5);
@@ -103,7 +112,7 @@ internal sealed class RegisterCluster : IDisposable
     public long[] NumbersOf(NodeId member) => [.. Cluster.TypedStateMachine<Register>(member).Store.Numbers];
 
     /// <summary>The folder that holds the member's store and the runtime's files beside it.</summary>
-    public string FolderOf(NodeId member) => Directory.GetDirectories(Cluster.StateDirectoryOf(member)).Single();
+    public string FolderOf(NodeId member) => StoreFolder.PathOf(Cluster.StateDirectoryOf(member), LocalCluster.Stream, member);
 
     public void Dispose() => Cluster.Dispose();
 

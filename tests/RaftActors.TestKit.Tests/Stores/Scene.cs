@@ -15,9 +15,10 @@ internal sealed class Scene : IDisposable
     private Scene(Operation operation, ulong seed)
     {
         _operation = operation;
-        Registers = new RegisterCluster(seed, members: operation == Operation.Compact ? 1 : 3);
+        bool isAlone = operation is Operation.Compact or Operation.Move;
+        Registers = new RegisterCluster(seed, members: isAlone ? 1 : 3, isInMemory: operation == Operation.Move);
         _leader = Cluster.Serving();
-        _follower = operation == Operation.Compact ? _leader : Cluster.Follower();
+        _follower = isAlone ? _leader : Cluster.Follower();
         Victim = operation is Operation.Lead or Operation.Send ? _leader : _follower;
     }
 
@@ -83,6 +84,10 @@ internal sealed class Scene : IDisposable
             case Operation.Refetch:
                 Cluster.Restart(Victim);
                 break;
+            case Operation.Move:
+                Cluster.Restart(Victim);
+                Cluster.RunUntil(() => isInterrupted() || Cluster.Leader is not null);
+                break;
         }
 
         Registers.BeginWrites(_leader);
@@ -107,6 +112,12 @@ internal sealed class Scene : IDisposable
         {
             Cluster.Crash(Victim);
             Directory.Delete(Path.Combine(Folder, "store"), recursive: true);
+        }
+
+        if (_operation == Operation.Move)
+        {
+            Cluster.Crash(Victim);
+            Registers.IsInMemory = false;
         }
     }
 

@@ -11,6 +11,7 @@ public sealed class StoreCrashSpec
 
     private const string Applying = "write to the journal, sync the journal, commit";
     private const string Compacting = Applying + ", sync the store, end the sync";
+    private const string Moving = Compacting + ", create the store, delete a snapshot block";
 
     [Theory]
     [InlineData(Operation.Lead, Applying)]
@@ -28,6 +29,13 @@ public sealed class StoreCrashSpec
     public void The_same_must_hold_when_the_store_is_replaced_for_another_reason(Operation operation) =>
         Nothing_must_be_lost_or_repeated_when_the_store_loses_what_it_has_not_synced(operation, Replacing);
 
+    [Theory]
+    [Trait("Tier", "Extended")]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void The_same_must_hold_during_a_move_to_disk(bool losesUnsynced) =>
+        Assert.Empty(Moving.Split(", ").Except(Scene.AtEveryStep(Operation.Move, (scene, n) => Crash(scene, n, losesUnsynced))));
+
     /// <summary>The store is as far ahead of the journal as it can be.</summary>
     [Theory]
     [InlineData(Operation.Lead, Applying)]
@@ -44,11 +52,11 @@ public sealed class StoreCrashSpec
         scene.Journal.OnChange = step => Count(step, files => files);
         scene.Disk.OnStep = (step, changesFiles) =>
         {
-            if (step == "create the store")
+            if (step == "create the store" && scene.Disk.LastClosed is not null)
             {
                 // The runtime has done these two since it closed the old store.
                 Count("mark the store", files => files.SetItems(
-                    scene.Disk.LastClosed!.Files.Select(file => KeyValuePair.Create(Path.Combine("store", file.Key), file.Value))));
+                    scene.Disk.LastClosed.Files.Select(file => KeyValuePair.Create(Path.Combine("store", file.Key), file.Value))));
                 Count("delete the store", files => files);
             }
 

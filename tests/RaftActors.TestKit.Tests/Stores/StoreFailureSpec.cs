@@ -22,6 +22,11 @@ public sealed class StoreFailureSpec
     public void Full_disk_must_reject_no_command_and_need_no_restart(Operation operation, string expected) =>
         Assert.Contains(expected, Scene.AtEveryStep(operation, Fill));
 
+    [Fact]
+    [Trait("Tier", "Extended")]
+    public void The_same_must_hold_during_a_move_to_disk() =>
+        Full_disk_must_reject_no_command_and_need_no_restart(Operation.Move, "create the store");
+
     [Theory]
     [InlineData(Operation.Send, Next.Nothing)]
     [InlineData(Operation.Send, Next.Stop)]

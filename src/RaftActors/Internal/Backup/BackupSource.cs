@@ -69,10 +69,14 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
         using IDisposable hold = stream.Link.Status.IsOnDisk
             ? await CopyStoreAsync(stream, needed, cancellation).ConfigureAwait(false)
             : pins.Hold(SnapshotStorage.IdOf(PersistenceIds.Of(stream.Id, stream.NodeId)));
-        using Contents contents = hold is StoreCopy copy
+        using Contents? contents = hold is StoreCopy copy
             ? await OpenCopyAsync(stream, storage.Value, copy.Index, cancellation).ConfigureAwait(false)
-            : await TryReuseSnapshotAsync(stream, storage, needed, cancellation).ConfigureAwait(false)
-                ?? await WithNewSnapshotAsync(stream, storage, needed, cancellation).ConfigureAwait(false);
+            : await TryOpenMemoryAsync(stream, storage, needed, cancellation).ConfigureAwait(false);
+        if (contents is null)
+        {
+            return await WriteAsync(stream, writer, cancellation).ConfigureAwait(false);
+        }
+
         (StreamStatus status, StoredSnapshotHeader? snapshot, CommittedLog log) = contents;
         if (snapshot is not null)
         {
@@ -146,6 +150,21 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
 
     private CommittedLog LogOf(RaftStream stream, LogIndex after, LogIndex last) =>
         new(system, environment.JournalPlugin, PersistenceIds.Of(stream.Id, stream.NodeId), after.Next, last);
+
+    /// <summary>Null if the state has moved to disk meanwhile, so that its newest snapshot has no content.</summary>
+    private async Task<Contents?> TryOpenMemoryAsync(
+        RaftStream stream, Lazy<SnapshotStorage> storage, LogIndex needed, CancellationToken cancellation)
+    {
+        try
+        {
+            return await TryReuseSnapshotAsync(stream, storage, needed, cancellation).ConfigureAwait(false)
+                ?? await WithNewSnapshotAsync(stream, storage, needed, cancellation).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is SnapshotUnusableException or BackupException && stream.Link.Status.IsOnDisk)
+        {
+            return null;
+        }
+    }
 
     /// <summary>
     /// Saving a large state stalls its state machine and may take as much memory again, so its newest snapshot is used when the entries

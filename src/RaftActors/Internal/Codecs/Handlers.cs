@@ -45,7 +45,9 @@ internal static class Handlers
             .OrderBy(t => t.FullName, StringComparer.Ordinal);
 
     /// <summary>A command without a handler would be committed and then stop every member.</summary>
-    public static void CheckComplete(Type machine)
+    /// <param name="machine">The class.</param>
+    /// <param name="lastVersion">Another class takes over after this version, and handles the commands that require a later one.</param>
+    public static void CheckComplete(Type machine, int lastVersion = int.MaxValue)
     {
         if (ShapeAnalysis.ArgumentOf(machine, typeof(IStateMachine<>)) is not { } commands)
         {
@@ -54,7 +56,10 @@ internal static class Handlers
 
         foreach (Type command in ApplicationTypes.SubtypesOf(commands).Append(commands).Where(t => !t.IsAbstract && t != typeof(object)))
         {
-            Routes.GetOrAdd((machine, command, false), Route);
+            if (RequiredVersions.OfType(command) <= lastVersion)
+            {
+                Routes.GetOrAdd((machine, command, false), Route);
+            }
         }
     }
 

@@ -9,7 +9,9 @@ internal static class RequiredVersions
     private static readonly ConcurrentDictionary<Type, int> ByType = new();
 
     /// <summary>0 without the attribute.</summary>
-    public static int Of(object? command) => command is null
-        ? 0
-        : ByType.GetOrAdd(command.GetType(), static type => type.GetCustomAttribute<RequiresVersionAttribute>()?.Version ?? 0);
+    public static int Of(object? command) => command is null ? 0 : OfType(command.GetType());
+
+    /// <inheritdoc cref="Of"/>
+    public static int OfType(Type command) =>
+        ByType.GetOrAdd(command, static type => type.GetCustomAttribute<RequiresVersionAttribute>()?.Version ?? 0);
 }

@@ -47,8 +47,9 @@ internal sealed class SnapshotSchedule(
     private bool _isTaking;
     private bool _isUnsupported;
     private bool _isRewriting;
+    private bool _isMoveUnsaved;
 
-    // Null for a state in memory.
+    // Null while the state is in memory.
     private StoreExport? _export;
 
     /// <summary>The newest snapshot is damaged: the log has to stay until there is another one.</summary>
@@ -64,7 +65,7 @@ internal sealed class SnapshotSchedule(
         _previous = _recorded = snapshot;
         ExtendTransfers();
         _thresholds.StateBytes = bytes;
-        _export = machine.Traits.IsOnDisk ? new StoreExport(node, applying) : null;
+        _export = node.Link.Status.IsOnDisk ? new StoreExport(node, applying) : null;
         IsNewestUnusable = isNewestUnusable;
         _thresholds.Restart();
         if (Settings.SnapshotInterval > TimeSpan.Zero)
@@ -162,7 +163,8 @@ internal sealed class SnapshotSchedule(
     {
         long since = node.Core.CountEntries(Newest, node.Core.AppliedIndex);
         _thresholds.WarnOfLongLog(since);
-        if (since > 0 && (IsNewestUnusable || _thresholds.IsDue(since)) && node.Now >= _notBefore && _export is not { IsNew: true })
+        if (since > 0 && (IsNewestUnusable || _isMoveUnsaved || _thresholds.IsDue(since))
+            && node.Now >= _notBefore && _export is not { IsNew: true })
         {
             Begin();
         }
@@ -209,6 +211,9 @@ internal sealed class SnapshotSchedule(
                 break;
             case SnapshotsDeleted deleted:
                 OnDeleted(deleted);
+                break;
+            case StateMoved:
+                OnMoved();
                 break;
             case ExportDue:
                 OnExportDue();
@@ -292,6 +297,26 @@ internal sealed class SnapshotSchedule(
             _export?.OnStored(index);
         }
 
+        Continue();
+    }
+
+    /// <summary>The snapshot of the state in memory is only in the way now, so the next one is due at once.</summary>
+    private void OnMoved()
+    {
+        (_export, _isUnsupported, _notBefore) = (new StoreExport(node, applying), false, TimeSpan.Zero);
+        (_isMoveUnsaved, applying.SnapshotMismatch) = (_loading.Count == 0, null);
+        if (_loading.Count > 0)
+        {
+            // The move has come with the leader's copy, which has to be deleted in time.
+            _export.Watch();
+        }
+
+        // A snapshot that is under way may have no content now.
+        Continue();
+    }
+
+    private void Continue()
+    {
         PendingSnapshot[] waiting = [.. _requests];
         _requests.Clear();
         Array.ForEach(waiting, Take);
@@ -342,7 +367,7 @@ internal sealed class SnapshotSchedule(
             return;
         }
 
-        _isTaking = true;
+        (_isTaking, _isMoveUnsaved) = (true, false);
         _begunAt = node.Now;
         holder.Prepare();
         int blockBytes = Settings.SnapshotBlockBytes;

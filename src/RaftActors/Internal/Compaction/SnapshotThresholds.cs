@@ -33,7 +33,7 @@ internal sealed class SnapshotThresholds(INode node, Applying applying, MachineV
     /// <param name="entries">Applied since the newest snapshot.</param>
     public bool IsDue(long entries)
     {
-        (long bytes, long stateBytes) = (applying.AppliedBytes - _appliedBytes, machine.Traits.IsOnDisk ? 0 : StateBytes);
+        (long bytes, long stateBytes) = (applying.AppliedBytes - _appliedBytes, node.Link.Status.IsOnDisk ? 0 : StateBytes);
 
         // Writes must not be refused for the sake of a log that a snapshot would free.
         return IsDue(node.Link.Settings, entries, bytes, stateBytes, _draw, Rank())

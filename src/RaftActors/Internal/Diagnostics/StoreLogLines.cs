@@ -36,4 +36,14 @@ internal static class StoreLogLines
         log.Event(776).Info(
             "Stream {Stream} node {Node} fills its state store from the snapshot of index {Index}, because of {Reason}",
             stream, node, index, reason);
+
+    public static void StartsInMemory(ILoggingAdapter log, StreamId stream, NodeId node, string reason) =>
+        log.Event(777).Info(
+            "Stream {Stream} node {Node} keeps its state in memory until its log or a snapshot moves it to disk, because of {Reason}",
+            stream, node, reason);
+
+    public static void Moved(ILoggingAdapter log, StreamId stream, NodeId node, LogIndex index, TimeSpan took) =>
+        log.Event(778).Info(
+            "Stream {Stream} node {Node} has moved its state from memory to disk at index {Index}, in {Milliseconds} ms",
+            stream, node, index, (long)took.TotalMilliseconds);
 }

@@ -18,7 +18,7 @@ internal sealed class CommandGate(INode node, FeatureHost features, MachineView 
 
     public bool IsTyped => machine.Typed is not null;
 
-    private CommandForms Forms => field ??= new(node, machine.Typed!.Finalized, () => features.Admission.TrustsPeers(_heardAt));
+    private CommandForms Forms => field ??= new(node, machine.Codec!, () => features.Admission.TrustsPeers(_heardAt));
 
     /// <summary>Prepares the proposals that have arrived. False when they have to stay queued, in order, for a moment.</summary>
     public bool Admit(OpenProposals open)

@@ -13,6 +13,7 @@ using RaftActors.Internal.Log;
 using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.StateMachine;
+using RaftActors.Internal.Stores;
 using RaftActors.Internal.Versions;
 
 namespace RaftActors.Internal.FeatureHosting;
@@ -43,6 +44,10 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
 
     /// <inheritdoc cref="FeatureCore.AwaitsOutcomes"/>
     public bool AwaitsOutcomes => _core is { AwaitsOutcomes: true };
+
+    /// <summary>The log raises the version beyond what is applied, to a build that may keep its state on disk.</summary>
+    public bool HasMovedToDisk => _rules.AtEnd is { Schema.IsEmpty: false } last && last.Version > _rules.Applied.Version
+        && !WrongKindOfStateException.IsBuildInMemory(last.Version, last.Schema);
 
     private FeatureCore Core => _core ?? throw new InvalidOperationException("The node has not started.");
 

@@ -8,6 +8,7 @@ using RaftActors.Internal.Health;
 using RaftActors.Internal.Log;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.StateMachine;
+using RaftActors.Internal.Stores;
 
 namespace RaftActors.Internal.Node;
 
@@ -24,6 +25,8 @@ internal sealed class ApplyLoop(
     MemberHealth health,
     FeatureHost features)
 {
+    private bool _lacksClassInMemory;
+
     public CommitNotice Notice { get; } = new(node);
 
     /// <inheritdoc cref="Applying.HasEnded"/>
@@ -35,6 +38,7 @@ internal sealed class ApplyLoop(
         applying.Add(commit);
         Apply();
         operators.OnCommit();
+        FetchMovedState();
     }
 
     public void OnApplied(RaftInput.Applied applied)
@@ -141,6 +145,22 @@ internal sealed class ApplyLoop(
         else
         {
             Report(failed);
+        }
+
+        _lacksClassInMemory = failed.Cause is WrongKindOfStateException && node.Link.Status.IsOnDisk;
+        FetchMovedState();
+    }
+
+    /// <summary>
+    /// A build may drop the class in memory after the move, but a new member can still get the log from before it. The leader's state
+    /// replaces that log as soon as it shows the move.
+    /// </summary>
+    private void FetchMovedState()
+    {
+        if (_lacksClassInMemory && features.HasMovedToDisk)
+        {
+            _lacksClassInMemory = false;
+            stream.Tell(new StateLost());
         }
     }
 

@@ -102,7 +102,7 @@ internal sealed class NodeStart(
                     LogLines.OlderSnapshot(node.Log, node.Link.Id, node.Link.Self, found.Index, why);
                 }
 
-                if (_whyStoreIsUnusable is { } trouble)
+                if (_isOnDisk && _whyStoreIsUnusable is { } trouble)
                 {
                     StoreLogLines.ReplacesStore(node.Log, node.Link.Id, node.Link.Self, found.Index, trouble);
                 }
@@ -110,7 +110,12 @@ internal sealed class NodeStart(
                 stateMachine.Tell(new RestoreSnapshot(storage, found.Index));
                 return null;
             case StoreUnusable unusable:
-                _whyStoreIsUnusable = unusable.Reason;
+                (_whyStoreIsUnusable, _isOnDisk) = (unusable.Reason, !unusable.StartsInMemory);
+                if (unusable.StartsInMemory && _journal.Count > 0)
+                {
+                    StoreLogLines.StartsInMemory(node.Log, node.Link.Id, node.Link.Self, unusable.Reason);
+                }
+
                 return MakeCoreWhenReady();
             case SnapshotsLost when _isOnDisk && _journal.Compaction!.Base.Index == LogIndex.Zero:
                 IsNewestUnusable = true;
@@ -121,7 +126,9 @@ internal sealed class NodeStart(
                 (IsNewestUnusable, _restoredTo) = (true, LogIndex.Zero);
                 return MakeCoreWhenReady();
             case SnapshotsLost lost:
-                _whyStateIsLost = _whyStoreIsUnusable ?? $"{lost.Reason}{StoreHint()}";
+                _whyStateIsLost = _whyStoreIsUnusable is null ? $"{lost.Reason}{StoreHint()}"
+                    : _isOnDisk ? _whyStoreIsUnusable
+                    : $"{_whyStoreIsUnusable}; {lost.Reason}";
                 return MakeCoreWhenReady();
             case NoUsableSnapshot none:
                 node.Fail(none.Reason, none.Cause);

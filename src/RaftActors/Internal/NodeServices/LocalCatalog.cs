@@ -16,4 +16,7 @@ internal sealed record LocalCatalog(
 {
     /// <summary>Its streams keep their state on disk.</summary>
     public bool IsOnDisk { get; init; }
+
+    /// <summary>Why this node cannot run the streams of a finalized build, whatever its version; null if it can.</summary>
+    public Func<Build, string?> WhyUnfit { get; init; } = static _ => null;
 }

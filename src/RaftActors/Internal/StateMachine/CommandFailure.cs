@@ -29,7 +29,8 @@ internal sealed record CommandFailure(ApplyRun Run, SessionPass? Pass, Exception
     /// <summary>Memory, files and assemblies differ between members, so their failures say nothing about the command.</summary>
     public static bool IsTroubleOfMember(Exception? cause) => cause is not null && (IsTroubleOfMember(cause.InnerException)
         || cause is OutOfMemoryException or (IOException and not EndOfStreamException) or StoreFailedException or CallAbandonedException
-            or NewerVersionNeededException or TypeLoadException or TypeInitializationException or ReflectionTypeLoadException
+            or NewerVersionNeededException or WrongKindOfStateException
+            or TypeLoadException or TypeInitializationException or ReflectionTypeLoadException
             or MissingMemberException or BadImageFormatException or InvalidProgramException or PlatformNotSupportedException);
 
     public static string Describe(Exception cause, string message) =>

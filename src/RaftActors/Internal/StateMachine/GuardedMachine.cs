@@ -24,10 +24,10 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
     public IStateMachine Instance => _machine!;
 
     /// <summary>Null for a byte state machine.</summary>
-    public ITypedMachine? Typed => _machine as ITypedMachine;
+    public ITypedMachine? Typed { get; private set; }
 
-    /// <summary>Null for a state in memory.</summary>
-    public MemberStore? Store { get; private set; }
+    /// <summary>Null while the state is in memory.</summary>
+    public MemberStore? Store => Typed?.Store;
 
     public CallbackWatch Calls => callbacks;
 
@@ -49,15 +49,21 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
     {
         _machine = context.Link.Definition.StateMachine()
             ?? throw new InvalidOperationException("StreamDefinition.StateMachine returned null.");
-        Store = Typed?.Store;
+        Typed = _machine as ITypedMachine;
     }
 
     /// <summary>Replaces the application's object of a typed state machine. False if its factory has returned the same one.</summary>
     public bool Renew()
     {
-        LastCall(Leadership.Dismiss);
-        LastCall(static machine => machine.OnShutdown(), LogLines.ShutdownFailed);
+        Retire("the state is restored after a failed command");
         return Typed!.Renew();
+    }
+
+    /// <summary>The last calls to an object that another one replaces while the member runs.</summary>
+    public void Retire(string reason)
+    {
+        LastCall(machine => Leadership.Dismiss(machine, reason));
+        LastCall(static machine => machine.OnShutdown(), LogLines.ShutdownFailed);
     }
 
     public void ChangeRole(RoleNotice notice) => Leadership.Change(notice, call => Call(call, "a callback of the state machine failed"));
@@ -102,6 +108,11 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
         {
             // No entry is to blame, so none may be skipped for it.
             Stop(StreamHealth.Failed, $"{reason}: {ofStore.Message}", ofStore, null, isExact);
+        }
+        else if (cause is WrongKindOfStateException)
+        {
+            // Another build is the remedy, so the member votes meanwhile, and its node is not ready.
+            Stop(StreamHealth.NeedsUpgrade, cause.Message, cause, null, isExact);
         }
         else if (cause is NewerVersionNeededException)
         {
@@ -151,6 +162,7 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
 
         Leadership.End(reason, LastCall);
         LastCall(static machine => machine.OnShutdown(), LogLines.ShutdownFailed);
+        LastCall(_ => Typed?.Movable?.ShutDownUnused(), LogLines.ShutdownFailed);
         callbacks.Begin(MachineCallKind.Store);
         CloseStore();
     }
@@ -168,7 +180,7 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
         try
         {
             Store?.TryMarkDamaged(Store.Failure);
-            Store?.Close();
+            (Store ?? Typed?.Movable?.Store)?.Close();
         }
         catch (Exception e)
         {

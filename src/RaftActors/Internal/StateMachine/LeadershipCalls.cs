@@ -50,12 +50,12 @@ internal sealed class LeadershipCalls(NodeId self, ObserverCalls observer, Leade
     }
 
     /// <summary>The instance is being replaced. The member goes on leading, so the observer hears nothing.</summary>
-    public void Dismiss(IStateMachine machine)
+    public void Dismiss(IStateMachine machine, string reason)
     {
         if (_leading is { } term && !_isDismissed)
         {
             _isDismissed = true;
-            machine.OnLeaderStop(term, "the state is restored after a failed command");
+            machine.OnLeaderStop(term, reason);
         }
     }
 

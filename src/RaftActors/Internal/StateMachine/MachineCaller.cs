@@ -30,7 +30,8 @@ internal sealed class MachineCaller
         (_context, _callbacks) = (context, context.Self.Calls);
         _machine = new GuardedMachine(_context, new ObserverCalls(context.Link.Definition, context.Log, time, _callbacks), _callbacks);
         _features = new MachineFeatures(
-            _context, _machine, (entry, wasBegun) => _commands!.Try(entry, wasBegun), (skips, why) => _commands!.EndPause(skips, why));
+            _context, _machine, (entry, wasBegun) => _commands!.Try(entry, wasBegun), (skips, why) => _commands!.EndPause(skips, why),
+            () => _stored!.Move);
         _sessions = new AppliedSessions(_context.Node, environment.Results, environment.Watcher);
         _stored = new StoredState(_context, _machine, _features, _sessions);
         _commands = new CommandRunner(_context, _machine, _features, _sessions, _stored, environment.Settings.PublishCommits);

@@ -6,6 +6,7 @@ using RaftActors.Features.Skips;
 using RaftActors.Features.Versions;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Stores;
 using RaftActors.Internal.TypedMachines;
 using RaftActors.Internal.Values;
 using RaftActors.Internal.Versions;
@@ -17,7 +18,8 @@ namespace RaftActors.Internal.StateMachine;
 /// through <see cref="IMachine"/>.
 /// </summary>
 internal sealed class MachineFeatures(
-    CallerContext context, GuardedMachine machine, Func<EntryRun, bool, TrialResult> tryEntry, Action<bool, string> endPause) : IMachine
+    CallerContext context, GuardedMachine machine, Func<EntryRun, bool, TrialResult> tryEntry, Action<bool, string> endPause,
+    Func<StateMove> move) : IMachine
 {
     // This much of a first hash may be the JIT compiler's and the analysis of types, which do not recur.
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(1);
@@ -71,6 +73,13 @@ internal sealed class MachineFeatures(
     void IMachine.OnVersionRaised(int previous, int current, EntryId entry)
     {
         using CallbackWatch.Scope call = machine.Calls.During(MachineCallKind.Migration);
+        if (move().IsDue(current))
+        {
+            move().Prepare(previous, current, entry);
+            move().Complete();
+            return;
+        }
+
         machine.Store?.BeginVersionRaise(entry, State.Tables!.Time);
         bool isRaised = false;
         try
@@ -86,6 +95,11 @@ internal sealed class MachineFeatures(
 
     void IMachine.Adopt(LogRules rules)
     {
+        if (machine.Store is not null && WrongKindOfStateException.IsBuildInMemory(rules.Version, rules.Schema))
+        {
+            throw new WrongKindOfStateException(isMachineOnDisk: true);
+        }
+
         machine.Typed?.Finalized.Adopt(rules, State.Tables!);
         RulesAdopted?.Invoke();
     }

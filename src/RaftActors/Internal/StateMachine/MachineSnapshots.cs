@@ -5,6 +5,7 @@ using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Log;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.TypedMachines;
+using RaftActors.Internal.Values;
 using RaftActors.Internal.Versions;
 using RaftActors.Persistence;
 
@@ -87,7 +88,10 @@ internal sealed class MachineSnapshots(
         }
 
         FinalizedCodec? codec = machine.Typed?.Finalized;
-        bool isOpaque = machine.Instance is not (ILogForwarder or ITypedMachine { HasOpaqueState: false });
+
+        // Until a move, the class in memory writes the snapshots, and the previous build has the same one.
+        bool isOpaque = machine.Instance is not (ILogForwarder or ITypedMachine { HasOpaqueState: false })
+            && machine.Typed?.Movable?.LastVersionInMemory != features.Rules.Version;
         if (_deferral.Check(features.State, codec, isOpaque) is { } deferred)
         {
             return new SnapshotNotTaken(deferred.Message, deferred, Never: false);
@@ -143,16 +147,32 @@ internal sealed class MachineSnapshots(
         LogRules rules = LogRules.None;
         List<SnapshotSection> tables = [];
         SessionTable saved = await SnapshotContent.ReadPrefixAsync(source, found => rules = found, tables).ConfigureAwait(true);
-        features.State.Rules.Restore(rules, index);
-        features.Report();
-        if (SnapshotContent.IsOfStore(tables) != (machine.Store is not null))
+        bool isOfStore = SnapshotContent.IsOfStore(tables), isMove = isOfStore && stored.Move.IsPending;
+        if (isMove)
+        {
+            stored.Move.UseDisk();
+        }
+
+        if (isOfStore != (machine.Store is not null))
         {
             throw stored.WrongKindOfState();
         }
 
+        if (stored.Move.IsDue(rules.Version))
+        {
+            throw new NewerVersionNeededException($"It is of version {rules.Version} in memory; the class in memory has a lower one.");
+        }
+
+        features.State.Rules.Restore(rules, index);
+        features.Report();
         if (machine.Store is not null)
         {
             await stored.ReplaceAsync(header.Info, source).ConfigureAwait(true);
+            if (isMove)
+            {
+                stored.Move.Announce();
+            }
+
             return header.TotalSize;
         }
 

@@ -1,5 +1,6 @@
 using RaftActors.Features.Machines;
 using RaftActors.Internal.TypedMachines;
+using RaftActors.Internal.Versions;
 
 namespace RaftActors.Internal.StateMachine;
 
@@ -11,5 +12,8 @@ internal sealed class MachineView
     /// <summary>Only its thread-safe members may be used; null for a byte state machine.</summary>
     public ITypedMachine? Typed { get; private set; }
 
-    public void Learn(StateMachineReady ready) => (Traits, Typed) = (ready.Traits, ready.Typed);
+    /// <summary>That of the registered class, also while a state that will move to disk is still in memory.</summary>
+    public FinalizedCodec? Codec { get; private set; }
+
+    public void Learn(StateMachineReady ready) => (Traits, Typed, Codec) = (ready.Traits, ready.Typed, ready.Typed?.Finalized);
 }

@@ -21,6 +21,8 @@ internal sealed class StoredState(CallerContext context, GuardedMachine machine,
     /// <summary>A state on disk gets its schema with version 1.</summary>
     public bool LacksSchema => machine.Store is not null && features.Rules.Version == 0;
 
+    public StateMove Move => field ??= new(context, machine, features, sessions, this);
+
     private static ReadOnlySpan<byte> RulesKey => [RecordKeys.Rules];
 
     public void Open(OpenStore open)
@@ -31,7 +33,12 @@ internal sealed class StoredState(CallerContext context, GuardedMachine machine,
         try
         {
             store.Admit(context.Link);
-            if (store.TryOpen(open.Folder, open.Journal, out why) is { } found)
+            StorePosition? opened = store.TryOpen(open.Folder, open.Journal, out why);
+            if (opened is not null && Move.IsLeftOver(StoredRules()))
+            {
+                why = "it is from before the move to disk";
+            }
+            else if (opened is { } found)
             {
                 LoadRecords(found.At(found.Applied, open.Journal.Identity));
             }
@@ -46,7 +53,17 @@ internal sealed class StoredState(CallerContext context, GuardedMachine machine,
             return;
         }
 
-        context.Node.Tell(why is null ? new StateRestored(machine.Applied) : new StoreUnusable($"{store.Description}: {why}"));
+        if (why is not null && machine.Typed!.Movable is not null)
+        {
+            machine.Call(_ => Move.StartInMemory(), "the state machine could not be created");
+        }
+
+        if (!machine.HasFailed)
+        {
+            context.Node.Tell(why is null
+                ? new StateRestored(machine.Applied)
+                : new StoreUnusable($"{store.Description}: {why}") { StartsInMemory = Move.IsPending });
+        }
     }
 
     /// <summary>Replaces the state with the content of a snapshot, or with an empty one.</summary>
@@ -55,9 +72,16 @@ internal sealed class StoredState(CallerContext context, GuardedMachine machine,
         StorePosition position = _position.At(snapshot?.Last ?? EntryId.Zero, snapshot?.Membership.Identity ?? default);
         await machine.Store!.ReplaceAsync(position, content, OnSetAside, machine.Ending).ConfigureAwait(true);
         LoadRecords(position);
-
-        void OnSetAside(string path) => StoreLogLines.ForeignStoreKept(context.Log, context.Id, context.NodeId, path);
     }
+
+    /// <summary>Puts the rules, sessions and tables of a state in memory into the open batch of its new store.</summary>
+    public void TakeOver()
+    {
+        (_storedRules, _sessionRecords) = (null, SessionRecords.Adopt(machine.Store!, sessions.Table));
+        features.State.Tables!.MoveTo(machine.Store!);
+    }
+
+    public void OnSetAside(string path) => StoreLogLines.ForeignStoreKept(context.Log, context.Id, context.NodeId, path);
 
     public void BeginBatch()
     {
@@ -77,7 +101,7 @@ internal sealed class StoredState(CallerContext context, GuardedMachine machine,
 
     public void OnApplied(EntryBatch batch)
     {
-        if (machine.Store is not null)
+        if (machine.Store is not null || Move.IsPending)
         {
             _position = _position.At(new EntryId(batch.Term, machine.Applied), batch.Identity);
         }
@@ -105,6 +129,7 @@ internal sealed class StoredState(CallerContext context, GuardedMachine machine,
             _sessionRecords!.Flush(sessions.Table);
             features.State.Tables!.Flush();
             machine.Store.CommitBatch(_position);
+            Move.OnCommitted();
         }
         catch (StoreFailedException e)
         {
@@ -135,20 +160,19 @@ internal sealed class StoredState(CallerContext context, GuardedMachine machine,
         }
     }
 
-    public NotSupportedException WrongKindOfState() => new(
-        $"it is of a state {(machine.Store is null ? "on disk" : "in memory")}, and this state machine keeps its state "
-        + $"{(machine.Store is null ? "in memory" : "on disk")}. "
-        + "A stream cannot change that: roll back, and copy its data into a new stream");
+    public WrongKindOfStateException WrongKindOfState() => new(isMachineOnDisk: machine.Store is not null);
+
+    private LogRules StoredRules() => machine.Store!.Get(RulesKey) is not { } bytes
+        ? LogRules.None
+        : LogRules.Decode(bytes) ?? throw new InvalidDataException("its version record is damaged");
 
     private void LoadRecords(StorePosition position)
     {
-        _storedRules = machine.Store!.Get(RulesKey) is not { } bytes
-            ? LogRules.None
-            : LogRules.Decode(bytes) ?? throw new InvalidDataException("its version record is damaged");
+        _storedRules = StoredRules();
         features.State.Rules.Restore(_storedRules, position.Applied.Index);
-        _sessionRecords = new SessionRecords(machine.Store);
+        _sessionRecords = new SessionRecords(machine.Store!);
         sessions.Restore(_sessionRecords.Load(), position.Applied.Index);
-        features.State.Tables!.Open(machine.Store, position.Applied.Index);
+        features.State.Tables!.Open(machine.Store!, position.Applied.Index);
         features.Publish();
         (_position, machine.Applied) = (position, position.Applied.Index);
     }

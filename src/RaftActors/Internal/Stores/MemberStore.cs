@@ -84,20 +84,13 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
     /// <summary>Replaces the member's store with an export, or with an empty one. A store of another history is set aside.</summary>
     public async Task ReplaceAsync(StorePosition position, Stream? export, Action<string> onSetAside, CancellationToken cancellation)
     {
-        Dispose();
-        if (_isForeign)
-        {
-            onSetAside(_folder!.SetAside());
-            _isForeign = false;
-        }
-
-        _folder!.Clear();
+        Clear(onSetAside);
         if (export is not null)
         {
             _disk?.Require(export.Length);
         }
 
-        Open(_folder.Store);
+        Open(_folder!.Store);
         if (export is not null)
         {
             try
@@ -115,8 +108,38 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
 
         BeginBatch();
         CommitBatch(position);
+        await MakeUsableAsync().ConfigureAwait(true);
+    }
+
+    /// <summary>Replaces the member's store with an empty one, which no start uses before <see cref="MakeUsableAsync"/>.</summary>
+    public void OpenEmpty(Action<string> onSetAside)
+    {
+        try
+        {
+            Clear(onSetAside);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new StoreFailedException(e);
+        }
+
+        Open(_folder!.Store);
+    }
+
+    public async Task MakeUsableAsync()
+    {
         await SyncAsync().ConfigureAwait(true);
-        _folder.MarkUsable();
+        _folder!.MarkUsable();
+    }
+
+    /// <summary>Gives up what <see cref="OpenEmpty"/> has begun.</summary>
+    public void Discard()
+    {
+        Dispose();
+        if (!_isForeign)
+        {
+            _folder!.TryDeleteStore();
+        }
     }
 
     /// <summary>True if that failure is damage, and the next start will therefore not use the store.</summary>
@@ -235,6 +258,18 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
     {
         (IStateStore? engine, _engine, _failure) = (_engine, null, null);
         engine?.Dispose();
+    }
+
+    private void Clear(Action<string> onSetAside)
+    {
+        Dispose();
+        if (_isForeign)
+        {
+            onSetAside(_folder!.SetAside());
+            _isForeign = false;
+        }
+
+        _folder!.Clear();
     }
 
     private void EndOpening() => Interlocked.Exchange(ref _opening, null)?.EndOpening();

@@ -118,5 +118,19 @@ internal sealed class StoreFolder(string path) : IDisposable
         DiskSync.CreateFolder(Store);
     }
 
+    /// <summary>Frees the space of a store that is marked as unusable. What is left goes when it is replaced.</summary>
+    public void TryDeleteStore()
+    {
+        try
+        {
+            Directory.Delete(Store, recursive: true);
+            File.Delete(Mark);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The mark stays.
+        }
+    }
+
     public void Dispose() => _lock?.Dispose();
 }

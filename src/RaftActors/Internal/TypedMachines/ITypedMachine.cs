@@ -8,10 +8,10 @@ namespace RaftActors.Internal.TypedMachines;
 /// <summary>What the runtime needs of a typed state machine beyond <see cref="IStateMachine"/>.</summary>
 internal interface ITypedMachine
 {
-    /// <summary>The application's class.</summary>
+    /// <summary>The class that the application has registered.</summary>
     Type MachineType { get; }
 
-    /// <summary>Its schema, and the forms that an earlier build reads. The reference never changes.</summary>
+    /// <summary>Its schema, and the forms that an earlier build reads. Only a move changes the reference.</summary>
     FinalizedCodec Finalized { get; }
 
     /// <summary>It implements <c>StateHash</c>, or its state is one object.</summary>
@@ -29,8 +29,11 @@ internal interface ITypedMachine
     /// <summary>Timers, idempotency keys and readers. The reference never changes.</summary>
     StreamTables Tables { get; }
 
-    /// <summary>Null for a state in memory. The reference never changes.</summary>
+    /// <summary>Null while the state is in memory.</summary>
     MemberStore? Store { get; }
+
+    /// <summary>Null unless the class is an <see cref="IMovedFrom{TInMemory}"/>. The reference never changes.</summary>
+    IMovable? Movable { get; }
 
     /// <summary>How often a snapshot has replaced the state of an <see cref="ISnapshotOf{TState}"/>.</summary>
     int Loads { get; }

@@ -22,7 +22,7 @@ internal sealed class MachineCodec
     private readonly bool _areResultsPlain;
 
     /// <exception cref="RaftSerializationException">One of the state machine's types cannot be stored.</exception>
-    public MachineCodec(ObjectCodec codec, Type machine, Type command, Type result)
+    public MachineCodec(ObjectCodec codec, Type machine, Type command, Type result, int lastVersion = int.MaxValue)
     {
         bool isStreamed = machine.IsAssignableTo(typeof(IStreamedSnapshots));
         Type? saved = isStreamed ? typeof(Stream) : ShapeAnalysis.ArgumentOf(machine, typeof(ISnapshotOf<>));
@@ -32,7 +32,7 @@ internal sealed class MachineCodec
         Type[] declared = Declarations.GetOrAdd(
             (machine, command), static key => [.. Handlers.ContractsOf(key.Machine), .. Handlers.EventsOf(key.Machine, key.Command)]);
         codec.Values.Check([command, result, state, .. declared], mayBeOld);
-        Handlers.CheckComplete(machine);
+        Handlers.CheckComplete(machine, lastVersion);
         _withUnlistedCommands = Handlers.HasUnlistedCommands(machine) ? machine : null;
         _codec = codec;
         Command = Shape.Of(command);

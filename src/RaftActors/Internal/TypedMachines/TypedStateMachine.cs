@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using Akka.Actor;
 using RaftActors.Features.Commands;
@@ -13,28 +14,38 @@ using RaftActors.Threads;
 namespace RaftActors.Internal.TypedMachines;
 
 /// <summary>Turns the bytes of a stream into the objects of a typed state machine, and its results into bytes.</summary>
-internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TCommand, TResult> machine, ObjectCodec codec, Func<object> create)
-    : IStateMachine, ITypedMachine
+internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITypedMachine
     where TCommand : notnull
 {
-    private readonly MachineCodec _codec = new(codec, machine.GetType(), typeof(TCommand), typeof(TResult));
-    private readonly bool _hasHash = StateDigest.ImplementsStateHash(machine.GetType(), typeof(IStateMachine<TCommand, TResult>));
-    private readonly bool _hasTimedHandlers = Handlers.IsTimed(machine.GetType());
+    private readonly Func<object> _create;
+    private readonly MovableMachine<TCommand, TResult>? _movable;
+    private MachineCodec _codec;
+    private bool _hasHash;
+    private bool _hasTimedHandlers;
 
-    /// <summary>The application's object. A rewind replaces it.</summary>
-    public IStateMachine<TCommand, TResult> Machine { get; private set; } = machine;
+    public TypedStateMachine(IStateMachine<TCommand, TResult> machine, ObjectCodec codec, Func<object> create)
+    {
+        (MachineType, _create) = (machine.GetType(), create);
+        Use(machine, new(codec, MachineType, typeof(TCommand), typeof(TResult)), machine is IStateOnDisk onDisk ? new(onDisk) : null);
+        _movable = ShapeAnalysis.ArgumentOf(MachineType, typeof(IMovedFrom<>)) is { } inMemory ? new(this, inMemory, _codec, codec) : null;
+    }
+
+    /// <summary>The application's object. A rewind or a move replaces it.</summary>
+    public IStateMachine<TCommand, TResult> Machine { get; private set; }
 
     public FinalizedCodec Finalized => _codec.Finalized;
 
     public bool IsTimed => _hasTimedHandlers || Store is not null;
 
-    public MemberStore? Store { get; } = machine is IStateOnDisk onDisk ? new(onDisk) : null;
+    public MemberStore? Store { get; private set; }
+
+    public IMovable? Movable => _movable;
 
     public StreamTables Tables { get; } = new();
 
     public int Loads { get; private set; }
 
-    public Type MachineType => Machine.GetType();
+    public Type MachineType { get; }
 
     public int StateMachineVersion => Machine.StateMachineVersion;
 
@@ -52,15 +63,30 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
 
     IRewindable ITypedMachine.Memory => Memory;
 
-    private MemoryHistory<TCommand, TResult> Memory => field ??= new(this, Context, _codec, Ineffective);
+    private MemoryHistory<TCommand, TResult> Memory { get; set; }
 
     private IObjectSnapshots? Snapshots => Machine as IObjectSnapshots;
 
     private IStreamedSnapshots? Streamed => Machine as IStreamedSnapshots;
 
+    /// <summary>The state was built from the log's first entry, and not by a bootstrap.</summary>
+    private bool IsWholeLog => Ineffective.KnownAfter == LogIndex.Zero;
+
     private IneffectiveEntries Ineffective => field ??= Tables.Get<ReaderTable>().Ineffective;
 
-    private ApplyContext Context => field ??= new(Tables.Get<TimerTable>(), _codec, _hasTimedHandlers, Store);
+    private ApplyContext Context { get; set; }
+
+    /// <summary>Continues with an object of this class, on the same tables.</summary>
+    [MemberNotNull(nameof(Machine), nameof(_codec), nameof(Context), nameof(Memory))]
+    public void Use(IStateMachine<TCommand, TResult> machine, MachineCodec codec, MemberStore? store)
+    {
+        Machine = machine;
+        _codec = codec;
+        _hasHash = StateDigest.ImplementsStateHash(machine.GetType(), typeof(IStateMachine<TCommand, TResult>));
+        (_hasTimedHandlers, Store) = (Handlers.IsTimed(machine.GetType()), store);
+        Context = new(Tables.Get<TimerTable>(), codec, _hasTimedHandlers, store);
+        Memory = new(this, Context, codec, Ineffective);
+    }
 
     public void Apply(CommittedEntries entries)
     {
@@ -89,7 +115,7 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
 
     public bool Renew()
     {
-        (object previous, Machine) = (Machine, (IStateMachine<TCommand, TResult>)create());
+        (object previous, Machine) = (Machine, _movable?.CreateInMemory() ?? (IStateMachine<TCommand, TResult>)_create());
         return !ReferenceEquals(previous, Machine);
     }
 
@@ -112,6 +138,12 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
     public ValueTask<ulong> DigestAsync(CancellationToken cancellation)
     {
         ulong tables = Tables.Digest;
+        if (_movable is not null && !CanDigest)
+        {
+            // Members are compared because the class on disk can be.
+            return new(tables);
+        }
+
         if (_hasHash || Store is not null)
         {
             return new(tables + (_hasHash ? Machine.StateHash() : Store!.Digest));
@@ -195,7 +227,7 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
 
         if (Snapshots is null)
         {
-            throw new NewerVersionNeededException($"This version of {TypeNames.Display(MachineType)} has no snapshots.");
+            throw new NewerVersionNeededException($"This version of {TypeNames.Display(Machine.GetType())} has no snapshots.");
         }
 
         Loads++;
@@ -212,6 +244,12 @@ internal sealed class TypedStateMachine<TCommand, TResult>(IStateMachine<TComman
     {
         if (!CommandEnvelope.IsPresent(entry.Data.Span))
         {
+            // The leader of a state on disk stamps every command. No other sign tells of a class in memory without snapshots.
+            if (Store is not null && _movable is null && Tables.Time == 0 && IsWholeLog)
+            {
+                throw new WrongKindOfStateException(isMachineOnDisk: true);
+            }
+
             Reply(entry, Context.Apply(Machine, CommandVersion.Unwrap(entry.Data), new(entry.Term, entry.Index), version, entry.HasWaiter));
             return;
         }
