@@ -6,7 +6,7 @@ using RaftActors.TestKit.Replay;
 
 namespace RaftActors.TestKit;
 
-/// <summary>Finds the mistakes that make the replicas of a typed state machine differ, or its stored data unreadable.</summary>
+/// <summary>Finds the mistakes that make the replicas of a typed state machine differ, or that break its next deployment.</summary>
 public static class StateMachineCheck
 {
     /// <summary>
@@ -22,7 +22,8 @@ public static class StateMachineCheck
     /// <param name="queries">Asked after each command.</param>
     /// <param name="samples">
     /// A folder for this state machine's samples, relative to the calling source file; null for none. Every sample in it must still load
-    /// and replay. A new one is written when the types or the state machine version have changed: add it to source control.
+    /// and replay, and this build must be safe to deploy over every build whose types are recorded there. New files are written when the
+    /// types or the state machine version have changed: add them to source control.
     /// </param>
     /// <param name="settings">Akka configuration, if the application binds serializers of its own.</param>
     /// <param name="callerFile">Supplied by the compiler.</param>
@@ -71,7 +72,7 @@ public static class StateMachineCheck
         try
         {
             CheckRun<TCommand, TResult> run = new(stateMachine, new ObjectCodec((ExtendedActorSystem)system), [.. queries ?? []]);
-            await run.RunAsync(steps, folder, isStrict).ConfigureAwait(false);
+            await run.RunAsync(steps, folder, isInSourceControl: !Path.IsPathRooted(samples), isStrict).ConfigureAwait(false);
         }
         finally
         {

@@ -35,8 +35,8 @@ public interface IApplyContext
     void Cancel(string key);
 
     /// <summary>
-    /// Tells readers what the command did. They get it in <see cref="AppliedCommand{TCommand}.Events"/>. An event of a new type is left out
-    /// until its deployment is finalized, because members of the previous build do not emit it.
+    /// Tells readers what the command did. They get it in <see cref="AppliedCommand{TCommand}.Events"/>. During a deployment, new types
+    /// and members of events reach the readers on the new build's nodes, for the commands that were written while one of those led.
     /// </summary>
     /// <param name="emitted">The event. It is serialized at once.</param>
     /// <exception cref="RaftSerializationException">It cannot be stored. Like any other bug, that fails the command.</exception>

@@ -1,3 +1,4 @@
+using RaftActors.Features.Readers;
 using RaftActors.Features.Skips;
 using RaftActors.Features.Time;
 using RaftActors.Features.Versions;
@@ -69,7 +70,7 @@ internal sealed class CommandAdmission(FeatureContext member)
             return entry;
         }
 
-        (long now, byte flags) = (_time.Now(), 0);
+        (long now, byte flags) = (_time.Now(), CommandEvents.StampFlag(member));
         foreach (Feature feature in member.Features)
         {
             flags |= feature.StampFlags(now, member.Options);

@@ -18,6 +18,9 @@ internal readonly record struct CommandEnvelope(
 {
     public const byte KeysFull = 1;
     public const byte TimersFull = 2;
+
+    /// <summary>The leader's types are not the finalized ones. Releases up to 0.4.0 neither set nor heed it.</summary>
+    public const byte Unfinalized = 4;
     public const long Released = -1;
     public const int MaxKeyBytes = 256;
     public const int StampSize = 10;

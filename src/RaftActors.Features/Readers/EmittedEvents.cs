@@ -9,12 +9,14 @@ namespace RaftActors.Features.Readers;
 /// </summary>
 /// <remarks>
 /// The events of one command are consecutive blocks (<see cref="TableFormat"/>). Snapshot section 9, once there has been an event: the
-/// index after which they are known 8, count 4, then for each command its index 8 and its events as a block. For a state on disk, see
-/// <see cref="EventsOnDisk"/>.
+/// index after which they are known 8, count 4, then for each command its index 8 and its events as a block. Section 10, which release
+/// 0.4.0 skips, if there are <see cref="CommandEvents.Early"/> events: count 4, then index 8 and block likewise. For a state on disk,
+/// see <see cref="EventsOnDisk"/>.
 /// </remarks>
 internal sealed class EmittedEvents
 {
     private const byte Section = 9;
+    private const byte EarlySection = 10;
     private const int Overhead = 48;
     private const int MinDeletions = 16;
 
@@ -44,16 +46,17 @@ internal sealed class EmittedEvents
         }
     }
 
-    public void Add(LogIndex index, byte[] events)
+    public void Add(LogIndex index, byte[] events, byte[]? early = null)
     {
         KnownAfter ??= 0;
-        _storage.Add(index.Value, events);
-        _bytes += Overhead + events.Length;
+        CommandEvents command = new(index.Value, events, early);
+        _storage.Add(command);
+        _bytes += Overhead + command.Length;
         _added++;
     }
 
-    /// <summary>Replaces each event in memory with another form of it, or with none.</summary>
-    public void Rewrite(Func<byte[], byte[]?> formOf)
+    /// <summary>Replaces the events of each command in memory with another form of them, or with none.</summary>
+    public void Rewrite(Func<CommandEvents, CommandEvents?> formOf)
     {
         if (_storage is not EventsInMemory earlier)
         {
@@ -61,17 +64,17 @@ internal sealed class EmittedEvents
         }
 
         (_storage, _bytes) = (new EventsInMemory(), 0);
-        foreach ((long index, byte[] events) in earlier.After(0))
+        foreach (CommandEvents command in earlier.After(0))
         {
-            if (Split(events).Select(formOf).OfType<byte[]>().ToList() is [_, ..] left)
+            if (formOf(command) is { } left)
             {
-                Add(new LogIndex(index), Join(left));
+                Add(new LogIndex(command.Index), left.Events, left.Early);
             }
         }
     }
 
     /// <summary>The commands after an index that have events, in order.</summary>
-    public IEnumerable<(long Index, byte[] Events)> After(long index) => _storage.After(index);
+    public IEnumerable<CommandEvents> After(long index) => _storage.After(index);
 
     /// <summary>Only named readers can still need the events up to this index.</summary>
     public void ForgetUpTo(LogIndex index) => _obsoleteUpTo = Math.Max(_obsoleteUpTo, index.Value);
@@ -96,10 +99,10 @@ internal sealed class EmittedEvents
         }
 
         List<long> dropped = [];
-        foreach ((long index, byte[] events) in _storage.After(known).TakeWhile(e => e.Index <= upTo || _bytes > limit).Take(maxCommands))
+        foreach (CommandEvents command in _storage.After(known).TakeWhile(e => e.Index <= upTo || _bytes > limit).Take(maxCommands))
         {
-            dropped.Add(index);
-            (KnownAfter, _bytes) = (index, _bytes - Overhead - events.Length);
+            dropped.Add(command.Index);
+            (KnownAfter, _bytes) = (command.Index, _bytes - Overhead - command.Length);
         }
 
         _storage.RemoveOldest(dropped);
@@ -117,14 +120,13 @@ internal sealed class EmittedEvents
         Trim(readers, options);
         if (KnownAfter is { } known)
         {
-            (long Index, byte[] Events)[] kept = events.Capture();
+            CommandEvents[] kept = events.Capture();
             sections.Write(Section, to => to.Write(known));
-            sections.Write(Section, to => to.Write(kept.Length));
-            sections.WriteEach(Section, () => kept, static (to, command) =>
+            Write(sections, Section, kept, static command => command.Events);
+            if (Array.FindAll(kept, static command => command.Early is not null) is [_, ..] early)
             {
-                to.Write(command.Index);
-                to.WriteBlock(command.Events);
-            });
+                Write(sections, EarlySection, early, static command => command.Early!);
+            }
         }
     }
 
@@ -132,9 +134,10 @@ internal sealed class EmittedEvents
     {
         BinaryReader? from = sections.Open(Section);
         Use(new EventsInMemory(), from?.ReadInt64(), 0);
-        for (int left = from?.ReadInt32() ?? 0; left > 0; left--)
+        Dictionary<long, byte[]> early = Read(sections.Open(EarlySection)).ToDictionary();
+        foreach ((long index, byte[] events) in Read(from))
         {
-            Add(new LogIndex(from!.ReadInt64()), from.ReadBlock());
+            Add(new LogIndex(index), events, early.GetValueOrDefault(index));
         }
     }
 
@@ -147,9 +150,9 @@ internal sealed class EmittedEvents
     public void MoveTo(IRecordStore records)
     {
         (IEventStorage inMemory, _storage, _added) = (_storage, new EventsOnDisk(records), 0);
-        foreach ((long index, byte[] events) in inMemory.After(0))
+        foreach (CommandEvents command in inMemory.After(0))
         {
-            _storage.Add(index, events);
+            _storage.Add(command);
         }
     }
 
@@ -159,6 +162,24 @@ internal sealed class EmittedEvents
         Trim(readers, options, MinDeletions + (2 * _added));
         ((EventsOnDisk)_storage).WriteSummary(KnownAfter, _bytes);
         _added = 0;
+    }
+
+    private static void Write(SectionWriter sections, byte section, CommandEvents[] commands, Func<CommandEvents, byte[]> eventsOf)
+    {
+        sections.Write(section, to => to.Write(commands.Length));
+        sections.WriteEach(section, () => commands, (to, command) =>
+        {
+            to.Write(command.Index);
+            to.WriteBlock(eventsOf(command));
+        });
+    }
+
+    private static IEnumerable<(long Index, byte[] Events)> Read(BinaryReader? from)
+    {
+        for (int left = from?.ReadInt32() ?? 0; left > 0; left--)
+        {
+            yield return (from!.ReadInt64(), from.ReadBlock());
+        }
     }
 
     private void Use(IEventStorage storage, long? knownAfter, long bytes) =>

@@ -8,8 +8,8 @@ namespace RaftActors.Features.Readers;
 /// <summary>The named readers of a stream, and what its log does not tell them: which entries took no effect, and the events.</summary>
 /// <remarks>
 /// Snapshot sections: 4 the readers, if there are any: count 4, then name and position 8 of each; 5 the <see cref="IneffectiveEntries"/>;
-/// 9 the <see cref="EmittedEvents"/>. On disk, each reader is a record: <see cref="RecordKeys.Readers"/> and the name in UTF-8, with the
-/// position 8 as its value. See also <see cref="IneffectiveRecords"/>.
+/// 9 and 10 the <see cref="EmittedEvents"/>. On disk, each reader is a record: <see cref="RecordKeys.Readers"/> and the name in UTF-8, with
+/// the position 8 as its value. See also <see cref="IneffectiveRecords"/>.
 /// </remarks>
 internal sealed class ReaderTable : FeatureTable
 {

@@ -95,7 +95,7 @@ internal sealed class SkipSearch(FeatureContext member)
             return false;
         }
 
-        member.Append(this, TimerFiring.Stamp(_timers, now));
+        member.Append(this, TimerFiring.Stamp(_timers, now, member));
         _timers = null;
         return false;
     }

@@ -23,6 +23,7 @@ internal static class RecordKeys
     public const byte KeysByAge = 8;
     public const byte KeysByName = 9;
     public const byte Events = 10;
+    public const byte EarlyEvents = 11;
 
     public static byte[] Of(byte kind, params ReadOnlySpan<long> numbers)
     {

@@ -39,8 +39,11 @@ internal sealed class TimerFiring : Feature
     private bool MayFire => _member.Leads && _member.Failure is null;
 
     /// <summary>Without the flag for a full table: a timer may always schedule its successor.</summary>
-    public static ProposedEntry[] Stamp(List<byte[]> entries, long now) =>
-        [.. entries.Select(entry => new ProposedEntry(EntryKind.Normal, CommandEnvelope.Stamp(entry, now, 0, default)))];
+    public static ProposedEntry[] Stamp(List<byte[]> entries, long now, FeatureContext leader)
+    {
+        byte flags = Readers.CommandEvents.StampFlag(leader);
+        return [.. entries.Select(entry => new ProposedEntry(EntryKind.Normal, CommandEnvelope.Stamp(entry, now, flags, default)))];
+    }
 
     public override byte StampFlags(long time, FeatureOptions options) => _table.IsFull ? CommandEnvelope.TimersFull : (byte)0;
 
@@ -120,7 +123,7 @@ internal sealed class TimerFiring : Feature
         {
             List<byte[]> entries = [.. collected.Entries.Take(_batch)];
             _batch = Math.Max(FirstBatch, 2 * entries.Count);
-            _member.Append(this, Stamp(entries, _time.Now()));
+            _member.Append(this, Stamp(entries, _time.Now(), _member));
         }
         else
         {

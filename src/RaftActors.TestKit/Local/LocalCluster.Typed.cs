@@ -45,7 +45,7 @@ public sealed partial class LocalCluster
         ObjectCodec codec = CodecOf(member);
         ITypedMachine machine = MemberOf(member).StateMachine as ITypedMachine ?? throw Error($"member {member} has no typed state machine");
         EmittedEvents events = machine.Tables.Get<ReaderTable>().Events;
-        return [.. events.After(0).SelectMany(command => Internal.Readers.AppliedEntry.DecodeEvents(command.Events, codec))];
+        return [.. events.After(0).SelectMany(command => Internal.Readers.AppliedEntry.DecodeEvents(command.Both, codec))];
     }
 
     /// <summary>Proposes a command at a member; the answer arrives as time advances.</summary>
@@ -98,7 +98,8 @@ public sealed partial class LocalCluster
         {
             try
             {
-                return ValueFormat.AreEqual(Decode(proposal), Decode(entry), codec.System);
+                return Decode(proposal) is { } proposed && Decode(entry) is { } logged
+                    && Translation.AreAlike(proposed, logged, codec.System);
             }
             catch (Exception e) when (e is InvalidDataException or RaftActorsException)
             {

@@ -1,9 +1,11 @@
 using Akka.Actor;
 using Akka.Event;
 using RaftActors.Features.Commands;
+using RaftActors.Features.Readers;
 using RaftActors.Internal.Codecs;
 using RaftActors.Internal.TypedMachines;
 using RaftActors.Internal.Values;
+using RaftActors.Internal.Versions;
 
 namespace RaftActors.TestKit.Replay;
 
@@ -39,17 +41,23 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
     private readonly List<Replica<TCommand, TResult>> _running = [];
     private DirectoryInfo? _stores;
     private MachineCodec? _codec;
+    private Type[] _events = [];
     private string _where = "At the start";
 
     private MachineCodec Codec => _codec!;
 
-    public async Task RunAsync(TCommand[] commands, string? folder, bool isStrict)
+    public async Task RunAsync(TCommand[] commands, string? folder, bool isInSourceControl, bool isStrict)
     {
         try
         {
             StoredSample sample = await CheckCommandsAsync(commands).ConfigureAwait(false);
+            DeploymentCheck? deployment = null;
             if (folder is not null)
             {
+                _where = $"Folder {folder}";
+                Directory.CreateDirectory(folder);
+                deployment = new(folder, Codec.Finalized, sample.Version, _events);
+                await deployment.CompareAsync().ConfigureAwait(false);
                 await CheckSamplesAsync(folder, sample.Version).ConfigureAwait(false);
             }
 
@@ -68,6 +76,7 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
             if (folder is not null)
             {
                 await WriteSampleAsync(folder, sample).ConfigureAwait(false);
+                await deployment!.RecordAsync(isInSourceControl).ConfigureAwait(false);
             }
         }
         catch (Exception e) when (e is not StateMachineCheckException)
@@ -103,6 +112,7 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
     private async Task<StoredSample> CheckCommandsAsync(TCommand[] commands)
     {
         Replica<TCommand, TResult> first = Start();
+        _events = [.. BuildChanges.EventTypes(first.Machine.GetType(), typeof(TCommand), Codec.Finalized.Schema)];
         int version = first.Machine.StateMachineVersion;
         if (first.Disk is not null && version < 1)
         {
@@ -127,9 +137,9 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
 
             (ulong?, ulong) before = (first.Digest, first.Machine.StateHash());
             byte[] result = first.Apply(entry, step, version);
-            steps.Add(new(ObjectCodec.Describe(entry), entry, result));
+            steps.Add(new(ObjectCodec.Describe(entry), entry, result, first.Events));
             Compare("The result", result, second.Apply(entry, step, version), NotDeterministic);
-            CompareEvents(first, second, NotDeterministic);
+            CompareEvents(first.Events, second.Events, NotDeterministic);
             await CompareAsync(first, second, NotDeterministic).ConfigureAwait(false);
             follower.Apply(entry, step, version, hasCaller: false, endsBatch: (commands.Length - step - 1) % FollowerBatch == 0);
             await CompareAsync(first, follower, NotDeterministic).ConfigureAwait(false);
@@ -139,7 +149,7 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
             }
 
             Compare("The result", result, restarted.Apply(entry, step, version), notRestored);
-            CompareEvents(first, restarted, notRestored);
+            CompareEvents(first.Events, restarted.Events, notRestored);
             if (await restarted.SaveAsync().ConfigureAwait(false) is { } snapshot)
             {
                 _running.Remove(restarted);
@@ -152,7 +162,8 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
             }
         }
 
-        return new StoredSample(version, steps, await first.SaveAsync().ConfigureAwait(false));
+        byte[]? schema = _events is [] ? null : [.. Codec.Finalized.Schema.Bytes];
+        return new StoredSample(version, steps, await first.SaveAsync().ConfigureAwait(false), schema);
     }
 
     private IEnumerable<string> AlwaysRejected(IEnumerable<StoredSample.Step> steps) =>
@@ -165,8 +176,6 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
 
     private async Task CheckSamplesAsync(string folder, int version)
     {
-        _where = $"Folder {folder}";
-        Directory.CreateDirectory(folder);
         foreach (string file in Directory.GetFiles(folder, "*.json").Order(StringComparer.Ordinal))
         {
             _where = $"Sample {file}";
@@ -176,7 +185,8 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
 
     private async Task WriteSampleAsync(string folder, StoredSample current)
     {
-        string path = Path.Combine(folder, FormattableString.Invariant($"version-{current.Version}-{(uint)Codec.Contracts:x8}.json"));
+        ulong contracts = _events.Aggregate(Codec.Contracts, (sum, type) => sum + ValueCodec.Fingerprint(type));
+        string path = Path.Combine(folder, FormattableString.Invariant($"version-{current.Version}-{(uint)contracts:x8}.json"));
         if (!File.Exists(path))
         {
             _where = $"Sample {path}";
@@ -192,6 +202,7 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
         }
 
         string file = _where;
+        FinalizedForm? form = sample.Schema is null ? null : new(Codec.Finalized.Schema, Schema.Decode([.. sample.Schema]));
         Replica<TCommand, TResult> replayed = Start(sample.Version);
         foreach ((int index, StoredSample.Step step) in sample.Steps.Index())
         {
@@ -203,6 +214,11 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
             if (wasRejected != ObjectCodec.IsRejection(result) || (sample.Snapshot is null && !wasRejected))
             {
                 Compare("The result", wasRejected ? step.Result : InCurrentTypes(step.Result), result, NotReplayed);
+            }
+
+            if (form is not null)
+            {
+                CompareEvents(AsReplayed(step.Events, form), AsReplayed(replayed.Events, form), NotReplayed);
             }
         }
 
@@ -217,6 +233,10 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
             await CompareAsync(loaded, replayed, NotReplayed).ConfigureAwait(false);
         }
     }
+
+    // A stream gives old commands no new types or members of events.
+    private byte[]? AsReplayed(byte[]? events, FinalizedForm form) =>
+        FinalizedEvents.Under(form, events ?? [], objects) is { } left ? left.Early ?? left.Events : null;
 
     private byte[] InCurrentTypes(byte[] result) => Codec.EncodeResult(objects.DecodeReply<TResult>(result), [ValueFormat.Kind]);
 
@@ -253,14 +273,15 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
         }
     }
 
-    private void CompareEvents(Replica<TCommand, TResult> expected, Replica<TCommand, TResult> actual, string cause)
+    private void CompareEvents(byte[]? expectedJoined, byte[]? actualJoined, string cause)
     {
-        if (expected.Events.Length != actual.Events.Length)
+        byte[][] expected = [.. EmittedEvents.Split(expectedJoined ?? [])], actual = [.. EmittedEvents.Split(actualJoined ?? [])];
+        if (expected.Length != actual.Length)
         {
-            throw Mistake($"{cause} It emits {actual.Events.Length} events, not {expected.Events.Length}.");
+            throw Mistake($"{cause} It emits {actual.Length} events, not {expected.Length}.");
         }
 
-        foreach ((byte[] one, byte[] other) in expected.Events.Zip(actual.Events))
+        foreach ((byte[] one, byte[] other) in expected.Zip(actual))
         {
             Compare("An event", one, other, cause);
         }

@@ -1,4 +1,3 @@
-using RaftActors.Features.Readers;
 using RaftActors.Features.Timers;
 using RaftActors.Internal.Codecs;
 using RaftActors.Internal.TypedMachines;
@@ -21,8 +20,8 @@ internal sealed class Replica<TCommand, TResult>(IStateMachine<TCommand, TResult
     public ulong? Digest =>
         disk?.Store.Digest ?? (machine is IObjectSnapshots state and not IStreamedSnapshots ? codec.Digest(state.SaveObject) : null);
 
-    /// <summary>What the latest command has emitted.</summary>
-    public byte[][] Events { get; private set; } = [];
+    /// <summary>What the latest command has emitted, joined; null for nothing.</summary>
+    public byte[]? Events { get; private set; }
 
     public void Raise(int from, int to)
     {
@@ -44,7 +43,7 @@ internal sealed class Replica<TCommand, TResult>(IStateMachine<TCommand, TResult
         EntryId id = new(new Term(1), new LogIndex(step + 1));
         disk?.EnsureBatch();
         byte[] reply = Reply(() => context.Apply(machine, command, id, version, hasCaller, Start.AddSeconds(step).UtcTicks));
-        Events = [.. EmittedEvents.Split(context.Events ?? [])];
+        Events = context.Events?.Events;
         if (endsBatch)
         {
             disk?.Commit();

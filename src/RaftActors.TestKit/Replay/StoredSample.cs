@@ -6,7 +6,8 @@ namespace RaftActors.TestKit.Replay;
 /// <param name="Version">The state machine version under which the commands were applied.</param>
 /// <param name="Steps">The log.</param>
 /// <param name="Snapshot">The state after the last step; null if the state machine had no snapshots.</param>
-internal sealed record StoredSample(int Version, IReadOnlyList<StoredSample.Step> Steps, byte[]? Snapshot)
+/// <param name="Schema">The types of that version, if it had events; null in the samples of release 0.4.0, which have none.</param>
+internal sealed record StoredSample(int Version, IReadOnlyList<StoredSample.Step> Steps, byte[]? Snapshot, byte[]? Schema = null)
 {
     private static readonly JsonSerializerOptions Options = new()
     {
@@ -40,14 +41,16 @@ internal sealed record StoredSample(int Version, IReadOnlyList<StoredSample.Step
         JsonSerializer.Deserialize<StoredSample>(await File.ReadAllTextAsync(path).ConfigureAwait(false), Options)
         ?? throw new JsonException("The file holds no sample.");
 
-    public async Task WriteAsync(string path)
+    public static async Task WriteTextAsync(string path, string text)
     {
         // Tests that run in parallel must not see half a file.
         string temporary = $"{path}.{Guid.NewGuid():N}.tmp";
-        await File.WriteAllTextAsync(temporary, JsonSerializer.Serialize(this, Options) + "\n").ConfigureAwait(false);
+        await File.WriteAllTextAsync(temporary, text).ConfigureAwait(false);
         File.Move(temporary, path, overwrite: true);
     }
 
-    /// <summary>A command and its result. The text is for people.</summary>
-    internal sealed record Step(string Text, byte[] Command, byte[] Result);
+    public Task WriteAsync(string path) => WriteTextAsync(path, JsonSerializer.Serialize(this, Options) + "\n");
+
+    /// <summary>A command, its result and its events. The text is for people.</summary>
+    internal sealed record Step(string Text, byte[] Command, byte[] Result, byte[]? Events = null);
 }

@@ -106,6 +106,9 @@ public sealed class PackagesSpec(PackagesFixture made, ITestOutputHelper log) : 
         Assert.Contains("Passed!", output, StringComparison.Ordinal);
         Assert.Contains("my-shop 2.Tests.dll", output, StringComparison.Ordinal);
 
+        // The template has the record of its own types, so a first change is found even if the tests have never run before it.
+        Assert.Equal(2, Directory.GetFiles($"{project}.Tests/Samples").Length);
+
         // .NET runs it as it runs the benchmark.
         string runtime = Path.Combine(project, "bin", "Debug", "net10.0", "my-shop 2.runtimeconfig.json");
         Assert.Contains("CallCountingDelayMs", await File.ReadAllTextAsync(runtime), StringComparison.Ordinal);

@@ -67,7 +67,7 @@ public sealed class NeverAcceptedSpec : IDisposable
         }
 
         Assert.Contains("No Extend was ever accepted", report.ToString());
-        Assert.Single(Directory.GetFiles(_samples));
+        Assert.Single(Directory.GetFiles(_samples, "*.json"));
     }
 
     private async Task<string> FailureAsync(bool systemClock, params IDeskCommand[] commands) =>

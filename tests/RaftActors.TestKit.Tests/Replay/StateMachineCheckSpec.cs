@@ -34,13 +34,13 @@ public sealed class StateMachineCheckSpec : IDisposable
     {
         await CheckAsync(Flaw.None);
         await CheckAsync(Flaw.None);
-        string sample = Assert.Single(Directory.GetFiles(_samples));
+        string sample = Assert.Single(Directory.GetFiles(_samples, "*.json"));
         await File.WriteAllTextAsync(sample, (await File.ReadAllTextAsync(sample)).ReplaceLineEndings("\r\n"), Encoding.Unicode);
 
         Assert.Contains("Keep the old logic", await FailureAsync(Flaw.NewLogic));
         await CheckAsync(Flaw.Versioned);
 
-        Assert.Equal(2, Directory.GetFiles(_samples).Length);
+        Assert.Equal(2, Directory.GetFiles(_samples, "*.json").Length);
         Assert.Contains("must never fall", await FailureAsync(Flaw.None));
     }
 

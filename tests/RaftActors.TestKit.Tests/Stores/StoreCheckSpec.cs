@@ -23,7 +23,7 @@ public sealed class StoreCheckSpec : IDisposable
     {
         await CheckAsync(RegisterFlaw.None);
         await CheckAsync(RegisterFlaw.None);
-        Assert.Single(Directory.GetFiles(_samples));
+        Assert.Single(Directory.GetFiles(_samples, "*.json"));
         Assert.Contains("Keep the old logic", await FailureAsync(RegisterFlaw.OtherSchema));
     }
 

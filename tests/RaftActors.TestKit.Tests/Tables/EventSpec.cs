@@ -81,23 +81,68 @@ public sealed class EventSpec
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void New_event_must_start_at_the_same_command_on_all_members_and_in_replays(bool isGeneric)
+    public async Task New_event_must_be_delivered_for_every_command_while_a_node_is_down_and_for_none_from_before(bool isGeneric)
     {
         HashSet<NodeId> deployed = [];
-        using LocalCluster cluster = Start(4, member => deployed.Contains(member) ? new Bell { IsGeneric = isGeneric } : new SilentBell());
-        foreach (NodeId member in cluster.Members)
+        using LocalCluster cluster = Start(
+            4, member => deployed.Contains(member) ? new Bell { IsGeneric = isGeneric } : new SilentBell(), NoReserve);
+        cluster.Propose(cluster.Serving(), new Ring(1));
+        await cluster.FinishAsync(cluster.Typed<IBellCommand>(cluster.Serving()).HoldLogAsync("outbox", LogIndex.Zero));
+        cluster.Crash(Three);
+        deployed.UnionWith(cluster.Members);
+        cluster.Redeploy(One, Two);
+
+        for (int i = 0; i < 30; i++)
         {
-            cluster.Propose(cluster.Serving(), new Ring(1));
-            deployed.Add(member);
-            cluster.Redeploy(member);
+            cluster.Propose(i % 2 == 0 ? One : Two, new Ring(1));
         }
 
+        cluster.Propose(One, new RingLater(Seconds(1)));
+        cluster.Pass(3);
+        await AssertEventsAsync(31);
+        cluster.SnapshotAll();
+        cluster.Redeploy(One, Two);
+        await AssertEventsAsync(31);
+
+        cluster.Restart(Three);
+        cluster.Pass(10);
+        cluster.Propose(Three, new Ring(1));
+        await AssertEventsAsync(32);
+
+        async Task AssertEventsAsync(int count)
+        {
+            IRaftEvent[] expected = [.. Enumerable.Range(2, count).Select(IRaftEvent (n) => isGeneric ? new Changed<int>(n) : new Rang(n))];
+            foreach (NodeId member in cluster.Running)
+            {
+                Assert.Equal(expected, (await TakeAsync(cluster, member, LogIndex.Zero, count + 2)).SelectMany(applied => applied.Events));
+            }
+        }
+    }
+
+    [Theory]
+    [InlineData(false, new[] { 2, 3 })]
+    [InlineData(true, new[] { 3 })]
+    public void New_event_must_start_with_a_leader_of_its_build_or_with_its_version(bool isVersioned, int[] expected)
+    {
+        HashSet<NodeId> deployed = [];
+        using LocalCluster cluster = Start(
+            9, member => deployed.Contains(member) ? new Bell { StateMachineVersion = isVersioned ? 1 : 0 } : new SilentBell());
+        cluster.Serving();
+        deployed.UnionWith([One, Two]);
+        cluster.Redeploy(One, Two);
+        foreach (NodeId leader in (NodeId[])[Three, One])
+        {
+            cluster.TransferLeadership(leader);
+            cluster.Propose(Two, new Ring(1));
+        }
+
+        deployed.Add(Three);
+        cluster.Redeploy(Three);
         cluster.Pass(10);
         cluster.Propose(cluster.Serving(), new Ring(1));
         cluster.Redeploy(Two);
 
-        IRaftEvent expected = isGeneric ? new Changed<int>(4) : new Rang(4);
-        Assert.All(cluster.Running, member => Assert.Equal([expected], cluster.Events(member)));
+        Assert.All(cluster.Running, m => Assert.Equal(expected, cluster.Events(m).Select(e => (e as Rang)?.Count ?? ((Tolled)e).Count)));
     }
 
     // Founders that disagree leave a log like that of release 0.3.0: its first commands precede any record of types.
@@ -201,6 +246,9 @@ public sealed class EventSpec
 
     private sealed record Rang(int Count, string Padding = "") : IRaftEvent;
 
+    [RequiresVersion(1)]
+    private sealed record Tolled(int Count) : IRaftEvent;
+
     private sealed record Changed<T>(T Value) : IRaftEvent;
 
     private sealed record Volume : IQuery<int>;
@@ -216,11 +264,15 @@ public sealed class EventSpec
 
         public bool IsGeneric { get; init; }
 
+        public int StateMachineVersion { get; init; }
+
         public void Apply(Ring command, IApplyContext context)
         {
             for (int i = 1; i <= command.Times; i++)
             {
-                context.Emit(IsGeneric ? new Changed<int>(_count + i) : new Rang(Offset + _count + i, new string('x', command.Padding)));
+                context.Emit(IsGeneric ? new Changed<int>(_count + i)
+                    : StateMachineVersion > 0 ? new Tolled(_count + i)
+                    : new Rang(Offset + _count + i, new string('x', command.Padding)));
             }
 
             _count += command.ThenReject ? throw new CommandRejectedException("On second thought.") : command.Times;

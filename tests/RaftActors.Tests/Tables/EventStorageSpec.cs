@@ -95,12 +95,45 @@ public sealed class EventStorageSpec
     }
 
     [Fact]
+    public void Early_events_must_be_stored_and_sent_apart_from_what_release_0_4_0_reads()
+    {
+        const string Seven = "0700000000000000";
+        byte[] early = Convert.FromHexString(Events);
+        TableMember inMemory = new(), onDisk = new(new MemoryRecords()), loaded = new();
+        Array.ForEach([inMemory, onDisk], member => member.Batch(() => member.Events.Add(new LogIndex(7), [], early)));
+        SnapshotSection[] sections = [.. inMemory.Tables.Save().Where(section => section.Kind is 9 or 10)];
+        loaded.Tables.Load([.. sections], new LogIndex(7));
+
+        Assert.Equal(
+            ["0000000000000000" + "01000000" + Seven + "00", "01000000" + Seven + "05" + Events],
+            sections.Select(section => Convert.ToHexString(section.Bytes.Span)));
+        Assert.Superset(
+            new HashSet<string> { "0A" + "0000000000000007:", "0B" + "0000000000000007:" + Events },
+            onDisk.Records!.Content.Select(r => $"{Convert.ToHexString(r.Key)}:{Convert.ToHexString(r.Value)}").ToHashSet());
+        Assert.All([loaded, new(onDisk.Records, 7)], m => Assert.Equal([0, .. early], m.Events.After(0).Single().Both));
+
+        PageQuery query = new(new LogIndex(6), PageContent.CommandsAndEvents, TakesEarlyEvents: true);
+        EntryBatch batch = EntryBatch.Create(new Term(1), new LogIndex(7), [new(EntryKind.Normal, new byte[] { 0xEE })]);
+        CommandPage page = new([batch], new LogIndex(7), new LogIndex(7), []) { Events = new() { [7] = new(7, [], early) } };
+        ReadCompleted reply = Assert.IsType<ReadCompleted>(PageReply.Encode(query, new PendingCommandPage.Found(page), 1000));
+        Assert.Equal("09" + "02" + "0600000000000000" + "00000000" + "01", Convert.ToHexString(query.Encode()));
+        Assert.Equal(query, PageQuery.Decode(query.Encode()));
+        Assert.Equal(Seven + "01EE" + "06" + "00" + Events, Convert.ToHexString(PageReply.Decode(reply.Result).Part.Span));
+
+        onDisk.Batch(() => onDisk.Events.ForgetUpTo(new LogIndex(7)));
+        Assert.DoesNotContain(onDisk.Records.Content, record => record.Key[0] is 10 or 11);
+    }
+
+    [Fact]
     public void Page_query_and_reply_of_release_0_4_0_must_be_written_and_read()
     {
         const string Query = "09" + "02" + "0600000000000000" + "00000000", Page = "0700000000000000" + "01EE" + "05" + Events;
         PageQuery query = new(new LogIndex(6), PageContent.CommandsAndEvents);
         EntryBatch batch = EntryBatch.Create(new Term(1), new LogIndex(7), [new(EntryKind.Normal, new byte[] { 0xEE })]);
-        CommandPage page = new([batch], new LogIndex(7), new LogIndex(7), []) { Events = new() { [7] = Convert.FromHexString(Events) } };
+        CommandPage page = new([batch], new LogIndex(7), new LogIndex(7), [])
+        {
+            Events = new() { [7] = new(7, Convert.FromHexString(Events), Early: [1, 0x99]) },
+        };
         string checksum = Convert.ToHexString(BitConverter.GetBytes(Crc32C.Compute(Convert.FromHexString(Page))));
 
         ReadCompleted reply = Assert.IsType<ReadCompleted>(PageReply.Encode(query, new PendingCommandPage.Found(page), 1000));

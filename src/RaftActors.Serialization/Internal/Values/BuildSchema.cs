@@ -36,7 +36,7 @@ internal sealed class BuildSchema
                 .OrderBy(s => ShapeAnalysis.Definition(s.Type).FullName, StringComparer.Ordinal),
         ];
         _entries = shapes.Index().ToDictionary(s => ShapeAnalysis.Definition(s.Item.Type), s => s.Index);
-        State = state;
+        (Shapes, State) = (shapes, state);
         Renames = assemblies.Aggregate(0UL, (sum, assembly) => sum + RenamesIn(assembly));
         Bytes = new Schema(Renames, StateText(EntryOf), Array.ConvertAll(shapes, Describe)).Encode();
     }
@@ -46,14 +46,21 @@ internal sealed class BuildSchema
     /// <summary>The listed types, without their type arguments.</summary>
     public IReadOnlyCollection<Type> Types => _entries.Keys;
 
+    /// <summary>One for each listed type.</summary>
+    public IReadOnlyList<Shape> Shapes { get; }
+
     /// <summary>A client lists only what it sends, and leaves it to the members to refuse a type.</summary>
     public bool IsOfClient { get; init; }
 
-    private Type? State { get; }
+    /// <summary>The type of the snapshot, as the constructor got it.</summary>
+    public Type? State { get; }
 
     private ulong Renames { get; }
 
     public bool Lists(Type definition) => _entries.ContainsKey(definition);
+
+    /// <summary>The number of a listed type in the schema.</summary>
+    public int? EntryOf(Type definition) => _entries.TryGetValue(definition, out int entry) ? entry : null;
 
     /// <inheritdoc cref="Schema.State"/>
     public string StateText(Func<Type, int?> entryOf) =>
@@ -158,8 +165,6 @@ internal sealed class BuildSchema
 
     private static IEnumerable<Type> BasesOf(Type type) =>
         type.BaseType is { } parent ? [parent, .. BasesOf(parent), .. type.GetInterfaces()] : type.GetInterfaces();
-
-    private int? EntryOf(Type definition) => _entries.TryGetValue(definition, out int entry) ? entry : null;
 
     private Schema.Entry Describe(Shape shape)
     {

@@ -42,6 +42,13 @@ internal sealed class FinalizedForm
 
     public bool IsRecorded => _finalized is not null;
 
+    /// <summary>This build.</summary>
+    public BuildSchema Own => _own;
+
+    /// <summary>The types of the finalized build that this one does not have.</summary>
+    public IEnumerable<(int Number, Schema.Entry Entry)> RemovedTypes =>
+        (_finalized?.Entries ?? []).Index().ExceptBy(_entries.Values, entry => entry.Index);
+
     /// <summary>Null if the finalized build has snapshots of the same type.</summary>
     public string? StateLack => _finalized is null || _finalized.State == _own.StateText(EntryOf) ? null
         : _finalized.State == Schema.NoState ? "has no snapshots"
@@ -78,6 +85,18 @@ internal sealed class FinalizedForm
                     && ItemsOf(list, capture)?.Cast<object?>().All(one => Fits(one, item, capture)) == true);
     }
 
+    /// <summary>The number of a type in the finalized schema.</summary>
+    public int? EntryOf(Type definition) => _entries.TryGetValue(definition, out int entry) ? entry : null;
+
+    public Schema.Entry? Find(Type type) => EntryOf(ShapeAnalysis.Definition(type)) is { } entry ? _finalized!.Entries[entry] : null;
+
+    public bool IsNew(Type type) => IsRecorded && !_own.IsOfClient && _own.Lists(ShapeAnalysis.Definition(type)) && Find(type) is null;
+
+    /// <summary>The finalized build has both types, but there the one does not derive from the other.</summary>
+    public bool IsNewSubtype(Type type, Type declared) =>
+        Find(type) is { } known && EntryOf(ShapeAnalysis.Definition(declared)) is { } parent
+        && parent != EntryOf(ShapeAnalysis.Definition(type)) && !known.Bases.Contains(parent);
+
     // Commands may be changing the list itself. Null if it is not written as its items, like a wrapper, which is written as its fields.
     private static IEnumerable? ItemsOf(IList list, GraphCapture? capture) => Shape.OfInstance(list.GetType()) switch
     {
@@ -99,22 +118,14 @@ internal sealed class FinalizedForm
         return isTaken ? null : $"{scope}/{simple}";
     }
 
-    private int? EntryOf(Type definition) => _entries.TryGetValue(definition, out int entry) ? entry : null;
-
-    private Schema.Entry? Find(Type type) => EntryOf(ShapeAnalysis.Definition(type)) is { } entry ? _finalized!.Entries[entry] : null;
-
-    private bool IsNew(Type type) => IsRecorded && !_own.IsOfClient && _own.Lists(ShapeAnalysis.Definition(type)) && Find(type) is null;
-
     private (byte[]? Name, string? Lack) FindName(Type type, Shape declared)
     {
         string name = declared.Names.Format(type, definition => Find(definition) is not { } entry
             ? IsNew(definition) ? null : FormerNameOf(definition)
             : entry.FullName == TypeNames.FullName(definition) ? null : $"{entry.Scope}/{entry.Name}");
-        bool isNewSubtype = Find(type) is { } known && EntryOf(ShapeAnalysis.Definition(declared.Type)) is { } parent
-            && parent != EntryOf(ShapeAnalysis.Definition(type)) && !known.Bases.Contains(parent);
         string? lack = ApplicationTypes.Flatten(type).FirstOrDefault(IsNew) is { } added
             ? $"does not have the type {TypeNames.Display(added)}"
-            : isNewSubtype ? $"does not know {TypeNames.Display(type)} as a {TypeNames.Display(declared.Type)}"
+            : IsNewSubtype(type, declared.Type) ? $"does not know {TypeNames.Display(type)} as a {TypeNames.Display(declared.Type)}"
             : null;
         return (name == declared.Names.Format(type, null) ? null : Encoding.UTF8.GetBytes(name), lack);
     }

@@ -207,7 +207,7 @@ internal sealed class FormWriter
     }
 
     private string? MemberName(Type owner, StoredMember member) =>
-        Choose(owner, member.Name, () => [member.Name, .. member.FormerNames.Select(StoredMember.NameOf)], isMember: true);
+        Choose(owner, member.Name, () => [member.Name, .. member.FormerNames.Select(StoredMember.NameOf)], member);
 
     private string TypeName(string name, Shape declared, Type actual)
     {
@@ -258,12 +258,13 @@ internal sealed class FormWriter
         return _resolved[(declared, name)] = type;
     }
 
-    private string? Choose(Type owner, string? member, Func<string?[]> names, bool isMember = false)
+    private string? Choose(Type owner, string? member, Func<string?[]> names, StoredMember? stored = null)
     {
         if (!_choices.TryGetValue((owner, member), out Choice? choice))
         {
             List<string?> options = [.. names().Distinct(StringComparer.Ordinal)];
-            _choices[(owner, member)] = choice = new Choice(options, isMember) { Name = options[0] };
+            choice = new Choice(options, stored is not null, stored?.IsAddedLater == true) { Name = options[0] };
+            _choices[(owner, member)] = choice;
         }
 
         return choice.Name;
@@ -277,7 +278,7 @@ internal sealed class FormWriter
     /// <summary>
     /// The names that a type, member or enum value may have had, or the values of a removed member. Null leaves the member out.
     /// </summary>
-    internal sealed record Choice(List<string?> Options, bool IsMember)
+    internal sealed record Choice(List<string?> Options, bool IsMember, bool IsAddedLater)
     {
         /// <summary>The option that is written.</summary>
         public string? Name { get; set; }

@@ -11,12 +11,20 @@ internal sealed class Translation(FinalizedForm form, ValueUse use)
 {
     private SortedSet<string>? _omitted;
     private HashSet<string>? _removed;
+    private HashSet<StoredMember>? _optional;
 
     /// <summary>The bytes may differ from those that this build would write.</summary>
     public bool IsChanged { get; private set; }
 
     /// <summary>Why the finalized build cannot read the value, as the predicate of a sentence about that build.</summary>
     public string? Lack { get; private set; }
+
+    /// <summary>A member was left out, whatever its value.</summary>
+    public bool HasOmitted => _omitted is not null || _optional is not null;
+
+    /// <summary>Whether two requests are equal apart from the members that a deployment may leave out.</summary>
+    public static bool AreAlike(object first, object second, ExtendedActorSystem system) => ValueFormat.AreEqual(
+        Without(first, Shape.Any, m => m.IsAddedLater, system), Without(second, Shape.Any, m => m.IsAddedLater, system), system);
 
     /// <exception cref="RaftSerializationException">The value cannot be stored at all.</exception>
     public byte[] Write(object value, Shape declared, ExtendedActorSystem system)
@@ -26,12 +34,21 @@ internal sealed class Translation(FinalizedForm form, ValueUse use)
         return writer.WriteRoot(value, declared).ToArray();
     }
 
-    /// <summary>Like <see cref="Lack"/>; null if this build reads the translation as it reads <paramref name="own"/>.</summary>
+    /// <summary>
+    /// Like <see cref="Lack"/>; null if this build reads the translation as it reads <paramref name="own"/>. A request may lose the members
+    /// with an <see cref="AddedLaterAttribute"/>.
+    /// </summary>
     public string? Loss(byte[] translated, byte[] own, Shape declared, ExtendedActorSystem system)
     {
         string? difference;
         try
         {
+            if (_optional is not null)
+            {
+                object rest = Without(ValueFormat.Decode(own, declared, use, system), declared, _optional.Contains, system);
+                own = ValueFormat.Write(rest, declared, use, system);
+            }
+
             object copy = ValueFormat.Decode(translated, declared, ValueUse.Comparison, system);
             difference = ValueFormat.Difference(own, copy, declared, Likeness.Exact, system);
         }
@@ -93,7 +110,9 @@ internal sealed class Translation(FinalizedForm form, ValueUse use)
             if (members[i] is null && use != ValueUse.Reply)
             {
                 IsChanged = true;
-                (_omitted ??= new(StringComparer.Ordinal)).Add(Display(own.Name));
+                _ = use == ValueUse.Request && own.IsAddedLater
+                    ? (_optional ??= []).Add(own)
+                    : (_omitted ??= new(StringComparer.Ordinal)).Add(Display(own.Name));
                 continue;
             }
 
@@ -107,6 +126,14 @@ internal sealed class Translation(FinalizedForm form, ValueUse use)
         }
 
         string Display(string member) => $"{TypeNames.Display(shape.Type)}.{member}";
+    }
+
+    /// <summary>A copy in which these members have the values that old data gets.</summary>
+    private static object Without(object value, Shape declared, Predicate<StoredMember> leavesOut, ExtendedActorSystem system)
+    {
+        using ValueWriter writer = ValueWriter.Rent(system, ValueUse.Request);
+        writer.LeavesOut = leavesOut;
+        return ValueFormat.Decode(writer.WriteRoot(value, declared).ToArray(), declared, ValueUse.Request, system);
     }
 
     private static HashSet<string> MemberNamesIn(ReadOnlySpan<byte> encoded)

@@ -17,7 +17,8 @@ public sealed class StockSpec
         Assert.Equal(5, stock.Answer(new CountOf("nails")));
     }
 
-    // Add each new command and query here. Commit the files that appear in Samples: later versions must still read them.
+    // Add each new command and query here, and commit the files that appear in Samples. They record each release: the check fails if this
+    // build could not read its data, or would refuse commands or lose events while it is deployed over it.
     [Fact]
     public Task Stock_must_be_deterministic_and_survive_restarts_and_upgrades() => StateMachineCheck.RunStrictAsync(
         () => new Stock(),

@@ -35,6 +35,10 @@ internal static class Handlers
     public static IEnumerable<Type> ContractsOf(Type machine) =>
         Implemented(machine, false).Concat(Implemented(machine, true)).SelectMany(i => i.GenericTypeArguments);
 
+    /// <summary>For each handler of a command, or of a query: the request, followed by its reply if it has one.</summary>
+    public static IEnumerable<Type[]> SignaturesOf(Type machine, bool isQuery) =>
+        Implemented(machine, isQuery).Select(i => i.GenericTypeArguments);
+
     /// <summary>The events that a state machine may emit: those of the assemblies that it or its commands lead to.</summary>
     /// <remarks>The interface stands for the generic ones, which a schema then finds as its subtypes.</remarks>
     public static IEnumerable<Type> EventsOf(Type machine, Type commands) => !IsTimed(machine)

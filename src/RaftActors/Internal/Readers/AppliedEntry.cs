@@ -8,8 +8,22 @@ namespace RaftActors.Internal.Readers;
 /// <summary>An entry that took effect and its events, as they are stored.</summary>
 internal readonly record struct AppliedEntry(LogIndex Index, ReadOnlyMemory<byte> Entry, byte[]? Events)
 {
-    public static IRaftEvent[] DecodeEvents(byte[] events, ObjectCodec codec) =>
-        [.. EmittedEvents.Split(events).Select(one => (IRaftEvent)codec.Decode(one, Shape.Any, ValueUse.Request)!)];
+    /// <summary>Of <see cref="CommandEvents.Both"/> lists, the early one if this build has its types.</summary>
+    public static IRaftEvent[] DecodeEvents(byte[] events, ObjectCodec codec)
+    {
+        byte[][] blocks = [.. EmittedEvents.Split(events)];
+        int separator = Array.FindIndex(blocks, static block => block.Length == 0);
+        try
+        {
+            return Decode(separator < 0 ? blocks : blocks[(separator + 1)..]);
+        }
+        catch (Exception e) when (separator >= 0 && e is NewerVersionNeededException or InvalidDataException)
+        {
+            return Decode(blocks[..separator]);
+        }
+
+        IRaftEvent[] Decode(byte[][] list) => Array.ConvertAll(list, one => (IRaftEvent)codec.Decode(one, Shape.Any, ValueUse.Request)!);
+    }
 
     /// <exception cref="RaftSerializationException">This application does not have its types.</exception>
     public AppliedCommand<TCommand> Decode<TCommand>(ObjectCodec codec)

@@ -28,14 +28,14 @@ internal sealed record AttachEvents(PendingCommandPage Request, CommandPage Page
 
     private PendingCommandPage.Found Attach(EmittedEvents all)
     {
-        Dictionary<long, byte[]> found = [];
+        Dictionary<long, CommandEvents> found = [];
         (LogIndex last, long bytes) = (Page.Last, 0);
-        foreach ((long index, byte[] events) in all.After(Request.After.Value).TakeWhile(command => command.Index <= Page.Last.Value))
+        foreach (CommandEvents events in all.After(Request.After.Value).TakeWhile(command => command.Index <= Page.Last.Value))
         {
-            found[index] = events;
+            found[events.Index] = events;
             if ((bytes += events.Length) >= CommandPages.PageBytes)
             {
-                last = new LogIndex(index);
+                last = new LogIndex(events.Index);
                 break;
             }
         }

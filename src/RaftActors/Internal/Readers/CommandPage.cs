@@ -1,3 +1,5 @@
+using RaftActors.Features.Readers;
+
 namespace RaftActors.Internal.Readers;
 
 /// <summary>Consecutive applied entries of a typed stream. The subscriber's thread picks out the commands.</summary>
@@ -8,14 +10,17 @@ namespace RaftActors.Internal.Readers;
 internal sealed record CommandPage(IReadOnlyList<EntryBatch> Batches, LogIndex First, LogIndex Last, List<long> Ineffective)
 {
     /// <summary>The events by the index of their command; null if the stream has none, or they were not asked for.</summary>
-    public Dictionary<long, byte[]>? Events { get; init; }
+    public Dictionary<long, CommandEvents>? Events { get; init; }
 
     /// <summary>Where the log continues, if the position before this page lies in a gap and so belongs to a lost history.</summary>
     public LogIndex? GapEnd =>
         Batches.FirstOrDefault(batch => First.Previous >= batch.FirstIndex && First.Previous < batch.FirstEntryIndex)?.FirstEntryIndex;
 
-    public IEnumerable<AppliedEntry> Commands() =>
-        Entries().Select(entry => new AppliedEntry(entry.Id.Index, entry.Data, Events?.GetValueOrDefault(entry.Id.Index.Value)));
+    /// <param name="withEarlyEvents">False for a client of release 0.4.0.</param>
+    public IEnumerable<AppliedEntry> Commands(bool withEarlyEvents = true) =>
+        from entry in Entries()
+        let events = Events?.GetValueOrDefault(entry.Id.Index.Value)
+        select new AppliedEntry(entry.Id.Index, entry.Data, withEarlyEvents ? events?.Both : events?.Events);
 
     /// <summary>The entries of the commands that took effect.</summary>
     public IEnumerable<LogEntry> Entries() =>

@@ -129,7 +129,8 @@ internal sealed class RemoteWatch(
 
         return null;
 
-        Task<ReadAnswer> AskAsync() => SendAsync(new PageQuery(after, PageContent.CommandsAndEvents, (int)page.Length), cancellation);
+        Task<ReadAnswer> AskAsync() =>
+            SendAsync(new PageQuery(after, PageContent.CommandsAndEvents, (int)page.Length, TakesEarlyEvents: true), cancellation);
     }
 
     /// <summary>Null when the watch is over.</summary>

@@ -16,10 +16,10 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
 
     // A change without a command is a cancellation.
     private readonly List<(string Key, long Due, byte[]? Command)> _changes = [];
-    private readonly List<byte[]> _events = [];
+    private readonly FinalizedEvents _events = codec.Finalized.NewEvents();
     private readonly Func<Exception, string?>? _whyRejected = store is null ? null : store.RejectionFor;
     private long? _time;
-    private bool _areTimersFull;
+    private byte _flags;
     private bool _isApplying;
     private bool _isReplaying;
 
@@ -33,8 +33,8 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
 
     public int Version { get; private set; }
 
-    /// <summary>The events of the latest command, joined; null if it has emitted none or was rejected.</summary>
-    public byte[]? Events { get; private set; }
+    /// <summary>The events of the latest command; null if it has emitted none or was rejected.</summary>
+    public CommandEvents? Events { get; private set; }
 
     public DateTimeOffset Now => new(Ticks, TimeSpan.Zero);
 
@@ -52,12 +52,12 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
         int version,
         bool isWanted,
         long? time = null,
-        bool areTimersFull = false)
+        byte flags = 0)
         where TCommand : notnull
     {
         (Stage, RefusedTimers) = (ApplyStage.Decoding, _isReplaying ? RefusedTimers : null);
         TCommand command = (TCommand)codec.DecodeCommand(encoded);
-        (Id, Version, _time, _areTimersFull) = (id, version, time, areTimersFull);
+        (Id, Version, _time, _flags) = (id, version, time, flags);
         _changes.Clear();
         _events.Clear();
         Events = null;
@@ -92,7 +92,7 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
             ChangeTimers();
         }
 
-        Events = _events.Count > 0 && !ObjectCodec.IsRejection(reply) ? EmittedEvents.Join(_events) : null;
+        Events = ObjectCodec.IsRejection(reply) ? null : _events.Result;
         return reply;
     }
 
@@ -118,9 +118,9 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
     public void Emit(IRaftEvent emitted)
     {
         ArgumentNullException.ThrowIfNull(emitted);
-        if ((_isApplying ? codec.EncodeEvent(emitted) : throw UsedTooLate()) is { } encoded)
+        if (RequiredVersions.Of(_isApplying ? emitted : throw UsedTooLate()) <= Version)
         {
-            _events.Add(encoded);
+            _events.Add(codec.EncodeEvent(emitted), codec.Finalized.Form, isEarly: (_flags & CommandEnvelope.Unfinalized) != 0);
         }
     }
 
@@ -135,7 +135,7 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
             throw new CommandRejectedException($"A timer's key {why}.");
         }
 
-        if (_areTimersFull && !timers.Contains(key))
+        if ((_flags & CommandEnvelope.TimersFull) != 0 && !timers.Contains(key))
         {
             (RefusedTimers ??= []).Add(key);
         }

@@ -77,8 +77,7 @@ internal sealed class MachineCodec
 
     public byte[] EncodeCommand(object command) => _codec.EncodeCommand(command, Command);
 
-    /// <inheritdoc cref="FinalizedCodec.TranslateEvent"/>
-    public byte[]? EncodeEvent(IRaftEvent emitted) => Finalized.TranslateEvent(_codec.Values.Encode(emitted, Shape.Any, ValueUse.Request));
+    public byte[] EncodeEvent(IRaftEvent emitted) => _codec.Values.Encode(emitted, Shape.Any, ValueUse.Request);
 
     public object DecodeCommand(ReadOnlyMemory<byte> command) =>
         CallbackWatch.OnDecoded(_codec.DecodeInstance(command, Command, ValueUse.Request));

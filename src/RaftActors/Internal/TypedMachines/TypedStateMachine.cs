@@ -269,7 +269,7 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
             version,
             isWanted: entry.HasWaiter || envelope.Kind == EnvelopeKind.Idempotent,
             time: envelope.Time is null ? null : Tables.Time,
-            areTimersFull: (envelope.Flags & CommandEnvelope.TimersFull) != 0);
+            envelope.Flags);
         EnvelopeRules.Remember(Tables, envelope, reply);
         Reply(entry, reply, isStampOld: envelope.Time < Tables.Time);
     }
@@ -289,7 +289,7 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
         }
         else if (Context.Events is { } events)
         {
-            Tables.Get<ReaderTable>().Events.Add(entry.Index, events);
+            Tables.Get<ReaderTable>().Events.Add(entry.Index, events.Events, events.Early);
         }
 
         entry.Reply(reply);

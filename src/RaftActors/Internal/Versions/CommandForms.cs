@@ -20,7 +20,11 @@ internal sealed class CommandForms(INode node, FinalizedCodec codec, Func<bool> 
     /// <summary>Precedes each batch.</summary>
     public void Begin(LogRules atEnd)
     {
-        _form = ReferenceEquals(atEnd, _atEnd) ? _form : codec.FormUnder(atEnd);
+        if (!ReferenceEquals(atEnd, _atEnd))
+        {
+            OmissionWarning.Write(node, codec, _form = codec.FormUnder(atEnd));
+        }
+
         (_atEnd, _trustsPeers) = (atEnd, null);
     }
 

@@ -7,4 +7,7 @@ internal static class DeferralLogLines
 {
     public static void SnapshotDeferred(ILoggingAdapter log, StreamId stream, NodeId node, string reason) =>
         log.Event(740).Info("Stream {Stream} node {Node}: {Reason}", stream, node, reason);
+
+    public static void Omissions(ILoggingAdapter log, StreamId stream, NodeId node, string what) =>
+        log.Event(742).Warning("Stream {Stream} node {Node}: until the deployment is finalized, {What}", stream, node, what);
 }

@@ -6,7 +6,8 @@ namespace RaftActors.Internal.Versions;
 
 /// <summary>
 /// The ways in which earlier builds of the application can have encoded one command: with former names, and without the members that
-/// have the value which old data gets. A key keeps only a digest of its command, so the forms are tried until one has that digest.
+/// have the value which old data gets, or that a deployment has left out. A key keeps only a digest of its command, so the forms are tried
+/// until one has that digest.
 /// </summary>
 /// <remarks>
 /// A choice is made for a declaration, and holds for all of its instances. The key's outline usually settles every choice. Without one,
@@ -55,7 +56,7 @@ internal sealed class EarlierForms
         {
             string? name = member.Name;
             member.Options.RemoveAll(option => _outline?.Contains(option) == false);
-            if ((member.Options.Count == 0 || probesLeft-- > 0) && IsRedundant(member))
+            if (member.IsAddedLater || ((member.Options.Count == 0 || probesLeft-- > 0) && IsRedundant(member)))
             {
                 member.Options.Add(null);
             }

@@ -1,3 +1,4 @@
+using Akka.Actor;
 using RaftActors.Features.Commands;
 using RaftActors.Features.Readers;
 using RaftActors.Features.Tables;
@@ -8,7 +9,7 @@ using RaftActors.Internal.Values;
 namespace RaftActors.Internal.Versions;
 
 /// <summary>
-/// Writes the commands, events and state of one state machine so that the finalized build reads them. What depends on
+/// Writes the commands and state of one state machine so that the finalized build reads them. What depends on
 /// <see cref="Rules"/> or <see cref="Form"/> belongs to the state machine's actor; the rest is thread-safe.
 /// </summary>
 internal sealed class FinalizedCodec(ObjectCodec codec, Type machine, Shape commands, Shape stateShape, Lazy<BuildSchema> schema)
@@ -16,6 +17,8 @@ internal sealed class FinalizedCodec(ObjectCodec codec, Type machine, Shape comm
     private readonly bool _isTimed = Handlers.IsTimed(machine);
 
     public BuildSchema Schema => schema.Value;
+
+    public ExtendedActorSystem System => codec.System;
 
     public LogRules Rules { get; private set; } = LogRules.None;
 
@@ -28,15 +31,20 @@ internal sealed class FinalizedCodec(ObjectCodec codec, Type machine, Shape comm
     /// <summary>The rules that hold from now on. They change at the same index on all members.</summary>
     public void Adopt(LogRules rules, StreamTables tables)
     {
-        bool isFirstSchema = Rules.Schema.IsEmpty && !rules.Schema.IsEmpty;
+        (bool isFirstSchema, bool isOtherSchema) = (Rules.Schema.IsEmpty, !Rules.Schema.AsSpan().SequenceEqual(rules.Schema.AsSpan()));
         (Rules, Form) = (rules, FormUnder(rules));
 
-        // A log of release 0.3.0 tells only now which build has applied the commands so far, and so which events they had.
-        if (isFirstSchema && Form is not null)
+        // A replay learns only now which build was being deployed, or has written a log of release 0.3.0, and so which events it had.
+        if (isOtherSchema && Form is { } form)
         {
-            tables.Get<ReaderTable>().Events.Rewrite(TranslateStoredEvent);
+            tables.Get<ReaderTable>().Events.Rewrite(command =>
+                isFirstSchema || command.Early is not null ? FinalizedEvents.Under(form, command.Early ?? command.Events, codec) : command);
         }
     }
+
+    public FinalizedEvents NewEvents() => new(codec);
+
+    public BuildChanges ChangesSince(FinalizedForm form) => new(machine, commands.Type, form);
 
     /// <inheritdoc cref="FinalizedRequests.Rewrite"/>
     public byte[]? Rewrite(ReadOnlyMemory<byte> request, FinalizedForm? form, bool isExact = true, bool isTimer = false) =>
@@ -50,23 +58,6 @@ internal sealed class FinalizedCodec(ObjectCodec codec, Type machine, Shape comm
             : _isTimed && Handlers.IsTimed(machine, codec.DecodeInstance(data, commands, ValueUse.Request).GetType())
                 ? throw new NotSupportedException("its handler uses the replicated time, which 0.2.0 does not have.")
             : codec.Values.ToLegacy(data, commands) ?? data;
-    }
-
-    /// <summary>
-    /// During a deployment, an event is what the finalized build would emit: under its names, and without the members that it lacks.
-    /// Null if that build has no form for it. So all members have the same events, whichever build has applied the command.
-    /// </summary>
-    public byte[]? TranslateEvent(byte[] emitted)
-    {
-        if (Form is null || emitted is not [ValueFormat.Kind, ..])
-        {
-            return emitted;
-        }
-
-        // From the bytes, so that a lazy sequence in the event runs once on every member.
-        Translation translation = new(Form, ValueUse.Request);
-        byte[] translated = translation.Write(codec.Decode(emitted, Shape.Any, ValueUse.Request)!, Shape.Any, codec.System);
-        return translation.Lack is null ? translated : null;
     }
 
     /// <summary>Takes the state as this build has encoded it, and adds the check of the result to the read-back.</summary>
@@ -115,19 +106,6 @@ internal sealed class FinalizedCodec(ObjectCodec codec, Type machine, Shape comm
         if (lack is not null)
         {
             throw NotFinalizedException.OfSnapshot(lack);
-        }
-    }
-
-    // One that this build cannot read stays as it is.
-    private byte[]? TranslateStoredEvent(byte[] stored)
-    {
-        try
-        {
-            return TranslateEvent(stored);
-        }
-        catch (Exception e) when (e is NewerVersionNeededException or InvalidDataException)
-        {
-            return stored;
         }
     }
 }

@@ -61,6 +61,9 @@ internal sealed class ValueWriter : IDisposable
     /// <summary>While a deployment is not finalized: the previous build's names.</summary>
     public Translation? Translation { get; set; }
 
+    /// <summary>Without a translation: the members that are not written.</summary>
+    public Predicate<StoredMember>? LeavesOut { get; set; }
+
     /// <summary>Where the content of mutable instances is taken from, if not from themselves.</summary>
     public GraphCapture? Capture { get; set; }
 
@@ -94,7 +97,7 @@ internal sealed class ValueWriter : IDisposable
             _shared.Clear();
             Memo.Clear();
             (System, Order, Translation, Traits, _isInConstant) = (null!, null, null, ValueTraits.None, false);
-            (Capture, Runs) = (null, null);
+            (Capture, Runs, LeavesOut) = (null, null, null);
             _idle = this;
         }
     }

@@ -115,7 +115,7 @@ internal sealed class ObjectShape : Shape
         }
         else
         {
-            foreach (MemberCodec member in Codecs)
+            foreach (MemberCodec member in writer.LeavesOut is { } leavesOut ? CodecsWithout(leavesOut) : Codecs)
             {
                 writer.Json.WritePropertyName(member.EncodedName);
                 member.Write(writer, value);
@@ -205,6 +205,8 @@ internal sealed class ObjectShape : Shape
         path.Remove(type);
         return isImmutable;
     }
+
+    private MemberCodec[] CodecsWithout(Predicate<StoredMember> leavesOut) => [.. Codecs.Where((_, i) => !leavesOut(Members[i]))];
 
     private bool FindIsPlain()
     {

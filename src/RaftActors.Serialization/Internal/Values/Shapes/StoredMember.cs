@@ -21,9 +21,13 @@ internal sealed class StoredMember
         Property = owner.GetProperties(Own).FirstOrDefault(p => string.Equals(NameOf(p.Name), Name, StringComparison.Ordinal));
 
         // On a positional record, an attribute without a target lands on the constructor's parameter.
-        IEnumerable<FormerNameAttribute> onParameters = owner.GetConstructors(Own).SelectMany(c => c.GetParameters())
-            .Where(p => string.Equals(NameOf(p.Name ?? string.Empty), Name, StringComparison.Ordinal))
-            .SelectMany(p => p.GetCustomAttributes<FormerNameAttribute>());
+        ParameterInfo[] parameters =
+        [
+            .. owner.GetConstructors(Own).SelectMany(c => c.GetParameters())
+                .Where(p => string.Equals(NameOf(p.Name ?? string.Empty), Name, StringComparison.Ordinal)),
+        ];
+        IEnumerable<FormerNameAttribute> onParameters = parameters.SelectMany(p => p.GetCustomAttributes<FormerNameAttribute>());
+        IsAddedLater = Attributes<AddedLaterAttribute>().Any() || Array.Exists(parameters, p => p.IsDefined(typeof(AddedLaterAttribute)));
         string[] declared = [.. Attributes<FormerNameAttribute>().Concat(onParameters).Select(a => a.Name)];
         FormerNames = [.. declared, .. Attributes<JsonPropertyAttribute>().Select(a => a.PropertyName).OfType<string>()];
         RenamedFrom = declared.Select(NameOf).FirstOrDefault();
@@ -39,6 +43,9 @@ internal sealed class StoredMember
 
     /// <summary>The stored name of its first <see cref="FormerNameAttribute"/>.</summary>
     public string? RenamedFrom { get; }
+
+    /// <summary>It has an <see cref="AddedLaterAttribute"/>.</summary>
+    public bool IsAddedLater { get; }
 
     public Shape Shape => field ??=
         JsonNetShape.Find(Field.FieldType, (MemberInfo?)Property ?? Field) is { } converted && !IsStorable(Field.FieldType)
