@@ -25,6 +25,8 @@ internal sealed class FoundingGate(RaftState state, Introductions introductions,
     /// <summary>What an empty member with a member list waits for; null for any other.</summary>
     public string? WhyNotFounded => state.IsUnfounded && !state.Configured.Members.IsEmpty ? _survey.WhyWaiting : null;
 
+    public IReadOnlyList<NodeId> AbsentFounders => _survey.Absent;
+
     /// <summary>The journal has been replayed.</summary>
     /// <exception cref="ArgumentException">It contradicts the configuration.</exception>
     public void OnRecovered() => _migrated = state.Options.StoresFounding ? FoundingMigration.Check(state) : null;

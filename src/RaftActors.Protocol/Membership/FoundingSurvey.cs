@@ -11,6 +11,9 @@ internal sealed class FoundingSurvey(RaftState state)
     /// <summary>An operator has asked for an election: a quorum does not wait for the other nodes.</summary>
     public bool IsUrged { get; set; }
 
+    /// <summary>The listed nodes that had not agreed when this member founded the stream with a quorum.</summary>
+    public IReadOnlyList<NodeId> Absent { get; private set; } = [];
+
     /// <summary>What the member waits for, in words.</summary>
     public string WhyWaiting
     {
@@ -57,7 +60,13 @@ internal sealed class FoundingSurvey(RaftState state)
         bool isQuorum = Listed.Voters.Count(Agrees) >= Listed.Quorum.ElectionSize(Listed.Voters.Length);
         _quorumSince = isQuorum ? _quorumSince ?? state.Now : null;
         bool hasWaited = IsUrged || state.Now - _quorumSince >= state.Options.ElectionTimeoutMax;
-        return isQuorum && hasWaited && !state.Options.WaitsForAllFounders ? founder : null;
+        if (!isQuorum || !hasWaited || state.Options.WaitsForAllFounders)
+        {
+            return null;
+        }
+
+        Absent = [.. Listed.Members.Select(m => m.Id).Where(id => !Agrees(id))];
+        return founder;
     }
 
     /// <summary>A node has said what it holds.</summary>

@@ -11,6 +11,18 @@ internal static class FoundingLogLines
             + "addresses only",
             stream, node, membership);
 
+    public static void FoundedByQuorum(ILoggingAdapter log, StreamId stream, NodeId node, string absent) =>
+        log.Event(68).Warning(
+            "Stream {Stream} node {Node}: founded a new, empty stream without nodes {Absent}. If one of them already holds its data, "
+            + "there are two histories now. Set WaitForAllFounders (wait-for-all-founders) to prevent this",
+            stream, node, absent);
+
+    public static void ReplacesAnother(ILoggingAdapter log, StreamId stream, NodeId node, string dropped) =>
+        log.Event(69).Warning(
+            "Stream {Stream} node {Node}: this node stays unready, because its build adds this stream and lacks stream {Dropped}, which "
+            + "other nodes run. If the stream was renamed, give it its former id. Otherwise add and remove streams in separate deployments",
+            stream, node, dropped);
+
     public static void WaitsToBeAdded(ILoggingAdapter log, StreamId stream, NodeId node, string configured, string advice) =>
         log.Event(61).Warning(
             "Stream {Stream} node {Node}: the configuration lists {Configured}, but the stream already exists: {Advice}",

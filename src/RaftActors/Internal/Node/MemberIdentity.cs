@@ -90,6 +90,12 @@ internal sealed class MemberIdentity(INode node, MemberChannels channels)
             FoundingLogLines.Founded(node.Log, Id, Me, MembershipText.Describe(founding.Membership));
         }
 
+        // A catalog knows that its streams are new.
+        if (node.Link.Definition.IsDeclared && node.Core.AbsentFounders is [_, ..] absent)
+        {
+            FoundingLogLines.FoundedByQuorum(node.Log, Id, Me, string.Join(", ", absent));
+        }
+
         // A migrated journal was compared at the start.
         if (node.Core.Term == Term.Zero)
         {
