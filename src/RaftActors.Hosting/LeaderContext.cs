@@ -1,5 +1,6 @@
 using Akka.Actor;
 using RaftActors.Hosting.Catalog;
+using RaftActors.Internal.Catalogs;
 
 namespace RaftActors.Hosting;
 
@@ -29,12 +30,10 @@ public sealed class LeaderContext
 
     /// <summary>
     /// A fencing token for a resource that outlives a catalog's stream. Unlike <see cref="Term"/>, it also grows when the name is deleted
-    /// and created again, and unlike the stream's id it grows across a restore. It needs 64 bits.
-    /// For any other stream it is the term.
+    /// and created again, and unlike the stream's id it grows across a restore. It stays below 2^53, unless release 0.4.0 may have given
+    /// out a greater one. For any other stream it is the term.
     /// </summary>
-    public long FencingToken => _catalog is null
-        ? Term.Value
-        : TokenInCatalog(Stream.Id.Value - _catalog.FirstId, Term, new LogIndex(_catalog.View.State.Index));
+    public long FencingToken => _catalog is null ? Term.Value : FencingTokens.Of(_catalog.View.State, Stream.Id.Value, Term);
 
     /// <summary>This node's member of the stream.</summary>
     public RaftStream Stream { get; }
@@ -43,9 +42,4 @@ public sealed class LeaderContext
     /// <typeparam name="TCommand">The base type of all commands.</typeparam>
     public RaftStream<TCommand> Typed<TCommand>()
         where TCommand : notnull => Stream.Typed<TCommand>(_system);
-
-    // Ids order the streams of a name until a restore or a recovery of the catalog takes them back. From then on terms do, because each new
-    // stream starts at the date. An id's place in the range has 24 bits, and terms stay below 2^38.
-    internal static long TokenInCatalog(uint place, Term term, LogIndex catalogIndex) =>
-        (Epochs.IsAfterGap(catalogIndex) && Epochs.IsAfterLeap(term) ? 1L << 62 : (long)place << 38) + term.Value;
 }

@@ -106,27 +106,28 @@ public sealed class RaftCatalog<TCommand>
             ],
             cancellationToken);
 
-    /// <summary>Deletes a stream, and waits until the reachable nodes have deleted its data. The others do so when they return.</summary>
+    /// <summary>
+    /// Lets the stream's durable readers handle the commands that it has acknowledged, deletes it, and waits until the reachable nodes
+    /// have deleted its data. The others do so when they return.
+    /// </summary>
     /// <param name="name">The stream's name. Creating it again gives a new, empty stream.</param>
-    /// <param name="cancellationToken">Stops waiting, not the deletion.</param>
+    /// <param name="cancellationToken">Stops waiting. The deletion continues if the readers have finished.</param>
     /// <returns>False if there was no such stream.</returns>
+    /// <exception cref="TimeoutException">Also when the readers make no progress for that long. Nothing is deleted then.</exception>
     public Task<bool> DeleteAsync(string name, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(name);
-        return _host.CallAsync(
-            $"delete stream '{name}'",
-            async limit =>
-            {
-                if ((await Link.ReadAsync(limit).ConfigureAwait(false)).Find(name) is not { Id: var id })
-                {
-                    return false;
-                }
+        return RemoveAsync(name, waitsForReaders: true, cancellationToken);
+    }
 
-                await Link.WriteAsync(new CatalogCommand.Delete(id), limit).ConfigureAwait(false);
-                await Link.View.UntilAsync(s => !s.Nodes.Values.Any(n => n.IsUp && n.Obsolete.Contains(id)), limit).ConfigureAwait(false);
-                return true;
-            },
-            cancellationToken);
+    /// <summary>Deletes a stream without waiting for its durable readers, which lose what they have not handled.</summary>
+    /// <param name="name">The stream's name. Creating it again gives a new, empty stream.</param>
+    /// <param name="cancellationToken">Stops waiting, not the deletion.</param>
+    /// <returns>False if there was no such stream.</returns>
+    public Task<bool> ForceDeleteAsync(string name, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(name);
+        return RemoveAsync(name, waitsForReaders: false, cancellationToken);
     }
 
     /// <summary>
@@ -162,6 +163,30 @@ public sealed class RaftCatalog<TCommand>
         }
 
         ArgumentException Invalid(string why) => Problem.Own(new ArgumentException($"A stream's name {why}.", nameof(name)));
+    }
+
+    private async Task<bool> RemoveAsync(string name, bool waitsForReaders, CancellationToken cancellationToken)
+    {
+        string what = $"delete stream '{name}'";
+        if ((await _host.CallAsync(what, Link.ReadAsync, cancellationToken).ConfigureAwait(false)).Find(name) is not { Id: var id })
+        {
+            return false;
+        }
+
+        if (waitsForReaders && Link.Readers.Count > 0)
+        {
+            await _host.WaitForReadersAsync(what, id, cancellationToken).ConfigureAwait(false);
+        }
+
+        return await _host.CallAsync(
+            what,
+            async limit =>
+            {
+                await Link.WriteAsync(new CatalogCommand.Delete(id), limit).ConfigureAwait(false);
+                await Link.View.UntilAsync(s => !s.Nodes.Values.Any(n => n.IsUp && n.Obsolete.Contains(id)), limit).ConfigureAwait(false);
+                return true;
+            },
+            cancellationToken).ConfigureAwait(false);
     }
 
     // On a founder, the caller should find the local replica.

@@ -60,11 +60,11 @@ public sealed record StreamDefinition
     /// <summary>The catalog that placed this replica here; null for a stream that the application starts itself.</summary>
     internal string? Catalog { get; init; }
 
-    /// <summary>
-    /// How far that catalog's log was when it placed the replica. A restored or recovered catalog gives out the names and ids of its lost
-    /// history again, so its new streams begin in a new epoch too.
-    /// </summary>
+    /// <summary>How far that catalog's log was when it placed the replica.</summary>
     internal LogIndex CatalogIndex { get; init; }
+
+    /// <summary>It is founded in a new epoch, because its id does not put it above earlier streams of its name.</summary>
+    internal bool StartsAtDate { get; init; }
 
     /// <summary>The stream is a catalog. In a deployment, it stands for the streams that it places.</summary>
     internal bool IsCatalog { get; init; }

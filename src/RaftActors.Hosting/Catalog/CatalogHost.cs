@@ -23,6 +23,7 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
     private readonly CancellationTokenSource _stopping = new();
     private readonly CancellationTokenSource _ended = new();
     private string? _whyEnded;
+    private volatile bool _hasAwaitedRollout;
 
     public CatalogHost(IServiceProvider services, CatalogLink link, Type stateMachine, Type commands)
     {
@@ -94,14 +95,25 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
         End("the host has stopped");
     }
 
-    public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>
-        Task.FromResult(WhyNotReady is { } why
-            ? HealthCheckResult.Unhealthy($"catalog {Link.Name}: {why}")
+    public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
+    {
+        // A new catalog gets its leader on all nodes at once, and must not take them all out while it starts.
+        _hasAwaitedRollout |= Link.AwaitsRollout;
+        HealthStatus status = _hasAwaitedRollout && !_ended.IsCancellationRequested ? HealthStatus.Degraded : HealthStatus.Unhealthy;
+        return Task.FromResult(WhyNotReady is { } why
+            ? new HealthCheckResult(status, $"catalog {Link.Name}: {why}")
             : HealthCheckResult.Healthy($"catalog {Link.Name} has {Link.View.State.Streams.Count} streams"));
+    }
 
     /// <summary>Runs an application's or operator's call with a time limit, and explains a failure.</summary>
     public async Task<T> CallAsync<T>(string what, Func<CancellationToken, Task<T>> call, CancellationToken cancellationToken)
     {
+        if (Link.AwaitsRollout && await (await Link.Started.ConfigureAwait(false)).ProbeAsync(cancellationToken).ConfigureAwait(false)
+            is { Health: StreamHealth.NoLeader, HealthReason: var reason })
+        {
+            throw CatalogLink.NotDeployed(reason);
+        }
+
         TimeSpan timeout = Link.Options.Timeout;
         using CancellationTokenSource late = new(timeout, Link.Time);
         using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _ended.Token, late.Token);
@@ -132,20 +144,33 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
         }
     }
 
+    public Task WaitForReadersAsync(string what, uint stream, CancellationToken cancellationToken) =>
+        WaitAsync(what, limit => ReaderDrain.WaitAsync(Link, stream, limit), _stopping.Token, cancellationToken);
+
+    /// <summary>Runs a wait that the catalog's timeout does not limit.</summary>
+    private async Task WaitAsync(
+        string what, Func<CancellationToken, Task> wait, CancellationToken until, CancellationToken cancellationToken)
+    {
+        using CancellationTokenSource any = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _ended.Token, until);
+        try
+        {
+            await wait(any.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            throw CouldNot(what);
+        }
+    }
+
     /// <summary>It has no time limit, so it must not be among the requests that a stopping host waits for.</summary>
     public async Task DrainAsync(NodeId node, CancellationToken cancellationToken)
     {
         await BeginDrainAsync(node, cancellationToken).ConfigureAwait(false);
-        using CancellationTokenSource any =
-            CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _ended.Token, _host.Stopping);
-        try
-        {
-            await Link.View.UntilAsync(state => state.RemainingOn(node.Value) == 0, any.Token).ConfigureAwait(false);
-        }
-        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
-        {
-            throw CouldNot($"wait until node {node} is drained");
-        }
+        await WaitAsync(
+            $"wait until node {node} is drained",
+            limit => Link.View.UntilAsync(state => state.RemainingOn(node.Value) == 0, limit),
+            _host.Stopping,
+            cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Returns how many replicas remain on the node.</summary>

@@ -19,6 +19,7 @@ internal sealed class CatalogLeader(CatalogLink catalog, RaftStream stream, Term
     private readonly Dictionary<uint, TimeSpan> _moving = [];
     private (LogIndex Older, LogIndex Recent, TimeSpan At)? _commits;
     private (long Index, int Free) _planned;
+    private TimeSpan _nextSwitch;
 
     /// <summary>Leads in every term in which this node is the catalog's leader.</summary>
     public static async Task RunAsync(CatalogLink catalog, RaftStream stream, CancellationToken stopping)
@@ -47,6 +48,11 @@ internal sealed class CatalogLeader(CatalogLink catalog, RaftStream stream, Term
         }
 
         CatalogState state = catalog.View.State;
+        if (FencingTokens.IsSwitchDue(state, status) && catalog.Now >= _nextSwitch)
+        {
+            await SwitchTokensAsync(state, status, stopping).ConfigureAwait(false);
+        }
+
         SurveyedNode[] nodes = Survey(state, status);
         IEnumerable<SurveyedNode> known =
             state.Nodes.Values.Where(n => n.IsMember).Select(n => new SurveyedNode(n.Id, n.Address, n.IsAway));
@@ -80,6 +86,20 @@ internal sealed class CatalogLeader(CatalogLink catalog, RaftStream stream, Term
 
             moves.ForEach(move => _moving[move.Stream] = catalog.Now);
             await Task.WhenAll(moves.Select(move => catalog.TryWriteAsync(move, _inTerm, stopping))).ConfigureAwait(false);
+        }
+    }
+
+    private async Task SwitchTokensAsync(CatalogState state, StreamStatus status, CancellationToken stopping)
+    {
+        TimeSpan timeout = CatalogLink.ElectionTimeoutOf(stream);
+        IEnumerable<CatalogNode> members = state.Nodes.Values.Where(n => status.Membership.Find(new NodeId(n.Id)) is not null);
+        if (await catalog.KnowAllNodesSmallTokensAsync(members, timeout).ConfigureAwait(false))
+        {
+            await catalog.TryWriteAsync(new UseSmallTokens(), _inTerm, stopping).ConfigureAwait(false);
+        }
+        else
+        {
+            _nextSwitch = catalog.Now + (timeout * 5);
         }
     }
 

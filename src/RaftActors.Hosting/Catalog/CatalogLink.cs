@@ -36,6 +36,9 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
 
     public CatalogView View { get; } = new();
 
+    /// <summary>The names of the durable readers of its streams. Complete before the host starts.</summary>
+    public List<string> Readers { get; } = [];
+
     public ILoggingAdapter Log { get; } = Logging.GetLogger(system, typeof(CatalogLink));
 
     public NodeCapacities Capacities => LazyInitializer.EnsureInitialized(ref field, () => new NodeCapacities(this));
@@ -55,9 +58,15 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
 
     public Task<RaftStream> Started => _started.Task;
 
+    /// <summary>The catalog's stream lacks its quorum because a deployment adds or removes it.</summary>
+    public bool AwaitsRollout => Started.IsCompleted && Started.Result.Link.Status.AwaitsRollout;
+
     public static TimeSpan ElectionTimeoutOf(RaftStream stream) => stream.Link.Settings.ElectionTimeoutMax;
 
     public static Exception DiskFull(string reason) => new ProposalFailedException(new ProposalRefused(RefusalCode.DiskFull, reason));
+
+    public static Exception NotDeployed(string? reason) =>
+        new ProposalFailedException(new NotLeader(NodeId.None, null) { Reason = reason });
 
     public static Exception OutOfFiles(string reason) => new RaftActorsException(reason, new OutOfFilesException(reason));
 
@@ -82,6 +91,7 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
             WhyUnfit = finalized => lacksImport && WrongKindOfStateException.IsBuildInMemory(finalized.Version, finalized.Schema)
                 ? WrongKindOfStateException.NeedsMove
                 : null,
+            ReadersOf = stream => [.. Readers.Select(reader => ReaderMeasure.ProgressOf(stream, reader))],
         });
 
         // Streams of the HOCON configuration may still be starting.
@@ -105,7 +115,12 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
 
     /// <summary>Marks a replica as one that this catalog has placed, in the given state.</summary>
     public StreamDefinition AsPlaced(StreamDefinition replica, CatalogState state) =>
-        replica with { Catalog = name, CatalogIndex = new LogIndex(state.Index) };
+        replica with
+        {
+            Catalog = name,
+            CatalogIndex = new LogIndex(state.Index),
+            StartsAtDate = FencingTokens.StartsAtDate(state, replica.Id.Value),
+        };
 
     /// <summary>Starts a replica. Neither the node's readiness nor the replica's deletion may wait for one that hangs.</summary>
     /// <exception cref="RaftActorsException">It has failed, or its state machine hangs. In that case the start continues.</exception>
@@ -151,23 +166,24 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
     public bool HasMoved(CatalogNode node) => _firstAddresses.GetOrAdd(node.Id, node.Address) != node.Address;
 
     /// <summary>Null if another node does not answer in time.</summary>
-    public async Task<NodeCapacity?> AskCapacityAsync(CatalogNode node, TimeSpan timeout)
-    {
-        string verb = $"{AdminVerbs.Capacity} {FirstId}";
-        string address = MemberOf(node).Address;
-        try
+    public async Task<NodeCapacity?> AskCapacityAsync(CatalogNode node, TimeSpan timeout) =>
+        await AskAsync(node, $"{AdminVerbs.Capacity} {FirstId}", timeout).ConfigureAwait(false) is not { } reply ? null
+        : reply.Accepted ? NodeCapacity.FromLines(reply.Lines)
+        : NodeCapacity.Unlimited;
+
+    /// <summary>Null unless the node leads the stream. Release 0.4.0 cannot say, so its readers are not waited for, as before.</summary>
+    public async Task<ReaderPositions?> AskReadersAsync(CatalogNode node, uint stream, TimeSpan timeout) =>
+        await AskAsync(node, $"{AdminVerbs.Readers} {stream}", timeout).ConfigureAwait(false) switch
         {
-            AdminReply? reply = node.Id == Self ? await AdminVerbs.RunAsync(Streams, verb).ConfigureAwait(false)
-                : !PeerAddress.IsValid(address) ? null
-                : await system.ActorSelection($"{PeerAddress.Resolve(address, Streams.ActorSystem.Provider.DefaultAddress)}/user/raft")
-                    .AskWithin<AdminReply>(new AdminRequest(verb), timeout, system).ConfigureAwait(false);
-            return reply is { Accepted: true } ? NodeCapacity.FromLines(reply.Lines) : NodeCapacity.Unlimited;
-        }
-        catch (AskTimeoutException)
-        {
-            return null;
-        }
-    }
+            { Accepted: false } => new ReaderPositions(0, []),
+            { Lines: [_, ..] lines } => ReaderPositions.FromLines(lines),
+            _ => null,
+        };
+
+    /// <summary>Every node answers, and none runs release 0.4.0 or earlier, which does not know the question.</summary>
+    public async Task<bool> KnowAllNodesSmallTokensAsync(IEnumerable<CatalogNode> nodes, TimeSpan timeout) =>
+        (await Task.WhenAll(nodes.Select(node => AskAsync(node, $"{AdminVerbs.Readers} 0", timeout))).ConfigureAwait(false))
+            .All(reply => reply is { Accepted: true });
 
     /// <summary>A linearizable read. Retries until it is cancelled.</summary>
     /// <exception cref="QueryFailedException">The actor system has stopped.</exception>
@@ -196,6 +212,22 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
             is ProposalCommitted committed)
         {
             await AppliedAsync(committed, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<AdminReply?> AskAsync(CatalogNode node, string verb, TimeSpan timeout)
+    {
+        string address = MemberOf(node).Address;
+        try
+        {
+            return node.Id == Self ? await AdminVerbs.RunAsync(Streams, verb).ConfigureAwait(false)
+                : !PeerAddress.IsValid(address) ? new AdminReply(false, [])
+                : await system.ActorSelection($"{PeerAddress.Resolve(address, Streams.ActorSystem.Provider.DefaultAddress)}/user/raft")
+                    .AskWithin<AdminReply>(new AdminRequest(verb), timeout, system).ConfigureAwait(false);
+        }
+        catch (AskTimeoutException)
+        {
+            return null;
         }
     }
 

@@ -144,6 +144,7 @@ internal sealed class DurableReader<TCommand>([ServiceKey] LeaderServiceKey key,
 
     private async Task CallAsync(Func<IRaftReader<TCommand>, Task> call)
     {
+        _measure.MarkCaller();
         AsyncServiceScope scope = scopes.CreateAsyncScope();
         await using (scope.ConfigureAwait(false))
         {

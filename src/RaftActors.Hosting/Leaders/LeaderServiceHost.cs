@@ -22,7 +22,15 @@ internal sealed class LeaderServiceHost(ActorSystem system, IServiceScopeFactory
     private IActorRef? _listener;
     private bool _isStopped;
 
-    public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    public Task StartingAsync(CancellationToken cancellationToken)
+    {
+        if (key.Reader is { } reader)
+        {
+            catalog?.Readers.Add(reader);
+        }
+
+        return Task.CompletedTask;
+    }
 
     public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 

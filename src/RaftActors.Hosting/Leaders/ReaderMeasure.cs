@@ -9,6 +9,7 @@ namespace RaftActors.Hosting.Leaders;
 internal sealed class ReaderMeasure
 {
     private static readonly ConcurrentDictionary<(string Reader, CancellationToken Term), ReaderMeasure> Running = new();
+    private static readonly AsyncLocal<ReaderMeasure?> Calling = new();
     private static readonly SeriesLimit FailureSeries = new();
 
     private static readonly Counter<long> Failures = RaftMeter.Parts.First.CreateCounter<long>(
@@ -27,6 +28,7 @@ internal sealed class ReaderMeasure
     // Only the node's actor uses it.
     private readonly Backlog _unhandled = new();
     private long _position = -1;
+    private int _deletions;
     private volatile string? _failure;
 
     private ReaderMeasure(RaftStream stream, string reader) => (_stream, _name) = (stream, new("reader", reader));
@@ -45,6 +47,20 @@ internal sealed class ReaderMeasure
 
         return measure;
     }
+
+    /// <summary>How far a reader of a stream that this node leads is, -1 before its start, and its last failure or empty.</summary>
+    public static (string Name, long Position, string Failure) ProgressOf(RaftStream stream, string reader) =>
+        Running.Where(r => r.Value._stream == stream && r.Key.Reader == reader && !r.Key.Term.IsCancellationRequested)
+            .Select(r => r.Value).FirstOrDefault() is { } found
+            ? (reader, Volatile.Read(ref found._deletions) > 0 ? long.MaxValue : Volatile.Read(ref found._position), found._failure ?? "")
+            : (reader, -1, "");
+
+    /// <summary>A handler that deletes its own stream counts as finished meanwhile, or it would wait for itself.</summary>
+    public static IDisposable? ExcuseCaller(StreamId deleted) =>
+        Calling.Value is { } caller && caller._stream.Id == deleted ? new Deletion(caller) : null;
+
+    /// <summary>The current asynchronous flow is this reader's.</summary>
+    public void MarkCaller() => Calling.Value = this;
 
     public void MoveTo(LogIndex position)
     {
@@ -76,5 +92,14 @@ internal sealed class ReaderMeasure
             long lag = Math.Max(0, _stream.Link.Status.AppliedIndex.Value - position);
             yield return Reading.Of(lag, isProblem: lag > 0, _name);
         }
+    }
+
+    private sealed class Deletion : IDisposable
+    {
+        private readonly ReaderMeasure _reader;
+
+        public Deletion(ReaderMeasure reader) => Interlocked.Increment(ref (_reader = reader)._deletions);
+
+        public void Dispose() => Interlocked.Decrement(ref _reader._deletions);
     }
 }

@@ -39,6 +39,9 @@ internal static class AdminVerbs
     /// <summary>Asked by other nodes, and answered with a <see cref="NodeCapacity"/>.</summary>
     public const string Capacity = "capacity";
 
+    /// <summary>Asked by other nodes. The stream's leader answers with <see cref="ReaderPositions"/>, any other with no line.</summary>
+    public const string Readers = "readers";
+
     /// <summary>Has to stand at the end of a request for a recovery.</summary>
     public const string LossAccepted = "LOSS-ACCEPTED";
 
@@ -57,6 +60,7 @@ internal static class AdminVerbs
         new NodeVerb(Addresses, "", (node, words) => words is [] ? AddressesAsync(node) : Malformed),
         new NodeVerb(Catalogs, "", OnCatalogs),
         new NodeVerb(Capacity, "FIRST_ID", OnCapacity) { IsOpen = true },
+        new NodeVerb(Readers, "STREAM_ID", OnReaders) { IsOpen = true },
         new NodeVerb(Drain, "FIRST_ID ID", OnDrain),
         new NodeVerb(FinalizeDeployment, "within MS", OnFinalize),
         new NodeVerb(BackupRequests.Verb, "begin|read|end ..", (node, words) => node.Backups.RunAsync(words)),
@@ -154,6 +158,19 @@ internal static class AdminVerbs
 
         return new AdminReply(true, [.. capacity.ToLines()]);
     }
+
+    private static Task<AdminReply> OnReaders(RaftStreams node, string[] words) =>
+        words is [var word] && uint.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out uint id)
+            ? ReadersAsync(node, new StreamId(id))
+            : Malformed;
+
+    private static async Task<AdminReply> ReadersAsync(RaftStreams node, StreamId id) => new(
+        true,
+        node.TryGetStream(id, out RaftStream? stream) && stream.LeadingTerm != Term.Zero
+        && node.Environment.Catalogs.Named(stream.Definition.Catalog) is { } catalog
+        && await stream.ReadBarrierAsync().ConfigureAwait(false) is ReadCompleted read
+            ? [.. new ReaderPositions(read.AppliedIndex.Value, catalog.ReadersOf(stream)).ToLines()]
+            : []);
 
     private static Task<AdminReply> OnDrain(RaftStreams node, string[] words) =>
         words is [var first, var id] && MembershipWords.TryNode(id, out NodeId drained)

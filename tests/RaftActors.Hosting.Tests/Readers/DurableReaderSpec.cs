@@ -57,7 +57,7 @@ public sealed class DurableReaderSpec
 
         await Poll.UntilAsync(() => _broker.Received.Count >= 2 && Lag() > 0);
         Assert.Equal([("ann", 1), ("ann", 2)], _broker.Received);
-        Assert.True(await cluster.Books(1).DeleteAsync("stuck"));
+        Assert.True(await cluster.Books(1).ForceDeleteAsync("stuck"));
         await Poll.UntilAsync(() => Lag() == 0);
         Exception unknown = await Assert.ThrowsAsync<StreamNotFoundException>(() => cluster.Books(1).GetAsync("stuck"));
         Assert.Equal("Catalog 'books' has no stream 'stuck'.", unknown.Message);

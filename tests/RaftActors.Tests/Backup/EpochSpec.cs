@@ -196,6 +196,7 @@ public sealed class EpochSpec : IAsyncLifetime
             NodeId = RaftStreams.Get(system).Settings.NodeId,
             Members = Voters(ids),
             CatalogIndex = catalog,
+            StartsAtDate = Epochs.IsAfterGap(catalog),
             StateMachine = hasSnapshots
                 ? TypedStreams.StateMachineOf(system, () => new SavedIds())
                 : TypedStreams.StateMachineOf(system, () => new Ids()),

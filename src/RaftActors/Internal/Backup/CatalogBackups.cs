@@ -17,8 +17,10 @@ internal static class CatalogBackups
 
     /// <summary>Replays a stream. Null if it is no catalog, or one that knows no nodes yet.</summary>
     /// <exception cref="BackupException">It is a catalog that this release cannot read.</exception>
-    public static async Task<CatalogListing?> ReadAsync(string name, Stream? state, IEnumerable<byte[]> commands)
+    public static async Task<CatalogListing?> ReadAsync(
+        StreamBackup backup, Stream? state, IEnumerable<(LogIndex Index, byte[] Data)> commands)
     {
+        string name = backup.Label;
         CatalogStateMachine machine = new(static _ => { });
         try
         {
@@ -27,9 +29,9 @@ internal static class CatalogBackups
                 await machine.LoadSnapshotAsync(state, CancellationToken.None).ConfigureAwait(false);
             }
 
-            foreach (byte[] command in commands)
+            foreach ((LogIndex index, byte[] command) in commands)
             {
-                machine.Apply(command, 0);
+                machine.Apply(command, index.Value);
             }
         }
         catch (JsonException e)
@@ -46,7 +48,11 @@ internal static class CatalogBackups
             catalog.NextId,
             catalog.Replicas,
             catalog.Streams.Values.ToImmutableSortedDictionary(s => new StreamId(s.Id), s => $"{name}/{s.Name}"),
-            [.. catalog.Nodes.Values.Where(n => n.IsMember).Select(n => new Member(new NodeId(n.Id), MemberKind.Voter, n.Address))]);
+            [.. catalog.Nodes.Values.Where(n => n.IsMember).Select(n => new Member(new NodeId(n.Id), MemberKind.Voter, n.Address))])
+        {
+            // Release 0.4.0 may have restored one of its own backups before.
+            HasSmallTokens = catalog.HasSmallTokens || (backup.KnowsSmallTokens && FencingTokens.MayBecomeSmall(catalog)),
+        };
     }
 
     /// <summary>Places the listed streams on the listed nodes. The result depends on nothing but the arguments.</summary>
@@ -63,6 +69,7 @@ internal static class CatalogBackups
             Index = index.Value,
             FirstId = listing.Key.First,
             NextId = listing.NextId,
+            HasSmallTokens = listing.HasSmallTokens,
             Replicas = listing.Replicas > 0 ? listing.Replicas : CatalogState.DefaultReplicas,
             Nodes = nodes.ToImmutableSortedDictionary(n => n.Id, n => n),
         };

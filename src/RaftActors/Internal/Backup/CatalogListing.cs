@@ -10,4 +10,8 @@ namespace RaftActors.Internal.Backup;
 /// <param name="Streams">The full name of each stream.</param>
 /// <param name="Nodes">Its members.</param>
 internal sealed record CatalogListing(
-    CatalogKey Key, uint NextId, int Replicas, ImmutableSortedDictionary<StreamId, string> Streams, ImmutableArray<Member> Nodes);
+    CatalogKey Key, uint NextId, int Replicas, ImmutableSortedDictionary<StreamId, string> Streams, ImmutableArray<Member> Nodes)
+{
+    /// <summary>Neither the backup nor the history after it can have given out a large fencing token.</summary>
+    public bool HasSmallTokens { get; init; }
+}

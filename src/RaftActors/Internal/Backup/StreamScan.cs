@@ -117,8 +117,8 @@ internal sealed class StreamScan(StreamBackup backup)
         rules = _rules.Aggregate(rules, static (all, added) => all.Merge(added));
         MemoryStream prefix = new();
         SnapshotContent.WritePrefix(prefix, sessions, rules, sections);
-        IEnumerable<byte[]> commands = _commands.Where(c => !rules.Skipped.Contains(c.Index)).Select(c => c.Data);
-        return await CatalogBackups.ReadAsync(backup.Label, state, commands).ConfigureAwait(false) is { } listing
+        IEnumerable<(LogIndex, byte[])> commands = _commands.Where(c => !rules.Skipped.Contains(c.Index));
+        return await CatalogBackups.ReadAsync(backup, state, commands).ConfigureAwait(false) is { } listing
             ? held with { Listing = listing, SnapshotPrefix = prefix.ToArray() }
             : held;
     }

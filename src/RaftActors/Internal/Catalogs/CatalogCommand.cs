@@ -14,6 +14,7 @@ namespace RaftActors.Internal.Catalogs;
 [JsonDerivedType(typeof(Settle), "settle")]
 [JsonDerivedType(typeof(Evict), "evict")]
 [JsonDerivedType(typeof(Release), "release")]
+[JsonDerivedType(typeof(UseSmallTokens), "use_small_tokens")]
 internal abstract record CatalogCommand
 {
     /// <summary>From the catalog's leader: its settings, and the members of the catalog's stream.</summary>
@@ -43,4 +44,7 @@ internal abstract record CatalogCommand
 
     /// <summary>From a node that has deleted its data of a stream.</summary>
     internal sealed record Release(uint Stream, uint Node) : CatalogCommand;
+
+    /// <summary>From the catalog's leader; see <see cref="FencingTokens"/>.</summary>
+    internal sealed record UseSmallTokens : CatalogCommand;
 }

@@ -79,6 +79,7 @@ internal sealed class CatalogStateMachine(Action<CatalogState> publish) : IState
             FirstId = snapshot.FirstId,
             NextId = snapshot.NextId,
             Replicas = snapshot.Replicas,
+            HasSmallTokens = snapshot.SmallTokens,
             Nodes = snapshot.Nodes.ToImmutableSortedDictionary(n => n.Id, n => n),
             Streams = snapshot.Streams.ToImmutableSortedDictionary(s => s.Id, s => s),
             Ids = snapshot.Streams.ToImmutableDictionary(s => s.Name, s => s.Id, StringComparer.Ordinal),
@@ -86,8 +87,15 @@ internal sealed class CatalogStateMachine(Action<CatalogState> publish) : IState
     }
 
     private static Snapshot SnapshotOf(CatalogState state) =>
-        new(state.Index, state.FirstId, state.NextId, state.Replicas, state.Nodes.Values, state.Streams.Values);
+        new(state.Index, state.FirstId, state.NextId, state.Replicas, state.Nodes.Values, state.Streams.Values)
+        {
+            SmallTokens = state.HasSmallTokens,
+        };
 
     private sealed record Snapshot(
-        long Index, uint FirstId, uint NextId, int Replicas, IEnumerable<CatalogNode> Nodes, IEnumerable<Placement> Streams);
+        long Index, uint FirstId, uint NextId, int Replicas, IEnumerable<CatalogNode> Nodes, IEnumerable<Placement> Streams)
+    {
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool SmallTokens { get; init; }
+    }
 }

@@ -68,6 +68,9 @@ internal sealed class PublishedStatus(StreamContext stream)
     /// <summary>The status that the member gave last.</summary>
     public StreamStatus? Last { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
+    /// <summary>The stream lacks its quorum because a deployment adds or removes it. That holds until the member serves.</summary>
+    public bool AwaitsRollout { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     public WatchedWork Work { get; } = new();
 
     /// <summary>The term in which this member leads and serves.</summary>

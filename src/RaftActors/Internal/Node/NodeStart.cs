@@ -271,7 +271,7 @@ internal sealed class NodeStart(
             BatchRoom = PeerBody.RoomOfAppend,
             FirstLeader = definition.FirstLeader,
             EpochTerm = Epochs.Begin(environment.Clock.Date, Term.Zero, definition.CatalogIndex),
-            FoundsInEpoch = Epochs.IsAfterGap(definition.CatalogIndex),
+            FoundsInEpoch = definition.StartsAtDate,
             ElectionOrder = node.Link.Id.Value + 1UL,
         };
 

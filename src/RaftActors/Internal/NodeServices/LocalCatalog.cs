@@ -19,4 +19,7 @@ internal sealed record LocalCatalog(
 
     /// <summary>Why this node cannot run the streams of a finalized build, whatever its version; null if it can.</summary>
     public Func<Build, string?> WhyUnfit { get; init; } = static _ => null;
+
+    /// <summary>The durable readers of a stream that this node leads: how far each is, and its last failure or empty.</summary>
+    public Func<RaftStream, (string Name, long Position, string Failure)[]> ReadersOf { get; init; } = static _ => [];
 }
