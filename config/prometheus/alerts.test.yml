@@ -215,11 +215,44 @@ tests:
     alertname: RaftTimersNearLimit
     exp_alerts:
     - exp_labels: { job: shop, raftactors_stream_name: orders }
-  - { eval_time: 8m, alertname: RaftKeysNearLimit }
+  - { eval_time: 1m, alertname: RaftKeysNearLimit }
   - eval_time: 12m
     alertname: RaftKeysNearLimit
     exp_alerts:
     - exp_labels: { job: shop, raftactors_stream_name: orders }
+      exp_annotations: &remedy
+        remedy: Shorten idempotency-key-retention, raise max-idempotency-bytes, or keep the state on disk.
+
+- name: keys that fill their table in ten minutes
+  interval: 1m
+  input_series:
+  - series: 'raftactors_keys_size_bytes{job="shop", raftactors_stream_name="orders", raftactors_node_id="1"}'
+    values: 0+10x10
+  - series: 'raftactors_keys_limit_bytes{job="shop", raftactors_stream_name="orders", raftactors_node_id="1"}'
+    values: 100x10
+  alert_rule_test:
+  - eval_time: 3m
+    alertname: RaftKeysNearLimit
+    exp_alerts:
+    - exp_labels: { job: shop, raftactors_stream_name: orders }
+      exp_annotations: *remedy
+
+- name: a rollout that is slow, and then stays blocked by one node
+  interval: 1m
+  input_series:
+  - series: 'raftactors_finalization_blocked{job="shop", raftactors_stream_name="orders", raftactors_node_id="1", raftactors_peer_id="2"}'
+    values: 1x5 0x15
+  - series: 'raftactors_finalization_blocked{job="shop", raftactors_stream_name="orders", raftactors_node_id="1", raftactors_peer_id="3"}'
+    values: 1x20
+  - series: 'raftactors_health{job="shop", raftactors_stream_name="orders", raftactors_node_id="1", raftactors_health="degraded"}'
+    values: 1x20
+  alert_rule_test:
+  - { eval_time: 10m, alertname: RaftFinalizationBlocked }
+  - { eval_time: 10m, alertname: RaftMemberDegraded }
+  - eval_time: 16m
+    alertname: RaftFinalizationBlocked
+    exp_alerts:
+    - exp_labels: { job: shop, raftactors_peer_id: "3" }
 
 - name: readers that are stuck, also across a failover, and readers that are not
   interval: 1m

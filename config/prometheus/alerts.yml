@@ -66,7 +66,11 @@ groups:
     expr: |
       max by (cluster, namespace, job, raftactors_stream_name) (raftactors_keys_size_bytes)
         / min by (cluster, namespace, job, raftactors_stream_name) (raftactors_keys_limit_bytes) > 0.8
-    for: 5m
+      or max by (cluster, namespace, job, raftactors_stream_name) (predict_linear(raftactors_keys_size_bytes[3m], 900))
+        / min by (cluster, namespace, job, raftactors_stream_name) (raftactors_keys_limit_bytes) > 1
+    for: 1m
+    annotations:
+      remedy: Shorten idempotency-key-retention, raise max-idempotency-bytes, or keep the state on disk.
   - alert: RaftReaderStuck           # its handler hangs, fails or is too slow, and the log is held for it
     expr: |
       group by (cluster, namespace, job, raftactors_stream_name, reader) (raftactors_reader_lag > 0)
@@ -84,8 +88,13 @@ groups:
     expr: raftactors_health{raftactors_health="stalled"} == 1
     for: 30s
   - alert: RaftMemberDegraded        # writes, snapshots, copies, a reader, a leader service or a catalog's calls keep failing
-    expr: raftactors_health{raftactors_health="degraded"} == 1
+    expr: |
+      raftactors_health{raftactors_health="degraded"} == 1
+        unless on (cluster, namespace, job, raftactors_stream_name, raftactors_node_id) raftactors_finalization_blocked == 1
     for: 2m
+  - alert: RaftFinalizationBlocked   # deploy, start or remove that node, or roll back: until then new logic waits, and snapshots may
+    expr: group by (cluster, namespace, job, raftactors_peer_id) (raftactors_finalization_blocked == 1)
+    for: 15m
   - alert: RaftClientFailing         # the health check names the client and the reason
     expr: sum by (cluster, namespace, job, instance) (raftactors_clients_failing) > 0
     for: 1m

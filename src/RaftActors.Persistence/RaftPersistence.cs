@@ -29,7 +29,8 @@ public sealed class RaftPersistence : IExtension
         system.Settings.InjectTopLevelFallback(Defaults);
         _ = ShardingJournal.Of(system);
         PersistenceSettings settings = PersistenceSettings.Read(system.Settings.Config);
-        (bool isVoter, IReadOnlyList<string> voters) = VoterRole.Of(system, settings);
+        VoterRole role = VoterRole.Of(system, settings);
+        (bool isVoter, IReadOnlyList<string> voters) = role;
         try
         {
             Client = new JournalClient(system, new() { Stream = settings.StreamId, Members = voters, Timeout = settings.Timeout });
@@ -43,7 +44,7 @@ public sealed class RaftPersistence : IExtension
                 e);
         }
 
-        Readiness = new JournalReadiness(Client, isVoter);
+        Readiness = new JournalReadiness(system, Client, settings.StreamId, role);
         Started = isVoter ? StartMemberAsync(system, RaftStreams.Get(system), settings) : Task.CompletedTask;
         OnlyVoterStarted = voters.Count == 1 ? Started : Task.CompletedTask;
     }

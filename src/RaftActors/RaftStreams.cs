@@ -33,6 +33,7 @@ public sealed partial class RaftStreams : IExtension
     private readonly IPeerTransport _transport;
     private readonly RaftClock _clock;
     private readonly StreamDatabases _databases;
+    private readonly RolloutWatch _rollout;
     private readonly TaskCompletionSource _supervisorEnded = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile bool _stopping;
     private volatile bool _isShuttingDown;
@@ -43,6 +44,7 @@ public sealed partial class RaftStreams : IExtension
     internal RaftStreams(ExtendedActorSystem system)
     {
         _system = system;
+        _rollout = new RolloutWatch(this);
         _log = Logging.GetLogger(system, this);
         try
         {
@@ -156,6 +158,7 @@ public sealed partial class RaftStreams : IExtension
             Resources = Environment.Resources,
             MaxMessageBytes = Settings.Remoting.MaxMessageBytes,
             Quarantines = QuarantineWatch.Find(ActorSystem),
+            OnLeaderless = definition.IsDeclared ? _rollout.OnLeaderless : null,
         };
         link.Gate.Outcomes = new CallOutcomes(Environment.Clock);
         TaskCompletionSource started = new(TaskCreationOptions.RunContinuationsAsynchronously);

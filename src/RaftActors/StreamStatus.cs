@@ -137,6 +137,12 @@ public sealed record StreamStatus
     /// <summary>A restart of the process would cure what <see cref="HealthReason"/> says.</summary>
     internal bool NeedsRestart { get; init; }
 
+    /// <summary>It does not serve only because a deployment that adds or removes the stream is under way.</summary>
+    internal bool AwaitsRollout { get; init; }
+
+    /// <summary>The nodes that have blocked the finalization of its build for too long.</summary>
+    internal IReadOnlyList<NodeId> BlockingNodes { get; init; } = [];
+
     /// <summary>Null for a byte state machine, and when the state machine was too busy to say.</summary>
     internal TableUsage? Timers { get; init; }
 

@@ -10,6 +10,7 @@ internal sealed class DeploymentVerdict
     private readonly List<string> _blockers = [];
     private readonly List<MemberSurvey> _counted = [];
     private readonly SortedDictionary<NodeId, string> _silent = [];
+    private readonly SortedSet<NodeId> _blocking = [];
     private readonly NodeReport[] _nodes;
     private bool _lacksOptional;
     private bool _isUncertain;
@@ -23,12 +24,14 @@ internal sealed class DeploymentVerdict
         }
 
         _blockers.AddRange(_nodes.Where(node => node.Trouble.Length > 0).Select(node => $"node {node.Id} {node.Trouble}"));
+        _blocking.UnionWith(_nodes.Where(node => node.Trouble.Length + node.Doubt.Length > 0).Select(node => node.Id).Concat(_silent.Keys));
         _blockers.InsertRange(0, _silent.Select(silent => $"node {silent.Key} does not answer for stream {silent.Value} "
             + (_nodes.Any(node => node.Id == silent.Key)
                 ? "(it is running, but has not started that stream)"
                 : "(it is down or starting, lacks a stream that its peers declare, or runs RaftActors 0.3.0 or earlier)")));
         if (_nodes.DistinctBy(node => node.Format).Count() > 1)
         {
+            _blocking.UnionWith(_nodes.Where(node => node.Format < _nodes.Max(other => other.Format)).Select(node => node.Id));
             BlockForGood("the nodes run releases of RaftActors with different formats");
         }
 
@@ -48,6 +51,9 @@ internal sealed class DeploymentVerdict
 
     /// <summary>Something other than a hold is in the way.</summary>
     public bool IsBlocked => _blockers.Count > 0;
+
+    /// <summary>The nodes that keep a new build from being finalized, other than by an operator's hold.</summary>
+    public IReadOnlyList<NodeId> BlockingNodes => Gap == BuildGap.Ahead ? [.. _blocking] : [];
 
     /// <summary>Waiting will not help: it takes a deployment or a repair.</summary>
     public bool NeedsOperator { get; private set; }
@@ -126,6 +132,7 @@ internal sealed class DeploymentVerdict
         foreach (MemberSurvey troubled in counted.Where(m => m.Trouble.Length > 0))
         {
             _blockers.Add($"on node {troubled.Node}, {troubled.Trouble}");
+            _blocking.Add(troubled.Node);
             NeedsOperator |= troubled.HasStopped;
             _isUncertain |= !troubled.IsCurrent;
         }
@@ -140,6 +147,10 @@ internal sealed class DeploymentVerdict
             IEnumerable<string> builds = known
                 .GroupBy(m => schemasDiffer ? $"version {m.Version} with types {(uint)m.SchemaHash:x8}" : $"version {m.Version}")
                 .Select(build => $"{build.Key} on {Nodes(build.Select(m => m.Node))}{(build.Contains(finalized) ? " (finalized)" : "")}");
+
+            // Those that have not been deployed; if all have, they disagree.
+            MemberSurvey[] behind = [.. known.Where(m => m.Gap != BuildGap.Ahead)];
+            _blocking.UnionWith((behind.Length > 0 ? behind : known).Select(m => m.Node));
             BlockForGood($"stream {members[0].Label} has {string.Join(" and ", builds)}");
         }
     }

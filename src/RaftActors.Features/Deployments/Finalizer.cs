@@ -19,6 +19,9 @@ internal sealed class Finalizer : EffectQueue
     /// <summary>In election timeouts. A hold can last for days, and whatever ends it starts a poll anyway.</summary>
     private const int PauseWhileHeld = 15;
 
+    /// <summary>In election timeouts. A node without a leader that waits polls only for its health.</summary>
+    private const int PauseOfFollowers = 5;
+
     private readonly INodeSurvey _survey;
     private readonly long _id;
     private readonly Poll<long, NodeReport> _poll;
@@ -56,6 +59,9 @@ internal sealed class Finalizer : EffectQueue
             case DecisionWanted:
                 PollSoon();
                 break;
+            case FollowerIsAhead when !_again.IsRunning && !_soon.IsRunning && !_poll.IsWaiting:
+                _again.Start(_options.ElectionTimeoutMax * PauseOfFollowers);
+                break;
             case DeploymentReceived { Message: DeploymentPoll poll } received when poll.Origin != _id:
                 OnPoll(received.Via, received.From, poll);
                 break;
@@ -92,8 +98,10 @@ internal sealed class Finalizer : EffectQueue
         _poll.End();
         NodeMember[] members = [.. _survey.Members];
         NodeMember? waiting = members.FirstOrDefault(member => member.AwaitsDecision);
-        if (waiting is null && _requests.Count == 0)
+        bool isForHealth = waiting is null && _requests.Count == 0;
+        if (isForHealth && !members.Any(member => member.IsAhead))
         {
+            Emit(new ShowBlockingNodes([]));
             return;
         }
 
@@ -108,7 +116,7 @@ internal sealed class Finalizer : EffectQueue
             () => Spread(question),
             _options.ElectionTimeoutMin,
             () => (verdict = new DeploymentVerdict([_survey.Take(), .. _poll.Reports.Values])).IsComplete,
-            () => Conclude(verdict));
+            () => Conclude(verdict, isForHealth));
     }
 
     /// <summary>Sends the poll to each node that shares a stream with this one and has not been asked.</summary>
@@ -179,7 +187,7 @@ internal sealed class Finalizer : EffectQueue
         }
     }
 
-    private void Conclude(DeploymentVerdict verdict)
+    private void Conclude(DeploymentVerdict verdict, bool isForHealth)
     {
         bool isReleased = _requests.Count > 0 || _now < _releasedUntil;
         bool isHeld = verdict.IsHeld && !isReleased;
@@ -203,7 +211,15 @@ internal sealed class Finalizer : EffectQueue
             : TimeSpan.FromTicks(Math.Clamp(_pause.Ticks * 2, _options.HeartbeatInterval.Ticks, _options.ElectionTimeoutMax.Ticks));
         _waitsFor = waitsFor;
         Emit(new ShowObstacle(waitsFor.Length > 0 ? waitsFor : null));
-        _again.Start(_pause);
+        Emit(new ShowBlockingNodes(verdict.BlockingNodes));
+        if (!isForHealth || _requests.Count > 0)
+        {
+            _again.Start(_pause);
+        }
+        else if (verdict.Gap == BuildGap.Ahead)
+        {
+            _again.Start(_options.ElectionTimeoutMax * (waitsForOperator ? PauseWhileHeld : PauseOfFollowers));
+        }
     }
 
     private bool TryAnswer(OpenRequest open, DeploymentVerdict verdict, bool isDecided)

@@ -12,6 +12,9 @@ internal sealed class FinalizationRequest(TimeSpan timeout) : FeatureRequest
 /// <summary>From a leader that awaits a decision: something has changed, so ask the nodes again.</summary>
 internal sealed record DecisionWanted : IFeatureInput;
 
+/// <summary>From a follower whose build is not finalized. Its leader may run the finalized one, and then nobody else polls.</summary>
+internal sealed record FollowerIsAhead : IFeatureInput;
+
 /// <summary>Another member of one of this node's streams has sent this.</summary>
 internal sealed record DeploymentReceived(NodeMember Via, NodeId From, DeploymentMessage Message) : IFeatureInput;
 
@@ -30,3 +33,6 @@ internal sealed record LearnDecision(Finalization Committed) : FeatureEffect;
 
 /// <summary>Show in the status what is in the way of finalizing; null for nothing.</summary>
 internal sealed record ShowObstacle(string? WaitsFor) : FeatureEffect;
+
+/// <summary>These nodes keep the deployment from being finalized; none if only an operator's hold does, or nothing.</summary>
+internal sealed record ShowBlockingNodes(IReadOnlyList<NodeId> Nodes) : FeatureEffect;

@@ -23,4 +23,7 @@ internal sealed record NodeMember(StreamId Stream, NodeId Self, FeatureOptions O
 
     /// <summary>It leads, and its log lacks its build.</summary>
     public bool AwaitsDecision { get; init; }
+
+    /// <summary>It serves with a build that is not finalized.</summary>
+    public bool IsAhead { get; init; }
 }

@@ -20,6 +20,7 @@ internal sealed class IdempotencyTable : FeatureTable
 
     // A stream has few kinds of commands, so its keys share their outlines.
     private readonly HashSet<string> _outlines = new(StringComparer.Ordinal);
+    private readonly KeyForecast _forecast = new();
     private KeyStorage _keys = new KeysInMemory();
 
     // The mark of the oldest key. Whatever has expired before it is taken off the sums, without being read.
@@ -74,6 +75,7 @@ internal sealed class IdempotencyTable : FeatureTable
     public override NotApplied? Admit(in CommandEnvelope envelope, long time)
     {
         RequireStamp(envelope);
+        _forecast.Now = time;
         ExpireUpTo(time - envelope.Number);
         return Find(envelope.Key) is { } first ? new KeyInUse(first)
             : (envelope.Flags & CommandEnvelope.KeysFull) == 0 ? null
@@ -88,6 +90,12 @@ internal sealed class IdempotencyTable : FeatureTable
         if (blockedBy != _published)
         {
             effects.Post(new KeysChanged(_published = blockedBy));
+        }
+
+        long added = _keys.Next.BytesBefore;
+        if (_forecast.Review(_keys.End, added, added - _oldest.BytesBefore, options, IsOnDisk) is { } news)
+        {
+            effects.Post(news);
         }
     }
 
@@ -179,6 +187,7 @@ internal sealed class IdempotencyTable : FeatureTable
     private void Use(KeyStorage keys)
     {
         (_keys, _oldest, _blocking) = (keys, keys.First == keys.End ? keys.Next : keys.MarkOf(keys.First), null);
+        _forecast.Reset();
         _newest = keys.First == keys.End ? 0 : keys.MarkOf(keys.End - 1).Time;
     }
 

@@ -20,6 +20,9 @@ internal sealed class StreamLink : StreamContext
 
     public QuarantineWatch? Quarantines { get; init; }
 
+    /// <summary>Called again and again once the member has had no leader for an election timeout.</summary>
+    public Action? OnLeaderless { get; init; }
+
     /// <summary>A catalog's own entries are few and small, and deleting a stream needs them.</summary>
     public DiskSpace DiskSpace => Resources.Space is not DiskSpace.Enough and var space && !Definition.IsCatalog ? space : DiskSpace.Enough;
 

@@ -44,6 +44,7 @@ internal sealed class StatusGauges
             ProblemUnlessZero(s.Health is StreamHealth.Diverged or StreamHealth.Disputed ? 1 : 0));
         Add("state.verified.index", "{entry}", "Where the state last matched.", s => new Reading(s.VerifiedIndex.Value));
         Add("version.effective", "{version}", "The state machine version in force.", s => new Reading(s.EffectiveVersion));
+        Add("finalization.blocked", "{member}", "1 for each node that keeps this member's build from being finalized.", Blocking);
         Add("commit.index", "{entry}", "The highest index known to be committed.", s => new Reading(s.CommitIndex.Value));
         Add("commit.lag", "{entry}", "Entries in this member's log that are not known to be committed.", s =>
             new Reading(Math.Max(0, s.LastEntry.Index - s.CommitIndex)));
@@ -75,14 +76,20 @@ internal sealed class StatusGauges
     private static IEnumerable<Reading> PeerLags(WatchedMember member) =>
         from peer in member.Status.Peers
         let lag = Math.Max(0, member.Status.LastEntry.Index - peer.Match)
-        select Reading.Of(lag, lag > NotablePeerLag, TagOf(peer));
+        select Reading.Of(lag, lag > NotablePeerLag, TagOf(peer.Node));
 
     private static IEnumerable<Reading> PeersUp(WatchedMember member) =>
         from peer in member.Status.Peers
         let isUp = peer.State != nameof(PeerState.AnotherIncarnation) && !member.Silent.Contains(peer.Node)
-        select Reading.Of(isUp ? 1 : 0, !isUp, TagOf(peer));
+        select Reading.Of(isUp ? 1 : 0, !isUp, TagOf(peer.Node));
 
-    private static Tag TagOf(StreamPeerStatus peer) => new("raftactors.peer.id", (long)peer.Node.Value);
+    private static IEnumerable<Reading> Blocking(WatchedMember member) =>
+        from node in member.Status.Membership.Members.Select(m => m.Id).Union(member.Status.BlockingNodes)
+        where member.Member.Definition.IsDeclared
+        let blocks = member.Status.BlockingNodes.Contains(node)
+        select Reading.Of(blocks ? 1 : 0, blocks, TagOf(node));
+
+    private static Tag TagOf(NodeId peer) => new("raftactors.peer.id", (long)peer.Value);
 
     private static IEnumerable<Reading> Queues(QueueSizes q)
     {

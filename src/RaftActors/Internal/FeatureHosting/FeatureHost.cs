@@ -3,6 +3,7 @@ using RaftActors.Features;
 using RaftActors.Features.Commands;
 using RaftActors.Features.Comparison;
 using RaftActors.Features.Deployments;
+using RaftActors.Features.Keys;
 using RaftActors.Features.Readers;
 using RaftActors.Features.Rebuilds;
 using RaftActors.Features.Skips;
@@ -84,6 +85,8 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
         };
         _core = new FeatureCore(member);
         _publisher = new BuildPublisher(node, ports.Self, member, () => ports.Health.Read().Health, ports.Health.Serves, ports.Builds);
+        KeyLimit keys = member.Get<KeyLimit>();
+        ports.Health.Warnings = () => keys.WhyFilling(environment.Clock.Date.UtcTicks) ?? _publisher.WhyBlocked;
         _beforeStart.ForEach(Step);
         _beforeStart.Clear();
         ports.Held.Positions.OnLoaded();

@@ -31,11 +31,17 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
     private bool _loggedThatItServes = true;
     private LogIndex _leaderHad;
     private LogIndex _receiving;
+    private TimeSpan? _leaderlessSince;
     private bool _leaderMet;
     private bool _hasCaughtUp;
 
     /// <summary>Why nobody should read here; null when there is no reason, or it will pass by itself.</summary>
     public string? WhyItLacksEntries => MembershipText.WhyItTakesNoPart(node.Core) ?? disk.WhyNotFed;
+
+    public string? WhyNotDeployed => MembershipText.WhyNotDeployed(node.Core, node.Link);
+
+    /// <summary>What the replicated features have to say about a member that serves; null for nothing.</summary>
+    public Func<string?> Warnings { get; set; } = static () => null;
 
     private bool IsFarBehind =>
         node.Core.Role != Role.Leader && (node.Core.IsJoining || _leaderHad - node.Core.AppliedIndex > node.Link.Settings.CatchUpMargin);
@@ -104,6 +110,15 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
     {
         bool mayApply = applying.Failure is null && !disk.IsSilent && _receiving <= node.Core.AppliedIndex;
         progress.Review(!mayApply || node.Core.Leader.IsNone || IsFarBehind || !_hasCaughtUp || WhyItLacksEntries is not null, mayApply);
+        _leaderlessSince = node.Core.Leader.IsNone ? _leaderlessSince ?? node.Now : null;
+        if (node.Now - _leaderlessSince >= node.Link.Settings.ElectionTimeoutMax)
+        {
+            node.Link.OnLeaderless?.Invoke();
+        }
+        else if (_leaderlessSince is null && _hasCaughtUp && !IsFarBehind && (node.Core.Role != Role.Leader || node.Core.IsReady))
+        {
+            node.Link.Status.AwaitsRollout = false;
+        }
     }
 
     public void OnCommit() => progress.OnMoved();
@@ -172,7 +187,7 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
 
     private Finding? Stalled() => progress.WhyStalled is { } why ? (StreamHealth.Stalled, why) : null;
 
-    private Finding? Degraded() => (Shortage() ?? progress.WhyDegraded) is { } why ? (StreamHealth.Degraded, why) : null;
+    private Finding? Degraded() => (Shortage() ?? progress.WhyDegraded ?? Warnings()) is { } why ? (StreamHealth.Degraded, why) : null;
 
     // A catalog speaks for its tenants, which would all say the same.
     private string? Shortage() => !node.Link.Definition.IsDeclared ? null

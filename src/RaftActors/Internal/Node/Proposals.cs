@@ -296,7 +296,8 @@ internal sealed class Proposals(
         // Tracked proposals that are retried, or only wait for their turn, are limited by max-open-requests.
         bool hasRoom = open.Leaderless < node.Link.Settings.MaxWaitingForLeader
             || (proposal.IsTracked && (proposal.StalledSince is not null || !node.Core.Leader.IsNone));
-        if (!proposal.Forward || IsStopping || !hasRoom || MembershipText.WhyItTakesNoPart(node.Core) is not null)
+        if (!proposal.Forward || IsStopping || !hasRoom
+            || (MembershipText.WhyItTakesNoPart(node.Core) ?? MembershipText.WhyNotDeployed(node.Core, node.Link)) is not null)
         {
             proposal.Answer(channels.WhoLeads());
             return;

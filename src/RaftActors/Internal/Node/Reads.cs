@@ -33,7 +33,7 @@ internal sealed class Reads(
         {
             Run(LogIndex.Zero, [read]);
         }
-        else if (health.WhyItLacksEntries is { } why)
+        else if ((health.WhyItLacksEntries ?? health.WhyNotDeployed) is { } why)
         {
             read.Answer(new ReadFailed(why, node.Core.Leader, CanRetry: true));
         }

@@ -39,7 +39,8 @@ internal sealed class MemberChannels(INode node, IChannelHost host, IPeerTranspo
     /// <summary>For clients that came to a member that cannot serve them.</summary>
     public NotLeader WhoLeads() => new(node.Core.Leader, AddressOf(node.Core.Leader))
     {
-        Reason = MembershipText.WhyItTakesNoPart(node.Core) ?? node.Core.WhyNotFounded ?? MembershipText.WhyNotAdded(node.Core, node.Link),
+        Reason = MembershipText.WhyItTakesNoPart(node.Core) ?? MembershipText.WhyNotDeployed(node.Core, node.Link)
+            ?? node.Core.WhyNotFounded ?? MembershipText.WhyNotAdded(node.Core, node.Link),
     };
 
     /// <summary>Opens the channels to the members that the stream's definition names.</summary>

@@ -22,8 +22,15 @@ internal static class MembershipText
 
     /// <summary>Why a member knows no leader.</summary>
     public static string WhyNoLeader(RaftCore core, StreamLink link) =>
-        core.WhyNotFounded ?? WhyNotAdded(core, link)
+        WhyNotDeployed(core, link) ?? core.WhyNotFounded ?? WhyNotAdded(core, link)
         ?? (core.IsJoining ? "this member waits to be added to the stream" : "no leader is known");
+
+    /// <summary>Null unless the stream waits for a deployment, which takes longer than any caller should wait.</summary>
+    public static string? WhyNotDeployed(RaftCore core, StreamLink link) =>
+        !link.Status.AwaitsRollout || !core.Leader.IsNone ? null
+        : core.WhyNotFounded is { } founding
+            ? $"stream {link.Definition.Label} does not exist yet, because the deployment has not reached all its nodes ({founding})"
+            : $"stream {link.Definition.Label} has no leader, because too few nodes run a build that declares it";
 
     /// <summary>How a node gets into the stream that it waits for; null when it does not wait.</summary>
     public static string? WhyNotAdded(RaftCore core, StreamLink link)

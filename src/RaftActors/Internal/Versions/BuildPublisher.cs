@@ -14,12 +14,26 @@ namespace RaftActors.Internal.Versions;
 internal sealed class BuildPublisher(
     INode node, IActorRef self, FeatureContext member, Func<StreamHealth> health, Func<StreamHealth, bool> isServing, LocalBuilds builds)
 {
+    /// <summary>In election timeouts. Every deployment is blocked while a node restarts.</summary>
+    private const int BlockedTimeouts = 10;
+
     private readonly VersionRaising _versions = member.Get<VersionRaising>();
     private MemberBuild? _published;
     private (bool AwaitsDecision, bool Serves) _announced;
     private LogRules _applied = LogRules.None;
     private int _revision = -1;
     private bool _hasNews;
+
+    /// <summary>Null unless nodes have kept this member's build from being finalized for too long.</summary>
+    public string? WhyBlocked => Blockage is { } blocked
+        ? $"the deployment has not been finalized for {(long)(node.Now - blocked.Since).TotalSeconds} s, so new logic and commands wait, "
+            + $"and snapshots may: {builds.WaitsFor}"
+        : null;
+
+    // A catalog speaks for its tenants.
+    private LocalBuilds.Blocked? Blockage =>
+        builds.Blockage is { } blocked && _published is { Gap: BuildGap.Ahead } && node.Link.Definition.IsDeclared
+        && node.Now - blocked.Since >= node.Link.Settings.ElectionTimeoutMax * BlockedTimeouts ? blocked : null;
 
     public static OwnBuild BuildOf(StreamDefinition stream, MachineTraits machine, LocalCatalogs catalogs, LocalBuilds builds)
     {
@@ -35,6 +49,11 @@ internal sealed class BuildPublisher(
         if (!_hasNews)
         {
             return null;
+        }
+
+        if (_published is { Gap: BuildGap.Ahead, Serves: true, AwaitsDecision: false } && node.Link.Definition.IsDeclared)
+        {
+            builds.Finalizer.Tell(new ForFinalizer(new FollowerIsAhead()), ActorRefs.NoSender);
         }
 
         // After publishing: a decision that arrives from now on is announced to this member, and an earlier one is found then.
@@ -61,7 +80,9 @@ internal sealed class BuildPublisher(
     public StreamStatus Complete(StreamStatus status)
     {
         status = status with { StateMachineVersion = member.Machine.Version, EffectiveVersion = member.Rules.Applied.Version };
-        return _versions.IsRollbackPossible ? status with { IsRollbackPossible = true, FinalizationWaitsFor = builds.WaitsFor } : status;
+        return _versions.IsRollbackPossible
+            ? status with { IsRollbackPossible = true, FinalizationWaitsFor = builds.WaitsFor, BlockingNodes = Blockage?.Nodes ?? [] }
+            : status;
     }
 
     /// <summary>Costs a member that serves only a few comparisons.</summary>

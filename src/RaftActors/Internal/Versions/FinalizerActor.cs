@@ -86,6 +86,11 @@ internal sealed class FinalizerActor : UntypedActor, IWithTimers
             case ShowObstacle obstacle:
                 _builds.WaitsFor = obstacle.WaitsFor;
                 break;
+            case ShowBlockingNodes blocking:
+                _builds.Blockage = blocking.Nodes.Count == 0
+                    ? null
+                    : new(blocking.Nodes, _builds.Blockage?.Since ?? _environment.Clock.Now);
+                break;
             case FeatureEffect.Answer answer:
                 _requests.Remove(answer.Request, out TaskCompletionSource<RepairAnswer>? waiting);
                 waiting?.TrySetResult(RepairAnswer.Of(answer.Result, null));

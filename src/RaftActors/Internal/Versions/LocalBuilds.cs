@@ -28,6 +28,9 @@ internal sealed class LocalBuilds : IKnownBuilds, IExtension
         set => _waitsFor = value;
     }
 
+    /// <summary>Who was in the way at this node's last poll, and since when somebody has been.</summary>
+    public Blocked? Blockage { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     public static LocalBuilds Of(ActorSystem system) => system.WithExtension<LocalBuilds, Provider>();
 
     public FinalizedBuild? OfTenants(string? catalog) => catalog is null ? null : _tenants.GetValueOrDefault(catalog);
@@ -85,6 +88,8 @@ internal sealed class LocalBuilds : IKnownBuilds, IExtension
             leader.Node.Tell(due, ActorRefs.NoSender);
         }
     }
+
+    public sealed record Blocked(IReadOnlyList<NodeId> Nodes, TimeSpan Since);
 
     private sealed class Provider : ExtensionIdProvider<LocalBuilds>
     {

@@ -24,6 +24,7 @@ internal sealed class NodeSurvey(RaftStreams streams, NodeEnvironment environmen
             Membership = build is { Health: not StreamHealth.Removed } ? build.Membership : StreamMembership.Empty,
             Unconfirmed = build?.Unconfirmed ?? [],
             AwaitsDecision = build is { AwaitsDecision: true },
+            IsAhead = build is { Gap: BuildGap.Ahead, Serves: true },
         };
 
     private IEnumerable<StreamLink> Declared =>
