@@ -15,6 +15,10 @@ public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess
         "5 4 manual 25 Deploy:3+Churn Snapshot Backup RollBack:0 FinishDeployment Restore:0");
 
     [Fact]
+    public Task An_ordinary_deployment_needs_no_special_knowledge() => lives.RunAsync(
+        "28 4 automatic 25 AddStream BlockFinalization FinishDeployment DeleteTenant Restore:0");
+
+    [Fact]
     public Task A_backup_from_any_node_restores_the_whole_cluster_on_any_nodes() => lives.RunAsync(
         "6 4 automatic 100000 Backup:0 Restore:1",
         "7 3 automatic 100000 Restore:1",

@@ -21,20 +21,20 @@ internal static class AppHost
         builder.Configuration.AddJsonFile(appSettings);
         builder.Logging.AddProvider(log);
         builder.Services.AddSingleton<IHostLifetime, NoSignals>().AddSingleton(build).AddSingleton<MemoryFault>().AddSingleton(onLeading);
-        Action<HostApplicationBuilder, bool> add = (build.HasNewTypes, isOnDisk) switch
+        Action<HostApplicationBuilder, bool, Build> add = (build.HasNewTypes, isOnDisk) switch
         {
             (false, false) => Add<First.Ledger, First.ILedgerCommand, First.Client>,
             (false, true) => Add<First.LedgerOnDisk, First.ILedgerCommand, First.Client>,
             (true, false) => Add<Second.Ledger, Second.ILedgerCommand, Second.Client>,
             (true, true) => Add<Second.LedgerOnDisk, Second.ILedgerCommand, Second.Client>,
         };
-        add(builder, isOnDisk);
+        add(builder, isOnDisk, build);
         builder.Services.AddSingleton(send).AddSingleton<Stalls>();
         builder.Services.AddRaftLocks().AddRaftLeaderService<Fenced>(IAppClient.Orders).AddRaftLeaderService<Fenced>(IAppClient.Catalog);
         return builder.Build();
     }
 
-    private static void Add<TMachine, TCommand, TClient>(HostApplicationBuilder builder, bool hasJournal)
+    private static void Add<TMachine, TCommand, TClient>(HostApplicationBuilder builder, bool hasJournal, Build build)
         where TMachine : class
         where TCommand : notnull
         where TClient : class, IAppClient
@@ -45,6 +45,11 @@ internal static class AppHost
                 .WithRaftStream<TMachine>(IAppClient.Orders)
                 .WithRaftLease()
                 .ConfigureLoggers(loggers => loggers.ClearLoggers().AddLoggerFactory());
+            if (build.HasReturns)
+            {
+                akka.WithRaftStream<TMachine>("returns");
+            }
+
             if (hasJournal)
             {
                 akka.WithRaftPersistence().AddHocon(SteppedJournal.Hocon, HoconAddMode.Append);

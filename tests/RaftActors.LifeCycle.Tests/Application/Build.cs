@@ -9,5 +9,8 @@ internal sealed record Build(bool HasNewTypes, int Version, bool IsBroken = fals
     /// <summary>Gets the number of each command or timer on which a broken build throws.</summary>
     public Action<long>? OnThrow { get; init; }
 
+    /// <summary>It declares one more stream.</summary>
+    public bool HasReturns { get; init; }
+
     public override string ToString() => $"{(HasNewTypes ? "new" : "old")} types, version {Version}{(IsBroken ? ", broken" : "")}";
 }

@@ -1,3 +1,4 @@
+using Akka.Actor;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.LifeCycle.Tests.Model;
@@ -21,10 +22,19 @@ internal sealed class Callers(Cluster cluster, Clients clients)
     public static async Task<(HealthStatus Readiness, bool IsLive, string Reason)> HealthOfAsync(ServiceNode node)
     {
         HealthReportEntry[] checks = [.. (await node.CallAsync(_ => node.Get<HealthCheckService>().CheckHealthAsync())).Entries.Values];
-        return (Worst("ready"), Worst("live") != HealthStatus.Unhealthy, string.Join("; ", checks.Select(check => check.Description)));
+        string reason = string.Join("; ", checks.Select(check => check.Description));
+        IEnumerable<StreamStatus?> probed = node.IsRunning ? RaftStreams.Get(node.Get<ActorSystem>()).Links.Select(l => l.Status.Last) : [];
+        StreamStatus?[] unwell = [.. probed.Where(status => status?.Health != StreamHealth.Healthy)];
+
+        // A deployment that a plan has left unfinished says nothing about the mistake or failure at hand.
+        bool isOnlyBlocked = Worst("ready") == HealthStatus.Degraded && unwell.Length > 0 && unwell.All(IsOnlyBlocked);
+        return (isOnlyBlocked ? HealthStatus.Healthy : Worst("ready"), Worst("live") != HealthStatus.Unhealthy, reason);
 
         HealthStatus Worst(string tag) => checks.Where(check => check.Tags.Contains(tag)).Min(check => check.Status);
     }
+
+    public static bool IsOnlyBlocked(StreamStatus? status) =>
+        status?.HealthReason?.StartsWith("the deployment has not been finalized", StringComparison.Ordinal) == true;
 
     /// <summary>Calls the declared stream, the first tenant and the last one for as long as the mistake lasts.</summary>
     public async Task WitnessAsync(Damage damage, Func<Task> mistake)

@@ -24,7 +24,7 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
         {
             Procedure.DeployTypesOnly when !Finalized.HasNewTypes => Finalized with { HasNewTypes = true },
             Procedure.DeployLogicOnly => Finalized with { Version = Finalized.Version + 1 },
-            _ => new Build(HasNewTypes: true, Finalized.Version + 1),
+            _ => Finalized with { HasNewTypes = true, Version = Finalized.Version + 1 },
         };
         ServiceNode[] old = [.. cluster.Nodes.Where(n => n.Build != _candidate)];
         await RollAsync(old.Take(1 + (pick % cluster.Nodes.Count)), _candidate);
@@ -55,8 +55,10 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
     public async Task DeployBrokenAsync()
     {
         await RollBackAsync(1);
-        Build broken = new(HasNewTypes: Finalized.HasNewTypes, Finalized.Version + 1, IsBroken: true)
+        Build broken = Finalized with
         {
+            Version = Finalized.Version + 1,
+            IsBroken = true,
             OnThrow = number => cluster.ThrownByBrokenBuild.Add(number),
         };
         foreach (ServiceNode node in cluster.Nodes)

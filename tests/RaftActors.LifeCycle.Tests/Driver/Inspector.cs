@@ -83,11 +83,13 @@ internal sealed class Inspector(Cluster cluster, Clients clients, Outbox outbox)
         foreach (ServiceNode node in cluster.Nodes)
         {
             StreamStatus[] streams = await node.StatusAsync();
-            int expected = DeclaredStreams + (cluster.Plan.IsOnDisk ? 1 : 0) + tenants.Count(t => t.Nodes.Contains(new NodeId(node.Id)));
+            int expected = DeclaredStreams + (cluster.Plan.IsOnDisk ? 1 : 0) + (node.Build.HasReturns ? 1 : 0)
+                + tenants.Count(t => t.Nodes.Contains(new NodeId(node.Id)));
             foreach (StreamStatus status in streams)
             {
                 IEnumerable<NodeId> voters = tenants.FirstOrDefault(t => t.Id == status.Stream)?.Nodes ?? all;
-                bool isWell = status.Health == StreamHealth.Healthy || (status.Health == StreamHealth.Degraded && outbox.IsAway);
+                bool isWell = status.Health == StreamHealth.Healthy || (status.Health == StreamHealth.Degraded && outbox.IsAway)
+                    || (Callers.IsOnlyBlocked(status) && cluster.Nodes.Any(other => other.Build != node.Build));
                 if (!isWell || !status.IsReady || status.Membership.Members.Length != voters.Count()
                     || !voters.All(status.Membership.IsVoter))
                 {

@@ -19,6 +19,7 @@ internal sealed class Life
     private readonly BadCommands _badCommands;
     private readonly Mistakes _mistakes;
     private readonly Failures _failures;
+    private readonly Additions _additions;
 
     private Life(Cluster cluster)
     {
@@ -31,6 +32,7 @@ internal sealed class Life
         Callers callers = new(cluster, _clients);
         _mistakes = new Mistakes(cluster, _tool, _nodes, _clients, _badCommands, callers);
         _failures = new Failures(cluster, _nodes, _clients, callers);
+        _additions = new Additions(cluster, _deployments, _clients);
     }
 
     public static async Task<Outcome> RunAsync(Plan plan)
@@ -135,6 +137,9 @@ internal sealed class Life
             Procedure.Rebuild => _repairs.RebuildAsync(pick),
             Procedure.Recover => _repairs.RecoverAsync(pick),
             Procedure.CrashOnThrow => _repairs.CrashOnThrowAsync(pick),
+            Procedure.AddStream => _additions.AddStreamAsync(),
+            Procedure.BlockFinalization => _additions.BlockFinalizationAsync(),
+            Procedure.DeleteTenant => _additions.DeleteTenantAsync(),
             >= Procedure.KillNode => _failures.InjectAsync(procedure, pick),
             >= Procedure.Throw => _mistakes.MakeAsync(procedure, pick),
             _ => EventLoop.DelayAsync(10),

@@ -46,6 +46,11 @@ internal enum Procedure
     HungDisk,
     SlowDisk,
     SlowLink,
+
+    // From here on, those that only a written plan takes, so that each seed keeps its steps.
+    AddStream,
+    BlockFinalization,
+    DeleteTenant,
 }
 
 /// <summary>What else happens while a procedure runs.</summary>
@@ -95,7 +100,8 @@ internal sealed record Plan(int Seed, int Nodes, bool IsManual, int SnapshotEver
     private static readonly Procedure[] Mistakes =
         [.. Enum.GetValues<Procedure>().Where(procedure => procedure is >= Procedure.Throw and < Procedure.KillNode)];
 
-    private static readonly Procedure[] Failures = [.. Enum.GetValues<Procedure>().Where(procedure => procedure >= Procedure.KillNode)];
+    private static readonly Procedure[] Failures =
+        [.. Enum.GetValues<Procedure>().Where(procedure => procedure is >= Procedure.KillNode and <= Procedure.SlowLink)];
 
     private static readonly Procedure[] WithBadCommands =
     [

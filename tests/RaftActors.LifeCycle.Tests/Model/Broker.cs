@@ -27,6 +27,14 @@ internal sealed class Broker
         }
     }
 
+    public int HighestOf(StreamId stream)
+    {
+        lock (_numbers)
+        {
+            return _highest.GetValueOrDefault(stream);
+        }
+    }
+
     /// <summary>Null if it has every event of the checked lists, or is away.</summary>
     public string? WhatIsMissing(IEnumerable<StreamModel> streams)
     {

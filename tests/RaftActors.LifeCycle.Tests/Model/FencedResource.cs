@@ -38,6 +38,7 @@ internal sealed class FencedResource
                 long highest = _leaders
                     .Where(l => l.Name == leader.Name && (l.History, l.Stream).CompareTo((leader.History, leader.Stream)) < 0)
                     .Select(l => l.Term).DefaultIfEmpty().Max();
+                ThrowUnless(leader.Term < 1L << 53, "token is not exact as a double", () => $"{leader.Name} has {leader.Term}");
                 ThrowUnless(leader.Term > highest, "term went back", () => $"{leader.Name} has term {leader.Term} after {highest}");
             }
         }

@@ -1,0 +1,57 @@
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using RaftActors.LifeCycle.Tests.Application;
+using RaftActors.LifeCycle.Tests.Model;
+using RaftActors.Tests.Shared.Virtual;
+using static RaftActors.LifeCycle.Tests.Model.ViolationException;
+
+namespace RaftActors.LifeCycle.Tests.Driver;
+
+/// <summary>What a team does that knows only one rule: replace a node, and wait for its readiness.</summary>
+internal sealed class Additions(Cluster cluster, Deployments deployments, Clients clients)
+{
+    /// <summary>The stream stays for the rest of the life.</summary>
+    public async Task AddStreamAsync()
+    {
+        await deployments.RollBackAsync(1);
+        Build next = deployments.Finalized with { HasReturns = true };
+        foreach (ServiceNode node in cluster.Nodes)
+        {
+            await node.RestartAsync(kill: false, next: next);
+            await Cluster.UntilAsync("the rollout stalls", async () =>
+                await Callers.HealthOfAsync(node) is (HealthStatus.Unhealthy, _, var reason) ? $"{node}: {reason}" : null);
+            await clients.WriteAsync(IAppClient.Orders);
+        }
+
+        deployments.OnRestored(next);
+    }
+
+    /// <summary>The last node is forgotten.</summary>
+    public async Task BlockFinalizationAsync()
+    {
+        await deployments.DeployAsync(Procedure.Deploy, cluster.Nodes.Count - 2);
+        await EventLoop.DelayAsync(35);
+        NodeId last = new(cluster.Nodes[^1].Id);
+        StreamStatus orders = (await cluster.Nodes[0].StatusAsync()).Single(status => status.Name == IAppClient.Orders);
+        ThrowUnless(
+            orders is { Health: StreamHealth.Degraded, BlockingNodes: [var blocking] } && blocking == last,
+            "a blocked deployment is not reported",
+            () => $"{orders.Health} ({orders.HealthReason}), blocked by [{string.Join(", ", orders.BlockingNodes)}]");
+    }
+
+    /// <summary>The broker is away when the tenant gets its last command.</summary>
+    public async Task DeleteTenantAsync()
+    {
+        StreamModel tenant = cluster.Model.Tenants.First();
+        StreamId id = (await cluster.AnyNode().Client.FindAsync(tenant.Name))!.Id;
+        cluster.Broker.IsAway = true;
+        await clients.WriteAsync(tenant.Name);
+        int acknowledged = tenant.MinCount;
+        Task deletion = cluster.AnyNode().Client.DeleteAsync(tenant.Name);
+        await EventLoop.DelayAsync(3);
+        cluster.Broker.IsAway = false;
+        await deletion;
+        cluster.Model.Deleted(tenant.Name);
+        int published = cluster.Broker.HighestOf(id);
+        ThrowUnless(published >= acknowledged, "an event is not published", () => $"{published} of {acknowledged} in {tenant.Name}");
+    }
+}
