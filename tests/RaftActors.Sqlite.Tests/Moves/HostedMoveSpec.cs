@@ -79,6 +79,36 @@ public sealed class HostedMoveSpec(ITestOutputHelper output)
 
     [Fact]
     [Trait("Tier", "Extended")]
+    public async Task Backups_from_before_and_after_the_move_must_be_restored_by_the_new_build()
+    {
+        await using HostCluster old = Hosts(1, isCatalog: false);
+        await old.StartAllAsync();
+        await Elections.RetryAsync(() => Stream(old, 1).ProposeOnceAsync("first", new Deposit("a", 1)));
+        await RaftBackup.WriteAsync(old.System(1), old.Folder.File("before"));
+        await DeployAsync<MovedBank>(old, 1);
+        await old.LoggedAsync("has moved its state");
+        await RaftBackup.WriteAsync(old.System(1), old.Folder.File("after"));
+        await old.StopAllAsync();
+
+        foreach (string file in (string[])["before", "after"])
+        {
+            await using HostCluster restored = Hosts(1, isCatalog: false);
+            await restored.StartHostAsync(1, null, (akka, _) => akka.WithRaft(raft =>
+            {
+                (raft.NodeId, raft.DataPath) = (1, restored.DataOf(1));
+                raft.Nodes = restored.Founders.ToDictionary(id => $"{id}", restored.Address);
+            }));
+            await RaftBackup.RestoreAsync(restored.System(1), [old.Folder.File(file)]);
+            await DeployAsync<MovedBank>(restored, 1);
+
+            await Poll.UntilAsync(() => Elections.RetryAsync(() => Stream(restored, 1).QueryAsync(new IsInSqlite())));
+            Assert.Equal(1, await Stream(restored, 1).ProposeOnceAsync("first", new Deposit("a", 1)));
+            Assert.Equal(1, await Stream(restored, 1).QueryAsync(new Holdings()));
+        }
+    }
+
+    [Fact]
+    [Trait("Tier", "Extended")]
     public async Task Million_records_must_move()
     {
         await using HostCluster cluster = Hosts(3, isCatalog: false);

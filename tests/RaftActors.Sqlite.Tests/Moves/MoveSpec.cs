@@ -1,3 +1,4 @@
+using Dapper;
 using RaftActors.TestKit;
 
 namespace RaftActors.Sqlite.Tests.Moves;
@@ -100,6 +101,46 @@ public sealed class MoveSpec
     }
 
     [Fact]
+    public void Import_that_throws_must_leave_the_stream_in_memory_where_it_can_be_rolled_back_or_repaired()
+    {
+        using BankCluster banks = new(() => new OldBank());
+        banks.Deposit("a", 1);
+        banks.Deposit("A", 10);
+        banks.Deploy(() => new MovedBank());
+        StreamStatus failed = banks.Until(s => s.HealthReason?.Contains("UNIQUE constraint failed", StringComparison.Ordinal) == true);
+        Assert.True(failed is { IsReady: true, IsRollbackPossible: true, EffectiveVersion: 1 });
+        Assert.Equal(110, banks.Deposit("A", 100));
+        Assert.Empty(Directory.GetFiles(banks.Cluster.StateDirectoryOf(failed.Node), "state.db*", SearchOption.AllDirectories));
+
+        banks.Deploy(() => new OldBank());
+        banks.AssertAll(version: 1, holdings: 111);
+        banks.Deploy(() => new MergingBank());
+        banks.AssertAll(version: 2, holdings: 111);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Member_that_crashes_in_its_import_must_catch_up(bool leads)
+    {
+        using BankCluster banks = new(() => new OldBank(), ShortLog);
+        banks.Deposit("a", 1);
+        banks.Compact();
+        int imports = 0;
+        banks.Deploy(() => new MergingBank(() => imports++), [.. banks.Cluster.Members.Skip(1)]);
+        banks.Restart(banks.Cluster.Members[0], () => new MergingBank(() => imports++));
+        banks.Cluster.RunUntil(() => imports == 3);
+        NodeId victim = banks.Cluster.Running.First(member => (member == banks.Cluster.Leader) == leads);
+        banks.Cluster.Crash(victim, loseUnconfirmed: true);
+        banks.Cluster.Advance(TimeSpan.FromSeconds(10));
+        banks.Deposit("a", 10);
+        banks.Compact();
+
+        banks.Cluster.Restart(victim);
+        banks.AssertAll(version: 2, holdings: 11);
+    }
+
+    [Fact]
     public void Import_must_get_its_own_schema_in_a_later_build()
     {
         using BankCluster banks = new(() => new OldBank());
@@ -131,6 +172,16 @@ public sealed class MoveSpec
         using Akka.Actor.ActorSystem system = Akka.Actor.ActorSystem.Create("test");
         Func<IStateMachine> create = TypedStreams.StateMachineOf(system, () => Activator.CreateInstance(machine)!);
         Assert.Contains(expected, Assert.Throws<InvalidOperationException>(create).Message, StringComparison.Ordinal);
+    }
+
+    internal sealed class MergingBank(Action? onImport = null) : Bank, IMovedFrom<BankInMemory>
+    {
+        public void Import(BankInMemory machine)
+        {
+            Connection.Execute(
+                "INSERT INTO accounts VALUES (lower(@Key), @Value) ON CONFLICT DO UPDATE SET balance = balance + @Value", machine.Accounts);
+            onImport?.Invoke();
+        }
     }
 
     internal sealed class Counter : IStateMachine<IBankCommand, object?>
