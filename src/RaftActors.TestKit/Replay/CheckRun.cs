@@ -36,6 +36,14 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
         + "If time matters, use IApplyContext.Now and not the system's clock: in this check it starts on 2000-01-01, and each command "
         + "takes a second.";
 
+    private const string NotMoved =
+        "It is of a state in memory, and this state machine keeps its state on disk. To move the state, keep the previous class, and "
+        + "implement IMovedFrom<PreviousClass> in the new one. If all streams have moved already, delete the sample.";
+
+    private const string NotImportedAlike =
+        "A member that had loaded a snapshot differs after the move to disk. Import must not depend on a clock, randomness, "
+        + "or the order of a Dictionary or HashSet.";
+
     private const int FollowerBatch = 3;
 
     private readonly List<Replica<TCommand, TResult>> _running = [];
@@ -104,6 +112,37 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
         _running.Add(replica);
         replica.Raise(0, version);
         return replica;
+    }
+
+    /// <summary>An instance of the class that has written the sample, at this version. Before a move, that is the one in memory.</summary>
+    private Replica<TCommand, TResult> StartFor(StoredSample sample, int version)
+    {
+        Replica<TCommand, TResult> own = Start();
+        TypedStateMachine<TCommand, TResult>? adapter = own.Disk is null ? null : new(own.Machine, objects, create);
+        if (adapter?.Movable is not { } move || sample.Version > move.LastVersionInMemory)
+        {
+            if (adapter is not null && (sample.Version == 0 || sample.Snapshot is null))
+            {
+                throw Mistake(NotMoved);
+            }
+
+            own.Raise(0, version);
+            return own;
+        }
+
+        move.UseMemory();
+        MachineCodec codec = new(objects, adapter.Machine.GetType(), typeof(TCommand), typeof(TResult), move.LastVersionInMemory);
+        Replica<TCommand, TResult> inMemory = new(adapter.Machine, codec, null)
+        {
+            Move = (from, to) =>
+            {
+                own.Raise(from, to, move.Import);
+                return own;
+            },
+        };
+        _running.Add(inMemory);
+        inMemory.Raise(0, version);
+        return inMemory;
     }
 
     private string NewStoreFolder() =>
@@ -203,7 +242,7 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
 
         string file = _where;
         FinalizedForm? form = sample.Schema is null ? null : new(Codec.Finalized.Schema, Schema.Decode([.. sample.Schema]));
-        Replica<TCommand, TResult> replayed = Start(sample.Version);
+        Replica<TCommand, TResult> replayed = StartFor(sample, sample.Version);
         foreach ((int index, StoredSample.Step step) in sample.Steps.Index())
         {
             _where = $"{file}, command {index + 1}, {step.Text}";
@@ -223,14 +262,34 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
         }
 
         _where = $"{file}, snapshot";
-        if (sample.Snapshot is not null)
+        if (sample.Snapshot is null)
         {
-            Replica<TCommand, TResult> loaded = Start();
+            replayed.Move?.Invoke(sample.Version, version);
+            return;
+        }
+
+        Replica<TCommand, TResult> loaded = StartFor(sample, 0);
+        try
+        {
             await loaded.LoadAsync(sample.Snapshot).ConfigureAwait(false);
-            await CompareAsync(loaded, replayed, NotReplayed).ConfigureAwait(false);
-            loaded.Raise(sample.Version, version);
-            replayed.Raise(sample.Version, version);
-            await CompareAsync(loaded, replayed, NotReplayed).ConfigureAwait(false);
+        }
+        catch (Exception e) when (loaded.Disk is not null && sample.Snapshot is [ValueFormat.Kind, ..])
+        {
+            throw new StateMachineCheckException($"{_where}: {NotMoved}", e);
+        }
+
+        await CompareAsync(loaded, replayed, NotReplayed).ConfigureAwait(false);
+        await CompareAsync(Raised(loaded), Raised(replayed), loaded.Move is null ? NotReplayed : NotImportedAlike).ConfigureAwait(false);
+
+        Replica<TCommand, TResult> Raised(Replica<TCommand, TResult> replica)
+        {
+            if (replica.Move is { } move)
+            {
+                return move(sample.Version, version);
+            }
+
+            replica.Raise(sample.Version, version);
+            return replica;
         }
     }
 
@@ -260,8 +319,10 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
             throw Mistake($"{cause} StateHash() differs.");
         }
 
-        // Queries come between batches.
-        foreach (byte[] query in actual.Disk is { IsInBatch: true } ? [] : queries.Select(objects.EncodeQuery))
+        // Queries come between batches. The class in memory of a move need not know them.
+        foreach (byte[] query in actual is { Disk.IsInBatch: true } or { Move: not null }
+            ? []
+            : queries.Select(objects.EncodeQuery))
         {
             byte[] answer = expected.Answer(query);
             if (digest != expected.Digest || hash != expected.Machine.StateHash())

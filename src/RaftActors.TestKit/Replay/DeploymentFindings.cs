@@ -32,7 +32,9 @@ internal static class DeploymentFindings
             .. changes.State.Select(change => OfRemoval(change) ?? OfState(change, next, isRaised: version > earlier.Version)),
             .. changes.Queries.Select(OfQuery).OfType<Finding>(),
             .. changes.Replies.Select(OfReply).OfType<Finding>(),
-            .. form.StateLack is { } lack ? [new($"Snapshots are deferred: the previous build {lack}.", null)] : (Finding[])[],
+            .. form is { StateLack: { } lack, Own.State: not null }
+                ? [new($"Snapshots are deferred: the previous build {lack}.", null)]
+                : (Finding[])[],
         ];
         return findings.Distinct();
     }

@@ -23,13 +23,19 @@ internal sealed class Replica<TCommand, TResult>(IStateMachine<TCommand, TResult
     /// <summary>What the latest command has emitted, joined; null for nothing.</summary>
     public byte[]? Events { get; private set; }
 
-    public void Raise(int from, int to)
+    /// <summary>For the class in memory of an <see cref="IMovedFrom{TInMemory}"/>: imports it, and returns the one on disk.</summary>
+    public Func<int, int, Replica<TCommand, TResult>>? Move { get; init; }
+
+    /// <param name="from">The version so far.</param>
+    /// <param name="to">The new one.</param>
+    /// <param name="migrate">Replaces the state machine's <c>OnVersionRaised</c>.</param>
+    public void Raise(int from, int to, Action<int, int>? migrate = null)
     {
         if (to > from)
         {
             disk?.EnsureBatch();
             disk?.Store.BeginVersionRaise(new EntryId(new Term(1), LogIndex.Zero), Start.UtcTicks);
-            machine.OnVersionRaised(from, to);
+            (migrate ?? machine.OnVersionRaised)(from, to);
             disk?.Store.EndCommand(keepChanges: true);
             disk?.Commit();
         }

@@ -1,5 +1,6 @@
 using Dapper;
 using RaftActors.TestKit;
+using RaftActors.Tests.Shared;
 
 namespace RaftActors.Sqlite.Tests.Moves;
 
@@ -100,25 +101,8 @@ public sealed class MoveSpec
         Assert.Contains("IMovedFrom", banks.Until(s => s.Health == StreamHealth.NeedsUpgrade).HealthReason, StringComparison.Ordinal);
     }
 
-    [Fact]
-    public void Import_that_throws_must_leave_the_stream_in_memory_where_it_can_be_rolled_back_or_repaired()
-    {
-        using BankCluster banks = new(() => new OldBank());
-        banks.Deposit("a", 1);
-        banks.Deposit("A", 10);
-        banks.Deploy(() => new MovedBank());
-        StreamStatus failed = banks.Until(s => s.HealthReason?.Contains("UNIQUE constraint failed", StringComparison.Ordinal) == true);
-        Assert.True(failed is { IsReady: true, IsRollbackPossible: true, EffectiveVersion: 1 });
-        Assert.Equal(110, banks.Deposit("A", 100));
-        Assert.Empty(Directory.GetFiles(banks.Cluster.StateDirectoryOf(failed.Node), "state.db*", SearchOption.AllDirectories));
-
-        banks.Deploy(() => new OldBank());
-        banks.AssertAll(version: 1, holdings: 111);
-        banks.Deploy(() => new MergingBank());
-        banks.AssertAll(version: 2, holdings: 111);
-    }
-
     [Theory]
+    [Trait("Tier", "Extended")]
     [InlineData(true)]
     [InlineData(false)]
     public void Member_that_crashes_in_its_import_must_catch_up(bool leads)
@@ -172,6 +156,24 @@ public sealed class MoveSpec
         using Akka.Actor.ActorSystem system = Akka.Actor.ActorSystem.Create("test");
         Func<IStateMachine> create = TypedStreams.StateMachineOf(system, () => Activator.CreateInstance(machine)!);
         Assert.Contains(expected, Assert.Throws<InvalidOperationException>(create).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Check_must_import_the_samples_of_the_class_in_memory()
+    {
+        using TemporaryFolder samples = new();
+        await CheckAsync(() => new OldBank(), new Deposit("a", 1), new Deposit("A", 2));
+
+        Assert.Contains("implement IMovedFrom", await FailureAsync(() => new Bank()), StringComparison.Ordinal);
+        Assert.Contains("UNIQUE constraint failed", await FailureAsync(() => new MovedBank()), StringComparison.Ordinal);
+        await CheckAsync(() => new MergingBank(), new Deposit("a", 1));
+        await CheckAsync(() => new MergingBank(), new Deposit("a", 1));
+
+        Task CheckAsync(Func<IStateMachine<IBankCommand, object?>> build, params IBankCommand[] commands) =>
+            StateMachineCheck.RunAsync(build, commands, [new Holdings()], samples.Path);
+
+        async Task<string> FailureAsync(Func<IStateMachine<IBankCommand, object?>> build) =>
+            (await Assert.ThrowsAsync<StateMachineCheckException>(() => CheckAsync(build, new Deposit("a", 1)))).Message;
     }
 
     internal sealed class MergingBank(Action? onImport = null) : Bank, IMovedFrom<BankInMemory>
