@@ -35,7 +35,8 @@ internal static class Analysis
             Routine routine = visit.Routine;
             IEnumerable<Finding> findings = routine.Operations
                 .Where(operation => !Sinks.IsSink(operation))
-                .Select(operation => apis.Check(operation, routine) ?? CultureUse.Check(operation) ?? statics.Check(operation, routine))
+                .Select(operation => apis.Check(operation, routine) ?? CultureUse.Check(operation) ?? Conversions.Check(operation)
+                    ?? statics.Check(operation, routine))
                 .OfType<Finding>()
                 .Where(finding => visit.Rules.HasFlag(finding.Rule))
                 .Where(finding => finding.Rule is Rule.IO or Rule.Tasks || !reporting.IsOnlyReported(finding.At))

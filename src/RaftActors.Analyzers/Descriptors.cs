@@ -48,6 +48,11 @@ internal static class Descriptors
             "RAFT011",
             "A state machine changes its state before it rejects a command",
             "{0}. A rejection undoes nothing: validate, and call IApplyContext.Schedule, before the first change"),
+        [Rule.Conversion] = Warning(
+            "RAFT012",
+            "A state machine converts a number in a way that depends on the runtime",
+            "{0}, so members can differ, and a replay after an upgrade can change the state. Keep amounts in decimal or an integer "
+            + "from the command on, and convert before proposing"),
     };
 
     public static DiagnosticDescriptor Failure { get; } = Describe(

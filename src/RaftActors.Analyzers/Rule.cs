@@ -16,9 +16,10 @@ internal enum Rule
     Statics = 256,
     HashOrder = 512,
     LateRejection = 1024,
+    Conversion = 2048,
 
     /// <summary>Those that give a value which differs between members, and have no other effect.</summary>
-    Values = Clock | Guid | Random | HashCode | Culture | Environment,
+    Values = Clock | Guid | Random | HashCode | Culture | Environment | Conversion,
     All = Values | IO | Tasks | Statics | HashOrder | LateRejection,
 }
 
