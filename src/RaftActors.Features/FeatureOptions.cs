@@ -20,6 +20,8 @@ internal sealed record FeatureOptions
 
     public required TimeSpan StateCheckInterval { get; init; }
 
+    public int HistoryRevision { get; init; }
+
     public required TimeSpan SnapshotRetryInterval { get; init; }
 
     public required TimeSpan SnapshotTimeout { get; init; }

@@ -20,9 +20,10 @@ internal static class FeatureRegistry
     [
         new(Node: [m => new LeaderTime(m)], Tables: [() => new TimeTable()], Decode: DateMessages.Decode),
         new(
-            Node: [m => new OwnVerdicts(m), m => new StateComparison(m)],
+            Node: [m => new OwnVerdicts(m), m => new StateComparison(m), m => new ComparisonWatch(m)],
             Machine: [s => new StateHashing(s)],
             Decode: HashMessages.Decode),
+        new(Node: [m => new ReplayCheck(m), m => new Checkpoints(m)]),
         new(Node: [m => new FinalizerLink(m)], Decode: DeploymentBody.Decode),
         new(Node: [m => new VersionRaising(m)], Decode: VersionMessages.Decode),
         new(Node: [m => new TimerFiring(m)], Tables: [() => new TimerTable()]),

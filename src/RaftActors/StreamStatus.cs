@@ -143,6 +143,9 @@ public sealed record StreamStatus
     /// <summary>The nodes that have blocked the finalization of its build for too long.</summary>
     internal IReadOnlyList<NodeId> BlockingNodes { get; init; } = [];
 
+    /// <summary>The replay after its start is yet to be checked, or is wrong. A rollout has to wait for that, even for a tenant.</summary>
+    internal bool HoldsNode { get; init; }
+
     /// <summary>Null for a byte state machine, and when the state machine was too busy to say.</summary>
     internal TableUsage? Timers { get; init; }
 
@@ -237,7 +240,8 @@ public enum StreamHealth
     NeedsUpgrade = 12,
 
     /// <summary>
-    /// The member's state differs from the majority's. It votes, but does not serve until <see cref="IStreamOperator.RebuildAsync"/>.
+    /// The member's state differs from the majority's, or from the one that it had before its restart. It votes, but does not serve until
+    /// the build is rolled back, or <see cref="IStreamOperator.RebuildAsync"/>.
     /// </summary>
     Diverged = 13,
 

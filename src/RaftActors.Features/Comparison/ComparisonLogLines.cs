@@ -5,10 +5,10 @@ internal static class ComparisonLogLines
     public static void Disputed(EffectQueue log, string reason) =>
         log.Event(99).Error("Stream {Stream} node {Node} may have diverged: {Reason}", reason);
 
-    public static void BuildsDiffer(EffectQueue log, LogIndex index, string hashes) =>
+    public static void BasesDiffer(EffectQueue log, LogIndex index, string hashes) =>
         log.Event(100).Info(
-            "Stream {Stream} node {Node}: members that run different builds have different state hashes at index {Index} ({Hashes}). "
-            + "They are compared when they run the same build",
+            "Stream {Stream} node {Node}: members that hash their states in different ways have different hashes at index {Index} "
+            + "({Hashes}). They are compared when the deployment is complete",
             index, hashes);
 
     public static void NotHashed(EffectQueue log, Exception cause) =>
@@ -18,6 +18,7 @@ internal static class ComparisonLogLines
 
     public static void VerdictNotWritten(EffectQueue log, string reason) =>
         log.Event(711).Warning(
-            "Stream {Stream} node {Node} cannot record whether it has diverged, and will try again. Check the snapshot store: {Reason}",
+            "Stream {Stream} node {Node} cannot record whether it has diverged, or its checkpoint, and will try again. "
+            + "Check the snapshot store: {Reason}",
             reason);
 }

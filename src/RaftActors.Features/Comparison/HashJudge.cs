@@ -2,7 +2,7 @@ namespace RaftActors.Features.Comparison;
 
 /// <summary>Decides what the state hashes of one index prove.</summary>
 /// <remarks>
-/// Equal hashes always count as agreement. Different hashes count only between members that run the same build, because a deployment may
+/// Equal hashes always count as agreement. Different hashes count only if they have the same basis, because a deployment may
 /// change how the hash is computed, or the shape of the state.
 /// </remarks>
 internal static class HashJudge
@@ -15,14 +15,14 @@ internal static class HashJudge
     public static Agreement? Judge(NodeId member, IReadOnlyDictionary<NodeId, HashReport> reports, NodeId[] voters, bool isFinal)
     {
         HashReport own = reports[member];
-        IGrouping<ulong, HashReport>? majority = voters.Where(reports.ContainsKey).Select(id => reports[id])
+        IGrouping<ulong, HashReport>? majority = voters.Where(reports.ContainsKey).Select(id => reports[id]).Where(r => !r.IsInDoubt)
             .GroupBy(r => r.Hash).FirstOrDefault(g => g.Count() * 2 > voters.Length);
         if (majority is not null)
         {
-            return majority.Key == own.Hash ? Agreement.Agrees : majority.Any(r => r.Build == own.Build) ? Agreement.Diverged : null;
+            return majority.Key == own.Hash ? Agreement.Agrees : majority.Any(r => r.Basis == own.Basis) ? Agreement.Diverged : null;
         }
 
-        bool differ = reports.Values.GroupBy(r => r.Build).Any(build => build.DistinctBy(r => r.Hash).Skip(1).Any());
+        bool differ = reports.Values.Where(r => !r.IsInDoubt).GroupBy(r => r.Basis).Any(same => same.DistinctBy(r => r.Hash).Skip(1).Any());
         return isFinal && differ ? Agreement.Disputed : null;
     }
 }

@@ -11,6 +11,9 @@ internal enum Agreement
 
     /// <summary>The states differ, and no majority agrees.</summary>
     Disputed = 14,
+
+    /// <summary>Its hash cannot be compared with that of a majority. Release 0.4.0 ignores this.</summary>
+    Unknown = 18,
 }
 
 /// <summary>From the leader: hash your state when you have applied exactly this index.</summary>
@@ -22,16 +25,33 @@ internal sealed record HashPoll(LogIndex Index) : ReplicaMessage
     public override MessageFields Encode() => new(5, [Index.Value]);
 }
 
-/// <summary>The build identifies the code that computed the hash.</summary>
-internal sealed record HashReport(LogIndex Index, ulong Hash, uint Build, TimeSpan Cost) : ReplicaMessage
+/// <summary>The basis identifies what was hashed and how. Up to release 0.4.0, it identifies the binaries.</summary>
+internal sealed record HashReport(LogIndex Index, ulong Hash, uint Basis, TimeSpan Cost) : ReplicaMessage
 {
-    public override MessageFields Encode() => new(6, [Index.Value, (long)Hash, Build, Cost.Ticks]);
+    /// <summary>Asks the leader for a comparison. One of release 0.4.0 has no round for this index, and ignores it.</summary>
+    public static HashReport Request { get; } = new(LogIndex.Zero, 0, 0, TimeSpan.Zero);
+
+    /// <summary>The member's replay has not reached its checkpoint, so it must not confirm or outvote another.</summary>
+    public bool IsInDoubt { get; init; }
+
+    /// <summary>A hash of the simple name of the state machine's class; 0 from release 0.4.0.</summary>
+    public uint Class { get; init; }
+
+    /// <summary>It is not sent.</summary>
+    public Checkpoint? Checkpoint { get; init; }
+
+    public override MessageFields Encode() => new(
+        6, [Index.Value, (long)Hash, Basis, Cost.Ticks, .. IsInDoubt || Class != 0 ? [IsInDoubt ? 1 : 0, Class] : (long[])[]]);
 }
 
 /// <summary>From the leader, about the member that reported this hash.</summary>
 internal sealed record HashVerdict(LogIndex Index, ulong Hash, Agreement Agreement, string Hashes) : ReplicaMessage
 {
-    public override MessageFields Encode() => new(7, [Index.Value, (long)Hash, (long)Agreement], Hashes);
+    /// <summary>That of the slowest member, which spaces the comparisons. Null from release 0.4.0, which counts members in doubt.</summary>
+    public TimeSpan? Cost { get; init; }
+
+    public override MessageFields Encode() =>
+        new(7, [Index.Value, (long)Hash, (long)Agreement, .. Cost is { } cost ? [cost.Ticks] : (long[])[]], Hashes);
 }
 
 internal static class HashMessages
@@ -40,8 +60,15 @@ internal static class HashMessages
     {
         (5, [>= 0 and var index, ..]) => new HashPoll(new LogIndex(index)),
         (6, [>= 0, _, _, >= 0 and <= TimeSpan.TicksPerDay, ..] n) =>
-            new HashReport(new LogIndex(n[0]), (ulong)n[1], (uint)n[2], TimeSpan.FromTicks(n[3])),
-        (7, [>= 0, _, _, ..] n) => new HashVerdict(new LogIndex(n[0]), (ulong)n[1], (Agreement)n[2], fields.Text),
+            new HashReport(new LogIndex(n[0]), (ulong)n[1], (uint)n[2], TimeSpan.FromTicks(n[3]))
+            {
+                IsInDoubt = n is [_, _, _, _, 1, ..],
+                Class = n.Length > 5 ? (uint)n[5] : 0,
+            },
+        (7, [>= 0, _, _, ..] n) => new HashVerdict(new LogIndex(n[0]), (ulong)n[1], (Agreement)n[2], fields.Text)
+        {
+            Cost = n is [_, _, _, >= 0 and <= TimeSpan.TicksPerDay and var cost, ..] ? TimeSpan.FromTicks(cost) : null,
+        },
         _ => null,
     };
 }

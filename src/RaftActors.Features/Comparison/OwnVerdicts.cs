@@ -3,10 +3,11 @@ using RaftActors.Features.Messaging;
 
 namespace RaftActors.Features.Comparison;
 
-/// <summary>Acts on what the leader's <see cref="StateComparison"/> has found about this member.</summary>
+/// <summary>Acts on what the leader's <see cref="StateComparison"/> has found about this member, and on its own replay.</summary>
 /// <remarks>
 /// A divergence is stored. A member that starts with one applies the log, but serves nothing until a comparison agrees with it or it is
-/// rebuilt. The record is then deleted, and the node restarts as an ordinary member.
+/// rebuilt. The record is then deleted, and the node restarts as an ordinary member. A replay that misses its checkpoint is stored in
+/// the same way, and is also lifted by a later replay that reaches it, as after a rollback.
 /// </remarks>
 internal sealed class OwnVerdicts : Feature
 {
@@ -21,6 +22,7 @@ internal sealed class OwnVerdicts : Feature
     private bool _isWriting;
     private bool _isStopped;
     private bool _isDisputed;
+    private bool _replaysAgain;
     private StopMachine? _stop;
 
     // What holds, what the store has, and what the write in progress puts there.
@@ -32,6 +34,10 @@ internal sealed class OwnVerdicts : Feature
 
     /// <summary>The last index at which this member's state was found equal to the majority's.</summary>
     public LogIndex Verified { get; private set; }
+
+    public bool HasDiverged => _verdict is { IsDoubt: true };
+
+    public bool HasMissedCheckpoint => _verdict is { Finding: Finding.NotReached };
 
     /// <summary>A restart during a write could find a verdict that no longer holds, or miss one.</summary>
     public override bool DelaysRestart => _isWriting;
@@ -58,6 +64,9 @@ internal sealed class OwnVerdicts : Feature
             case ReplicaEnvelope { Message: HashVerdict verdict } envelope when envelope.IsFromMember(_member.Raft):
                 OnVerdict(verdict);
                 break;
+            case ReplayChecked replay:
+                OnReplayChecked(replay);
+                break;
             case VerdictWritten written:
                 OnWritten(written);
                 break;
@@ -71,20 +80,95 @@ internal sealed class OwnVerdicts : Feature
         Store();
     }
 
+    /// <summary>Keeps the checkpoint, unless the state is in question.</summary>
+    public void OnReached(LogIndex index, Checkpoint checkpoint)
+    {
+        if (_verdict is { Finding: Finding.NotRepeatable } && _verdict.Checkpoint!.Code != checkpoint.Code)
+        {
+            EndDispute();
+        }
+
+        if (!HasDiverged && !_isDisputed && _member.Raft.TermAt(index) is { } term)
+        {
+            _verdict = Record(index, string.Empty) with { Finding = Finding.Reached, Term = term, Checkpoint = checkpoint };
+            Store();
+        }
+    }
+
+    private StoredVerdict Record(LogIndex index, string text) =>
+        new(_member.Raft.Incarnation, index, text) { Revision = _member.Options.HistoryRevision };
+
+    private void OnReplayChecked(ReplayChecked replay)
+    {
+        StoredVerdict stored = replay.Stored;
+        ulong replayed = replay.HasCodeChanged ? 0 : replay.Contradiction ?? 0;
+        if (_verdict?.Index != stored.Index || _verdict.Finding != stored.Finding)
+        {
+            return;
+        }
+
+        if (replay.Contradiction is null)
+        {
+            _verdict = stored.IsDoubt ? stored with { Finding = Finding.Reached, Hashes = string.Empty, Replayed = 0 } : _verdict;
+        }
+        else if (replayed != 0 && stored.Replayed != 0 && replayed != stored.Replayed)
+        {
+            _verdict = stored with { Finding = Finding.NotRepeatable };
+        }
+        else
+        {
+            // The stopped state machine is restarted in doubt: a comparison may clear it, and the second replay may differ again.
+            _replaysAgain = !stored.IsDoubt;
+            _verdict = stored with { Finding = Finding.NotReached, Hashes = replay.Explanation, Replayed = replayed };
+        }
+
+        Store();
+    }
+
+    private void Dispute(string why)
+    {
+        if (!_isDisputed)
+        {
+            _isDisputed = true;
+            ComparisonLogLines.Disputed(_member, why);
+        }
+
+        _member.Emit(new ShowDispute(why));
+    }
+
+    private void EndDispute()
+    {
+        _isDisputed = false;
+        _member.Emit(new ShowDispute(null));
+    }
+
     private void Start(VerdictRecovered start)
     {
         _isStoring = start.IsStoring;
 
         // A record that does not count is deleted when a comparison agrees.
         _stored = start.IsUnreadable ? new StoredVerdict(0, LogIndex.Zero, string.Empty) : start.Verdict;
-        if (start.Verdict is not { } verdict || verdict.Incarnation != _member.Raft.Incarnation)
+        if (start.Verdict is not { } verdict || !verdict.Concerns(_member))
         {
             return;
         }
 
         _verdict = verdict;
-        _member.Failure = $"this member's state differed from the majority's at index {verdict.Index}, before it restarted, and has not "
-            + $"matched since. Unless the next comparison agrees, replace it with 'raftactors rebuild' ({verdict.Hashes})";
+        if (verdict.Finding == Finding.NotRepeatable)
+        {
+            Dispute($"each replay of the log leads to another state at index {verdict.Index}, although the build is the same. "
+                + "Apply, Load and StateHash must not depend on a clock, random numbers or anything else besides the log");
+        }
+
+        if (!verdict.IsDoubt)
+        {
+            return;
+        }
+
+        _member.Failure = HasMissedCheckpoint
+            ? verdict.Hashes
+            : $"this member's state differed from the majority's at index {verdict.Index}, before it restarted, and has not "
+                + $"matched since. Unless the next comparison agrees, replace it with 'raftactors rebuild' ({verdict.Hashes})";
         _member.Emit(new DoubtState(_member.Failure));
         _member.Emit(new FeatureEffect.StepRaft(new RaftInput.StateMachineFailed { KeepsApplying = true }));
     }
@@ -99,27 +183,27 @@ internal sealed class OwnVerdicts : Feature
         _judged = verdict.Index;
         switch (verdict.Agreement)
         {
+            case Agreement.Agrees when HasMissedCheckpoint && (verdict.Cost is null || _replaysAgain):
+            case Agreement.Diverged or Agreement.Disputed when HasMissedCheckpoint:
+                break;
             case Agreement.Agrees:
-                (Verified, _isDisputed) = (verdict.Index, false);
-                _member.Emit(new ShowDispute(null));
-                _verdict = _isStopped ? _verdict : null;
+                Verified = verdict.Index;
+                EndDispute();
+                _verdict = _isStopped || _verdict is { Finding: Finding.Reached } ? _verdict : null;
                 Store();
                 break;
             case Agreement.Diverged:
-                _verdict ??= new StoredVerdict(_member.Raft.Incarnation, verdict.Index, verdict.Hashes);
+                _verdict = HasDiverged ? _verdict : Record(verdict.Index, verdict.Hashes);
                 Store();
                 Stop(verdict);
                 break;
             case Agreement.Disputed:
-                string why = $"the members' states differ at index {verdict.Index}, and no majority agrees. "
-                    + $"Check that Apply and StateHash are deterministic ({verdict.Hashes})";
-                if (!_isDisputed)
-                {
-                    _isDisputed = true;
-                    ComparisonLogLines.Disputed(_member, why);
-                }
+                Dispute($"the members' states differ at index {verdict.Index}, and no majority agrees. "
+                    + $"Check that Apply and StateHash are deterministic ({verdict.Hashes})");
 
-                _member.Emit(new ShowDispute(why));
+                // No restart could reach a state that is not deterministic, and the members are meant to keep serving.
+                _verdict = _verdict is { Finding: Finding.Reached } && !_member.Get<ReplayCheck>().IsPending ? null : _verdict;
+                Store();
                 break;
         }
     }
@@ -131,9 +215,13 @@ internal sealed class OwnVerdicts : Feature
         {
             _stored = _written;
             Continue();
-            if (_member is { Failure: not null, Stopped: null } && _verdict is null && _stored is null)
+            if (_member is { Failure: not null, Stopped: null } && !HasDiverged && _verdict == _stored)
             {
-                _member.Restart("its state matches the majority's again");
+                _member.Restart(_verdict is null ? "its state matches the majority's again" : "its replay is no longer in doubt");
+            }
+            else if (_replaysAgain && _verdict == _stored)
+            {
+                _member.Restart("its replay has not reached the state that it had before, and is repeated");
             }
 
             return;
@@ -166,8 +254,9 @@ internal sealed class OwnVerdicts : Feature
         _isStopped = true;
         _stop = new StopMachine(
             StopCause.Diverged,
-            $"this member's state differs from the majority's at index {verdict.Index}. "
-            + $"Replace it with 'raftactors rebuild' ({verdict.Hashes})");
+            $"this member's state differs from the majority's at index {verdict.Index}. If it runs a new build or runtime, roll that back, "
+            + $"or accept its results by raising history-revision. Otherwise replace the state with 'raftactors rebuild' "
+            + $"({verdict.Hashes})");
         if (_isWriting)
         {
             _retry.Start(_member.Options.HeartbeatInterval);

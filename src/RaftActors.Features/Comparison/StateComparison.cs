@@ -10,7 +10,7 @@ namespace RaftActors.Features.Comparison;
 internal sealed class StateComparison : Feature
 {
     // Hashing may take one part in this many of the time, whether commands wait for it or not.
-    private const int CostFactor = 200;
+    public const int CostFactor = 200;
 
     // Without new entries a state changes only by mistake, for example in a query, so it is compared less often.
     private const int IdleFactor = 30;
@@ -20,6 +20,7 @@ internal sealed class StateComparison : Feature
     private readonly FeatureTimer _next;
     private readonly List<Round> _rounds = [];
     private readonly HashSet<NodeId> _suspects = [];
+    private readonly HashSet<NodeId> _waiting = [];
     private NodeId _askedBy;
     private TimeSpan _lastAt;
     private TimeSpan _cost;
@@ -46,17 +47,22 @@ internal sealed class StateComparison : Feature
                 _askedBy = envelope.From;
                 _member.AskMachine(new HashAt(poll.Index));
                 break;
+            case StateHashed when !_member.Machine.IsComparable:
+                break;
             case StateHashed hashed when _member.Leads && !_rounds.Exists(r => r.Index == hashed.Report.Index):
                 // The previous leader has asked for it. Its cost counts all the same.
                 (_lastAt, _cost) = (_member.Now, hashed.Report.Cost);
                 break;
             case StateHashed hashed when _member.Leads:
-                OnReport(_member.Self, hashed.Report);
+                OnReport(_member.Self, Own(hashed));
                 break;
             case StateHashed hashed:
                 // Followers keep the schedule too, for when they lead.
                 (_lastAt, _cost) = (_member.Now, hashed.Report.Cost);
-                _member.Peers.Send(_askedBy, hashed.Report);
+                _member.Peers.Send(_askedBy, Own(hashed));
+                break;
+            case ReplicaEnvelope { Message: HashReport { Index.Value: 0 } } envelope when envelope.IsToLeader(_member.Raft):
+                OnRequest(envelope.From);
                 break;
             case ReplicaEnvelope { Message: HashReport report } envelope when envelope.IsToLeader(_member.Raft):
                 OnReport(envelope.From, report);
@@ -66,9 +72,33 @@ internal sealed class StateComparison : Feature
 
     private static TimeSpan Max(TimeSpan a, TimeSpan b) => a > b ? a : b;
 
+    private HashReport Own(StateHashed hashed) =>
+        hashed.Report with { IsInDoubt = _member.Get<OwnVerdicts>().HasMissedCheckpoint, Checkpoint = null };
+
+    /// <summary>The member is not ready without a verdict, so it must not wait for the next regular round.</summary>
+    private void OnRequest(NodeId from)
+    {
+        if (!IsOn)
+        {
+            return;
+        }
+
+        if (_rounds is [.., var last] && last.Poll.Reports.ContainsKey(from) && last.Poll.Age >= _member.Options.ElectionTimeoutMin)
+        {
+            Judge(last, isFinal: true);
+        }
+
+        _waiting.Add(from);
+        if (_member.Peers.IsCurrent(from))
+        {
+            Begin();
+        }
+    }
+
     private void OnRoleChanged()
     {
         _rounds.Clear();
+        _waiting.Clear();
         if (IsOn)
         {
             // Counted from the previous leader's comparison, so that frequent elections do not postpone it forever.
@@ -80,7 +110,7 @@ internal sealed class StateComparison : Feature
     private void OnPeerSeen(NodeId peer)
     {
         _attemptsLeft = MaxAttempts;
-        if (_suspects.Remove(peer) && IsOn)
+        if ((_suspects.Remove(peer) || _waiting.Contains(peer) || _waiting.Contains(_member.Self)) && IsOn)
         {
             Begin();
         }
@@ -132,6 +162,7 @@ internal sealed class StateComparison : Feature
 
         // Directly, because a message to this node could be overtaken by later entries.
         _member.AskMachine(new HashAt(round.Index));
+        _member.Get<ReplayCheck>().OnPolled(round.Index);
         round.Poll.Begin(round.Index.Value, new HashPoll(round.Index));
         round.Poll.AskAll();
     }
@@ -160,11 +191,14 @@ internal sealed class StateComparison : Feature
 #endif
         foreach ((NodeId id, HashReport report) in reports)
         {
-            if (HashJudge.Judge(id, reports, voters, isFinal) is { } agreement && round.Told.Add((id, agreement)))
+            Agreement agreement = HashJudge.Judge(id, reports, voters, isFinal) ?? Agreement.Unknown;
+            if ((isFinal || agreement != Agreement.Unknown) && round.Told.Add((id, agreement)))
             {
-                bool agrees = agreement == Agreement.Agrees;
-                _ = agrees ? _suspects.Remove(id) : _suspects.Add(id);
-                _member.Peers.Send(id, new HashVerdict(round.Index, report.Hash, agreement, agrees ? string.Empty : round.Hashes));
+                bool isWrong = agreement is Agreement.Diverged or Agreement.Disputed;
+                _ = isWrong ? _suspects.Add(id) : agreement == Agreement.Agrees && _suspects.Remove(id);
+                _waiting.Remove(id);
+                string text = isWrong ? round.Hashes : agreement == Agreement.Unknown ? WhyUnknown(id, reports, voters) : string.Empty;
+                _member.Peers.Send(id, new HashVerdict(round.Index, report.Hash, agreement, text) { Cost = _cost });
             }
         }
 
@@ -178,11 +212,24 @@ internal sealed class StateComparison : Feature
         {
             (_attemptsLeft, _hasLoggedBuilds) = (0, false);
         }
-        else if (round.Told.Count < reports.Count && !_hasLoggedBuilds)
+        else if (round.Told.Any(told => told.Item2 == Agreement.Unknown) && !_hasLoggedBuilds)
         {
             _hasLoggedBuilds = true;
-            ComparisonLogLines.BuildsDiffer(_member, round.Index, round.Hashes);
+            ComparisonLogLines.BasesDiffer(_member, round.Index, round.Hashes);
         }
+    }
+
+    /// <summary>Empty for a learner that is an application of its own.</summary>
+    private static string WhyUnknown(NodeId member, IReadOnlyDictionary<NodeId, HashReport> reports, NodeId[] voters)
+    {
+        HashReport own = reports[member];
+        NodeId[] others = [.. voters.Where(id => reports.TryGetValue(id, out HashReport? report) && report.Basis != own.Basis)];
+        return !voters.Contains(member) && others.Any(id => reports[id].Class != own.Class) ? string.Empty
+            : others.Length > 0
+                ? $"member {string.Join(" and ", others)} hashes its state in another way. Give all members the same state machine class, "
+                    + "StateHash, types, history-revision and release of RaftActors, and do not mix Debug and Release builds"
+            : "too few voters report a hash that counts. Look at the status of member "
+                + string.Join(" and ", voters.Where(id => reports.GetValueOrDefault(id) is not { IsInDoubt: false }));
     }
 
     private sealed record Round(LogIndex Index, MemberPoll<HashReport> Poll)

@@ -2,27 +2,44 @@ using RaftActors.Features.Machines;
 
 namespace RaftActors.Features.Comparison;
 
-/// <summary>Hashes the state at exactly the indexes that the leader has asked for.</summary>
+/// <summary>Hashes the state at exactly the indexes that the leader has asked for, and at that of the stored checkpoint.</summary>
 internal sealed class StateHashing(AppliedState state) : MachinePart
 {
     private readonly SortedSet<LogIndex> _wanted = [];
+    private StoredVerdict? _expected;
+    private Checkpoint? _atStart;
     private bool _hasFailed;
     private bool _isBusy;
 
-    public override LogIndex? NextPause => _wanted.Count > 0 ? _wanted.Min : null;
+    public override LogIndex? NextPause => Wanted is not { } wanted || _expected?.Index < wanted ? _expected?.Index : wanted;
 
-    public void Want(LogIndex index)
+    private LogIndex? Wanted => _wanted.Count > 0 ? _wanted.Min : null;
+
+    /// <param name="index">Null for the applied one.</param>
+    public void Want(LogIndex? index)
     {
-        if (state.Traits.IsComparable && _wanted.Count < HashPoll.MaxOpenRounds)
+        if ((state.Traits.IsComparable || index is null) && _wanted.Count < HashPoll.MaxOpenRounds)
         {
-            _wanted.Add(index);
+            _wanted.Add(index ?? state.Machine.AppliedIndex);
             OnApplied();
         }
     }
 
+    public void Expect(StoredVerdict stored)
+    {
+        (_expected, _atStart) = (stored, state.Traits.IsTyped || stored.Index == state.Machine.AppliedIndex ? null : HashAtOnce());
+        OnApplied();
+    }
+
     public override void OnApplied()
     {
-        while (NextPause is { } index && index <= state.Machine.AppliedIndex)
+        if (_expected is { } expected && expected.Index <= state.Machine.AppliedIndex && !state.Machine.HasFailed)
+        {
+            _expected = null;
+            Check(expected);
+        }
+
+        while (Wanted is { } index && index <= state.Machine.AppliedIndex)
         {
             _wanted.Remove(index);
 
@@ -47,11 +64,43 @@ internal sealed class StateHashing(AppliedState state) : MachinePart
         }
     }
 
+    /// <summary>Nothing more is applied before this has decided, so that no caller gets a result from a wrong state.</summary>
+    private void Check(StoredVerdict expected)
+    {
+        Checkpoint? replay = expected.Index == state.Machine.AppliedIndex ? HashAtOnce() : null;
+
+        // A byte state machine may keep its state outside the process, and ignore the entries that it has already.
+        if (replay is not null && _atStart is not null && _atStart.Witnesses.SequenceEqual(replay.Witnesses))
+        {
+            replay = null;
+        }
+
+        ReplayChecked result = new(expected, replay);
+        state.Post(result);
+        if (result.Contradiction is not null && !expected.IsDoubt)
+        {
+            state.Machine.Stop(StopCause.Diverged, result.Explanation);
+        }
+    }
+
+    private Checkpoint? HashAtOnce()
+    {
+        try
+        {
+            return state.Machine.HasFailed ? null : state.Machine.Hash(isAtOnce: true)?.Checkpoint;
+        }
+        catch (Exception e)
+        {
+            OnFailed(e);
+            return null;
+        }
+    }
+
     private void Hash()
     {
         try
         {
-            if (state.Machine.Hash() is { } report)
+            if (state.Machine.Hash(isAtOnce: false) is { } report)
             {
                 state.Post(new StateHashed(report));
             }
@@ -69,6 +118,7 @@ internal sealed class StateHashing(AppliedState state) : MachinePart
     // Hashing changes nothing, so the state machine is as good as before.
     private void OnFailed(Exception failure)
     {
+        state.Post(new StateNotHashed(failure.Message));
         if (!_hasFailed)
         {
             _hasFailed = true;
@@ -77,7 +127,33 @@ internal sealed class StateHashing(AppliedState state) : MachinePart
     }
 }
 
-internal sealed record HashAt(LogIndex Index) : MachineRequest
+internal sealed record ExpectCheckpoint(StoredVerdict Stored) : MachineRequest
+{
+    public override void Run(AppliedState state) => state.Get<StateHashing>().Expect(Stored);
+}
+
+/// <summary>The replay has come to the stored checkpoint. Its own is null if that cannot be told.</summary>
+internal sealed record ReplayChecked(StoredVerdict Stored, Checkpoint? Replay) : IFeatureInput
+{
+    /// <inheritdoc cref="Checkpoint.Contradiction"/>
+    public ulong? Contradiction => Replay is null ? null : Stored.Checkpoint!.Contradiction(Replay);
+
+    public bool HasCodeChanged => Replay is not null && Replay.Code != Stored.Checkpoint!.Code;
+
+    /// <summary>What has happened and what to do, after a contradiction.</summary>
+    public string Explanation =>
+        $"replaying the log has not led to the state that this member had at index {Stored.Index} before its restart: "
+        + (Replay!.Runtime != Stored.Checkpoint!.Runtime
+            ? $"this build on {Replay.Runtime} applies old entries differently than the one on {Stored.Checkpoint.Runtime}"
+            : HasCodeChanged ? "this build applies old entries, or loads the snapshot, differently than the one before"
+            : "Apply or Load depends on something besides the log, or the state was changed outside of Apply")
+        + ". Nothing stored is changed. Roll back, and raise StateMachineVersion for new logic. If old entries are meant to have other "
+        + "results now, accept that by raising the setting history-revision";
+}
+
+internal sealed record StateNotHashed(string Reason) : IFeatureInput;
+
+internal sealed record HashAt(LogIndex? Index) : MachineRequest
 {
     public override void Run(AppliedState state) => state.Get<StateHashing>().Want(Index);
 }

@@ -3,37 +3,128 @@ using System.Text;
 
 namespace RaftActors.Features.Comparison;
 
-/// <summary>The record that a member's state was found to differ from the majority's.</summary>
+/// <summary>What a member has last found about its state. The numbers are stored.</summary>
+internal enum Finding : byte
+{
+    /// <summary>It differs from the majority's.</summary>
+    Outvoted = 0,
+
+    /// <summary>Nothing is wrong, and a replay has to reach the checkpoint.</summary>
+    Reached = 1,
+
+    /// <summary>A replay has not reached the checkpoint.</summary>
+    NotReached = 2,
+
+    /// <summary>The code of the checkpoint reaches another state each time, so no rollback would help.</summary>
+    NotRepeatable = 3,
+}
+
+/// <summary>The one record that a member keeps about its state: that it has diverged, or what a replay has to reach.</summary>
 /// <remarks>
-/// Little-endian, extend-only: version 1, reserved 3, incarnation 8, index 8, length of the text 4, text in UTF-8. It is stored as a
-/// snapshot block under a persistence id of its own, which earlier releases never ask for.
+/// Little-endian, extend-only: version 1, finding 1, reserved 2, incarnation 8, index 8, length of the text 4, text in UTF-8; optionally
+/// the revision 4; after that, optionally a checkpoint: term 8, replayed hash 8, code 8, the number of witnesses 1, basis 8 and hash 8 of
+/// each, and the runtime in UTF-8 after its length as a varint. With a checkpoint the incarnation is inverted, so that release 0.4.0
+/// takes the record for another member's. It is stored as a snapshot block under a persistence id of its own, which releases before that
+/// never ask for.
 /// </remarks>
 /// <param name="Incarnation">The member's. A verdict that was left behind says nothing about a later member with the same id.</param>
-/// <param name="Index">Where the states were compared.</param>
-/// <param name="Hashes">What each member reported, for people.</param>
+/// <param name="Index">Where the state was hashed.</param>
+/// <param name="Hashes">What each member reported, or what differs from the checkpoint, for people.</param>
 internal sealed record StoredVerdict(ulong Incarnation, LogIndex Index, string Hashes)
 {
     private const byte Version = 1;
     private const int HeadSize = 24;
 
+    public Finding Finding { get; init; }
+
+    /// <summary>The <c>history-revision</c> under which it was found.</summary>
+    public int Revision { get; init; }
+
+    /// <summary>Null only for <see cref="Finding.Outvoted"/>.</summary>
+    public Checkpoint? Checkpoint { get; init; }
+
+    /// <summary>That of the checkpoint's entry.</summary>
+    public Term Term { get; init; }
+
+    /// <summary>What the checkpoint's own code has reached instead; 0 unless that has happened.</summary>
+    public ulong Replayed { get; init; }
+
+    /// <summary>The state must not be served.</summary>
+    public bool IsDoubt => Finding is Finding.Outvoted or Finding.NotReached;
+
     /// <summary>Null if the bytes are damaged, or of another version.</summary>
     public static StoredVerdict? Decode(ReadOnlySpan<byte> bytes)
     {
         int length = bytes.Length < HeadSize || bytes[0] != Version ? -1 : BinaryPrimitives.ReadInt32LittleEndian(bytes[20..]);
-        return length < 0 || length > bytes.Length - HeadSize
-            ? null
-            : new StoredVerdict(
-                BinaryPrimitives.ReadUInt64LittleEndian(bytes[4..]),
-                new LogIndex(BinaryPrimitives.ReadInt64LittleEndian(bytes[12..])),
-                Encoding.UTF8.GetString(bytes.Slice(HeadSize, length)));
+        if (length < 0 || length > bytes.Length - HeadSize || !Enum.IsDefined((Finding)bytes[1]))
+        {
+            return null;
+        }
+
+        ReadOnlySpan<byte> rest = bytes[(HeadSize + length)..];
+        StoredVerdict verdict = new(
+            BinaryPrimitives.ReadUInt64LittleEndian(bytes[4..]),
+            new LogIndex(BinaryPrimitives.ReadInt64LittleEndian(bytes[12..])),
+            Encoding.UTF8.GetString(bytes.Slice(HeadSize, length)))
+        {
+            Finding = (Finding)bytes[1],
+            Revision = rest.Length < sizeof(int) ? 0 : BinaryPrimitives.ReadInt32LittleEndian(rest),
+        };
+        return verdict.Finding == Finding.Outvoted ? verdict : verdict.WithCheckpoint(rest.ToArray());
     }
+
+    /// <summary>Whether it says anything about a member that has just started.</summary>
+    public bool Concerns(FeatureContext member) =>
+        Incarnation == member.Raft.Incarnation && Revision == member.Options.HistoryRevision
+        && (Finding is Finding.Outvoted or Finding.NotRepeatable
+            || (Index >= member.Raft.AppliedIndex && member.Raft.TermAt(Index) == Term));
 
     public byte[] Encode()
     {
-        byte[] bytes = [Version, .. new byte[HeadSize - 1], .. Encoding.UTF8.GetBytes(Hashes)];
-        BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(4), Incarnation);
-        BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(12), Index.Value);
-        BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(20), bytes.Length - HeadSize);
-        return bytes;
+        byte[] text = Encoding.UTF8.GetBytes(Hashes);
+        using MemoryStream bytes = new();
+        using BinaryWriter to = new(bytes);
+        to.Write([Version, (byte)Finding, 0, 0]);
+        to.Write(Checkpoint is null ? Incarnation : ~Incarnation);
+        to.Write(Index.Value);
+        to.Write(text.Length);
+        to.Write(text);
+        if (Revision != 0 || Checkpoint is not null)
+        {
+            to.Write(Revision);
+        }
+
+        if (Checkpoint is not null)
+        {
+            to.Write(Term.Value);
+            to.Write(Replayed);
+            to.Write(Checkpoint.Code);
+            to.Write((byte)Checkpoint.Witnesses.Length);
+            foreach (Witness witness in Checkpoint.Witnesses)
+            {
+                to.Write(witness.Basis);
+                to.Write(witness.Hash);
+            }
+
+            to.Write(Checkpoint.Runtime);
+        }
+
+        return bytes.ToArray();
+    }
+
+    private StoredVerdict? WithCheckpoint(byte[] bytes)
+    {
+        using BinaryReader from = new(new MemoryStream(bytes));
+        try
+        {
+            (_, long term, ulong replayed, ulong code) = (from.ReadInt32(), from.ReadInt64(), from.ReadUInt64(), from.ReadUInt64());
+            Witness[] witnesses = [.. Enumerable.Range(0, from.ReadByte()).Select(_ => new Witness(from.ReadUInt64(), from.ReadUInt64()))];
+            Checkpoint checkpoint = new([.. witnesses], code, from.ReadString());
+            return this with { Incarnation = ~Incarnation, Term = new Term(term), Replayed = replayed, Checkpoint = checkpoint };
+        }
+        catch (Exception e) when (e is IOException or FormatException or ArgumentException)
+        {
+            return null;
+        }
     }
 }

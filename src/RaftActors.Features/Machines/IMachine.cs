@@ -27,8 +27,9 @@ internal interface IMachine
     void EndPause(bool isSkipped, string reason);
 
     /// <summary>The hash of its state and the tables, at the applied index. May throw anything.</summary>
+    /// <param name="isAtOnce">Commands wait for it even if the state is large.</param>
     /// <returns>Null if the state was only captured. A <see cref="HashCompleted"/> then follows.</returns>
-    HashReport? Hash();
+    HashReport? Hash(bool isAtOnce);
 
     /// <summary>One batch of entries that fire due timers, without stamps, in a form that the finalized build reads.</summary>
     List<byte[]> CollectTimers(long now, out string? whyWithheld);

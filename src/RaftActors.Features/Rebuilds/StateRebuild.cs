@@ -42,6 +42,11 @@ internal sealed class StateRebuild : Feature
         {
             _member.Answer(request, RequestOutcome.Refused, "this member is already being rebuilt");
         }
+        else if (_verdicts.HasMissedCheckpoint && !_member.Peers.WithState.Skip(1).Any())
+        {
+            // It would only forget the checkpoint, and no comparison would follow.
+            _member.Answer(request, RequestOutcome.Refused, $"no other member has the state, and {_member.Failure}");
+        }
         else if (!_member.Machine.SupportsSnapshots)
         {
             _member.Restart("an operator has asked for a rebuild");

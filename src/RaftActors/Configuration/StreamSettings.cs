@@ -294,6 +294,10 @@ public sealed record StreamSettings
     [Setting(Min = 0)]
     public TimeSpan StateCheckInterval { get; init; }
 
+    /// <summary><c>history-revision</c>.</summary>
+    [Setting(Min = 0)]
+    public int HistoryRevision { get; init; }
+
     /// <summary><c>stop-on-exception</c>.</summary>
     [Setting]
     public bool StopOnException { get; init; }
@@ -465,6 +469,7 @@ public sealed record StreamSettings
         ElectionTimeoutMax = ElectionTimeoutMax,
         LongestSilence = LongestSilence,
         StateCheckInterval = StateCheckInterval,
+        HistoryRevision = HistoryRevision,
         SnapshotRetryInterval = SnapshotRetryInterval,
         SnapshotTimeout = SnapshotTimeout,
         IdempotencyKeyRetention = IdempotencyKeyRetention,

@@ -45,6 +45,8 @@ public sealed class ReplicaFormatSpec
         (new FailureVerdict(Seven, Undecided.AppliedElsewhere), "1002" + N7 + N2),
         (new HashPoll(Seven), "0501" + N7),
         (new HashReport(Seven, ulong.MaxValue, 2, TimeSpan.FromTicks(3)), "0604" + N7 + "FFFFFFFFFFFFFFFF" + N2 + N3),
+        (new HashReport(Seven, 2, 2, TimeSpan.FromTicks(3)) { IsInDoubt = true, Class = 7 }, "0606" + N7 + N2 + N2 + N3 + N1 + N7),
+        (new HashVerdict(Seven, 2, Agreement.Unknown, "a") { Cost = new(3) }, "0704" + N7 + N2 + "1200000000000000" + N3 + "61"),
         (new HashVerdict(Seven, 2, Agreement.Diverged, "a"), "0703" + N7 + N2 + "0D00000000000000" + "61"),
         (new StateWanted(Seven), "0801" + N7),
         (new StateOffered(Seven), "0901" + N7),

@@ -104,10 +104,11 @@ internal sealed class CapturedState
         return Write(writer).ToArray();
     }
 
-    /// <summary>The same as <see cref="ValueCodec.Digest(Func{object}, Shape)"/>.</summary>
+    /// <summary>The same as <see cref="ValueCodec.Digest(Func{object}, Shape, FinalizedForm)"/>.</summary>
     /// <param name="earlier">What the call of <c>Save</c> before this one returned; null if the state keeps every part.</param>
     /// <param name="cancellation">Ends the work.</param>
-    public ulong? Digest(CapturedState? earlier, CancellationToken cancellation)
+    /// <param name="form">Its names count, and only the members that it has; null for this build's.</param>
+    public ulong? Digest(CapturedState? earlier, CancellationToken cancellation, FinalizedForm? form = null)
     {
         try
         {
@@ -116,6 +117,7 @@ internal sealed class CapturedState
             ValueDigest digest = new(Likeness.Content);
             using ValueWriter writer = Rent(ValueUse.Comparison, new DigestedRuns(digest, cancellation));
             writer.Order = new SequenceOrder(first?.Seen);
+            writer.Translation = form is null ? null : new Translation(form, ValueUse.Comparison);
             return digest.Compute(Write(writer).Span);
         }
         catch (RaftSerializationException)

@@ -16,6 +16,7 @@ internal sealed class FinalizedForm
     private readonly Dictionary<Type, int> _entries = [];
     private readonly ConcurrentDictionary<(Type Declared, Type Actual), (byte[]? Name, string? Lack)> _types = new();
     private readonly ConcurrentDictionary<ObjectShape, Members> _members = new();
+    private readonly ConcurrentDictionary<Type, bool> _keptShapes = new();
 
     /// <param name="own">This build.</param>
     /// <param name="finalized">Null if none is recorded.</param>
@@ -53,6 +54,13 @@ internal sealed class FinalizedForm
     public string? StateLack => _finalized is null || _finalized.State == _own.StateText(EntryOf) ? null
         : _finalized.State == Schema.NoState ? "has no snapshots"
         : "has another type of snapshot";
+
+    /// <summary>True unless a member of the state is removed, or it or the state has another type.</summary>
+    public bool KeepsShapeOf(Type state) => _keptShapes.GetOrAdd(state, static (state, self) =>
+        self.StateLack is null
+        && ShapeAnalysis.Reachable(state, withSubtypes: true).Select(r => r.Shape).OfType<ObjectShape>().Select(self.MembersOf)
+            .All(members => !members.IsListed || (members.Removed.Length == 0 && members.Own.All(member => member?.OtherType is null))),
+        this);
 
     /// <summary>The type's name, if it is another than this build writes; and what the finalized build lacks to read it here.</summary>
     public (byte[]? Name, string? Lack) NameOf(Type type, Shape declared) => _types.GetOrAdd(

@@ -155,7 +155,8 @@ internal sealed class ValueCodec
     /// <summary>A digest of the state; null if it cannot be encoded, or if a bound serializer decides what belongs to it.</summary>
     /// <param name="save">Called at least twice, to tell what the state keeps from what each call makes.</param>
     /// <param name="declared">The type of the state.</param>
-    public ulong? Digest(Func<object> save, Shape declared)
+    /// <param name="form">Its names count, and only the members that it has; null for this build's.</param>
+    public ulong? Digest(Func<object> save, Shape declared, FinalizedForm? form = null)
     {
         if (save() is not { } state || _akka.IsBound(state.GetType()))
         {
@@ -166,10 +167,10 @@ internal sealed class ValueCodec
         {
             using ValueWriter first = ValueWriter.Rent(_system, ValueUse.Comparison);
             first.WriteRoot(state, declared);
-            ulong digest = Digest(save(), declared, first.Seen);
+            ulong digest = Digest(save(), declared, first.Seen, form);
 
             // A callback that reads a clock would give every member another digest.
-            return first.Traits.HasFlag(ValueTraits.IsPacked) && digest != Digest(save(), declared, first.Seen) ? null : digest;
+            return first.Traits.HasFlag(ValueTraits.IsPacked) && digest != Digest(save(), declared, first.Seen, form) ? null : digest;
         }
         catch (RaftSerializationException)
         {
@@ -179,10 +180,11 @@ internal sealed class ValueCodec
 
     private static bool IsLegacy(ReadOnlySpan<byte> request) => request is [AkkaFormat.LegacyKind or Null, ..];
 
-    private ulong Digest(object state, Shape declared, IReadOnlySet<object> kept)
+    private ulong Digest(object state, Shape declared, IReadOnlySet<object> kept, FinalizedForm? form)
     {
         using ValueWriter writer = ValueWriter.Rent(_system, ValueUse.Comparison);
         writer.Order = new SequenceOrder(kept);
+        writer.Translation = form is null ? null : new Translation(form, ValueUse.Comparison);
         return ValueDigest.Of(writer.WriteRoot(state, declared), Likeness.Content);
     }
 

@@ -132,7 +132,7 @@ internal sealed class SimulatedApplication : IMachine
 
     public void Stop(StopCause cause, string reason) => Stopped ??= new ApplyStopped(reason, null);
 
-    public HashReport Hash()
+    public HashReport Hash(bool isAtOnce)
     {
         _world.OnHashed(_self, AppliedIndex, Digest);
         return new HashReport(AppliedIndex, Digest, (uint)State.Traits.Version, TimeSpan.Zero);

@@ -27,6 +27,7 @@ internal sealed class PendingStatus(StreamLink link) : PendingRequest<StreamStat
         Health = health,
         HealthReason = link.CurrentCall is { IsHung: true } call ? call.ToString() : null,
         FailureReason = failure,
+        HoldsNode = health == StreamHealth.Starting && link.Status.HoldsNode,
         IsReadOnly = link.Status.IsReadOnly,
         LastPeerActivity = link.Status.LastPeerActivity,
     };

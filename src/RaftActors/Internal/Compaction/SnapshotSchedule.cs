@@ -48,6 +48,7 @@ internal sealed class SnapshotSchedule(
     private bool _isUnsupported;
     private bool _isRewriting;
     private bool _isMoveUnsaved;
+    private bool _isHeld;
 
     // Null while the state is in memory.
     private StoreExport? _export;
@@ -91,6 +92,10 @@ internal sealed class SnapshotSchedule(
         else if (applying.Failure is { } failure)
         {
             request.Answer(new SnapshotFailed(failure));
+        }
+        else if (applying.WhyUnchecked is { } why && node.Core.Leader.IsNone && applied != Newest)
+        {
+            request.Answer(new SnapshotFailed(why));
         }
         else if (_export is not null && request.ContentAfter is { } after && applied > LogIndex.Zero)
         {
@@ -270,6 +275,16 @@ internal sealed class SnapshotSchedule(
         }
     }
 
+    /// <summary>Takes what has waited for the check of the replay, if that has ended.</summary>
+    public void OnReplayChecked()
+    {
+        if (_isHeld && applying.WhyUnchecked is null && !_isTaking)
+        {
+            _isHeld = false;
+            Continue();
+        }
+    }
+
     /// <summary>The state machine applies and saves nothing any more.</summary>
     public void OnStateMachineFailed() => _loading.Clear();
 
@@ -362,7 +377,8 @@ internal sealed class SnapshotSchedule(
 
     private void Begin(bool isRewriting = false, bool isExport = false)
     {
-        if (_isTaking || _isUnsupported || applying.Failure is not null)
+        _isHeld |= applying.WhyUnchecked is not null;
+        if (_isTaking || _isUnsupported || applying.Failure is not null || applying.WhyUnchecked is not null)
         {
             return;
         }

@@ -75,7 +75,7 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
     }
 
     /// <summary>The Raft core exists, and has not taken its first step.</summary>
-    public void Start()
+    public void Start(VerdictRecovered stored)
     {
         OwnBuild build = BuildPublisher.BuildOf(node.Link.Definition, machine.Traits, environment.Catalogs, ports.Builds);
         FeatureContext member = new(node.Core, node.Link.Settings.ToFeatureOptions(), machine.Traits, build, _rules, Conditions)
@@ -89,7 +89,15 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
         ports.Health.Warnings = () => keys.WhyFilling(environment.Clock.Date.UtcTicks) ?? _publisher.WhyBlocked;
         _beforeStart.ForEach(Step);
         _beforeStart.Clear();
+        Step(new ReplayBegins(stored, !node.Link.Status.HasReleasedNode, environment.Checkpoints));
         ports.Held.Positions.OnLoaded();
+    }
+
+    /// <summary>The member stops, and has answered its requests. False until its last checkpoint is stored, or given up.</summary>
+    public bool TryFinish()
+    {
+        Step(new Stopping());
+        return !Core.Get<Checkpoints>().DelaysStop;
     }
 
     public void Step(IFeatureInput input)
@@ -149,6 +157,7 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
 
     public StreamStatus Complete(StreamStatus status) => _publisher!.Complete(status) with
     {
+        HoldsNode = node.Link.Status.HoldsNode,
         VerifiedIndex = Core.Get<OwnVerdicts>().Verified,
         DecidedIndex = machine.Traits.IsTyped ? _rules.DecidedUpTo : node.Core.CommitIndex,
     };
@@ -238,6 +247,14 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
                 break;
             case ShowDispute dispute:
                 ports.Applying.Dispute = dispute.Reason;
+                break;
+            case ShowUncompared uncompared:
+                ports.Applying.WhyUncompared = uncompared.Reason;
+                break;
+            case ShowReplay replay:
+                (ports.Applying.WhyUnchecked, node.Link.Status.HoldsNode) = (replay.WhyUnchecked, replay.HoldsNode);
+                node.Link.Status.HasReleasedNode = !replay.HoldsNode;
+                ports.Snapshots.OnReplayChecked();
                 break;
             case FindEarliest find:
                 _ = ports.Held.EarliestAsync()

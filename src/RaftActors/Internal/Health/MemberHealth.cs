@@ -25,6 +25,7 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
         member => member.DoubtfulState(),
         member => member.UnreadableStorage(),
         member => member.Degraded(),
+        member => member.Uncompared(),
     ];
 
     private StreamHealth _logged = StreamHealth.Healthy;
@@ -199,7 +200,10 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
 
     private Finding? DiskPreventsCatchingUp() => !_hasCaughtUp && disk.IsSilent ? (StreamHealth.SlowDisk, disk.WhySlow) : null;
 
-    private Finding? CatchingUp() => IsFarBehind || !_hasCaughtUp ? (StreamHealth.CatchingUp, WhyBehind()) : null;
+    private Finding? CatchingUp() =>
+        (IsFarBehind || !_hasCaughtUp ? WhyBehind() : applying.WhyUnchecked) is { } why ? (StreamHealth.CatchingUp, why) : null;
+
+    private Finding? Uncompared() => applying.WhyUncompared is { } why ? (StreamHealth.Degraded, why) : null;
 
     private Finding? SlowDisk() => disk.WhySlow is { } why ? (StreamHealth.SlowDisk, why) : null;
 

@@ -44,6 +44,12 @@ internal sealed class PublishedStatus(StreamContext stream)
     /// <summary>A typed command has been applied in this process, also in a replay, without an exception or a rejection.</summary>
     public bool HasAppliedCommand { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
+    /// <summary>Its replay has yet to be checked since the stream was started, or has failed that check.</summary>
+    public bool HoldsNode { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+    /// <summary>Its replay has been checked since the stream was started, so a restart of only this member keeps no node out.</summary>
+    public bool HasReleasedNode { get; set; }
+
     /// <summary>When a typed command last threw; null if none has.</summary>
     public TimeSpan? CommandThrewAt
     {

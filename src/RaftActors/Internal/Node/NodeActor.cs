@@ -254,7 +254,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         _peers.Start();
         _storage.Start(start);
         _environment.Watcher?.OnStarted(core);
-        _features.Start();
+        _features.Start(start.Verdict);
         Step(new RaftInput.Start());
         _features.Step(start.Verdict);
         if (start.Paused is { } paused)
@@ -326,6 +326,10 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
                 if (!_apply.Receive(message) && !_storage.Receive(message) && !_peers.Receive(message, Sender))
                 {
                     OnAlways(message);
+                }
+                else if (message is Features.Comparison.VerdictWritten)
+                {
+                    _drain.Continue();
                 }
 
                 break;

@@ -67,7 +67,7 @@ internal sealed class NodeDrain(
 
     private bool TryDrain()
     {
-        if ((!deadlines.IsEmpty || features.AwaitsOutcomes) && node.Now < _stopBy)
+        if ((!deadlines.IsEmpty || features.AwaitsOutcomes || !features.TryFinish()) && node.Now < _stopBy)
         {
             return false;
         }

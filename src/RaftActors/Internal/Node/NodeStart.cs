@@ -52,8 +52,8 @@ internal sealed class NodeStart(
     public bool IsNewestUnusable { get; private set; }
 
     /// <summary>
-    /// Whether this member was found diverged before it stopped. Without snapshots and a store for them that is not recorded, because
-    /// Akka's default store would create a folder for nothing; a restart then replays the whole log, as a rebuild does.
+    /// This member's checkpoint, or that it was found diverged. Without snapshots and a store for them neither is recorded, because
+    /// Akka's default store would create a folder for nothing.
     /// </summary>
     public VerdictRecovered Verdict { get; private set; } = new(IsStoring: false, null);
 
@@ -84,7 +84,8 @@ internal sealed class NodeStart(
                 _isStateMachineReady = true;
                 _supportsSnapshots = ready.Traits.SupportsSnapshots;
                 _isOnDisk = ready.Traits.IsOnDisk;
-                Verdict = new(ready.Traits.IsComparable && (_supportsSnapshots || environment.SnapshotPlugin.Length > 0), null);
+                bool hasHash = ready.Traits.IsComparable || ready.Traits.IsTyped;
+                Verdict = new(hasHash && (_supportsSnapshots || environment.SnapshotPlugin.Length > 0), null);
                 return MakeCoreWhenReady();
             case VerdictLoaded loaded:
                 if (loaded.Failure is { } failure)

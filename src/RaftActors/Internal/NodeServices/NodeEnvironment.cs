@@ -36,6 +36,8 @@ internal sealed record NodeEnvironment(
 
     public ResultCache Results { get; } = new(Clock, ResultCache.DefaultMaxBytes);
 
+    public CheckpointPace Checkpoints { get; } = new(Clock);
+
     public LocalCatalogs Catalogs { get; } = new();
 
     /// <summary>Sends and receives the node heartbeats.</summary>

@@ -28,6 +28,12 @@ internal sealed class Applying(int window, OpenProposals proposals)
     /// <summary>The members' states differ, and no majority agrees.</summary>
     public string? Dispute { get; set; }
 
+    /// <summary>The state has been replayed after a restart, and is neither ready nor saved until that has been checked.</summary>
+    public string? WhyUnchecked { get; set; }
+
+    /// <summary>The state has not been compared with the other members' for long.</summary>
+    public string? WhyUncompared { get; set; }
+
     /// <summary>Why the last snapshot did not read back as it was saved.</summary>
     public string? SnapshotMismatch { get; set; }
 

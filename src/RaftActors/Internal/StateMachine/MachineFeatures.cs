@@ -25,7 +25,7 @@ internal sealed class MachineFeatures(
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(1);
 
     private readonly List<IFeatureInput> _reports = [];
-    private uint? _build;
+    private bool _hasHashed;
 
     public event Action? RulesAdopted;
 
@@ -106,21 +106,26 @@ internal sealed class MachineFeatures(
 
     Exception IMachine.NeedsUpgrade(string reason) => new NewerVersionNeededException(reason);
 
-    void IMachine.Stop(StopCause cause, string reason) => machine.Stop(
-        cause == StopCause.Diverged ? StreamHealth.Diverged : StreamHealth.CatchingUp, reason, new RaftActorsException(reason));
+    void IMachine.Stop(StopCause cause, string reason)
+    {
+        // The features learn the cause before the node learns of the stop.
+        Report();
+        StreamHealth health = cause == StopCause.Diverged ? StreamHealth.Diverged : StreamHealth.CatchingUp;
+        machine.Stop(health, reason, new RaftActorsException(reason));
+    }
 
     void IMachine.EndPause(bool isSkipped, string reason) => endPause(isSkipped, reason);
 
-    HashReport? IMachine.Hash()
+    HashReport? IMachine.Hash(bool isAtOnce)
     {
-        bool isFirst = _build is null;
-        uint build = _build ??= StateDigest.BuildOf(machine.Instance, State.Traits.Version);
-        (LogIndex index, TimeSpan begin) = (machine.Applied, context.Clock.Now);
-        Task<ulong> hash = StateDigest.OfAsync(machine.Instance, machine.Ending).AsTask();
+        using CallbackWatch.Scope call = machine.Calls.During(isAtOnce ? MachineCallKind.Snapshot : MachineCallKind.Callback);
+        (bool isFirst, _hasHashed, TimeSpan begin) = (!_hasHashed, true, context.Clock.Now);
+        Func<ulong, TimeSpan, HashReport> reportOf = HashReports.Begin(machine.Instance, State, machine.Applied);
+        Task<ulong> hash = StateDigest.OfAsync(machine.Instance, machine.Ending, isAtOnce).AsTask();
         if (hash.IsCompletedSuccessfully)
         {
             TimeSpan cost = context.Clock.Now - begin - (isFirst ? WarmUp : TimeSpan.Zero);
-            return new HashReport(index, hash.Result, build, cost > TimeSpan.Zero ? cost : TimeSpan.Zero);
+            return reportOf(hash.Result, cost > TimeSpan.Zero ? cost : TimeSpan.Zero);
         }
 
         ITypedMachine typed = machine.Typed!;
@@ -128,7 +133,7 @@ internal sealed class MachineFeatures(
         _ = hash.ContinueWith(
             done =>
             {
-                HashReport? report = done.IsCompletedSuccessfully ? new(index, done.Result, build, context.Clock.Now - begin) : null;
+                HashReport? report = done.IsCompletedSuccessfully ? reportOf(done.Result, context.Clock.Now - begin) : null;
                 Exception? failure = done.Exception?.InnerException;
                 if (!machine.Ending.IsCancellationRequested)
                 {

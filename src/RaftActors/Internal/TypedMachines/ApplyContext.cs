@@ -1,5 +1,6 @@
 using RaftActors.Features;
 using RaftActors.Features.Commands;
+using RaftActors.Features.Comparison;
 using RaftActors.Features.Readers;
 using RaftActors.Features.Timers;
 using RaftActors.Internal.Codecs;
@@ -36,6 +37,12 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
     /// <summary>The events of the latest command; null if it has emitted none or was rejected.</summary>
     public CommandEvents? Events { get; private set; }
 
+    /// <summary>Those in the result of the latest command, for the <see cref="OutcomeDigest"/>.</summary>
+    public Witness Numbers { get; private set; }
+
+    /// <summary>The fields of a result count too, because nothing else shows of the state.</summary>
+    public bool CountsFields { get; init; }
+
     public DateTimeOffset Now => new(Ticks, TimeSpan.Zero);
 
     private long Ticks =>
@@ -71,6 +78,7 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
                 : Handlers.TryApplyTimed(machine, command, this, out object? handled) ? (TResult)handled!
                 : machine.Apply(command, id, version);
             reply = codec.Complete(result, encoded.Span, isWanted, _whyRejected);
+            Numbers = OutcomeDigest.Of(result, CountsFields);
         }
         catch (CommandRejectedException e)
         {

@@ -1,3 +1,4 @@
+using System.Reflection;
 using RaftActors.Features.Tables;
 using RaftActors.Internal.Stores;
 using RaftActors.Internal.Values;
@@ -16,6 +17,14 @@ internal interface ITypedMachine
 
     /// <summary>It implements <c>StateHash</c>, or its state is one object.</summary>
     bool CanDigest { get; }
+
+    /// <summary>Before a move, the class in memory.</summary>
+    Type TypeInUse { get; }
+
+    /// <summary>Its <c>StateHash</c>; null if it has none.</summary>
+    MethodInfo? OwnHash { get; }
+
+    OutcomeDigest Outcomes { get; }
 
     /// <summary>The application or one of Akka's serializers writes the snapshots, so no schema describes them.</summary>
     bool HasOpaqueState { get; }
@@ -59,7 +68,7 @@ internal interface ITypedMachine
     /// <summary>
     /// The application's state hash, or else a digest of its snapshot. It is that of the state at the call, even if it completes later.
     /// </summary>
-    ValueTask<ulong> DigestAsync(CancellationToken cancellation);
+    ValueTask<ulong> DigestAsync(CancellationToken cancellation, bool isAtOnce = false);
 
     /// <summary>Null unless it is certain that the command has no handler, and would stop every member. Thread-safe.</summary>
     string? WhyUnhandled(ReadOnlyMemory<byte> command);

@@ -132,12 +132,14 @@ internal sealed class MachineCodec
         });
     }
 
-    /// <inheritdoc cref="ValueCodec.Digest(Func{object}, Shape)"/>
+    /// <inheritdoc cref="ValueCodec.Digest(Func{object}, Shape, FinalizedForm)"/>
     public ulong? Digest(Func<object> save) => _codec.Values.Digest(save, _state);
 
     /// <summary>Does only the part of <see cref="Digest"/> during which the state must not change. The result does the rest.</summary>
     public Func<CancellationToken, ulong?> BeginDigest(Func<object> save, out bool isLarge)
     {
+        FinalizedForm? form = Finalized.HasFinalizedState ? Finalized.Form : null;
+
         // The digest tells what the state keeps from what Save makes, by capturing two calls. One will do if Save makes nothing.
         long allocated = GC.GetAllocatedBytesForCurrentThread();
         object saved = save();
@@ -155,11 +157,11 @@ internal sealed class MachineCodec
         if (state is not null)
         {
             isLarge = state.IsLarge();
-            return cancellation => state.Digest(earlier, cancellation);
+            return cancellation => state.Digest(earlier, cancellation, form);
         }
 
         isLarge = false;
-        ulong? digest = Digest(save);
+        ulong? digest = _codec.Values.Digest(save, _state, form);
         return _ => digest;
     }
 

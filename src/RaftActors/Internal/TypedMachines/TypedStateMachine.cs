@@ -20,7 +20,6 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
     private readonly Func<object> _create;
     private readonly MovableMachine<TCommand, TResult>? _movable;
     private MachineCodec _codec;
-    private bool _hasHash;
     private bool _hasTimedHandlers;
 
     public TypedStateMachine(IStateMachine<TCommand, TResult> machine, ObjectCodec codec, Func<object> create)
@@ -49,7 +48,13 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
 
     public int StateMachineVersion => Machine.StateMachineVersion;
 
-    public bool CanDigest => _hasHash || Store is not null || (Streamed is null && Snapshots is not null && _codec.CanDigest);
+    public MethodInfo? OwnHash { get; private set; }
+
+    public Type TypeInUse => Machine.GetType();
+
+    public OutcomeDigest Outcomes { get; } = new();
+
+    public bool CanDigest => OwnHash is not null || Store is not null || (Streamed is null && Snapshots is not null && _codec.CanDigest);
 
     public bool MayUseThreads => OwnThread.IsAllowed(_codec.System);
 
@@ -82,9 +87,9 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
     {
         Machine = machine;
         _codec = codec;
-        _hasHash = StateDigest.ImplementsStateHash(machine.GetType(), typeof(IStateMachine<TCommand, TResult>));
+        OwnHash = StateDigest.StateHashOf(machine.GetType(), typeof(IStateMachine<TCommand, TResult>));
         (_hasTimedHandlers, Store) = (Handlers.IsTimed(machine.GetType()), store);
-        Context = new(Tables.Get<TimerTable>(), codec, _hasTimedHandlers, store);
+        Context = new(Tables.Get<TimerTable>(), codec, _hasTimedHandlers, store) { CountsFields = !CanDigest };
         Memory = new(this, Context, codec, Ineffective);
     }
 
@@ -135,22 +140,16 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
         }
     }
 
-    public ValueTask<ulong> DigestAsync(CancellationToken cancellation)
+    public ValueTask<ulong> DigestAsync(CancellationToken cancellation, bool isAtOnce = false)
     {
         ulong tables = Tables.Digest;
-        if (_movable is not null && !CanDigest)
+        if (OwnHash is not null || Store is not null)
         {
-            // Members are compared because the class on disk can be.
-            return new(tables);
-        }
-
-        if (_hasHash || Store is not null)
-        {
-            return new(tables + (_hasHash ? Machine.StateHash() : Store!.Digest));
+            return new(tables + (OwnHash is not null ? Machine.StateHash() : Store!.Digest));
         }
 
         Func<CancellationToken, ulong?> digest = _codec.BeginDigest(Snapshots!.SaveObject, out bool isLarge);
-        return isLarge && MayUseThreads ? new(OwnThread.Run(Complete)) : new(Complete());
+        return isLarge && !isAtOnce && MayUseThreads ? new(OwnThread.Run(Complete)) : new(Complete());
 
         ulong Complete() =>
             tables + (digest(cancellation) ?? throw new NotSupportedException("The state cannot be digested. Implement StateHash()."));
@@ -198,6 +197,7 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
 
     public async Task SaveSnapshotAsync(Stream destination, CancellationToken cancellationToken)
     {
+        Outcomes.Reset();
         if (Streamed is not null)
         {
             await Streamed.SaveSnapshotAsync(destination, cancellationToken).ConfigureAwait(false);
@@ -258,6 +258,7 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
         if (EnvelopeRules.Admit(Tables, envelope, entry.HasWaiter ? _codec : null) is { } instead)
         {
             Ineffective.Add(entry.Index);
+            Outcomes.Add(entry.Index, null);
             entry.Reply(instead);
             return;
         }
@@ -278,6 +279,7 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
     {
         bool isRejected = ObjectCodec.IsRejection(reply);
         HasAppliedCommand |= !isRejected;
+        Outcomes.Add(entry.Index, isRejected ? null : Context.Numbers);
         if ((isRejected || isStampOld || Context.RefusedTimers is not null) && Store is null)
         {
             Memory.Note(entry.Index, Tables.Time, Context.RefusedTimers);

@@ -25,6 +25,11 @@ internal sealed class FinalizedCodec(ObjectCodec codec, Type machine, Shape comm
     /// <summary>The form under the <see cref="Rules"/>.</summary>
     public FinalizedForm? Form { get; private set; }
 
+    /// <summary>
+    /// Apart from names and added members, the state has the shape of the finalized build's. In that form, all builds have one digest.
+    /// </summary>
+    public bool HasFinalizedState => Rules is { Format: > 0, Schema.IsEmpty: false } && Form?.KeepsShapeOf(stateShape.Type) != false;
+
     /// <summary>Null if this build can write as it likes.</summary>
     public FinalizedForm? FormUnder(LogRules rules) => rules.Format > 0 ? Schema.FormUnder(rules.Schema) : null;
 

@@ -1,0 +1,21 @@
+using System.Collections.Immutable;
+
+namespace RaftActors.Features.Comparison;
+
+/// <summary>One hash of what the entries up to an index have done.</summary>
+/// <param name="Basis">Identifies what was hashed and how. Only hashes with the same basis can be compared.</param>
+/// <param name="Hash">The value.</param>
+internal readonly record struct Witness(ulong Basis, ulong Hash);
+
+/// <summary>What a member had reached at an index, and so has to reach again when it replays its log.</summary>
+/// <param name="Witnesses">The most telling one first.</param>
+/// <param name="Code">Identifies the binaries and the runtime. It says nothing about another node.</param>
+/// <param name="Runtime">The runtime's name, for people.</param>
+internal sealed record Checkpoint(ImmutableArray<Witness> Witnesses, ulong Code, string Runtime)
+{
+    /// <summary>The hash of the replay if it contradicts this checkpoint; null if it agrees, or the two have no basis in common.</summary>
+    public ulong? Contradiction(Checkpoint replay) =>
+        (from had in Witnesses
+         join has in replay.Witnesses on had.Basis equals has.Basis
+         select had.Hash == has.Hash ? null : (ulong?)has.Hash).FirstOrDefault();
+}

@@ -1,0 +1,60 @@
+using System.Collections.Concurrent;
+using System.Reflection;
+using System.Runtime.InteropServices;
+using System.Text;
+using RaftActors.Features.Comparison;
+using RaftActors.Features.Machines;
+using RaftActors.Hashing;
+using RaftActors.Internal.Queries;
+using RaftActors.Internal.TypedMachines;
+using RaftActors.Internal.Values;
+
+namespace RaftActors.Internal.StateMachine;
+
+/// <summary>
+/// Says what a hash can be compared with. That depends on how the state is hashed, and not on the binaries: builds for other platforms,
+/// and the builds before and after a deployment, have to reach the same state.
+/// </summary>
+internal static class HashReports
+{
+    /// <summary>Raise it when a release hashes the same state differently: its values, tables, store or outcomes.</summary>
+    private const int Format = 1;
+
+    private static readonly ConcurrentDictionary<Type, ulong> Codes = new();
+
+    /// <summary>Takes all that belongs to the applied index. The result adds the hash and its cost, on any thread.</summary>
+    public static Func<ulong, TimeSpan, HashReport> Begin(IStateMachine machine, AppliedState state, LogIndex index)
+    {
+        ITypedMachine? typed = machine as ITypedMachine;
+        Type type = typed?.TypeInUse ?? machine.GetType();
+        MethodInfo? own = typed is null ? StateDigest.StateHashOf(type, typeof(IStateMachine)) : typed.OwnHash;
+        ulong basis = own is not null ? Hash($"own {HashFunction.Of(type, own)}")
+            : typed!.Store is not null ? Hash($"store")
+            : typed.CanDigest ? Hash($"state {(typed.Finalized.HasFinalizedState ? 0 : Fnv.Hash(typed.Finalized.Schema.Bytes.AsSpan()))}")
+            : Hash($"outcomes {typed.Outcomes.Results.Basis}");
+
+        // A learner of another class is an application of its own, even if its state has the same type.
+        uint name = (uint)Hash($"{type.Name}"), shared = (uint)Hash($"{basis} {name} {state.Options.HistoryRevision}");
+
+        // An entry that was applied here may be skipped later, and is then rightly left out of the replay.
+        ulong skips = Hash($"{string.Join(' ', state.Rules.Value.Skipped.Select(entry => entry.Value).Order())}");
+        Witness[] outcomes = typed is null ? [] : [typed.Outcomes.Results, typed.Outcomes.Rejections];
+        ulong code = Codes.GetOrAdd(type, CodeOf);
+        return (hash, cost) => new HashReport(index, hash, shared, cost)
+        {
+            Class = name,
+            Checkpoint = new([new(basis + skips, hash), .. outcomes], code, RuntimeInformation.FrameworkDescription),
+        };
+    }
+
+    private static ulong CodeOf(Type machine)
+    {
+        Assembly[] own = [.. ApplicationTypes.AssembliesOf(machine).Append(typeof(HashReports).Assembly).Distinct()];
+        IEnumerable<string> parts = own.Select(static assembly => $"{assembly.ManifestModule.ModuleVersionId}")
+            .Concat(own.SelectMany(static assembly => assembly.GetReferencedAssemblies()).Select(static name => name.FullName));
+        return Hash($"{machine} {RuntimeInformation.FrameworkDescription} {string.Join(' ', parts.Order(StringComparer.Ordinal))}");
+    }
+
+    private static ulong Hash(FormattableString text) =>
+        SplitMix64.Mix(Fnv.Hash(Encoding.UTF8.GetBytes(FormattableString.Invariant(text))) + Format);
+}

@@ -1,0 +1,81 @@
+using System.Globalization;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using RaftActors.Tests.Shared;
+
+namespace RaftActors.Hosting.Tests.Catalog;
+
+/// <summary>A rollout that waits for readiness, of a build that gives the old entries of one idle tenant other results.</summary>
+[Collection(VirtualTime.Name)]
+public sealed class ChangedReplaySpec
+{
+    private const int Tenants = 6;
+
+    private readonly Dictionary<int, (long Cap, int Revision)> _deployed = [];
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(4)]
+    public async Task Rollout_must_stop_at_the_first_node_with_that_tenant_until_it_is_rolled_back_or_accepted(int nodes)
+    {
+        await using VirtualHosts cluster = new(nodes, builder =>
+        {
+            int node = int.Parse(builder.Configuration["Raft:NodeId"]!, CultureInfo.InvariantCulture);
+            (long cap, int revision) = _deployed.GetValueOrDefault(node, (Tenants, 0));
+            builder.Configuration["Raft:Hocon"] += $"\nraft-actors.stream-defaults.history-revision = {revision}";
+            builder.Services.AddSingleton(new Limit(cap)).AddRaftCatalog<CappedAccount, Deposit>("accounts");
+        })
+        {
+            Timeouts = HostCluster.QuickElections,
+        };
+        await cluster.StartAllAsync();
+        await cluster.FillAsync(Tenants);
+        await cluster.ReadyAsync();
+        int first = (int)(await cluster.OpenAsync(1, $"a{Tenants}")).Nodes[0].Value;
+        await Task.Delay(TimeSpan.FromSeconds(3), Poll.Time);
+
+        await DeployAsync(first, Tenants - 1);
+        for (int probe = 0; probe < 100; probe++)
+        {
+            Assert.Equal(HealthStatus.Unhealthy, (await cluster.ReadinessAsync(first)).Status);
+            await Task.Delay(TimeSpan.FromMilliseconds(probe * 3), Poll.Time);
+        }
+
+        string reason = (await cluster.ReadinessAsync(first)).Entries["raft-ready"].Description!;
+        Assert.Contains($"accounts/a{Tenants}: replaying the log has not led to the state", reason, StringComparison.Ordinal);
+        await DeployAsync(first, Tenants);
+        await cluster.ReadyAsync();
+        Assert.Equal(Tenants, await cluster.BalanceAsync(first, $"a{Tenants}"));
+
+        foreach (int node in Enumerable.Range(1, nodes))
+        {
+            await DeployAsync(node, Tenants - 1, revision: 1);
+            await cluster.ReadyAsync();
+        }
+
+        Assert.Equal(Tenants - 1, await cluster.BalanceAsync(first, $"a{Tenants}"));
+
+        async Task DeployAsync(int node, long cap, int revision = 0)
+        {
+            _deployed[node] = (cap, revision);
+            await cluster.StopAsync(node);
+            await cluster.StartAsync(node);
+        }
+    }
+
+    public sealed record Limit(long Cap);
+
+    public sealed class CappedAccount(Limit limit)
+        : IStateMachine<Deposit>, IApply<Deposit, long>, IAnswer<Balance, long>, ISnapshotOf<long>
+    {
+        private long _balance;
+
+        public long Apply(Deposit command) => _balance += Math.Min(command.Amount, limit.Cap);
+
+        public long Answer(Balance query) => _balance;
+
+        public long Save() => _balance;
+
+        public void Load(long state) => _balance = state;
+    }
+}
