@@ -16,6 +16,7 @@ public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess
 
     [Fact]
     public Task An_ordinary_deployment_needs_no_special_knowledge() => lives.RunAsync(
+        "29 4 automatic 100000 DeployOtherResults:1 DeployOtherResults:0",
         "28 4 automatic 25 AddStream BlockFinalization FinishDeployment DeleteTenant Restore:0");
 
     [Fact]

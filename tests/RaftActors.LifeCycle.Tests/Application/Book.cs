@@ -73,7 +73,7 @@ internal abstract class Book(Build build, MemoryFault fault, Stalls stalls)
             throw new InvalidOperationException("This build has a bug.");
         }
 
-        int fee = context.Version + (fault.Strikes(number) ? 1000 : 0);
+        int fee = context.Version + build.Surcharge + (fault.Strikes(number) ? 1000 : 0);
         if (Database is null)
         {
             Fees += fee;

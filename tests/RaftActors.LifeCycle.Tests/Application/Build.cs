@@ -6,6 +6,9 @@ namespace RaftActors.LifeCycle.Tests.Application;
 /// <param name="IsBroken">It throws on every command.</param>
 internal sealed record Build(bool HasNewTypes, int Version, bool IsBroken = false)
 {
+    /// <summary>It charges this much more, also for old entries, as a new runtime might.</summary>
+    public int Surcharge { get; init; }
+
     /// <summary>Gets the number of each command or timer on which a broken build throws.</summary>
     public Action<long>? OnThrow { get; init; }
 

@@ -25,6 +25,23 @@ internal sealed class Additions(Cluster cluster, Deployments deployments, Client
         deployments.OnRestored(next);
     }
 
+    /// <summary>The rollout has to stop at the first node, and end with its rollback. Only for a state in memory.</summary>
+    public async Task DeployOtherResultsAsync(bool isKilled)
+    {
+        await deployments.RollBackAsync(1);
+        await clients.WriteAsync(IAppClient.Orders);
+        ServiceNode first = cluster.Nodes[0];
+        await first.RestartAsync(isKilled, next: deployments.Finalized with { Surcharge = 1 });
+        for (int probe = 0; probe < 20; probe++)
+        {
+            (HealthStatus health, _, string? reason) = await Callers.HealthOfAsync(first);
+            ThrowUnless(health == HealthStatus.Unhealthy, "a changed replay is ready", () => $"{first}: {reason}");
+            await EventLoop.DelayAsync(0.02 * probe);
+        }
+
+        await deployments.RollBackAsync(1);
+    }
+
     /// <summary>The last node is forgotten.</summary>
     public async Task BlockFinalizationAsync()
     {

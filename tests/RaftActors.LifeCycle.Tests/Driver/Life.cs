@@ -139,6 +139,7 @@ internal sealed class Life
             Procedure.CrashOnThrow => _repairs.CrashOnThrowAsync(pick),
             Procedure.AddStream => _additions.AddStreamAsync(),
             Procedure.BlockFinalization => _additions.BlockFinalizationAsync(),
+            Procedure.DeployOtherResults => _additions.DeployOtherResultsAsync(isKilled: pick % 2 == 1),
             Procedure.DeleteTenant => _additions.DeleteTenantAsync(),
             >= Procedure.KillNode => _failures.InjectAsync(procedure, pick),
             >= Procedure.Throw => _mistakes.MakeAsync(procedure, pick),

@@ -51,6 +51,7 @@ internal enum Procedure
     AddStream,
     BlockFinalization,
     DeleteTenant,
+    DeployOtherResults,
 }
 
 /// <summary>What else happens while a procedure runs.</summary>

@@ -153,7 +153,7 @@ internal sealed partial class Repairs(
     /// <summary>Damages a member's state in memory. No fault may happen until that is noticed, or a snapshot could spread it.</summary>
     public async Task DamageAsync(int pick)
     {
-        // States are compared only between members of the same build.
+        // A deployment that changes the shape of the state suspends the comparison.
         await deployments.RollBackAsync(1);
         await nodes.GrowAndSettleAsync(3);
         ServiceNode node = cluster.Nodes[pick % cluster.Nodes.Count];
