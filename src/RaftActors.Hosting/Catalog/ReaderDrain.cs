@@ -21,7 +21,7 @@ internal static class ReaderDrain
         (long? target, int rounds, TimeSpan movedAt) = (null, 0, catalog.Now);
         while (catalog.View.State is var state && state.Find(id) is { } stream)
         {
-            string why = "it has no leader";
+            string why = "it has no leader that serves";
             if (await AskLeaderAsync(catalog, state, stream).WaitAsync(cancellationToken).ConfigureAwait(false) is { } answer)
             {
                 if (answer.Readers.All(reader => reader.Position >= (target ?? answer.Applied)) || target is null)

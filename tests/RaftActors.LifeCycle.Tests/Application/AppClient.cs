@@ -21,7 +21,7 @@ internal abstract class AppClient<TCommand>(IServiceProvider services) : IAppCli
 
     public async Task<StreamId> CreateAsync(string tenant) => (await Catalog.CreateAsync(tenant)).Id;
 
-    public Task DeleteAsync(string tenant) => Catalog.DeleteAsync(tenant);
+    public Task DeleteAsync(string tenant, bool isForced) => isForced ? Catalog.ForceDeleteAsync(tenant) : Catalog.DeleteAsync(tenant);
 
     public async Task<Tenant[]> ListAsync() => [.. (await Catalog.ListAsync()).Select(s => new Tenant(s.Id, s.Name, s.Nodes, s.IsMoving))];
 

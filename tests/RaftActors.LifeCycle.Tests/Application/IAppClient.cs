@@ -30,7 +30,7 @@ internal interface IAppClient
 
     Task<StreamId> CreateAsync(string tenant);
 
-    Task DeleteAsync(string tenant);
+    Task DeleteAsync(string tenant, bool isForced = false);
 
     Task<Tenant[]> ListAsync();
 

@@ -185,7 +185,8 @@ internal sealed class Life
         if (_cluster.Model.Tenants.ToArray() is { Length: > 0 } tenants && tenants[_cluster.Random.Next(tenants.Length)].Name is var name)
         {
             _cluster.Trace.Note($"  {name} is deleted and created again");
-            await Cluster.RetryAsync("a tenant cannot be deleted", () => _cluster.AnyNode().Client.DeleteAsync(name));
+            await Cluster.RetryAsync(
+                "a tenant cannot be deleted", () => _cluster.AnyNode().Client.DeleteAsync(name, isForced: _outbox.IsAway));
             _cluster.Model.Deleted(name);
         }
 

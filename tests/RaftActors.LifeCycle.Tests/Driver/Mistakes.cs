@@ -141,7 +141,7 @@ internal sealed partial class Mistakes(Cluster cluster, Tool tool, NodeChanges n
             await MustSayAsync((await cluster.MembersAsync(IAppClient.FullNameOf(names[0]))).Select(member => member.Node), "hung");
             await cluster.AnyNode().Client.CreateAsync("newcomer");
             await clients.CallOnceAsync(cluster.AnyNode(), "newcomer", CommandKind.Plain);
-            await Task.WhenAll(names.Append("newcomer").Select(name => cluster.AnyNode().Client.DeleteAsync(name)));
+            await Task.WhenAll(names.Append("newcomer").Select(name => cluster.AnyNode().Client.DeleteAsync(name, isForced: true)));
         });
     }
 

@@ -107,7 +107,7 @@ internal sealed partial class Repairs(
 
         foreach (string lost in cluster.Model.Tenants.Select(t => t.Name).Except(held.Select(s => s.Name!.Split('/')[^1])).ToList())
         {
-            await Cluster.RetryAsync("a tenant cannot be deleted", () => survivor.Client.DeleteAsync(lost));
+            await Cluster.RetryAsync("a tenant cannot be deleted", () => survivor.Client.DeleteAsync(lost, isForced: true));
             cluster.Model.Deleted(lost);
         }
     }
