@@ -1,5 +1,6 @@
 using RaftActors.Features.Machines;
 using RaftActors.Features.Messaging;
+using RaftActors.Features.Migrations;
 using RaftActors.Features.Readers;
 using RaftActors.Features.Versions;
 
@@ -38,6 +39,8 @@ internal sealed class FeatureContext : EffectQueue
 
     /// <summary>The named readers, shared with whatever compacts the log. By default, no position counts as lost.</summary>
     public HeldPositions Readers { get; init; } = new(static _ => true);
+
+    public MigrationHistory Migrations { get; init; } = new();
 
     /// <summary>Null for a host whose calls always return.</summary>
     public IRunningCommand? Running { get; init; }

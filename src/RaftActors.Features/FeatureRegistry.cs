@@ -3,6 +3,7 @@ using RaftActors.Features.Deployments;
 using RaftActors.Features.Keys;
 using RaftActors.Features.Machines;
 using RaftActors.Features.Messaging;
+using RaftActors.Features.Migrations;
 using RaftActors.Features.Readers;
 using RaftActors.Features.Rebuilds;
 using RaftActors.Features.Skips;
@@ -25,6 +26,7 @@ internal static class FeatureRegistry
             Decode: HashMessages.Decode),
         new(Node: [m => new ReplayCheck(m), m => new Checkpoints(m)]),
         new(Node: [m => new FinalizerLink(m)], Decode: DeploymentBody.Decode),
+        new(Node: [m => new OwnMigration(m), m => new MigrationRound(m)], Decode: MigrationMessages.Decode),
         new(Node: [m => new VersionRaising(m)], Decode: VersionMessages.Decode),
         new(Node: [m => new TimerFiring(m)], Tables: [() => new TimerTable()]),
         new(Node: [_ => new KeyLimit()], Tables: [() => new IdempotencyTable()]),

@@ -75,6 +75,15 @@ internal sealed class OpenDatabase
         Scrubber.StartIfDue();
     }
 
+    public void RollBack()
+    {
+        Session.CloseReaders();
+        _db.Execute("ROLLBACK");
+        _redo.Clear();
+        Session.Cache.Clear();
+        Digest.Load();
+    }
+
     /// <summary>Only while the batch has no changes.</summary>
     public void NoticeForeignWrites()
     {

@@ -22,15 +22,23 @@ internal sealed class QueryViews(string file, StoreOptions options, object owner
     public QueryView Open(OpenDatabase writer, IRunningQuery query)
     {
         _views.RemoveAll(static entry => !entry.View.IsOpen);
+        QueryView view = Connect(writer, owner, query);
+        _views.Add((view, _views.Count > 0 && writer.Checkpointer.Frames > options.FramesUnderQueries));
+        writer.Checkpointer.OnLongQueryStarted();
+        return view;
+    }
+
+    /// <summary>Thread-safe. No batch is committed during a migration, so the WAL needs no gap.</summary>
+    public QueryView OpenForAnyOwner(OpenDatabase writer, IRunningQuery query) => Connect(writer, null, query);
+
+    private QueryView Connect(OpenDatabase writer, object? connection, IRunningQuery query)
+    {
         Database db = new(file, Database.ReadOnly, ClockVfs.Over(options.Vfs));
         try
         {
             // The last pragma takes the snapshot. None of them parses the schema, which is left to the query's own thread.
             db.Execute(FormattableString.Invariant($"PRAGMA temp_store = {writer.TempStore}; BEGIN; PRAGMA schema_version"));
-            QueryView view = new(db, owner, query, failure, closing);
-            _views.Add((view, _views.Count > 0 && writer.Checkpointer.Frames > options.FramesUnderQueries));
-            writer.Checkpointer.OnLongQueryStarted();
-            return view;
+            return new QueryView(db, connection, query, failure, closing);
         }
         catch
         {

@@ -10,7 +10,7 @@ using RaftActors.Threads;
 namespace RaftActors.Sqlite;
 
 /// <summary>One member's database.</summary>
-internal sealed class SqliteStore : IStateStore, IQueryStore
+internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore
 {
     private readonly Lock _gate = new();
     private readonly FailureLatch _failure = new();
@@ -47,6 +47,8 @@ internal sealed class SqliteStore : IStateStore, IQueryStore
 
     public bool IsInBatch => _isInBatch;
 
+    public bool HasRaiseUsedEntry => _open?.Session.HasUsedRandomness == true;
+
     public void BeginQuery(IRunningQuery query) => _open?.Session.SetQuery(query);
 
     public void EndQuery() => _open?.Session.SetQuery(null);
@@ -61,6 +63,19 @@ internal sealed class SqliteStore : IStateStore, IQueryStore
             return _views.Open(_open, query);
         }
     }
+
+    public void InterruptRaiseWhen(Func<bool>? isCancelled) => _open?.Session.IsRaiseCancelled = isCancelled;
+
+    public void RollBackBatch() => Call(0, static (store, open, _) =>
+    {
+        store.CheckBetweenCommands(open);
+        open.RollBack();
+        return store._isInBatch = false;
+    });
+
+    // Without the gate, which the migration holds for as long as a statement runs.
+    public IStoreView OpenViewBesideBatch(IRunningQuery query) =>
+        _views.OpenForAnyOwner(Volatile.Read(ref _open) ?? throw new ObjectDisposedException(nameof(SqliteStore)), query);
 
     public void BeginBatch() => Call(0, static (store, open, _) =>
     {

@@ -132,6 +132,9 @@ public enum Mutant
     /// <summary>A former leader acknowledges a command after it has let the others decide without it.</summary>
     BlockedLeaderBreaksItsPromise,
 
+    /// <summary>Commands enter the log between the attempt to migrate and its raise.</summary>
+    CommandsPassMigration,
+
     /// <summary>The leader skips a command that has thrown on no other member.</summary>
     LeaderJudgesFailureAlone,
 

@@ -19,6 +19,7 @@ public sealed class MutantSpec(ITestOutputHelper output) : IDisposable
     {
         [Mutant.RequiredVersionIsIgnored] = "CommandsAwaitTheirVersion",
         [Mutant.FinalizationIgnoresSilentNodes] = "VersionsRiseForAll",
+        [Mutant.CommandsPassMigration] = "OnlyTriedStatesAreMigrated",
         [Mutant.SkipIgnoresSilentMembers] = "AllMembersSkipAlike",
         [Mutant.LeadersStateIsAlwaysRight] = "OnlyAMajorityJudges",
         [Mutant.LatestClockSetsTheTime] = "TimeFollowsAMajority",

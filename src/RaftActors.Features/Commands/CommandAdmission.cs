@@ -1,3 +1,4 @@
+using RaftActors.Features.Migrations;
 using RaftActors.Features.Readers;
 using RaftActors.Features.Skips;
 using RaftActors.Features.Time;
@@ -17,6 +18,7 @@ internal sealed class CommandAdmission(FeatureContext member)
     private static readonly TimeSpan MinRetentionForDated = TimeSpan.FromMinutes(10);
 
     private readonly VersionRaising _versions = member.Get<VersionRaising>();
+    private readonly MigrationRound _migration = member.Get<MigrationRound>();
     private readonly LeaderTime _time = member.Get<LeaderTime>();
     private readonly FailureJudge _judge = member.Get<FailureJudge>();
     private readonly RepeatedFailures _repeated = member.Get<RepeatedFailures>();
@@ -24,13 +26,16 @@ internal sealed class CommandAdmission(FeatureContext member)
     /// <summary>What holds for an entry that is appended now.</summary>
     public LogRules Rules => member.Rules.AtEnd;
 
+    /// <summary>All proposals wait, on every member, because the state is being migrated.</summary>
+    public bool AwaitsMigration => _migration.HoldsCommands;
+
     /// <summary>Begins a pass over the commands that have arrived while a leader is known. The other methods belong to that pass.</summary>
     /// <param name="conditions">The present ones.</param>
     /// <param name="heardAt">When each peer was last heard from.</param>
     public Intake Begin(Conditions conditions, Func<NodeId, TimeSpan> heardAt)
     {
         member.Conditions = conditions;
-        if (member.Leads && member.Rules.Applied.Format == 0 && _versions.IsFounding)
+        if (AwaitsMigration || (member.Leads && member.Rules.Applied.Format == 0 && _versions.IsFounding))
         {
             return Intake.Wait;
         }
@@ -143,7 +148,7 @@ internal enum Intake
 {
     Pass,
 
-    /// <summary>They stay queued, in order, until the rules are known.</summary>
+    /// <summary>They stay queued, in order, until the rules are known or a migration has ended.</summary>
     Wait,
 
     /// <summary>They have to be rewritten for the rules at the end of the log.</summary>

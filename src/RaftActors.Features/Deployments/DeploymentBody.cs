@@ -10,7 +10,8 @@ namespace RaftActors.Features.Deployments;
 /// </summary>
 /// <remarks>
 /// Poll: text, list of texts. Report: node 4, holds 1, format 1, text, the decision's number 8, list of keys 8, list of members, and
-/// since 0.5.0 the doubt as text, unless it is empty.
+/// since 0.5.0 the doubt as text and the list of migrations, without what is empty at the end.
+/// Migration: label as text, stage 1, age in ticks 8, error as text, is decided 1, catalog as text.
 /// Member: stream 4, node 4, text, key 8, version 4, schema hash 8, gap 1, is current 1, two lists of nodes 4, text, has stopped 1,
 /// class as text, is learner 1.
 /// </remarks>
@@ -47,9 +48,22 @@ internal static class DeploymentBody
             to.Write(member.Class);
             to.Write(member.IsLearner);
         });
-        if (node.Doubt.Length > 0)
+        if (node.Doubt.Length > 0 || !node.Migrations.IsEmpty)
         {
             to.Write(node.Doubt);
+        }
+
+        if (!node.Migrations.IsEmpty)
+        {
+            WriteList(to, node.Migrations, migration =>
+            {
+                to.Write(migration.Label);
+                to.Write((byte)migration.Stage);
+                to.Write(migration.Age.Ticks);
+                to.Write(migration.Error);
+                to.Write(migration.IsDecided);
+                to.Write(migration.Catalog);
+            });
         }
     });
 
@@ -71,7 +85,14 @@ internal static class DeploymentBody
         ReadList(from, () => ReadMember(from)))
     {
         Doubt = from.BaseStream.Position < from.BaseStream.Length ? from.ReadString() : "",
+        Migrations = from.BaseStream.Position < from.BaseStream.Length ? ReadList(from, () => ReadMigration(from)) : [],
     };
+
+    private static MigrationSurvey ReadMigration(BinaryReader from) =>
+        new(from.ReadString(), (MigrationStage)from.ReadByte(), new TimeSpan(from.ReadInt64()), from.ReadString(), from.ReadBoolean())
+        {
+            Catalog = from.ReadString(),
+        };
 
     private static MemberSurvey ReadMember(BinaryReader from) =>
         new(new StreamId(from.ReadUInt32()), new NodeId(from.ReadUInt32()), from.ReadString())

@@ -40,6 +40,9 @@ internal sealed record NodeReport(
 {
     /// <summary>Why its build may be broken, although it serves; empty for no reason. It has the effect of a hold.</summary>
     public string Doubt { get; init; } = "";
+
+    /// <summary>Those of its streams, and of a few tenants.</summary>
+    public ImmutableArray<MigrationSurvey> Migrations { get; init; } = [];
 }
 
 /// <summary>What a node says about one of its members.</summary>

@@ -41,6 +41,11 @@ internal sealed class DeploymentVerdict
         }
 
         Gap = _counted.Select(member => member.Gap).DefaultIfEmpty().Max();
+        Migrations = new PendingMigrations(_nodes.SelectMany(node => node.Migrations));
+        MayMigrate = !IsBlocked;
+        _blockers.AddRange(Migrations.Blockers);
+        _blocking.UnionWith(
+            _nodes.Where(node => node.Migrations.Intersect(Migrations.Participants).Any(m => m.Error.Length > 0)).Select(node => node.Id));
     }
 
     /// <summary>The largest gap of any member.</summary>
@@ -54,6 +59,11 @@ internal sealed class DeploymentVerdict
 
     /// <summary>The nodes that keep a new build from being finalized, other than by an operator's hold.</summary>
     public IReadOnlyList<NodeId> BlockingNodes => Gap == BuildGap.Ahead ? [.. _blocking] : [];
+
+    /// <summary>Nothing is in the way but a hold and the <see cref="Migrations"/>.</summary>
+    public bool MayMigrate { get; }
+
+    public PendingMigrations Migrations { get; }
 
     /// <summary>Waiting will not help: it takes a deployment or a repair.</summary>
     public bool NeedsOperator { get; private set; }
@@ -78,6 +88,7 @@ internal sealed class DeploymentVerdict
     {
         IEnumerable<string> reasons = IsBlocked || (IsHeld && !isReleased)
             ? _blockers
+            : Migrations.Laggards.Any() ? Migrations.Laggards
             : _counted.Where(m => m.Gap != BuildGap.None).Select(m => $"node {m.Node} has not finalized stream {m.Label} yet");
         string[] all = [.. reasons];
         List<string> named = [.. all.Take(MaxNamed)];

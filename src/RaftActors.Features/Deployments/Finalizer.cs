@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using RaftActors.Features.Messaging;
+using RaftActors.Features.Migrations;
 using RaftActors.Features.Versions;
 
 namespace RaftActors.Features.Deployments;
@@ -53,7 +54,7 @@ internal sealed class Finalizer : EffectQueue
         switch (input)
         {
             case FinalizationRequest request:
-                _requests.Add(new OpenRequest(request, now + request.Timeout));
+                _requests.Add(new OpenRequest(request, now));
                 PollSoon();
                 break;
             case DecisionWanted:
@@ -164,6 +165,7 @@ internal sealed class Finalizer : EffectQueue
         {
             // The leaders here need a decision of this node, from answers that are as fresh as without a hold.
             _releasedUntil = _now + via.Options.ElectionTimeoutMax;
+            Emit(new TellLeaders(new MigrationRetryWanted()));
             if (!_poll.IsWaiting)
             {
                 PollSoon();
@@ -189,16 +191,23 @@ internal sealed class Finalizer : EffectQueue
 
     private void Conclude(DeploymentVerdict verdict, bool isForHealth)
     {
-        bool isReleased = _requests.Count > 0 || _now < _releasedUntil;
-        bool isHeld = verdict.IsHeld && !isReleased;
-        bool decides = verdict.Gap != BuildGap.None && !verdict.IsBlocked && !isHeld;
-        if (decides)
+        // A migration may take longer than the operator who has lifted the hold waits.
+        bool isMigrating = verdict.Migrations.AreUnderWay;
+        bool isHeld = verdict.IsHeld && _requests.Count == 0 && _now >= _releasedUntil && !isMigrating;
+        bool proceeds = verdict.Gap != BuildGap.None && verdict.MayMigrate && !isHeld;
+        IFeatureInput? step = proceeds ? NextStep(verdict) : null;
+        if (step is not null)
         {
-            Emit(new TellLeaders(new FinalizationDue(verdict.Decide(), _startedAt!.Value + (_options.ElectionTimeoutMin * 2))));
+            Emit(new TellLeaders(step));
         }
 
-        _requests.RemoveAll(request => TryAnswer(request, verdict, decides));
-        string waitsFor = verdict.IsBlocked || verdict.IsHeld ? verdict.Describe(isReleased: false) : "";
+        _requests.RemoveAll(request => TryAnswer(request, verdict, step));
+        if (proceeds && _requests.Count > 0)
+        {
+            Emit(new TellLeaders(new MigrationRetryWanted()));
+        }
+
+        string waitsFor = verdict.IsBlocked || verdict.IsHeld ? verdict.Describe(isReleased: isMigrating) : "";
         bool waitsForOperator = isHeld && verdict.IsManual && !verdict.IsBlocked;
         if (waitsForOperator && waitsFor != _waitsFor)
         {
@@ -206,9 +215,10 @@ internal sealed class Finalizer : EffectQueue
         }
 
         // The next poll brings a changed text to the other nodes.
+        TimeSpan longest = isMigrating ? _options.ElectionTimeoutMin / 2 : _options.ElectionTimeoutMax;
         _pause = _requests.Count > 0 || (waitsForOperator && waitsFor != _waitsFor) ? _options.HeartbeatInterval
             : waitsForOperator ? _options.ElectionTimeoutMax * PauseWhileHeld
-            : TimeSpan.FromTicks(Math.Clamp(_pause.Ticks * 2, _options.HeartbeatInterval.Ticks, _options.ElectionTimeoutMax.Ticks));
+            : TimeSpan.FromTicks(Math.Max(Math.Min(_pause.Ticks * 2, longest.Ticks), _options.HeartbeatInterval.Ticks));
         _waitsFor = waitsFor;
         Emit(new ShowObstacle(waitsFor.Length > 0 ? waitsFor : null));
         Emit(new ShowBlockingNodes(verdict.BlockingNodes));
@@ -222,30 +232,41 @@ internal sealed class Finalizer : EffectQueue
         }
     }
 
-    private bool TryAnswer(OpenRequest open, DeploymentVerdict verdict, bool isDecided)
+    /// <summary>The two phases: every stream migrates without committing, and only then comes the decision.</summary>
+    private IFeatureInput NextStep(DeploymentVerdict verdict) =>
+        verdict.Migrations.AreReady ? new FinalizationDue(verdict.Decide(), _startedAt!.Value + (_options.ElectionTimeoutMin * 2))
+        : verdict.Migrations.HaveFailed ? new MigrationsOff()
+        : new MigrationsDue(verdict.Migrations.Labels, verdict.Migrations.MayBegin(slowAfter: _options.LongestSilence));
+
+    private bool TryAnswer(OpenRequest open, DeploymentVerdict verdict, IFeatureInput? step)
     {
-        open.HasReleased |= isDecided;
+        open.HasReleased |= step is not null;
+        open.HasDecided |= step is FinalizationDue;
         if (verdict.IsFinalized)
         {
             Answer(open.Request, RequestOutcome.Done, open.HasReleased ? "the deployment is finalized" : "there is nothing to finalize");
             return true;
         }
 
-        if (!verdict.NeedsOperator && _now < open.Deadline)
+        // An earlier failure says nothing: the operator may have repaired the data since.
+        bool hasFailed = verdict.Migrations.HasFailedWithin(_now - open.Since);
+        if (!verdict.NeedsOperator && !hasFailed && _now < open.Since + open.Request.Timeout)
         {
             return false;
         }
 
         string reason = verdict.Describe(isReleased: true);
-        Answer(open.Request, open.HasReleased
+        Answer(open.Request, open.HasDecided || (open.HasReleased && !hasFailed && step is not MigrationsOff)
             ? new(RequestOutcome.Unknown, $"finalization has begun, but is not complete: {reason}")
             : new(RequestOutcome.Refused, $"the deployment cannot be finalized now: {reason}"));
         return true;
     }
 
-    private sealed record OpenRequest(FinalizationRequest Request, TimeSpan Deadline)
+    private sealed record OpenRequest(FinalizationRequest Request, TimeSpan Since)
     {
-        /// <summary>Streams may have been finalized on its behalf.</summary>
+        /// <summary>Streams may have been migrated or finalized on its behalf.</summary>
         public bool HasReleased { get; set; }
+
+        public bool HasDecided { get; set; }
     }
 }

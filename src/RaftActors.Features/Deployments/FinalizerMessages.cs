@@ -26,7 +26,7 @@ internal sealed record SendVia(NodeMember Via, NodeId To, DeploymentMessage Mess
 }
 
 /// <summary>Give this input to the leaders on this node that await a decision.</summary>
-internal sealed record TellLeaders(FinalizationDue Due) : FeatureEffect;
+internal sealed record TellLeaders(IFeatureInput Due) : FeatureEffect;
 
 /// <summary>Some stream on another node has committed this decision.</summary>
 internal sealed record LearnDecision(Finalization Committed) : FeatureEffect;

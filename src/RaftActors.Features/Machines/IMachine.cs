@@ -1,4 +1,5 @@
 using RaftActors.Features.Comparison;
+using RaftActors.Features.Migrations;
 using RaftActors.Features.Skips;
 using RaftActors.Features.Timers;
 using RaftActors.Features.Versions;
@@ -13,7 +14,14 @@ internal interface IMachine
 
     LogIndex AppliedIndex { get; }
 
+    /// <summary>Migrates the state, unless it has kept an attempt for this raise.</summary>
     void OnVersionRaised(int previous, int current, EntryId entry);
+
+    /// <inheritdoc cref="Migrations.BeginMigration"/>
+    void BeginMigration(MigrationAttempt attempt);
+
+    /// <inheritdoc cref="Migrations.UndoMigration"/>
+    void UndoMigration(MigrationAttempt attempt);
 
     /// <summary>The rules that hold from now on. They change at the same index on all members.</summary>
     void Adopt(LogRules rules);

@@ -14,6 +14,9 @@ internal sealed record MachineTraits
 
     public int Version { get; init; }
 
+    /// <summary>It implements <c>OnVersionRaised</c>.</summary>
+    public bool HasMigration { get; init; }
+
     /// <summary>Its state can be hashed.</summary>
     public bool IsComparable { get; init; }
 

@@ -1,5 +1,6 @@
 using RaftActors.Features.Commands;
 using RaftActors.Features.Messaging;
+using RaftActors.Features.Migrations;
 using RaftActors.Features.Skips;
 using RaftActors.Features.Time;
 
@@ -37,6 +38,8 @@ internal sealed class TimerFiring : Feature
     public LogIndex FiredUpTo { get; private set; }
 
     private bool MayFire => _member.Leads && _member.Failure is null;
+
+    private bool MayAppend => !_member.Conditions.IsReadOnly && !_member.Get<MigrationRound>().HoldsCommands;
 
     /// <summary>Without the flag for a full table: a timer may always schedule its successor.</summary>
     public static ProposedEntry[] Stamp(List<byte[]> entries, long now, FeatureContext leader)
@@ -100,7 +103,7 @@ internal sealed class TimerFiring : Feature
         {
             _wait.Start(TimeSpan.FromTicks(Math.Clamp(due - now, MinWait.Ticks, MaxWait.Ticks)));
         }
-        else if (!_member.Conditions.IsReadOnly && _time.Prepare())
+        else if (MayAppend && _time.Prepare())
         {
             _isFiring = true;
             _member.AskMachine(new CollectTimers(_time.Now()));
@@ -119,7 +122,7 @@ internal sealed class TimerFiring : Feature
         }
 
         _isWithholding = collected.WhyWithheld is not null;
-        if (MayFire && collected.Entries.Count > 0 && !_member.Conditions.IsReadOnly && _time.Prepare())
+        if (MayFire && collected.Entries.Count > 0 && MayAppend && _time.Prepare())
         {
             List<byte[]> entries = [.. collected.Entries.Take(_batch)];
             _batch = Math.Max(FirstBatch, 2 * entries.Count);

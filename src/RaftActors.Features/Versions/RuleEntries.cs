@@ -28,10 +28,26 @@ internal sealed class RuleEntries
     public LogIndex DecidedUpTo => Failures.CutAtOrBefore(
         Unapplied.SelectMany(e => e.Rules.Skipped).Select(entry => entry.Previous).Append(_raft.AppliedIndex).Min());
 
+    /// <summary>No later entry is a command or changes the rules.</summary>
+    public LogIndex LastChange { get; private set; }
+
     public bool MayHaveUnapplied => _entries.Count > 0;
 
     /// <summary>Without entries that another leader or a snapshot has replaced.</summary>
     public IEnumerable<(EntryId Id, LogRules Rules)> Unapplied => _entries.Where(e => _raft.TermAt(e.Id.Index) == e.Id.Term);
+
+    public static bool HasCommands(EntryBatch batch)
+    {
+        foreach (LogEntry entry in batch)
+        {
+            if (entry.Kind == EntryKind.Normal)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
 
     /// <summary>The journal has been read. Until then, only <see cref="OnAppended"/> may be used.</summary>
     public void Attach(RaftCore raft) => Failures.Attach(_raft = raft);
@@ -42,8 +58,12 @@ internal sealed class RuleEntries
     /// <summary>Returns the rules that the batch adds, if any.</summary>
     public LogRules? OnAppended(EntryBatch batch)
     {
-        _hasCommands = _hasCommands || batch.Any(static e => e.Kind == EntryKind.Normal);
-        LogRules? rules = LogRules.Of(batch);
+        (bool hasCommands, LogRules? rules) = (HasCommands(batch), LogRules.Of(batch));
+        _hasCommands |= hasCommands;
+#if RAFT_MUTANTS
+        hasCommands &= Protocol.Mutants.Active != Mutant.CommandsPassMigration;
+#endif
+        LastChange = hasCommands || rules is not null ? batch.LastIndex : LogIndex.Min(LastChange, batch.FirstIndex.Previous);
         Failures.OnAppended(batch);
         if (rules is { Failure: not null })
         {

@@ -1,10 +1,12 @@
 using RaftActors.Features.Messaging;
+using RaftActors.Features.Migrations;
 
 namespace RaftActors.Features.Versions;
 
 /// <summary>
 /// On the leader: writes the finalized build into the log. It chooses the first one itself, and after that carries out what the cluster
-/// has decided: a tenant follows its catalog's stream, and any other stream the node's finalizer.
+/// has decided: a tenant follows its catalog's stream, and any other stream the node's finalizer. A raise that migrates the state waits for
+/// the <see cref="MigrationRound"/>.
 /// </summary>
 /// <remarks>
 /// A blank stream does not wait for absent members. It has no history that they could have applied, and its first command should already
@@ -17,6 +19,7 @@ internal sealed class VersionRaising : Feature
     private readonly FeatureContext _member;
     private readonly RuleEntries _rules;
     private readonly OwnBuild _own;
+    private readonly MigrationRound _migration;
     private readonly MemberPoll<VersionReport> _founders;
     private readonly FeatureTimer _retry;
     private TimeSpan? _readySince;
@@ -26,7 +29,7 @@ internal sealed class VersionRaising : Feature
 
     public VersionRaising(FeatureContext member)
     {
-        (_member, _rules, _own) = (member, member.Rules, member.Build);
+        (_member, _rules, _own, _migration) = (member, member.Rules, member.Build, member.Get<MigrationRound>());
         _founders = new(member, () => member.Peers.Others, member.Peers.IsCurrent);
         _retry = new FeatureTimer(member, OnViewChanged);
     }
@@ -47,6 +50,9 @@ internal sealed class VersionRaising : Feature
 
     /// <summary>The log lacks this member's build, and no other stream is known to have finalized that.</summary>
     public bool IsRollbackPossible => !_rules.IsBlank && HasGap && !_own.LatestDecision.Requires(_own.Key, _rules.AtEnd.Finalization);
+
+    /// <summary>The cluster has finalized a build that the log still lacks.</summary>
+    public bool IsBehindCluster => HasGap && Due(new FinalizationDue()) is not null;
 
     /// <summary>What holds at the end of the log; null while it is blank or the snapshot is being loaded.</summary>
     public FinalizedBuild? Finalized => _rules.IsBlank || !KnowsRules ? null : _own.FinalizedIn(_rules.AtEnd);
@@ -137,7 +143,7 @@ internal sealed class VersionRaising : Feature
                 _founders.RepeatUntil(HaveFoundersReported, Found);
             }
         }
-        else if (AwaitsDecision && !Follow(new FinalizationDue()) && !_own.IsTenant)
+        else if (AwaitsDecision && !Follow(new FinalizationDue()) && (!_own.IsTenant || _migration.Survey() is not null))
         {
             _member.Emit(new WantDecision());
         }
@@ -155,7 +161,7 @@ internal sealed class VersionRaising : Feature
         return new VersionReport(poll.Poll, Math.Min(_own.Value.Version, offered.Version), format) { SchemaHash = offered.SchemaHash };
     }
 
-    /// <summary>Appends the finalization that is due, if any. False if there is none.</summary>
+    /// <summary>Appends the finalization that is due, or first has the state migrated. False if there is none.</summary>
     private bool Follow(FinalizationDue due)
     {
         if (!AwaitsDecision || _member.Failure is not null || Due(due) is not { } finalized)
@@ -163,7 +169,16 @@ internal sealed class VersionRaising : Feature
             return false;
         }
 
-        _member.Append(new Purpose(finalized.By), _own.RulesFor(finalized).ToEntry());
+        LogRules rules = _own.RulesFor(finalized);
+        if (_migration.Allows(rules.Version))
+        {
+            _member.Append(new Purpose(finalized.By), rules.ToEntry());
+        }
+        else if (IsBehindCluster)
+        {
+            _migration.BeginDecided(rules.Version);
+        }
+
         return true;
     }
 

@@ -13,15 +13,15 @@ internal sealed class QueryView : IStoreView
     // A full temporary folder or a lack of memory is the query's own doing. Only damage concerns the store.
     private readonly FailureLatch _failure = new();
     private readonly FailureLatch _ofStore;
-    private readonly object _owner;
+    private readonly object? _owner;
     private readonly CancellationTokenRegistration _registration;
 
     /// <param name="db">A connection in a read transaction, which the view then owns.</param>
-    /// <param name="owner">The state machine's connection.</param>
+    /// <param name="owner">The state machine's connection; null for that of any instance.</param>
     /// <param name="query">The query.</param>
     /// <param name="ofStore">The store's failure.</param>
     /// <param name="closing">Cancelled when the store closes.</param>
-    public QueryView(Database db, object owner, IRunningQuery query, FailureLatch ofStore, CancellationToken closing)
+    public QueryView(Database db, object? owner, IRunningQuery query, FailureLatch ofStore, CancellationToken closing)
     {
         (_owner, _ofStore) = (owner, ofStore);
         Session = new Session(db, new Lock(), long.MaxValue, _failure, closing);
@@ -36,7 +36,7 @@ internal sealed class QueryView : IStoreView
     public Exception? Failure => _failure.First ?? Session.Interruption;
 
     /// <summary>Null unless this thread runs a long query of that state machine.</summary>
-    public static Session? SessionOf(object owner) => _current is { } view && view._owner == owner ? view.Session : null;
+    public static Session? SessionOf(object owner) => _current is { } view && (view._owner ?? owner) == owner ? view.Session : null;
 
     public void Enter()
     {

@@ -16,6 +16,7 @@ internal sealed class WriteSession(
     private readonly Savepoint _statement = new(db, "statement");
     private ContentDigest.Mark _start;
     private long _redoStart;
+    private ulong _firstSeed;
     private int _thread;
     private bool _hasWritten;
     private bool _ignoresForeignKeys;
@@ -24,6 +25,11 @@ internal sealed class WriteSession(
     // The corruption that a full-text index has reported in this command.
     private SqliteException? _indexError;
     private bool _isFatalErrorUncaught;
+
+    public Func<bool>? IsRaiseCancelled { get; set; }
+
+    /// <summary>The last command or raise has drawn a random number.</summary>
+    public bool HasUsedRandomness { get; private set; }
 
     protected override long ProducedBytes => base.ProducedBytes + digest.AddedBytes;
 
@@ -37,6 +43,7 @@ internal sealed class WriteSession(
         (_indexError, _isFatalErrorUncaught) = (null, false);
         (_start, _redoStart) = (digest.MarkCommand(), redo.Length);
         Functions.BeginCommand(id, now);
+        _firstSeed = Functions.Seed;
         Meter.Reset();
     }
 
@@ -46,6 +53,7 @@ internal sealed class WriteSession(
         CloseReaders();
         bool isRaise = Phase == Phase.VersionRaise;
         Exception? fatal = FatalError;
+        HasUsedRandomness = Functions.Seed != _firstSeed;
         (Phase, Now, Interruption) = (Phase.Reading, null, null);
         object? orphans = isRaise ? EndVersionRaise(keepChanges && fatal is null) : null;
         if (!keepChanges || fatal is not null || orphans is not null)
@@ -59,7 +67,7 @@ internal sealed class WriteSession(
 
         if (orphans is not null)
         {
-            throw new InvalidOperationException($"OnVersionRaised has left rows in the table {orphans} that violate a foreign key.");
+            throw new CommandAbortedException($"OnVersionRaised has left rows in the table {orphans} that violate a foreign key.");
         }
 
         digest.ComputeStale();
@@ -172,6 +180,7 @@ internal sealed class WriteSession(
     protected override Exception? WhyStop() => Phase == Phase.Command && Meter.Steps > MaxSteps
         ? new CommandAbortedException(
             $"The command's SQL was interrupted after {MaxSteps} steps. If it is not endless, split the command or raise MaxCommandSteps.")
+        : Phase == Phase.VersionRaise && IsRaiseCancelled?.Invoke() == true ? new CommandAbortedException("The migration was called off.")
         : base.WhyStop();
 
     private void Undo()

@@ -73,7 +73,8 @@ public sealed partial class LocalCluster
     /// <param name="member">The member.</param>
     public T TypedStateMachine<T>(NodeId member)
         where T : class =>
-        MemberOf(member).TypedStateMachine as T ?? throw Error($"member {member} has no typed state machine of type {typeof(T).Name} yet");
+        (MemberOf(member).StateMachine as ITypedMachine)?.Application as T
+            ?? throw Error($"member {member} has no typed state machine of type {typeof(T).Name} yet");
 
     internal byte[] Encode(NodeId member, object command) => CodecOf(member).EncodeCommand(command, CommandsOf(member));
 

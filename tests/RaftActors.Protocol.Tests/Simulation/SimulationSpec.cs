@@ -77,6 +77,7 @@ public sealed class SimulationSpec(ITestOutputHelper output)
             new HashSet<string>
             {
                 "timers", "Obsolete", "KeyInUse", "Overloaded", "holds", "dropped events", "divergences", "rebuilds Done", "skips Done",
+                "migrations", "migrations failed",
             });
     }
 

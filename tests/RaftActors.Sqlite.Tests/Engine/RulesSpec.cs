@@ -2,6 +2,7 @@ using System.Data;
 using System.Data.Common;
 using Dapper;
 using Microsoft.Data.Sqlite;
+using RaftActors.Internal.Stores;
 
 namespace RaftActors.Sqlite.Tests.Engine;
 
@@ -217,7 +218,7 @@ public sealed class RulesSpec : IDisposable
     public void Raise_that_breaks_a_foreign_key_must_fail()
     {
         _store.Engine.BeginBatch();
-        Exception failure = Assert.Throws<InvalidOperationException>(
+        Exception failure = Assert.Throws<CommandAbortedException>(
             () => _store.Raise(() => Sql.Execute("PRAGMA foreign_keys = OFF; INSERT INTO child (t) VALUES (5)")));
         Assert.Contains("the table child", failure.Message, StringComparison.Ordinal);
     }

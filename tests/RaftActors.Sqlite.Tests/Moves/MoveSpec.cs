@@ -125,6 +125,21 @@ public sealed class MoveSpec
     }
 
     [Fact]
+    public void Import_that_throws_must_leave_the_stream_in_memory_until_its_data_is_repaired()
+    {
+        using BankCluster banks = new(() => new OldBank());
+        banks.Deposit("a", 3);
+        banks.Deposit("bad", 0);
+
+        banks.Deploy(() => new StrictBank());
+
+        Assert.True(banks.Until(s => s.HealthReason?.Contains("DivideByZero", StringComparison.Ordinal) == true).IsRollbackPossible);
+        Assert.False(banks.Cluster.Query(banks.Follower, new IsInSqlite()));
+        banks.Deposit("bad", 1);
+        banks.AssertAll(2, 4);
+    }
+
+    [Fact]
     public void Import_must_get_its_own_schema_in_a_later_build()
     {
         using BankCluster banks = new(() => new OldBank());
@@ -191,6 +206,15 @@ public sealed class MoveSpec
         public int StateMachineVersion => 1;
 
         public object? Apply(IBankCommand command) => 1L;
+    }
+
+    internal sealed class StrictBank : Bank, IMovedFrom<BankInMemory>
+    {
+        public void Import(BankInMemory machine)
+        {
+            Insert(machine);
+            _ = 1 / machine.Accounts["bad"];
+        }
     }
 
     internal sealed class SameVersion : MovedBank

@@ -53,17 +53,14 @@ public sealed class StoreVersionSpec
         await cluster.SellAsync(1, 1);
         await cluster.RestartAsync(1, Next with { FailsToMigrate = true });
         await cluster.SellAsync(1, 1);
-        StreamStatus failed = await Poll.UntilAsync(
-            async () =>
-            {
-                await RaftStreams.Get(cluster.System(1)).FinalizeDeploymentAsync(TimeSpan.FromSeconds(1));
-                return await cluster.Member(1).GetStatusAsync();
-            },
-            status => status.Health == StreamHealth.Failed);
+        RepairAnswer refusal = await RaftStreams.Get(cluster.System(1)).FinalizeDeploymentAsync();
+        StreamStatus failed = await cluster.Member(1).GetStatusAsync();
+        Assert.Equal((RepairOutcome.Refused, StreamHealth.Degraded, true), (refusal.Outcome, failed.Health, failed.IsRollbackPossible));
         Assert.Contains("misspelled", failed.HealthReason, StringComparison.Ordinal);
 
         // The column cannot be added twice.
         await cluster.RestartAsync(1, Next);
+        await FinalizeAsync(cluster);
         Assert.Equal(2, await Elections.RetryAsync(() => cluster.Shop(1).QueryAsync(new Tax())));
     }
 

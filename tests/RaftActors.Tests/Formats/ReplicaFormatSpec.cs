@@ -2,6 +2,7 @@ using RaftActors.Features.Commands;
 using RaftActors.Features.Comparison;
 using RaftActors.Features.Deployments;
 using RaftActors.Features.Messaging;
+using RaftActors.Features.Migrations;
 using RaftActors.Features.Readers;
 using RaftActors.Features.Rebuilds;
 using RaftActors.Features.Skips;
@@ -33,6 +34,9 @@ public sealed class ReplicaFormatSpec
         (new VersionPoll(3), "0101" + N3),
         (new VersionReport(3, 2, 1), "0203" + N3 + N2 + N1),
         (new VersionReport(3, 2, 1) { SchemaHash = 7 }, "0204" + N3 + N2 + N1 + N7),
+        (new MigrationPoll(7, new LogIndex(3), 2), "0102" + Minus7 + N3 + "02000000"),
+        (new MigrationCalledOff(7, "a"), "0102" + Minus7 + "0000000000000000" + "61"),
+        (new MigrationReport(7, AttemptOutcome.Failed, "a"), "1102" + N7 + N2 + "61"),
         (new SkipPoll(3, Seven), "0302" + N3 + N7),
         (new SkipPoll(3, Seven, SkipStep.Abandon), "0303" + N3 + N7 + N1),
         (new SkipPoll(3, Seven, SkipStep.Withdraw), "0303" + N3 + N7 + N2),
@@ -128,6 +132,28 @@ public sealed class ReplicaFormatSpec
         Assert.Equal(frozen, BodyOf(new DeploymentReport(7, 3, 2, node with { Doubt = "d" })));
         Assert.True(ReplicaBody.TryDecode(Convert.FromHexString(frozen), out ReplicaMessage? read));
         Assert.Equal("d", Assert.IsType<DeploymentReport>(read).Node.Doubt);
+    }
+
+    [Fact]
+    public void Migrations_of_a_node_must_follow_its_doubt()
+    {
+        NodeReport node = new(new NodeId(4), false, 1, "", new Finalization(3, [7]), []);
+        MigrationSurvey migration = new("s", MigrationStage.Failed, TimeSpan.FromTicks(7), "e", IsDecided: true) { Catalog = "c" };
+        string frozen = BodyOf(new DeploymentReport(7, 3, 2, node)) + "00" + "01000000" + "0173" + "04" + N7 + "0165" + "01" + "0163";
+
+        Assert.Equal(frozen, BodyOf(new DeploymentReport(7, 3, 2, node with { Migrations = [migration] })));
+        Assert.True(ReplicaBody.TryDecode(Convert.FromHexString(frozen), out ReplicaMessage? read));
+        Assert.Equal(migration, Assert.IsType<DeploymentReport>(read).Node.Migrations.Single());
+    }
+
+    [Fact]
+    public void Earlier_release_must_take_a_migration_poll_for_a_version_poll_and_so_abstain()
+    {
+        VersionPoll seen = Assert.IsType<VersionPoll>(VersionMessages.Decode(new MigrationPoll(3, Seven, 2).Encode()));
+
+        Assert.IsType<VersionPoll>(VersionMessages.Decode(new MigrationCalledOff(3, "a").Encode()));
+        Assert.True(ReplicaBody.TryDecode(Convert.FromHexString(BodyOf(new VersionReport(seen.Poll, 1, 1))), out ReplicaMessage? read));
+        Assert.Equal(new MigrationReport(3, AttemptOutcome.Abstains), read);
     }
 
     [Fact]

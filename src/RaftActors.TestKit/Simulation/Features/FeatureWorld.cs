@@ -32,6 +32,15 @@ internal sealed class FeatureWorld(CoreCluster cluster)
     /// <summary>The members that run version 2 from their next start on.</summary>
     public HashSet<NodeId> Upgraded { get; } = [];
 
+    /// <summary>Version 2 has a migration.</summary>
+    public bool Migrates { get; set; }
+
+    /// <summary>That migration fails on most states.</summary>
+    public bool HasBadData { get; set; }
+
+    /// <summary>The highest applied index at which it has succeeded on any member.</summary>
+    public LogIndex MigratedAt { get; set; }
+
     /// <summary>By how much the dates of some members are wrong.</summary>
     public Dictionary<NodeId, TimeSpan> DateErrors { get; } = [];
 

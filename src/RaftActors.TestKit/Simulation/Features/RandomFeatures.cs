@@ -41,6 +41,9 @@ internal sealed class RandomFeatures(CoreCluster cluster, SimulationSchedule sch
         _trouble = cluster.Profile.Mistakes ? Trouble.None : _trouble;
         SimulatedMember victim = _random.Pick(cluster.Members);
 
+        // By the seed, like BlocksLeaders.
+        world.Migrates = world.HasBadData = schedule.Seed % 4 == 0;
+
         // A single voter is its own majority, so time follows its date.
         TimeSpan error = TimeSpan.FromHours(cluster.Profile.Voters > 1 ? _random.Pick([0, 1, 1, -1]) : 0);
         cluster.Time.In(_random.Between(TimeSpan.Zero, schedule.HostileTime), () => world.DateErrors[victim.Id] = error);
@@ -160,6 +163,12 @@ internal sealed class RandomFeatures(CoreCluster cluster, SimulationSchedule sch
         if (Running(member) is not { IsBusy: false } replica)
         {
             return;
+        }
+
+        if (world.Migrates && !IsHostile)
+        {
+            world.HasBadData = false;
+            replica.RetryMigration();
         }
 
         // Until the stream has its first rules, a newer build could found it without the absent members.

@@ -3,6 +3,7 @@ using RaftActors.Features.Commands;
 using RaftActors.Features.Comparison;
 using RaftActors.Features.Keys;
 using RaftActors.Features.Machines;
+using RaftActors.Features.Migrations;
 using RaftActors.Features.Readers;
 using RaftActors.Features.Skips;
 using RaftActors.Features.Tables;
@@ -27,6 +28,8 @@ internal sealed class SimulatedApplication : IMachine
     private readonly SortedDictionary<string, long> _keys = new(StringComparer.Ordinal);
     private readonly List<LogIndex> _unacknowledged = [];
     private EntryRun? _paused;
+    private MigrationAttempt? _migration;
+    private LogIndex _lastCommand;
     private ulong _sum;
 
     public SimulatedApplication(FeatureWorld world, RaftCore raft)
@@ -36,6 +39,7 @@ internal sealed class SimulatedApplication : IMachine
         MachineTraits traits = new()
         {
             Version = world.Upgraded.Contains(self) ? 2 : 1,
+            HasMigration = world.Migrates,
             SupportsSnapshots = true,
             IsComparable = true,
             IsTyped = true,
@@ -79,6 +83,12 @@ internal sealed class SimulatedApplication : IMachine
                 return;
             }
 
+            _lastCommand = entry.Kind == EntryKind.Normal ? index : _lastCommand;
+            if (_migration?.IsKeptBy(run.Batch) is not null)
+            {
+                UndoMigration(_migration);
+            }
+
             if (!TryApply(entry, isSkipped: skipped?.Any(other => other.Index == index) == true))
             {
                 _paused = new EntryRun(run.Batch, index, index);
@@ -120,7 +130,37 @@ internal sealed class SimulatedApplication : IMachine
         }
     }
 
-    public void OnVersionRaised(int previous, int current, EntryId entry) => _sum = (_sum * 31) + (ulong)current;
+    public void OnVersionRaised(int previous, int current, EntryId entry)
+    {
+        FeatureWorld.Require(
+            current < 2 || !_world.Migrates || _world.MigratedAt >= _lastCommand,
+            "OnlyTriedStatesAreMigrated",
+            $"member {_self} migrates at {entry}, and no member has tried that after command {_lastCommand}");
+        _sum = (_sum * 31) + (ulong)current;
+    }
+
+    // An attempt leaves the state alone here, so the raise runs the migration itself.
+    public void BeginMigration(MigrationAttempt attempt)
+    {
+        _migration = attempt;
+        bool fails = HasFailed || (_world.HasBadData && _sum % 2 == 1);
+        _world.Count(fails ? "migrations failed" : "migrations");
+        _world.MigratedAt = fails ? _world.MigratedAt : LogIndex.Max(_world.MigratedAt, AppliedIndex);
+        State.Post(new MigrationRan(fails ? "bad data" : null));
+        if (fails)
+        {
+            UndoMigration(attempt);
+        }
+    }
+
+    public void UndoMigration(MigrationAttempt attempt)
+    {
+        if (attempt == _migration)
+        {
+            _migration = null;
+            State.Post(new MigrationEnded());
+        }
+    }
 
     public void Adopt(LogRules rules)
     {

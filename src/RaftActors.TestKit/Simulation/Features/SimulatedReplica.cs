@@ -4,6 +4,7 @@ using RaftActors.Features.Comparison;
 using RaftActors.Features.Deployments;
 using RaftActors.Features.Machines;
 using RaftActors.Features.Messaging;
+using RaftActors.Features.Migrations;
 using RaftActors.Features.Readers;
 using RaftActors.Features.Rebuilds;
 using RaftActors.Features.Skips;
@@ -93,7 +94,12 @@ internal sealed class SimulatedReplica : IKnownBuilds, INodeSurvey
             Required = [.. Raft.Membership.Members.Select(member => member.Id)],
             Trouble = serves ? "" : "the stream does not serve",
         };
-        return new NodeReport(_host.Id, Holds: false, LogRules.CurrentFormat, "", Latest, [survey]);
+        return new NodeReport(_host.Id, Holds: false, LogRules.CurrentFormat, "", Latest, [survey])
+        {
+            Migrations = _core.Get<MigrationRound>().Survey() is var (stage, since, error)
+                ? [new MigrationSurvey(survey.Label, stage, _host.Clock - since, error, Versions.IsBehindCluster)]
+                : [],
+        };
     }
 
     public void Start()
@@ -189,6 +195,8 @@ internal sealed class SimulatedReplica : IKnownBuilds, INodeSurvey
             _host.Later(duration, () => Application.Query.IsRunning = false);
         }
     }
+
+    public void RetryMigration() => Step(new MigrationRetryWanted());
 
     public void Ask(FeatureRequest request, Action<FeatureAnswer> onAnswer)
     {

@@ -16,6 +16,9 @@ internal sealed class CommandGate(INode node, FeatureHost features, MachineView 
     /// <summary>Proposals are waiting for a decision.</summary>
     public bool IsHolding { get; private set; }
 
+    /// <inheritdoc cref="CommandAdmission.AwaitsMigration"/>
+    public bool AwaitsMigration => features.Admission.AwaitsMigration;
+
     public bool IsTyped => machine.Typed is not null;
 
     private CommandForms Forms => field ??= new(node, machine.Codec!, () => features.Admission.TrustsPeers(_heardAt));

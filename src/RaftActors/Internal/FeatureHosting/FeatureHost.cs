@@ -4,6 +4,7 @@ using RaftActors.Features.Commands;
 using RaftActors.Features.Comparison;
 using RaftActors.Features.Deployments;
 using RaftActors.Features.Keys;
+using RaftActors.Features.Migrations;
 using RaftActors.Features.Readers;
 using RaftActors.Features.Rebuilds;
 using RaftActors.Features.Skips;
@@ -81,9 +82,11 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
         FeatureContext member = new(node.Core, node.Link.Settings.ToFeatureOptions(), machine.Traits, build, _rules, Conditions)
         {
             Readers = ports.Held.Positions,
+            Migrations = node.Link.Status.Migrations,
             Running = ports.StateMachine.Calls,
         };
         _core = new FeatureCore(member);
+        ports.Applying.Migration = _core.Get<OwnMigration>();
         _publisher = new BuildPublisher(node, ports.Self, member, () => ports.Health.Read().Health, ports.Health.Serves, ports.Builds);
         KeyLimit keys = member.Get<KeyLimit>();
         ports.Health.Warnings = () => keys.WhyFilling(environment.Clock.Date.UtcTicks) ?? _publisher.WhyBlocked;

@@ -109,7 +109,8 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
     /// <summary>Looks at the member's progress: periodically, and for each status.</summary>
     public void Review()
     {
-        bool mayApply = applying.Failure is null && !disk.IsSilent && _receiving <= node.Core.AppliedIndex;
+        bool mayApply = applying.Failure is null && !disk.IsSilent && _receiving <= node.Core.AppliedIndex
+            && !applying.ServesBesideMigration;
         progress.Review(!mayApply || node.Core.Leader.IsNone || IsFarBehind || !_hasCaughtUp || WhyItLacksEntries is not null, mayApply);
         _leaderlessSince = node.Core.Leader.IsNone ? _leaderlessSince ?? node.Now : null;
         if (node.Now - _leaderlessSince >= node.Link.Settings.ElectionTimeoutMax)
@@ -188,7 +189,9 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
 
     private Finding? Stalled() => progress.WhyStalled is { } why ? (StreamHealth.Stalled, why) : null;
 
-    private Finding? Degraded() => (Shortage() ?? progress.WhyDegraded ?? Warnings()) is { } why ? (StreamHealth.Degraded, why) : null;
+    private Finding? Degraded() => (applying.Migration?.Describe(node.Now) ?? Shortage() ?? progress.WhyDegraded ?? Warnings()) is { } why
+        ? (StreamHealth.Degraded, why)
+        : null;
 
     // A catalog speaks for its tenants, which would all say the same.
     private string? Shortage() => !node.Link.Definition.IsDeclared ? null

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using RaftActors.Features.Migrations;
 using RaftActors.Remoting;
 
 namespace RaftActors.Internal.MemberState;
@@ -76,6 +77,9 @@ internal sealed class PublishedStatus(StreamContext stream)
 
     /// <summary>The stream lacks its quorum because a deployment adds or removes it. That holds until the member serves.</summary>
     public bool AwaitsRollout { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+    /// <summary>Only for the node's actor.</summary>
+    public MigrationHistory Migrations { get; } = new();
 
     public WatchedWork Work { get; } = new();
 

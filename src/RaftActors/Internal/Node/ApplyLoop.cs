@@ -77,6 +77,9 @@ internal sealed class ApplyLoop(
             case MachineReports reports:
                 OnFeatureInputs(reports.Inputs);
                 return true;
+            case StandInChanged changed:
+                applying.StandIn = changed.StandIn;
+                return true;
             case ApplyFailed failed:
                 OnApplyFailed(failed);
                 return true;
@@ -135,6 +138,7 @@ internal sealed class ApplyLoop(
 
         applying.OnFailed(failed);
         features.Step(new ApplyStopped(failed.Reason, failed.Suspects?.ToEntryRun()));
+        requests.RetryHeld();
         snapshots.OnStateMachineFailed();
         node.Step(new RaftInput.StateMachineFailed());
         if (failed.IsStoreDiscarded)

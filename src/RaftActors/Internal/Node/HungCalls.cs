@@ -30,6 +30,10 @@ internal sealed class HungCalls(INode node, MachineMailbox machine)
         {
             HangLogLines.CommandHangs(node.Log, node.Link.Id, node.Link.Self, call.ToString(), call.Entry);
         }
+        else if (call.Kind == MachineCallKind.Migration)
+        {
+            MigrationLogLines.TakesLong(node.Log, node.Link.Id, node.Link.Self, (long)call.Duration.TotalSeconds);
+        }
         else
         {
             HangLogLines.Hangs(node.Log, node.Link.Id, node.Link.Self, call.ToString());

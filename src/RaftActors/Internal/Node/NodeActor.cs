@@ -87,7 +87,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         ReplaySource replay = new(this, stateMachine, journalReads, storage);
         _storage = new NodeStorage(this, _children, writes, journalReads, snapshots, _features, replay, environment);
 
-        _sessionTime = new SessionTime(this);
+        _sessionTime = new SessionTime(this, () => _features.Admission.AwaitsMigration);
         CommandGate gate = new(this, _features, machine);
         bool isWatched = environment.Watcher is not null;
         Proposals proposals = new(this, open, applying, channels, forwarded, _sessionTime, _peers.Traces, isWatched, gate);

@@ -74,9 +74,10 @@ internal sealed class NodeRequests(
         reads.Flush();
     }
 
-    /// <summary>The features may have released the proposals that they held back.</summary>
+    /// <summary>The features may have released the proposals and reads that they held back.</summary>
     public void RetryHeld()
     {
+        reads.RetryAfterMigration();
         if (proposals.IsHolding)
         {
             QueueFlush();

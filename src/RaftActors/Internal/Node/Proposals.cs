@@ -38,6 +38,9 @@ internal sealed class Proposals(
     private static readonly ProposalRefused ReadOnlyAnswer =
         new(RefusalCode.ReadOnly, "the leader is in read-only mode: it refuses writes until an operator disables the mode");
 
+    private static readonly Overloaded MigratingAnswer =
+        new("the stream is migrating its state to a new version, and takes no writes until that has ended");
+
     private readonly List<PendingProposal> _batch = [];
 
     // Used again and again: the core has the bytes in a batch when it returns. Anyone who watches the core may keep them.
@@ -312,6 +315,14 @@ internal sealed class Proposals(
 
     private void TimeOutWhenDue(ClientRequest request)
     {
+        // Early enough for the answer to reach a caller on another node, who could otherwise not be sure.
+        if (gate?.AwaitsMigration == true && request is PendingProposal { MayBeInLog: false } held
+            && node.Now >= held.Deadline - (node.Link.Settings.ElectionTimeoutMin / 2))
+        {
+            held.Answer(MigratingAnswer);
+            return;
+        }
+
         if (node.Now < request.Deadline || (request is PendingProposal slow && slow.TryProlong(node.Link, node.Now)))
         {
             return;

@@ -1,3 +1,4 @@
+using RaftActors.Features.Migrations;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Health;
 using RaftActors.Internal.StateMachine;
@@ -15,9 +16,10 @@ internal sealed class Reads(
     private readonly List<PendingRead> _failed = [];
     private readonly Dictionary<long, Confirmation> _confirmed = [];
 
-    // Confirmed, but held back by a slow query. In the mailbox of a state machine that hangs, they would pile up without a bound.
+    // Confirmed, but held back by a slow query or a migration. In the mailbox of a state machine that hangs, they would pile up.
     private readonly List<(LogIndex Index, PendingRead Read)> _held = [];
     private long _ticket;
+    private bool _awaitsMigration;
 
     public int Count => _arrived.Count + _failed.Count + _held.Count + _confirmed.Values.Sum(static c => c.Reads.Length);
 
@@ -127,6 +129,15 @@ internal sealed class Reads(
         }
     }
 
+    public void RetryAfterMigration()
+    {
+        if (_awaitsMigration && applying.Migration is { Attempt: null })
+        {
+            _awaitsMigration = false;
+            RetryHeld();
+        }
+    }
+
     private void Ask(PendingRead[] reads, bool isLease)
     {
         long ticket = ++_ticket;
@@ -170,8 +181,29 @@ internal sealed class Reads(
         return [.. free];
     }
 
+    private void RunBesideMigration(OwnMigration migration, LogIndex index, PendingRead[] reads)
+    {
+        // Most migrations are over before a second connection or instance would be worth it.
+        if (applying.StandIn is { } standIn && migration.IsReadableAt(index)
+            && migration.AgeAt(node.Now) >= node.Link.Settings.ElectionTimeoutMin / 4)
+        {
+            standIn.Take(index, reads);
+            return;
+        }
+
+        _awaitsMigration = true;
+        _held.AddRange(reads.Where(static read => !read.IsAnswered).Select(read => (index, read)));
+    }
+
     private void Run(LogIndex index, PendingRead[] reads)
     {
+        if (applying.Migration is { Attempt: not null } migration)
+        {
+            Array.ForEach(reads, static read => read.LastReason = "the query timed out while it was waiting for a migration");
+            RunBesideMigration(migration, index, reads);
+            return;
+        }
+
         foreach (PendingRead read in reads)
         {
             read.LastReason = "the query timed out while it was waiting for earlier commands or queries";

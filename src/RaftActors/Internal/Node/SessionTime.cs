@@ -7,7 +7,7 @@ namespace RaftActors.Internal.Node;
 /// The clock of client sessions. It passes on the leader only, and a leader writes it into the log when a session may be about to expire, so
 /// that all members expire the same sessions at the same entry.
 /// </summary>
-internal sealed class SessionTime(INode node)
+internal sealed class SessionTime(INode node, Func<bool>? isMigrating = null)
 {
     private static readonly object ClockKey = new();
 
@@ -44,6 +44,13 @@ internal sealed class SessionTime(INode node)
     public void OnClockDue(bool isStopping)
     {
         bool leads = node.Core.Role == Role.Leader && !isStopping;
+        if (leads && isMigrating?.Invoke() == true)
+        {
+            // No keep-alive gets into the log, so this time must not count. It is dropped as between two leaders.
+            _clock.Follow();
+            _clock.Lead(node.Now);
+        }
+
         if (leads && _nextEntry is { } next && _clock.Read(node.Now) is var time && time >= next)
         {
             // A state on disk commits this entry too, and would stop answering reads if that found no space.

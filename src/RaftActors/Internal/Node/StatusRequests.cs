@@ -80,7 +80,7 @@ internal sealed class StatusRequests(
             },
         };
         node.Link.Status.Last = request.SoFar = features.Complete(request.SoFar);
-        if (applying.HasEnded || node.Link.CurrentCall?.Duration > request.Deadline - node.Now)
+        if (applying.HasEnded || applying.Migration?.Attempt is not null || node.Link.CurrentCall?.Duration > request.Deadline - node.Now)
         {
             request.TimeOut();
         }

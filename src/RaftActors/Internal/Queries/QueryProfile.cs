@@ -48,6 +48,9 @@ internal sealed class QueryProfile
     /// <summary>Why it must not run beside commands; null if it may.</summary>
     public string? WhyInTurn { get; }
 
+    /// <summary>It may share data with commands or with other queries.</summary>
+    public bool UsesMutableData => WhyInTurn is not null || _fields.Length > 0;
+
     public bool IsExpectedShort => _probation == 0;
 
     public TimeSpan LastRun => new(Volatile.Read(ref _lastRun));

@@ -1,3 +1,4 @@
+using RaftActors.Features.Migrations;
 using RaftActors.Internal.Clients;
 
 namespace RaftActors.Internal.StateMachine;
@@ -42,6 +43,15 @@ internal sealed class Applying(int window, OpenProposals proposals)
         Dispute is not null ? (StreamHealth.Disputed, Dispute)
         : SnapshotMismatch is not null ? (StreamHealth.SnapshotMismatch, SnapshotMismatch)
         : null;
+
+    /// <summary>Null until the node has started.</summary>
+    public OwnMigration? Migration { get; set; }
+
+    /// <summary>Null unless a migration is open, and the state before it can be read.</summary>
+    public StandIn? StandIn { get; set; }
+
+    /// <summary>Nothing is applied because of a migration, but that does not keep the member from answering reads.</summary>
+    public bool ServesBesideMigration => StandIn is { CanAnswer: true } && Migration is { HoldsCommands: true };
 
     /// <summary>The state machine's actor is gone: it answers nobody.</summary>
     public bool HasEnded { get; set; }

@@ -33,6 +33,8 @@ internal sealed record CommandFailure(ApplyRun Run, SessionPass? Pass, Exception
             or TypeLoadException or TypeInitializationException or ReflectionTypeLoadException
             or MissingMemberException or BadImageFormatException or InvalidProgramException or PlatformNotSupportedException);
 
-    public static string Describe(Exception cause, string message) =>
-        $"the command threw {cause.GetType().Name}: {(message.Length > MaxReasonLength ? $"{message[..MaxReasonLength]}..." : message)}";
+    public static string Describe(Exception cause, string message) => $"the command threw {Summarize(cause, message)}";
+
+    public static string Summarize(Exception cause, string message) =>
+        $"{cause.GetType().Name}: {(message.Length > MaxReasonLength ? $"{message[..MaxReasonLength]}..." : message)}";
 }

@@ -21,7 +21,7 @@ internal sealed class CommandRunner(
     /// <summary>A command has thrown in the middle of a batch. Nobody may look at the state.</summary>
     public bool IsPaused => _failure is not null;
 
-    public StateRewind Rewind => field ??= new(context, machine, Resume);
+    public StateRewind Rewind => field ??= new(context, machine);
 
     public void Apply(IReadOnlyList<ApplyRun> runs)
     {
@@ -51,7 +51,7 @@ internal sealed class CommandRunner(
 
         if (isSkipped && machine is { Store: null, Typed.FailedIn: ApplyStage.Handling })
         {
-            Rewind.Begin();
+            Rewind.Begin(Resume);
         }
         else
         {
@@ -80,8 +80,8 @@ internal sealed class CommandRunner(
         }
     }
 
-    /// <summary>Applies the runs, and ends their batch unless a command throws.</summary>
-    private void Continue(IReadOnlyList<ApplyRun> runs, LogIndex before)
+    /// <summary>Applies the runs in the batch that is open, and ends it unless a command throws.</summary>
+    public void Continue(IReadOnlyList<ApplyRun> runs, LogIndex before)
     {
         for (int i = 0; i < runs.Count; i++)
         {
@@ -113,7 +113,7 @@ internal sealed class CommandRunner(
             return;
         }
 
-        context.Self.Pause();
+        context.Self.Pause(MachineCaller.IsTakenInPause);
         context.Link.Status.CommandThrewAt = context.Clock.Now;
         features.State.Post(new CommandThrew(_failure.Run.From, _failure.Reason));
         features.Report();

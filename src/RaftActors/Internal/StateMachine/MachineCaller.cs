@@ -22,6 +22,7 @@ internal sealed class MachineCaller
     private readonly AppliedSessions _sessions;
     private readonly StoredState _stored;
     private readonly CommandRunner _commands;
+    private readonly MigrationRunner _migrations;
     private readonly QueryRunner _queries;
     private readonly MachineSnapshots _snapshots;
 
@@ -35,10 +36,12 @@ internal sealed class MachineCaller
         _sessions = new AppliedSessions(_context.Node, environment.Results, environment.Watcher);
         _stored = new StoredState(_context, _machine, _features, _sessions);
         _commands = new CommandRunner(_context, _machine, _features, _sessions, _stored, environment.Settings.PublishCommits);
+        _features.Migrations = _migrations = new MigrationRunner(_context, _machine, _features, _stored, _commands);
         _queries = new QueryRunner(_context, _machine, _stored);
         _snapshots = new MachineSnapshots(_context, _machine, _features, _sessions, _stored);
         _machine.Failed += _queries.RunHeld;
         _machine.Failed += context.Self.Resume;
+        _machine.Failed += _migrations.End;
         _commands.BatchEnded += _queries.RunHeld;
         _features.RulesAdopted += _snapshots.RetryDeferred;
     }
@@ -60,10 +63,15 @@ internal sealed class MachineCaller
     public bool IsInStore(MachineCall call) => _machine.Store is not null && call.Kind is MachineCallKind.Store or MachineCallKind.Snapshot;
 
     /// <inheritdoc cref="GuardedMachine.Release"/>
-    public void Release() => _machine.Release();
+    public void Release()
+    {
+        _migrations.CloseStandIn();
+        _machine.Release();
+    }
 
     public void End()
     {
+        _migrations.CloseStandIn();
         _machine.Shutdown("the stream stops", null);
         _queries.AbandonHeld();
     }
@@ -72,7 +80,11 @@ internal sealed class MachineCaller
     {
         try
         {
-            Handle(message);
+            if (!_migrations.TryTake(message))
+            {
+                Handle(message);
+            }
+
             _stored.Check();
             _features.Report();
         }
@@ -179,10 +191,11 @@ internal sealed class MachineCaller
     {
         if (request.SoFar is { } status)
         {
+            bool isSettled = !_machine.HasFailed && !_commands.IsPaused && !_migrations.IsOpen;
             request.Answer(status with
             {
                 AppliedIndex = _machine.Applied,
-                StateHash = request.ComputesHash && !_machine.HasFailed && !_commands.IsPaused ? _queries.HashFor(request) : 0,
+                StateHash = request.ComputesHash && isSettled ? _queries.HashFor(request) : 0,
                 Sessions = _sessions.Table.Count,
                 Timers = _features.State.TimerUsage(),
                 Keys = _features.State.KeyUsage(_context.Clock.Date.UtcTicks),

@@ -38,6 +38,7 @@ internal static class MachineDescription
             SupportsSnapshots = machine.SupportsSnapshots,
             IsOnDisk = typed?.Store is not null,
             Version = version,
+            HasMigration = HasMigration(typed?.MachineType ?? machine.GetType()),
             IsComparable = StateDigest.IsAvailable(machine),
             IsTyped = typed is not null,
             IsTimed = typed is { IsTimed: true },
@@ -46,6 +47,15 @@ internal static class MachineDescription
             Render = entry => Render(entry, typed),
         };
     }
+
+    /// <summary>The class, or an interface of the application, replaces the default that does nothing.</summary>
+    private static bool HasMigration(Type machine) => (
+        from contract in machine.GetInterfaces()
+        where contract.Assembly == typeof(IStateMachine).Assembly
+        let map = machine.GetInterfaceMap(contract)
+        from pair in map.InterfaceMethods.Zip(map.TargetMethods)
+        where pair.First.Name == nameof(IStateMachine.OnVersionRaised)
+        select pair.Second.DeclaringType!.Assembly != contract.Assembly).Contains(true);
 
     /// <summary>An entry for an operator to read: decoded, as text, or in hexadecimal.</summary>
     private static string Render(ReadOnlyMemory<byte> entry, ITypedMachine? typed)

@@ -2,6 +2,7 @@ using Akka.Actor;
 using RaftActors.Features;
 using RaftActors.Features.Comparison;
 using RaftActors.Features.Machines;
+using RaftActors.Features.Migrations;
 using RaftActors.Features.Skips;
 using RaftActors.Features.Versions;
 using RaftActors.Internal.Clients;
@@ -33,6 +34,11 @@ internal sealed class MachineFeatures(
     public AppliedState State { get; private set; } = null!;
 
     public LogRules Rules => State.Rules.Value;
+
+    public MigrationRunner Migrations { get; set; } = null!;
+
+    /// <summary>The state has been migrated for the next raise already.</summary>
+    public bool IsMigrated { get; set; }
 
     bool IMachine.HasFailed => machine.HasFailed;
 
@@ -70,13 +76,32 @@ internal sealed class MachineFeatures(
         }
     }
 
+    void IMachine.BeginMigration(MigrationAttempt attempt) => Migrations.Begin(attempt);
+
+    void IMachine.UndoMigration(MigrationAttempt attempt) => Migrations.Undo(attempt);
+
     void IMachine.OnVersionRaised(int previous, int current, EntryId entry)
+    {
+        if (!IsMigrated)
+        {
+            Migrate(previous, current, entry);
+        }
+
+        IsMigrated = false;
+        if (move().IsDue(current))
+        {
+            using CallbackWatch.Scope call = machine.Calls.During(MachineCallKind.Migration);
+            move().Complete();
+        }
+    }
+
+    /// <summary>The part of a raise that runs the application's code, and can still be undone.</summary>
+    public void Migrate(int previous, int current, EntryId entry)
     {
         using CallbackWatch.Scope call = machine.Calls.During(MachineCallKind.Migration);
         if (move().IsDue(current))
         {
             move().Prepare(previous, current, entry);
-            move().Complete();
             return;
         }
 

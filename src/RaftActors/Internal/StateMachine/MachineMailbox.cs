@@ -18,6 +18,7 @@ internal sealed class MachineMailbox(CallbackWatch calls) : TaskScheduler, IRecu
     private readonly Queue<Task> _continuations = new();
     private Queue<object> _messages = new([new CreateStateMachine()]);
     private Queue<object>? _deferred;
+    private Func<object, bool>? _isTakenInPause;
     private MachineCaller? _caller;
     private MessageDispatcher? _dispatcher;
     private Action<IRunnable>? _execute;
@@ -60,7 +61,7 @@ internal sealed class MachineMailbox(CallbackWatch calls) : TaskScheduler, IRecu
         {
             if (_phase == Phase.Open)
             {
-                (_deferred is null || MachineCaller.IsTakenInPause(message) ? _messages : _deferred).Enqueue(message);
+                (_deferred is null || _isTakenInPause!(message) ? _messages : _deferred).Enqueue(message);
             }
 
             if (!TryClaim())
@@ -76,23 +77,29 @@ internal sealed class MachineMailbox(CallbackWatch calls) : TaskScheduler, IRecu
     public void RunTask(Func<Task> work) =>
         _awaited = Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.None, this).Unwrap();
 
-    /// <summary>Within a message: takes only what <see cref="MachineCaller.IsTakenInPause"/>, until <see cref="Resume"/>.</summary>
-    public void Pause()
+    /// <summary>Within a message: takes only such messages, until <see cref="Resume()"/>.</summary>
+    public void Pause(Func<object, bool> isTaken)
     {
         lock (_gate)
         {
-            ILookup<bool, object> byUse = _messages.ToLookup(MachineCaller.IsTakenInPause);
+            ILookup<bool, object> byUse = _messages.ToLookup(_isTakenInPause = isTaken);
             (_messages, _deferred) = (new(byUse[true]), new(byUse[false]));
         }
     }
 
-    public void Resume()
+    public void Resume() => Resume([]);
+
+    /// <param name="first">Messages that were taken in the pause, and have to be taken again.</param>
+    public void Resume(IEnumerable<object> first)
     {
         lock (_gate)
         {
-            (_messages, _deferred) = (new([.. _deferred ?? [], .. _messages]), null);
+            (_messages, _deferred) = (new([.. first, .. _deferred ?? [], .. _messages]), null);
         }
     }
+
+    /// <summary>On the same dispatcher, but not in turn with the messages.</summary>
+    public void RunBeside(Action work) => _dispatcher!.Schedule(work);
 
     /// <summary>Reads that have timed out no longer count as open, so nothing else bounds them while a call hangs.</summary>
     public void DropAnsweredReads()

@@ -16,6 +16,9 @@ internal sealed record ApplyRuns(IReadOnlyList<ApplyRun> Runs);
 /// <summary>To the state machine's actor: run these reads when <paramref name="Index"/> is applied.</summary>
 internal sealed record RunReads(LogIndex Index, PendingRead[] Reads);
 
+/// <summary>From the state machine's actor: who answers reads during the migration that is open; null for nobody.</summary>
+internal sealed record StandInChanged(StandIn? StandIn);
+
 /// <summary>Queries that have had to wait for a long one may be able to run.</summary>
 internal sealed record RetryQueries;
 

@@ -9,11 +9,12 @@ using RaftActors.Persistence;
 namespace RaftActors.Internal.StateMachine;
 
 /// <summary>
-/// Replaces a state in memory that a command may have half changed: a new instance loads an earlier state, and replays the log up to the
-/// applied index. Failures come in series, so it leaves a copy from which the next rewind is short.
+/// Replaces a state in memory that a command or a migration may have half changed: a new instance loads an earlier state, and replays the
+/// log up to the applied index. Failures come in series, so it leaves a copy from which the next rewind is short.
 /// </summary>
-internal sealed class StateRewind(CallerContext context, GuardedMachine machine, Action onRewound)
+internal sealed class StateRewind(CallerContext context, GuardedMachine machine)
 {
+    private Action _onRewound = null!;
     private LogIndex _at;
     private int _version;
     private RateLimitedLog _progress = null!;
@@ -21,9 +22,9 @@ internal sealed class StateRewind(CallerContext context, GuardedMachine machine,
 
     private IRewindable Memory => machine.Typed!.Memory;
 
-    public void Begin()
+    public void Begin(Action onRewound)
     {
-        _progress = RateLimitedLog.ForProgress(context.Clock.Now);
+        (_onRewound, _progress) = (onRewound, RateLimitedLog.ForProgress(context.Clock.Now));
         if (Memory.Copy is not { } copy || copy.Index < Memory.KnownAfter)
         {
             context.Node.Tell(new ReplayWanted(null, machine.Applied));
@@ -47,7 +48,7 @@ internal sealed class StateRewind(CallerContext context, GuardedMachine machine,
             {
                 machine.Fail("a failed command cannot be undone", new RaftActorsException(
                     "The state machine's factory has returned the same object again. It has to create a new one each time."));
-                onRewound();
+                _onRewound();
                 return;
             }
 
@@ -112,7 +113,7 @@ internal sealed class StateRewind(CallerContext context, GuardedMachine machine,
         {
             TakeCopy();
             machine.Call(machine.Leadership.Introduce, "a callback of the state machine failed");
-            onRewound();
+            _onRewound();
         }
     }
 

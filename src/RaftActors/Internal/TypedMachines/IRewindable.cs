@@ -14,6 +14,9 @@ internal interface IRewindable
     /// <summary>Makes the copy the state, which uses it up.</summary>
     void LoadCopy();
 
+    /// <summary>A copy of the state; null unless it is one object that can be copied.</summary>
+    object? CopyState();
+
     /// <summary>Keeps a copy of the state, if it is one object that can be copied.</summary>
     void TakeCopy(LogIndex applied, int version);
 

@@ -12,6 +12,9 @@ internal interface ITypedMachine
     /// <summary>The class that the application has registered.</summary>
     Type MachineType { get; }
 
+    /// <summary>The application's object that applies the log.</summary>
+    object Application { get; }
+
     /// <summary>Its schema, and the forms that an earlier build reads. Only a move changes the reference.</summary>
     FinalizedCodec Finalized { get; }
 
@@ -58,6 +61,11 @@ internal interface ITypedMachine
 
     /// <summary>Replaces the application's object with an empty one. False if its factory has returned the same again.</summary>
     bool Renew();
+
+    /// <summary>Has the factory create another object, which loads this copy of a state in memory. Thread-safe.</summary>
+    ISecondInstance CreateSecond(object? state);
+
+    ISecondInstance Share();
 
     /// <summary>The same as <see cref="Skip"/> for a command that has thrown, and so was let through by the tables already.</summary>
     void Drop(in CommittedEntry entry, byte[] reply);

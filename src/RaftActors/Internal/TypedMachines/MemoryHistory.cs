@@ -43,11 +43,14 @@ internal sealed class MemoryHistory<TCommand, TResult>(
         DropCopy();
     }
 
+    public object? CopyState() =>
+        adapter.Machine is IObjectSnapshots snapshots and not IStreamedSnapshots ? codec.CopyState(snapshots.SaveObject()) : null;
+
     public void TakeCopy(LogIndex applied, int version)
     {
-        if (adapter.Machine is IObjectSnapshots snapshots and not IStreamedSnapshots)
+        if (CopyState() is { } state)
         {
-            (_state, Copy) = (codec.CopyState(snapshots.SaveObject()), (applied, version));
+            (_state, Copy) = (state, (applied, version));
         }
     }
 

@@ -66,6 +66,8 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
 
     public bool HasAppliedCommand { get; private set; }
 
+    object ITypedMachine.Application => Machine;
+
     IRewindable ITypedMachine.Memory => Memory;
 
     private MemoryHistory<TCommand, TResult> Memory { get; set; }
@@ -123,6 +125,24 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
         (object previous, Machine) = (Machine, _movable?.CreateInMemory() ?? (IStateMachine<TCommand, TResult>)_create());
         return !ReferenceEquals(previous, Machine);
     }
+
+    public ISecondInstance CreateSecond(object? state)
+    {
+        var second = (Store is null ? _movable?.CreateInMemory() : null) ?? (IStateMachine<TCommand, TResult>)_create();
+        if (ReferenceEquals(second, Machine))
+        {
+            throw new RaftActorsException("The state machine's factory has returned the same object again.");
+        }
+
+        if (state is not null)
+        {
+            ((IObjectSnapshots)second).LoadObject(state);
+        }
+
+        return new SecondInstance<TCommand, TResult>(second, _codec, isShared: false);
+    }
+
+    public ISecondInstance Share() => new SecondInstance<TCommand, TResult>(Machine, _codec, isShared: true);
 
     public void Drop(in CommittedEntry entry, byte[] reply)
     {

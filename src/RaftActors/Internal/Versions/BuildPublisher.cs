@@ -2,6 +2,7 @@ using Akka.Actor;
 using RaftActors.Features;
 using RaftActors.Features.Deployments;
 using RaftActors.Features.Machines;
+using RaftActors.Features.Migrations;
 using RaftActors.Features.Versions;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.NodeServices;
@@ -18,6 +19,7 @@ internal sealed class BuildPublisher(
     private const int BlockedTimeouts = 10;
 
     private readonly VersionRaising _versions = member.Get<VersionRaising>();
+    private readonly MigrationRound _migration = member.Get<MigrationRound>();
     private MemberBuild? _published;
     private (bool AwaitsDecision, bool Serves) _announced;
     private LogRules _applied = LogRules.None;
@@ -34,6 +36,8 @@ internal sealed class BuildPublisher(
     private LocalBuilds.Blocked? Blockage =>
         builds.Blockage is { } blocked && _published is { Gap: BuildGap.Ahead } && node.Link.Definition.IsDeclared
         && node.Now - blocked.Since >= node.Link.Settings.ElectionTimeoutMax * BlockedTimeouts ? blocked : null;
+
+    private int Revision => _versions.Revision + _migration.Revision;
 
     public static OwnBuild BuildOf(StreamDefinition stream, MachineTraits machine, LocalCatalogs catalogs, LocalBuilds builds)
     {
@@ -88,7 +92,7 @@ internal sealed class BuildPublisher(
     /// <summary>Costs a member that serves only a few comparisons.</summary>
     private void Publish()
     {
-        bool isStale = _revision != _versions.Revision;
+        bool isStale = _revision != Revision;
         if (!isStale && _published is { Serves: true } && member.Failure is null && (!_published.IsBlank || member.Rules.IsBlank))
         {
             return;
@@ -102,7 +106,7 @@ internal sealed class BuildPublisher(
             return;
         }
 
-        (_revision, _hasNews) = (_versions.Revision, true);
+        (_revision, _hasNews) = (Revision, true);
         _published = new MemberBuild(self, member.Build.Value, member.Build.Key, node.Core.Membership)
         {
             Class = member.Machine.Class?.Name ?? "",
@@ -114,6 +118,12 @@ internal sealed class BuildPublisher(
             Since = _published?.Health == now ? _published.Since : node.Now,
             Serves = serves,
             Failure = member.Failure,
+            Migration = _migration.Survey() is var (stage, since, error)
+                ? new MigrationSurvey(node.Link.Definition.Label, stage, -since, error, _versions.IsBehindCluster)
+                {
+                    Catalog = node.Link.Definition.Catalog ?? "",
+                }
+                : null,
             Unconfirmed = member.Leads ? [.. member.Peers.Others.Where(id => !member.Peers.IsCurrent(id))] : [],
         };
         builds.Publish(node.Link, _published);

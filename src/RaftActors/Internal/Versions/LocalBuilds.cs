@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
+using RaftActors.Features;
 using RaftActors.Features.Deployments;
+using RaftActors.Features.Migrations;
 using RaftActors.Features.Versions;
 using RaftActors.Internal.MemberState;
 
@@ -80,14 +82,23 @@ internal sealed class LocalBuilds : IKnownBuilds, IExtension
         }
     }
 
-    public void TellLeaders(FinalizationDue due)
+    public void TellLeaders(IFeatureInput due)
     {
         // In a fixed order, so that a simulation repeats.
-        foreach ((_, MemberBuild leader) in _members.Where(m => m.Value.AwaitsDecision).OrderBy(m => (m.Key.Id, m.Key.Self)))
+        foreach ((_, MemberBuild leader) in _members.Where(m => Concerns(due, m.Value)).OrderBy(m => (m.Key.Id, m.Key.Self)))
         {
             leader.Node.Tell(due, ActorRefs.NoSender);
         }
     }
+
+    // Every poll may bring one of these, and must not wake a thousand tenants.
+    private static bool Concerns(IFeatureInput due, MemberBuild member) => member.AwaitsDecision && due switch
+    {
+        MigrationsDue wanted => member.Migration is { } migration && wanted.Labels.Contains(migration.Label),
+        MigrationsOff => member.Migration is { Stage: MigrationStage.Running or MigrationStage.Ready },
+        MigrationRetryWanted => member.Migration is { Stage: MigrationStage.Failed },
+        _ => true,
+    };
 
     public sealed record Blocked(IReadOnlyList<NodeId> Nodes, TimeSpan Since);
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Actor;
+using RaftActors.Features.Deployments;
 using RaftActors.Features.Versions;
 
 namespace RaftActors.Internal.Versions;
@@ -35,6 +36,9 @@ internal sealed record MemberBuild(IActorRef Node, Build Build, long Key, Stream
 
     /// <summary>Why its state machine has stopped; null if it has not.</summary>
     public string? Failure { get; init; }
+
+    /// <summary>Null unless its migration is due. The age is that at the time 0 of the node's clock, so it never goes stale.</summary>
+    public MigrationSurvey? Migration { get; init; }
 
     /// <summary>On a leader, the members that may run release 0.2.0, which would log a poll as a bad frame.</summary>
     public ImmutableArray<NodeId> Unconfirmed { get; init; } = [];

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using RaftActors.Features.Deployments;
 using RaftActors.Features.Versions;
 using RaftActors.Internal.Clients;
@@ -15,6 +16,7 @@ internal sealed class NodeSurvey(RaftStreams streams, NodeEnvironment environmen
     private const int DoubtTimeouts = 15;
 
     private const int MaxReason = 200;
+    private const int MaxDecided = 8;
 
     public IEnumerable<NodeMember> Members =>
         from link in Declared
@@ -23,7 +25,7 @@ internal sealed class NodeSurvey(RaftStreams streams, NodeEnvironment environmen
         {
             Membership = build is { Health: not StreamHealth.Removed } ? build.Membership : StreamMembership.Empty,
             Unconfirmed = build?.Unconfirmed ?? [],
-            AwaitsDecision = build is { AwaitsDecision: true },
+            AwaitsDecision = build is { AwaitsDecision: true } || (link.Definition.IsCatalog && LeadsCanary(link.Definition.Label)),
             IsAhead = build is { Gap: BuildGap.Ahead, Serves: true },
         };
 
@@ -48,6 +50,7 @@ internal sealed class NodeSurvey(RaftStreams streams, NodeEnvironment environmen
             [.. declared.Select(Survey)])
         {
             Doubt = FindDoubt() ?? "",
+            Migrations = FindMigrations(),
         };
     }
 
@@ -80,6 +83,29 @@ internal sealed class NodeSurvey(RaftStreams streams, NodeEnvironment environmen
         .Where(links => links.Any(HasThrownRecently) && !links.Any(link => link.Status.HasAppliedCommand))
         .Select(links => $"commands of {links.Key} throw, and none has succeeded with this build")
         .Min(StringComparer.Ordinal);
+
+    /// <summary>All that a decision waits for, and of the others a few that an operator has to hear of, the latest first.</summary>
+    private ImmutableArray<MigrationSurvey> FindMigrations()
+    {
+        TimeSpan now = environment.Clock.Now;
+        MigrationSurvey[] all =
+        [
+            .. streams.Links.OrderBy(link => (link.Id, link.Self)).Select(link => BuildOf(link)?.Migration).OfType<MigrationSurvey>()
+                .Select(migration => migration with { Age = migration.Age + now }),
+        ];
+        MigrationSurvey[] led = Array.FindAll(all, m => m.Stage != MigrationStage.Following);
+        return
+        [
+            .. all.Where(m => m is { IsDecided: false, Catalog: "" }),
+            .. led.Where(m => m is { IsDecided: false, Catalog: not "" }).GroupBy(m => m.Catalog)
+                .SelectMany(tenants => tenants.OrderBy(m => m.Label, StringComparer.Ordinal).Take(PendingMigrations.Canaries)),
+            .. led.Where(m => m.IsDecided && m.Describe() is not null).OrderBy(m => m.Age).Take(MaxDecided),
+        ];
+    }
+
+    /// <summary>A tenant that is led here may have to migrate before the decision, and only this node's finalizer can tell it to.</summary>
+    private bool LeadsCanary(string catalog) => streams.Links.Any(link =>
+        link.Definition.Catalog == catalog && BuildOf(link)?.Migration is { IsDecided: false, Stage: not MigrationStage.Following });
 
     private bool HasThrownRecently(StreamLink link) =>
         environment.Clock.Now - link.Status.CommandThrewAt < link.Settings.ElectionTimeoutMax * DoubtTimeouts;

@@ -1,0 +1,85 @@
+using System.Buffers.Binary;
+using RaftActors.Features.Machines;
+using RaftActors.Features.Messaging;
+
+namespace RaftActors.Features.Migrations;
+
+/// <summary>Run the migration, and pause without committing it. A <see cref="MigrationEnded"/> always follows.</summary>
+internal sealed record BeginMigration(MigrationAttempt Attempt) : MachineRequest
+{
+    public override void Run(AppliedState state) => state.Machine.BeginMigration(Attempt);
+}
+
+/// <summary>Undo the attempt, unless it has ended.</summary>
+internal sealed record UndoMigration(MigrationAttempt Attempt) : MachineRequest
+{
+    public override void Run(AppliedState state) => state.Machine.UndoMigration(Attempt);
+}
+
+/// <summary><c>OnVersionRaised</c> has returned, or has thrown this.</summary>
+internal sealed record MigrationRan(string? Error) : IFeatureInput;
+
+/// <summary>The attempt is kept or undone.</summary>
+/// <param name="NeedsRestart">It can be undone only by replacing the state machine.</param>
+internal sealed record MigrationEnded(bool NeedsRestart = false) : IFeatureInput;
+
+/// <summary>To a leader: nothing but migrations is in the way of finalizing. An open round ends unless this is repeated.</summary>
+/// <param name="Labels">The streams and tenants that are meant.</param>
+/// <param name="MayBegin">False while its writes would only wait for the slow migration of another stream.</param>
+internal sealed record MigrationsDue(string[] Labels, bool MayBegin) : IFeatureInput;
+
+/// <summary>To a leader: the migration of another stream has failed, so there will be no decision.</summary>
+internal sealed record MigrationsOff : IFeatureInput;
+
+/// <summary>To a leader whose migration has failed: an operator wants to finalize now.</summary>
+internal sealed record MigrationRetryWanted : IFeatureInput;
+
+/// <summary>
+/// From the leader, at every heartbeat of a round: migrate the state that this entry leaves, and say how far you are. Releases up to 0.4.0
+/// take it for a <see cref="Versions.VersionPoll"/>, whose own rounds are not negative, and their answer shows that they take no part.
+/// </summary>
+internal sealed record MigrationPoll(long Round, LogIndex After, int Version) : ReplicaMessage
+{
+    public override MessageFields Encode()
+    {
+        byte[] version = new byte[sizeof(int)];
+        BinaryPrimitives.WriteInt32LittleEndian(version, Version);
+        return new(1, [-Round, After.Value], version);
+    }
+}
+
+/// <summary>From the leader: undo your attempt. The error is empty if nothing has failed. Earlier releases see a poll.</summary>
+internal sealed record MigrationCalledOff(long Round, string Error) : ReplicaMessage
+{
+    public override MessageFields Encode() => new(1, [-Round, 0], Error);
+}
+
+/// <summary>The numbers are part of the wire format.</summary>
+internal enum AttemptOutcome
+{
+    /// <summary>It is running, or the member has yet to get there.</summary>
+    Pending = 0,
+    Succeeded = 1,
+    Failed = 2,
+
+    /// <summary>The member has stopped, has no such migration, or runs a release that migrates only when it applies the raise.</summary>
+    Abstains = 3,
+}
+
+internal sealed record MigrationReport(long Round, AttemptOutcome Outcome, string Error = "") : ReplicaMessage
+{
+    public override MessageFields Encode() => new(17, [Round, (long)Outcome], Error);
+}
+
+internal static class MigrationMessages
+{
+    public static ReplicaMessage? Decode(MessageFields fields) => (fields.Kind, fields.Numbers) switch
+    {
+        (1, [< 0 and > long.MinValue and var round, 0]) => new MigrationCalledOff(-round, fields.Text),
+        (1, [< 0 and > long.MinValue and var round, > 0 and var after]) when fields.Data.Length >= sizeof(int) =>
+            new MigrationPoll(-round, new(after), BinaryPrimitives.ReadInt32LittleEndian(fields.Data.Span)),
+        (2, [< 0 and > long.MinValue and var round, ..]) => new MigrationReport(-round, AttemptOutcome.Abstains),
+        (17, [var round, >= 0 and <= 3 and var outcome, ..]) => new MigrationReport(round, (AttemptOutcome)outcome, fields.Text),
+        _ => null,
+    };
+}

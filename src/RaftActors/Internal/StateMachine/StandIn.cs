@@ -1,0 +1,268 @@
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.Codecs;
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Queries;
+using RaftActors.Internal.Stores;
+using RaftActors.Internal.TypedMachines;
+using RaftActors.Internal.Values;
+using RaftActors.Threads;
+
+namespace RaftActors.Internal.StateMachine;
+
+/// <summary>
+/// Answers reads during a migration, one at a time on another thread, from the state before it: the committed content of a store, or a copy
+/// of a state in memory in a second instance of the state machine. A read that it cannot answer waits in the mailbox. Thread-safe.
+/// </summary>
+internal sealed class StandIn : IRunningQuery
+{
+    private readonly CallerContext _context;
+    private readonly ITypedMachine _machine;
+    private readonly IMigrationStore? _store;
+    private readonly LogIndex _applied;
+    private readonly NodeId _leader;
+    private readonly FinalizedForm? _form;
+    private readonly ReadOnlyMemory<byte> _schema;
+    private readonly Lock _gate = new();
+    private readonly Queue<(LogIndex Index, PendingRead Read)> _reads = new();
+    private bool _isRunning;
+    private volatile bool _isClosed;
+    private volatile bool _isUnable;
+
+    // These belong to whichever thread is answering.
+    private object? _state;
+    private ISecondInstance? _second;
+    private IStoreView? _view;
+    private PendingRead? _current;
+
+    private StandIn(CallerContext context, GuardedMachine machine, IMigrationStore? store, object? state)
+    {
+        (_context, _machine, _store, _state) = (context, machine.Typed!, store, state);
+        (_applied, _leader) = (machine.Applied, machine.Leadership.Now.Leader);
+        (_form, _schema) = (_machine.Finalized.Form, _machine.Finalized.Rules.Schema.AsMemory());
+    }
+
+    /// <summary>False once it is known that queries have to wait for the migration.</summary>
+    public bool CanAnswer => !_isUnable;
+
+    /// <summary>Before the migration, in turn with the commands. Null if the state can be neither viewed nor copied.</summary>
+    /// <param name="context">The caller's.</param>
+    /// <param name="machine">The state machine.</param>
+    /// <param name="isOnlyRead">Its state is in memory, and the migration does not change it.</param>
+    public static StandIn? Prepare(CallerContext context, GuardedMachine machine, bool isOnlyRead)
+    {
+        try
+        {
+            using CallbackWatch.Scope call = machine.Calls.During(MachineCallKind.Migration);
+            return isOnlyRead ? new StandIn(context, machine, null, null) { _second = machine.Typed!.Share() }
+                : machine.Store?.Queries is IMigrationStore store ? new StandIn(context, machine, store, null)
+                : machine is { Store: null, Typed: { } typed } && typed.Memory.CopyState() is { } state
+                    ? new StandIn(context, machine, null, state)
+                : null;
+        }
+        catch (Exception e) when (!machine.Calls.IsAbandoned)
+        {
+            MigrationLogLines.ReadsWait(context.Log, e, context.Id, context.NodeId);
+            return null;
+        }
+    }
+
+    /// <summary>Takes reads for which no entry up to that index has changed the state.</summary>
+    public void Take(LogIndex index, PendingRead[] reads)
+    {
+        lock (_gate)
+        {
+            // A query that never ends must not let the reads that have timed out pile up.
+            while (_reads.TryPeek(out var oldest) && oldest.Read.IsAnswered)
+            {
+                _reads.Dequeue();
+            }
+
+            Array.ForEach(reads, read => _reads.Enqueue((index, read)));
+        }
+
+        Start();
+    }
+
+    /// <summary>The reads that have not begun go to the state machine.</summary>
+    public void Close()
+    {
+        _isClosed = true;
+        while (Next(endsRun: false) is var (index, read))
+        {
+            _context.Self.Tell(new RunReads(index, [read]));
+        }
+
+        if (Volatile.Read(ref _second) is not null)
+        {
+            Start();
+        }
+    }
+
+    bool IRunningQuery.MustStop(bool seemsEndless) => _current is { IsCallerGone: true } || (seemsEndless && !_machine.MayUseThreads);
+
+    IStoreView? IRunningQuery.TryBeginMove() => null;
+
+    void IRunningQuery.OnMoved()
+    {
+    }
+
+    private static bool IsOpenedByEngine(Type machine, IMigrationStore store) =>
+        machine.GetInterfaceMap(typeof(IStateOnDisk)).TargetMethods.All(method => method.Module == store.GetType().Module);
+
+    private void Start()
+    {
+        lock (_gate)
+        {
+            if (_isRunning)
+            {
+                return;
+            }
+
+            _isRunning = true;
+        }
+
+        if (_machine.MayUseThreads)
+        {
+            _ = OwnThread.Run(Run);
+        }
+        else
+        {
+            _context.Self.RunBeside(Run);
+        }
+    }
+
+    private (LogIndex Index, PendingRead Read)? Next(bool endsRun)
+    {
+        lock (_gate)
+        {
+            if (_reads.TryDequeue(out var next))
+            {
+                return next;
+            }
+
+            _isRunning &= !endsRun;
+            return null;
+        }
+    }
+
+    private void Run()
+    {
+        while ((Next(endsRun: false) ?? Idle()) is var (index, read))
+        {
+            if ((_isClosed ? null : TryAnswer(read, LogIndex.Max(index, _applied))) is { } answer)
+            {
+                read.Answer(answer);
+            }
+            else if (!read.IsCallerGone)
+            {
+                _context.Self.Tell(new RunReads(index, [read]));
+            }
+        }
+
+        if (_isClosed && Volatile.Read(ref _second) is not null)
+        {
+            Start();
+        }
+    }
+
+    /// <summary>Frees what this thread holds, before another may take over. Returns a read that has arrived meanwhile.</summary>
+    private (LogIndex Index, PendingRead Read)? Idle()
+    {
+        CloseView();
+        if (_isClosed && Interlocked.Exchange(ref _second, null) is { } second)
+        {
+            try
+            {
+                second.OnShutdown();
+            }
+            catch (Exception e)
+            {
+                LogLines.ShutdownFailed(_context.Log, e, _context.Id, _context.NodeId);
+            }
+        }
+
+        return Next(endsRun: true);
+    }
+
+    private ReadAnswer? TryAnswer(PendingRead read, LogIndex index)
+    {
+        if (read.IsBarrier || read.Request.Span.SequenceEqual(ObjectCodec.SchemaQuery.Span))
+        {
+            return new ReadCompleted(read.IsBarrier ? default : _schema, index);
+        }
+
+        ReadAnswer? answer;
+        try
+        {
+            _current = read;
+            object query = _machine.DecodeQuery(read.Request);
+            bool isShared = _store is null || QueryProfile.Of(_machine.MachineType, query?.GetType() ?? typeof(object)).UsesMutableData;
+            answer = (isShared && !TryCreateSecond()) || !TryOpenView() || !read.TryStart() ? null : new ReadCompleted(
+                isShared ? _second!.Answer(query!, read.Request.Span, _form) : _machine.Answer(query!, read.Request.Span, _form), index);
+        }
+        catch (Exception e)
+        {
+            answer = new ReadFailed($"the query failed: {e.Message}", _leader, CanRetry: false);
+        }
+
+        if (_view?.Failure is not { } failure)
+        {
+            // Commands may be changing an instance that was only shared.
+            return _isClosed && _second is { IsShared: true } ? null : answer;
+        }
+
+        // A handler that has caught the interruption returns a part of its result.
+        CloseView();
+        return new ReadFailed($"the query was interrupted: {failure.Message}", _leader, CanRetry: true);
+    }
+
+    private bool TryCreateSecond()
+    {
+        if (_second is null && !_isUnable)
+        {
+            try
+            {
+                if (_store is not null && !IsOpenedByEngine(_machine.MachineType, _store))
+                {
+                    throw new RaftActorsException("The class implements OpenStore itself, so only this instance is complete.");
+                }
+
+                (object? state, _state) = (_state, null);
+                Volatile.Write(ref _second, _machine.CreateSecond(state));
+            }
+            catch (Exception e)
+            {
+                _isUnable = true;
+                MigrationLogLines.ReadsWait(_context.Log, e, _context.Id, _context.NodeId);
+            }
+        }
+
+        return _second is not null;
+    }
+
+    private bool TryOpenView()
+    {
+        try
+        {
+            if (_store is not null && _view is null)
+            {
+                _view = _store.OpenViewBesideBatch(this);
+                _view.Enter();
+            }
+
+            // The migration is committed only after the close, so a view that is older than that shows the state before it.
+            return !_isClosed;
+        }
+        catch (Exception)
+        {
+            // Such as a lack of file descriptors. The state machine's own connection needs none.
+            return false;
+        }
+    }
+
+    private void CloseView()
+    {
+        _view?.Dispose();
+        _view = null;
+    }
+}
