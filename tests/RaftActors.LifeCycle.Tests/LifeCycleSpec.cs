@@ -20,6 +20,15 @@ public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess
         "28 4 automatic 25 AddStream BlockFinalization FinishDeployment DeleteTenant Restore:0");
 
     [Fact]
+    public Task A_migration_that_fails_or_is_slow_leaves_the_service_up() =>
+        lives.RunAsync("33 3 automatic 25 FailMigration SlowMigration");
+
+    [Fact]
+    [Trait("Tier", "Extended")]
+    public Task A_migration_that_fails_on_disk_is_rolled_back_and_fixed() =>
+        lives.RunAsync("34 4 automatic 25 disk FailMigration FinishDeployment");
+
+    [Fact]
     public Task A_backup_from_any_node_restores_the_whole_cluster_on_any_nodes() => lives.RunAsync(
         "6 4 automatic 100000 Backup:0 Restore:1",
         "7 3 automatic 100000 Restore:1",

@@ -61,7 +61,17 @@ internal abstract class Book(Build build, MemoryFault fault, Stalls stalls)
         }
     }
 
-    public void OnVersionRaised(int previous, int current) => Database?.OnVersionRaised(previous, current);
+    public void OnVersionRaised(int previous, int current)
+    {
+        Database?.OnVersionRaised(previous, current);
+        if (build.Migration is var (version, run) && version == current && Answer(new EntryCount()) > 0)
+        {
+            // No query may see this, and a failure must not leave it behind.
+            Numbers.Add(Poison);
+            run(stalls);
+            Numbers.Remove(Poison);
+        }
+    }
 
     protected IStateStore OpenDatabase(string directory) => (Database ??= new Database()).Open(directory);
 

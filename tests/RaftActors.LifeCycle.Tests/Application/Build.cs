@@ -12,6 +12,9 @@ internal sealed record Build(bool HasNewTypes, int Version, bool IsBroken = fals
     /// <summary>Gets the number of each command or timer on which a broken build throws.</summary>
     public Action<long>? OnThrow { get; init; }
 
+    /// <summary>Runs at the end of the raise to that version, in a stream that has data.</summary>
+    public (int Version, Action<Stalls> Run)? Migration { get; init; }
+
     /// <summary>It declares one more stream.</summary>
     public bool HasReturns { get; init; }
 

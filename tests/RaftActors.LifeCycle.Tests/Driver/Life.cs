@@ -20,6 +20,7 @@ internal sealed class Life
     private readonly Mistakes _mistakes;
     private readonly Failures _failures;
     private readonly Additions _additions;
+    private readonly Migrations _migrations;
 
     private Life(Cluster cluster)
     {
@@ -33,6 +34,7 @@ internal sealed class Life
         _mistakes = new Mistakes(cluster, _tool, _nodes, _clients, _badCommands, callers);
         _failures = new Failures(cluster, _nodes, _clients, callers);
         _additions = new Additions(cluster, _deployments, _clients);
+        _migrations = new Migrations(cluster, _deployments, _clients);
     }
 
     public static async Task<Outcome> RunAsync(Plan plan)
@@ -141,6 +143,8 @@ internal sealed class Life
             Procedure.BlockFinalization => _additions.BlockFinalizationAsync(),
             Procedure.DeployOtherResults => _additions.DeployOtherResultsAsync(isKilled: pick % 2 == 1),
             Procedure.DeleteTenant => _additions.DeleteTenantAsync(),
+            Procedure.FailMigration => _migrations.FailAsync(),
+            Procedure.SlowMigration => _migrations.DelayAsync(),
             >= Procedure.KillNode => _failures.InjectAsync(procedure, pick),
             >= Procedure.Throw => _mistakes.MakeAsync(procedure, pick),
             _ => EventLoop.DelayAsync(10),

@@ -51,6 +51,8 @@ internal enum Procedure
     AddStream,
     BlockFinalization,
     DeleteTenant,
+    FailMigration,
+    SlowMigration,
     DeployOtherResults,
 }
 

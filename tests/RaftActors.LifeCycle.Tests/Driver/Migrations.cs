@@ -1,0 +1,67 @@
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using RaftActors.LifeCycle.Tests.Application;
+using RaftActors.Tests.Shared.Virtual;
+using static RaftActors.LifeCycle.Tests.Model.ViolationException;
+
+namespace RaftActors.LifeCycle.Tests.Driver;
+
+/// <summary>Deployments whose migration fails or is slow in every stream that has data. They need automatic finalization.</summary>
+internal sealed class Migrations(Cluster cluster, Deployments deployments, Clients clients)
+{
+    private const string Error = "The data does not fit.";
+
+    public async Task FailAsync()
+    {
+        await DeployAsync(_ => throw new InvalidOperationException(Error));
+        await AwaitReasonAsync(Error);
+        await Task.WhenAll(cluster.Model.Streams.Select(stream => clients.WriteAsync(stream.Name)));
+        await deployments.RollBackAsync(1);
+    }
+
+    /// <summary>Only for a state in memory: the book on disk opens its store itself, so no second instance can answer for it.</summary>
+    public async Task DelayAsync()
+    {
+        bool isSlow = true;
+        Build next = await DeployAsync(stalls => stalls.Block(TimeSpan.FromSeconds(isSlow ? 20 : 0)));
+        await AwaitReasonAsync("has been running for");
+        for (int second = 0; second < 12; second++)
+        {
+            await Task.WhenAll(cluster.Nodes.Select(ReadAsync).Append(EventLoop.DelayAsync(1)));
+        }
+
+        isSlow = false;
+        await Cluster.UntilAsync("the migration does not end", async () =>
+            await OrdersAsync(cluster.Nodes[0]) is var orders && orders.EffectiveVersion < next.Version ? orders.HealthReason ?? "" : null);
+        deployments.OnRestored(next);
+    }
+
+    private static async Task<StreamStatus> OrdersAsync(ServiceNode node) =>
+        (await node.StatusAsync()).Single(status => status.Name == IAppClient.Orders);
+
+    private async Task ReadAsync(ServiceNode node)
+    {
+        await clients.CallOnceAsync(node, IAppClient.Orders, null).WaitAsync(TimeSpan.FromSeconds(1), EventLoop.Instance);
+        (HealthStatus readiness, bool isLive, string reason) = await Callers.HealthOfAsync(node);
+        ThrowUnless(isLive && readiness == HealthStatus.Degraded, "wrong health during a migration", () => $"{node}: {reason}");
+    }
+
+    private async Task<Build> DeployAsync(Action<Stalls> migration)
+    {
+        await deployments.RollBackAsync(1);
+        Build next = deployments.Finalized with { Version = deployments.Finalized.Version + 1 };
+        next = next with { Migration = (next.Version, migration) };
+        foreach (ServiceNode node in cluster.Nodes)
+        {
+            await node.RestartAsync(kill: false, next: next);
+            await Cluster.UntilAsync("the rollout stalls", async () =>
+                await Callers.HealthOfAsync(node) is (HealthStatus.Unhealthy, _, var reason) ? $"{node}: {reason}" : null);
+        }
+
+        return next;
+    }
+
+    private Task AwaitReasonAsync(string text) => Task.WhenAll(cluster.Nodes.Select(node => Cluster.UntilAsync(
+        "the status does not show the migration",
+        async () => await OrdersAsync(node) is var orders && orders is { Health: StreamHealth.Degraded, IsRollbackPossible: true }
+            && orders.HealthReason!.Contains(text, StringComparison.Ordinal) ? null : $"{node}: {orders.Health} {orders.HealthReason}")));
+}
