@@ -53,6 +53,8 @@ internal static class Analysis
             }
         }
 
+        diagnostics.AddRange(new StoredViews(graph, hierarchy, entries).Check()
+            .Select(finding => Diagnostic.Create(Descriptors.All[finding.Rule], finding.At.Syntax.GetLocation(), finding.What)));
         return diagnostics;
     }
 

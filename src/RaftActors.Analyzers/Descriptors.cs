@@ -53,6 +53,11 @@ internal static class Descriptors
             "A state machine converts a number in a way that depends on the runtime",
             "{0}, so members can differ, and a replay after an upgrade can change the state. Keep amounts in decimal or an integer "
             + "from the command on, and convert before proposing"),
+        [Rule.View] = Describe(
+            "RAFT013",
+            "A state holds a view that does not survive a snapshot",
+            "{0}, which it no longer follows after a restart. Compute it in a property on each use, "
+            + "make it again in Load, or store a copy."),
     };
 
     public static DiagnosticDescriptor Failure { get; } = Describe(

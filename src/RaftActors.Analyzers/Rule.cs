@@ -18,6 +18,9 @@ internal enum Rule
     LateRejection = 1024,
     Conversion = 2048,
 
+    /// <summary>It concerns the state's types, and no entry point.</summary>
+    View = 4096,
+
     /// <summary>Those that give a value which differs between members, and have no other effect.</summary>
     Values = Clock | Guid | Random | HashCode | Culture | Environment | Conversion,
     All = Values | IO | Tasks | Statics | HashOrder | LateRejection,

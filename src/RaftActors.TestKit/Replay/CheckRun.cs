@@ -20,6 +20,10 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
         "A member that restarted from a snapshot differs. Save and Load must cover the whole state, and nothing may depend on the order "
         + "of a Dictionary or HashSet.";
 
+    private const string NotLinked =
+        "A snapshot keeps only its items, so after a restart it no longer follows its source. Compute it in a property on each use, "
+        + "make it again in Load, or store a copy, such as with ToList().";
+
     private const string NotReplaced = "A member that installed a snapshot differs. Load must replace the state, not add to it.";
 
     private const string NotReopened = "A member that restarted differs. Keep the whole state in the store, and none of it in fields.";
@@ -195,6 +199,11 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
                 restarted.Stop();
                 restarted = Start(storeFolder: restarted.Disk?.Folder);
                 await (restarted.Disk is null ? restarted.LoadAsync(snapshot) : Task.CompletedTask).ConfigureAwait(false);
+                if (Codec.CanDigest && first.Saved is { } saved && StateViews.Lost(saved, restarted.Saved!).ToArray() is [_, ..] views)
+                {
+                    throw Mistake($"{string.Join(". ", views)}. {NotLinked}");
+                }
+
                 await CompareAsync(first, restarted, notRestored).ConfigureAwait(false);
                 await lagging.LoadAsync(snapshot).ConfigureAwait(false);
                 await CompareAsync(first, lagging, notReplaced).ConfigureAwait(false);

@@ -17,6 +17,9 @@ internal sealed class Replica<TCommand, TResult>(IStateMachine<TCommand, TResult
     /// <summary>Null for a state in memory.</summary>
     public ReplicaStore? Disk => disk;
 
+    /// <summary>What <c>Save</c> returns; null for any other kind of state.</summary>
+    public object? Saved => disk is null && machine is IObjectSnapshots state and not IStreamedSnapshots ? state.SaveObject() : null;
+
     public ulong? Digest =>
         disk?.Store.Digest ?? (machine is IObjectSnapshots state and not IStreamedSnapshots ? codec.Digest(state.SaveObject) : null);
 

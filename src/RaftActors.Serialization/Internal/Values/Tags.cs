@@ -22,7 +22,7 @@ internal static class Tags
 
     /// <summary>
     /// The static member that holds this instance. Inside another such instance, no value follows. For a <see cref="DefinedShape"/>, the
-    /// definition of the name that follows. Readers ignore a name that they do not know.
+    /// definition of the name that follows. For a view, its link (<see cref="ViewLinks"/>). Readers ignore a name that they do not know.
     /// </summary>
     public static ReadOnlySpan<byte> Static => "$static"u8;
 

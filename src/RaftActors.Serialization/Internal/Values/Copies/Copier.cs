@@ -16,6 +16,9 @@ internal abstract class Copier(Type type)
 
     public bool HasIdentity { get; } = Shape.OfInstance(type).HasIdentity;
 
+    /// <inheritdoc cref="ViewLinks.KindOf"/>
+    public string? ViewKind { get; } = ViewLinks.KindOf(type);
+
     /// <exception cref="NotSupportedException">Only writing and reading can copy this type, or refuse it.</exception>
     public static Copier For(Type type, Shape declared)
     {

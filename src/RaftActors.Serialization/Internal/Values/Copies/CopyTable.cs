@@ -17,6 +17,8 @@ internal sealed class CopyTable : IDisposable
 
     public CopyTable() => Resize(256);
 
+    public IEnumerable<object> Originals => _rows.Skip(1).Take(_last).Select(row => row.Original);
+
     public ref object? this[int row] => ref _rows[row].Copy;
 
     /// <summary>False if the instance has a row already.</summary>

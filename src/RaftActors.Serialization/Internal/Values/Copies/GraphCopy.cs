@@ -1,10 +1,11 @@
+using System.Collections;
 using System.Runtime.CompilerServices;
 using Akka.Actor;
 
 namespace RaftActors.Internal.Values.Copies;
 
 /// <summary>One deep copy of a value, equal to what writing and reading it would give. What cannot change is shared.</summary>
-internal sealed class GraphCopy(ExtendedActorSystem system, CopyTable copies)
+internal sealed class GraphCopy(ExtendedActorSystem system, CopyTable copies, ViewLinks views)
 {
     private int _depth;
 
@@ -21,14 +22,13 @@ internal sealed class GraphCopy(ExtendedActorSystem system, CopyTable copies)
     {
         try
         {
-            using CopyTable copies = new();
-            GraphCopy graph = new(system, copies);
-
             // The type of a root needs a stored name even if it is the declared one.
             declared.Names.NameOf(Shape.OfInstance(value.GetType()).Type, mustResolve: true);
-            object copy = graph.Copy(value, Copier.For(value.GetType(), declared));
-            graph.Deferred.ForEach(work => work());
-            return copy;
+            ViewLinks views = new();
+            object copy = Run(value, declared, system, views);
+
+            // Only now is it known whether the dictionary of a view belongs to the value.
+            return views.Dictionaries.Any() ? Run(value, declared, system, views) : copy;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
@@ -57,7 +57,9 @@ internal sealed class GraphCopy(ExtendedActorSystem system, CopyTable copies)
             throw new NotSupportedException();
         }
 
-        object copy = copier.Copy(value, this, row);
+        object copy = copier.ViewKind is { } kind && views.Meet(value) is { } owner
+            ? Created(row, ViewLinks.ViewOf((IDictionary)Copy(owner, Copier.For(owner.GetType(), Shape.OfInstance(owner.GetType()))), kind))
+            : copier.Copy(value, this, row);
         _depth--;
         return copy;
     }
@@ -67,4 +69,14 @@ internal sealed class GraphCopy(ExtendedActorSystem system, CopyTable copies)
     /// <summary>Records a copy. That is done before its parts are copied, where possible, so that they can refer to it.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public object Created(int row, object copy) => copies[row] = copy;
+
+    private static object Run(object value, Shape declared, ExtendedActorSystem system, ViewLinks views)
+    {
+        using CopyTable copies = new();
+        GraphCopy graph = new(system, copies, views);
+        object copy = graph.Copy(value, Copier.For(value.GetType(), declared));
+        graph.Deferred.ForEach(work => work());
+        views.Resolve(copies.Originals);
+        return copy;
+    }
 }

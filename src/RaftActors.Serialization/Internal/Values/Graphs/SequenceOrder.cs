@@ -8,7 +8,7 @@ namespace RaftActors.Internal.Values.Graphs;
 /// <summary>
 /// Decides, while a state is written for its digest, whose order counts. It counts for what the state keeps. It does not for what
 /// <c>Save</c> makes on each call, which may be a copy of a hash table. The decision must be the same for the restored state, in which
-/// lazy sequences and views such as <c>Keys</c> have become lists.
+/// lazy sequences, and views such as <c>Keys</c> without their dictionary, have become lists.
 /// </summary>
 /// <param name="kept">The instances that an earlier call of <c>Save</c> has returned too; null for all.</param>
 internal sealed class SequenceOrder(IReadOnlySet<object>? kept)

@@ -55,7 +55,9 @@ internal sealed class ValueReader(ReadOnlyMemory<byte> bytes, ExtendedActorSyste
             _rarities?.Links?.ForEach(static link => link());
             _rarities?.Deferred?.Run(Shared);
             _rarities?.Final?.Run(Shared);
-            return json.Read() ? throw new JsonException("Data follows the value.") : value;
+            return json.Read() ? throw new JsonException("Data follows the value.")
+                : _rarities?.Views?.ForSecondReading(_shared) is { } views ? ReadAgain(shape, views)
+                : value;
         }
         catch (Exception e) when (e is not (NewerVersionNeededException or OutOfMemoryException))
         {
@@ -118,6 +120,7 @@ internal sealed class ValueReader(ReadOnlyMemory<byte> bytes, ExtendedActorSyste
     {
         if (_id != 0)
         {
+            instance = (T?)_rarities?.Views?.InPlaceOf(instance, _id) ?? instance;
             (_shared ??= [])[_id] = instance;
             _rarities?.Shared?.Add(instance);
         }
@@ -130,8 +133,12 @@ internal sealed class ValueReader(ReadOnlyMemory<byte> bytes, ExtendedActorSyste
 
     private bool IsOpen(object instance) => Rare.OpenIds.Exists(id => ReferenceEquals(_shared!.GetValueOrDefault(id), instance));
 
-    private object ReadEnvelope(ref Utf8JsonReader json, Shape shape)
+    private object ReadAgain(Shape shape, ViewOwners views) =>
+        new ValueReader(bytes, system, use) { _rarities = new() { Views = views } }.ReadRoot(shape);
+
+    private object ReadEnvelope(ref Utf8JsonReader json, Shape declared)
     {
+        Shape shape = declared;
         json.Read();
         if (Tags.Take(ref json, Tags.Ref))
         {
@@ -180,6 +187,13 @@ internal sealed class ValueReader(ReadOnlyMemory<byte> bytes, ExtendedActorSyste
         open?.RemoveAt(open.Count - 1);
         Tags.ExpectEnd(ref json);
 
+        if (shape is CollectionShape && name is not null && ViewOwners.IsLink(name))
+        {
+            // Like any reference, it may lead to something that is not complete yet.
+            References++;
+            return (Rare.Views ??= new()).ViewOf(name, _shared) is { } view && declared.Type.IsInstanceOfType(view) ? Created(view) : value;
+        }
+
         // A static member can hold something else in this process. The stored content decides.
         return constant is not null && ValueFormat.HasContentOf(constant, value, system) ? constant : value;
     }
@@ -193,6 +207,8 @@ internal sealed class ValueReader(ReadOnlyMemory<byte> bytes, ExtendedActorSyste
         public List<int> OpenIds => field ??= [];
 
         public Checkpoint? Early { get; set; }
+
+        public ViewOwners? Views { get; set; }
 
         public List<Action>? Links { get; set; }
 

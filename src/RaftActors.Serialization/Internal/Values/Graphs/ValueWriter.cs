@@ -28,6 +28,7 @@ internal sealed class ValueWriter : IDisposable
     private readonly Stack<string> _failedPath = new();
     private Dictionary<(Type Type, string Name), string>? _definitions;
     private PackedObjects? _packed;
+    private ViewLinks? _views;
     private Exception? _failure;
     private ValueUse _use;
     private int _depth;
@@ -97,7 +98,7 @@ internal sealed class ValueWriter : IDisposable
             _shared.Clear();
             Memo.Clear();
             (System, Order, Translation, Traits, _isInConstant) = (null!, null, null, ValueTraits.None, false);
-            (Capture, Runs, LeavesOut) = (null, null, null);
+            (Capture, Runs, LeavesOut, _views) = (null, null, null, null);
             _idle = this;
         }
     }
@@ -196,8 +197,9 @@ internal sealed class ValueWriter : IDisposable
             items = Evaluate(items);
         }
 
-        // The parts of a static instance are not the state's, even where the state refers to one of them too.
-        if (Order is null || (Order.Current.Counts && !_isInConstant))
+        // The parts of a static instance are not the state's, even where the state refers to one of them too. A view has the order of
+        // its dictionary, which counts there if it does at all.
+        if (Order is null || (Order.Current.Counts && !_isInConstant && _views?.IsLinked(owner) != true))
         {
             WriteItems(items, item, null);
             return;
@@ -295,6 +297,12 @@ internal sealed class ValueWriter : IDisposable
             _seen.EnsureCapacity(Capture?.Count ?? 0);
             WritePass(value, shape, declared);
             _isDiscovering = false;
+            _views?.Resolve(_seen);
+            foreach (object owner in _views?.Dictionaries ?? [])
+            {
+                _shared.TryAdd(owner, _shared.Count + 1);
+            }
+
             if (_shared.Count > 0 && !onlyDiscovers)
             {
                 // Only now is it known which instances need an id.
@@ -403,6 +411,7 @@ internal sealed class ValueWriter : IDisposable
             _links += id == 0 ? 0 : 1;
         }
 
+        string? link = value.GetType() == shape.Type ? null : LinkOf(value);
         if (_isDiscovering && Capture!.HoldsNoIdentity(value))
         {
             Json.WriteNullValue();
@@ -415,7 +424,7 @@ internal sealed class ValueWriter : IDisposable
         {
             ObjectShape { IsPacked: true } when !_isInConstant => Tags.Packed,
             DefinedShape defined when _use != ValueUse.Comparison => defined.Announce(value, this),
-            _ => null,
+            _ => link,
         };
         if (!isNamed && id == 0 && constant is null && definition is null)
         {
@@ -455,6 +464,19 @@ internal sealed class ValueWriter : IDisposable
         }
 
         Json.WriteEndObject();
+    }
+
+    // A request or reply does not change, so there a list is as good as the view.
+    private string? LinkOf(object value)
+    {
+        if (_use is ValueUse.Request or ValueUse.Reply || _isInConstant || ViewLinks.KindOf(value.GetType()) is not { } kind
+            || (_views ??= new()).Meet(value) is not { } owner)
+        {
+            return null;
+        }
+
+        _links++;
+        return FormattableString.Invariant($"{kind}{_shared[owner]}");
     }
 
     // A lazy sequence runs once, even if the value is written twice.
