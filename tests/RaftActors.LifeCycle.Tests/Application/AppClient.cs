@@ -32,7 +32,9 @@ internal abstract class AppClient<TCommand>(IServiceProvider services) : IAppCli
         {
             long number = NumberOf(applied.Command);
             ViolationException.ThrowUnless(
-                applied.Events is [Booked booked] && booked.Number == number, "wrong events", () => $"of {number} at {applied.Index}");
+                applied.Events.ToArray() is [Booked booked, .. var rest] && booked.Number == number && rest is [] or [Signed<Second.Clerk>],
+                "wrong events",
+                () => $"of {number} at {applied.Index}");
             yield return (applied.Index, number);
         }
     }
@@ -49,6 +51,9 @@ internal abstract class AppClient<TCommand>(IServiceProvider services) : IAppCli
         await Orders.WaitForAsync(new EntryCount(), now => now > count, cancellationToken);
         return (count, (Booked)(await Orders.SubscribeAsync(index, cancellationToken).FirstAsync(cancellationToken)).Events[0]);
     }
+
+    public async Task<IReadOnlyList<IRaftEvent>> EventsOfAsync(long number, LogIndex after) =>
+        (await Orders.SubscribeAsync(after).FirstAsync(applied => NumberOf(applied.Command) == number)).Events;
 
     public Task<int> ProposeAsync(CommandKind kind, long number, string? key, bool inSession) =>
         PlaceAsync(kind, number, command => ProposeAsync(command, key, inSession), command => ProposeAsync(command, key, inSession));
@@ -107,6 +112,9 @@ internal abstract class AppClient<TCommand>(IServiceProvider services) : IAppCli
             await stream.WaitForAsync(new EntryCount(), now => now > count, cancellationToken);
             return (count, (Booked)(await stream.SubscribeAsync(index, cancellationToken).FirstAsync(cancellationToken)).Events[0]);
         }
+
+        public async Task<IReadOnlyList<IRaftEvent>> EventsOfAsync(long number, LogIndex after) =>
+            (await stream.SubscribeAsync(after).FirstAsync(applied => client.NumberOf(applied.Command) == number)).Events;
 
         private Task<T> ProposeAsync<T>(ICommand<T> command, string? key) =>
             key is null ? stream.ProposeAsync(command) : stream.ProposeOnceAsync(key, command);

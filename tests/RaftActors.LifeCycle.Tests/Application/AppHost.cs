@@ -66,7 +66,7 @@ internal static class AppHost
     {
         public Task ReadAsync(AppliedCommand<TCommand> applied, LeaderContext leader, CancellationToken cancellationToken)
         {
-            send(leader.Stream.Id, (Booked)applied.Events.Single());
+            send(leader.Stream.Id, applied.Events.OfType<Booked>().Single());
             return Task.CompletedTask;
         }
     }

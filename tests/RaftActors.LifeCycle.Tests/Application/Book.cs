@@ -20,6 +20,9 @@ internal sealed record Receipt(int Place, byte[] Text)
 
 internal sealed record Booked(long Number, int Place) : IRaftEvent;
 
+/// <summary>Both builds are in this assembly, and so list all its events. Only a type argument can make one of them new.</summary>
+internal sealed record Signed<T>(T? By) : IRaftEvent;
+
 /// <summary>What both builds do: every command that takes effect adds its number to a list, and is answered with its place there.</summary>
 internal abstract class Book(Build build, MemoryFault fault, Stalls stalls)
     : IAnswer<Entries, long[]>, IAnswer<EntryCount, int>, IAnswer<Report, int>

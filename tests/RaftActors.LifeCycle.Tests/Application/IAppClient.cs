@@ -14,6 +14,9 @@ internal interface IAppStream
 
     /// <summary>Waits until the list is longer than it is now, and returns that length and the first event after it.</summary>
     Task<(int Before, Booked Next)> WatchAsync(CancellationToken cancellationToken);
+
+    /// <summary>The events of the command with this number, which was applied after that index.</summary>
+    Task<IReadOnlyList<IRaftEvent>> EventsOfAsync(long number, LogIndex after);
 }
 
 /// <summary>What the endpoints of a node of either build offer.</summary>

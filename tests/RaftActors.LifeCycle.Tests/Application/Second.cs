@@ -1,12 +1,15 @@
 namespace RaftActors.LifeCycle.Tests.Application;
 
-/// <summary>The types of later builds: renamed classes and properties, new properties in a command and the state, new commands.</summary>
+/// <summary>The types of later builds: renames, new properties in a command and the state, new commands and a new event.</summary>
 internal static class Second
 {
     internal interface ILedgerCommand;
 
     [FormerName("Append")]
-    internal sealed record Post([property: FormerName("Id")] long Number, string? Note = null) : ILedgerCommand, ICommand<int>;
+    internal sealed record Post([property: FormerName("Id")] long Number, string? Note = null, [AddedLater] Clerk? By = null)
+        : ILedgerCommand, ICommand<int>;
+
+    internal sealed record Clerk(string Name);
 
     internal sealed record Buy(long Id, int Bytes) : ILedgerCommand, ICommand<Receipt>;
 
@@ -31,7 +34,13 @@ internal static class Second
     {
         protected int Bonuses { get; set; }
 
-        public int Apply(Post command, IApplyContext context) => Add(command.Number, context);
+        public int Apply(Post command, IApplyContext context)
+        {
+            int place = Add(command.Number, context);
+            Fees += command.By is null ? 0 : 7;
+            context.Emit(new Signed<Clerk>(command.By));
+            return place;
+        }
 
         public Receipt Apply(Buy command, IApplyContext context) =>
             new(Add(command.Id, context), Receipt.TextOf(command.Id, command.Bytes));
@@ -78,7 +87,7 @@ internal static class Second
             CommandKind.Hang => new Hang(),
             CommandKind.NewType => new Bonus(number),
             CommandKind.NewProperty => new Post(number, "noted"),
-            _ => new Post(number),
+            _ => new Post(number, By: new("ann")),
         };
 
         protected override ICommand<Receipt> MakeBuy(long number, int bytes) => new Buy(number, bytes);

@@ -102,6 +102,11 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
             await AwaitFinalizationAsync();
         }
 
+        if (_candidate is { HasNewTypes: true } && !Finalized.HasNewTypes)
+        {
+            await Task.WhenAll(cluster.Model.Streams.Select(stream => CheckNewTypesAsync(stream.Name)));
+        }
+
         await Cluster.UntilAsync("wrong state of the deployment", async () =>
         {
             foreach (ServiceNode node in cluster.Nodes)
@@ -126,6 +131,32 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
 
     private static bool IsLedger(StreamStatus status) =>
         status.Name is IAppClient.Orders || status.Name!.Contains('/', StringComparison.Ordinal);
+
+    /// <summary>The new build has a command taken without its new property. It has the new event if that build leads.</summary>
+    private Task CheckNewTypesAsync(string name) => Cluster.UntilAsync("new property or event", async () =>
+    {
+        if (cluster.Nodes.Where(n => n.Build == _candidate && n is { IsRunning: true, Joins: false }).ToArray() is not [_, ..] upgraded)
+        {
+            return null;
+        }
+
+        ServiceNode node = upgraded[cluster.Random.Next(upgraded.Length)];
+        (ServiceNode Node, StreamStatus Status)[] members = await cluster.MembersAsync(IAppClient.FullNameOf(name));
+        if (members.Where(member => member.Status.Role == Role.Leader).ToArray() is not [var leader])
+        {
+            return $"{name} has no leader";
+        }
+
+        long number = clients.NextNumber();
+        await clients.CallOnceAsync(node, name, CommandKind.Plain, number);
+
+        // A node without a replica may be served by a member of the previous build.
+        ServiceNode reader = members.All(m => m.Node.Build == _candidate) || members.Any(m => m.Node == node) ? node : leader.Node;
+        IReadOnlyList<IRaftEvent> events =
+            await reader.CallAsync(async client => await (await client.FindAsync(name))!.EventsOfAsync(number, leader.Status.AppliedIndex));
+        IRaftEvent[] expected = leader.Node.Build == _candidate ? [new Signed<Second.Clerk>(null)] : [];
+        return events.Skip(1).SequenceEqual(expected) ? null : $"{number} of {name} has {string.Join(", ", events)} through {reader}";
+    });
 
     private async Task AwaitFinalizationAsync()
     {
