@@ -53,6 +53,18 @@ public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess
         + "LoseStores:0 LoseStores:5+Crash LoseStores:10 LoseStores:15+Churn");
 
     [Fact]
+    public Task A_state_in_memory_moves_to_disk_with_its_tenants_and_readers() =>
+        lives.RunAsync("45 3 automatic 25 ReaderLeaves DeployMove:2+Crash ReaderReturns");
+
+    [Theory]
+    [Trait("Tier", "Extended")]
+    [InlineData("41 4 automatic 25 DeployMove:1 RollBack:0 ReaderLeaves DeployMove:3+Crash ReaderReturns LoseStores:0")]
+    [InlineData("42 4 manual 25 Backup DeployMove:2+Churn Snapshot Replace:0 FinishDeployment+Crash Restore:0 DeployMove:2")]
+    [InlineData("43 3 automatic 100000 Deploy:2 DeployMove:2+BadCommands LoseStores:1 LoseDisk Rebuild Deploy:2 Backup Restore:4")]
+    [InlineData("44 5 automatic 25 ReaderLeaves DeployMove:4+Partition Drain LoseStores:2 ReaderReturns Throw:1")]
+    public Task A_move_to_disk_gets_through_restores_repairs_and_later_deployments(string plan) => lives.RunAsync(plan);
+
+    [Fact]
     public Task Persistent_actors_and_their_projection_get_through_restores_and_a_forced_recovery() => lives.RunAsync(
         "18 3 automatic 25 disk Backup Restart:62+Partition Restore:0 Restore:4 Recover");
 

@@ -23,6 +23,7 @@ internal static class AppHost
         builder.Services.AddSingleton<IHostLifetime, NoSignals>().AddSingleton(build).AddSingleton<MemoryFault>().AddSingleton(onLeading);
         Action<HostApplicationBuilder, bool, Build> add = (build.HasNewTypes, isOnDisk) switch
         {
+            _ when build.MovesAfter is not null => Add<Second.MovedLedger, Second.ILedgerCommand, Second.Client>,
             (false, false) => Add<First.Ledger, First.ILedgerCommand, First.Client>,
             (false, true) => Add<First.LedgerOnDisk, First.ILedgerCommand, First.Client>,
             (true, false) => Add<Second.Ledger, Second.ILedgerCommand, Second.Client>,

@@ -18,5 +18,9 @@ internal sealed record Build(bool HasNewTypes, int Version, bool IsBroken = fals
     /// <summary>It declares one more stream.</summary>
     public bool HasReturns { get; init; }
 
-    public override string ToString() => $"{(HasNewTypes ? "new" : "old")} types, version {Version}{(IsBroken ? ", broken" : "")}";
+    /// <summary>The last version in memory, if this build moves the state to disk.</summary>
+    public int? MovesAfter { get; init; }
+
+    public override string ToString() => $"{(HasNewTypes ? "new" : "old")} types, version {Version}{(IsBroken ? ", broken" : "")}"
+        + (MovesAfter is { } last ? $", on disk after version {last}" : "");
 }

@@ -75,6 +75,18 @@ internal static class Second
         public IStateStore OpenStore(string directory) => OpenDatabase(directory);
     }
 
+    internal sealed class MovedLedger(Build build, MemoryFault fault, Stalls stalls) : Handlers(build, fault, stalls), IMovedFrom<Ledger>
+    {
+        private readonly (Build Build, MemoryFault Fault, Stalls Stalls) _old =
+            (build with { Version = build.MovesAfter!.Value }, fault, stalls);
+
+        public IStateStore OpenStore(string directory) => OpenDatabase(directory);
+
+        public Ledger CreateInMemory() => new(_old.Build, _old.Fault, _old.Stalls);
+
+        public void Import(Ledger machine) => machine.Save().Numbers.ForEach(number => Database!.Add(number, 0, _old.Build.Version + 1));
+    }
+
     internal sealed class Client(IServiceProvider services) : AppClient<ILedgerCommand>(services)
     {
         protected override ICommand<int> Make(CommandKind kind, long number) => kind switch

@@ -11,6 +11,8 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
 
     public Build Finalized { get; private set; } = new(HasNewTypes: false, Version: cluster.Plan.IsOnDisk ? 1 : 0);
 
+    public bool IsOnDisk => cluster.Plan.IsOnDisk || Finalized.MovesAfter is not null;
+
     /// <summary>A node that joins must not be the only one with the previous build: the others may have finalized without it.</summary>
     public Build ForNodeBeside(IEnumerable<ServiceNode> others) =>
         _candidate is { } next && others.All(n => n.Build == next) ? next : Finalized;
@@ -24,6 +26,8 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
         {
             Procedure.DeployTypesOnly when !Finalized.HasNewTypes => Finalized with { HasNewTypes = true },
             Procedure.DeployLogicOnly => Finalized with { Version = Finalized.Version + 1 },
+            Procedure.DeployMove when !IsOnDisk =>
+                Finalized with { HasNewTypes = true, Version = Finalized.Version + 1, MovesAfter = Finalized.Version },
             _ => Finalized with { HasNewTypes = true, Version = Finalized.Version + 1 },
         };
         ServiceNode[] old = [.. cluster.Nodes.Where(n => n.Build != _candidate)];

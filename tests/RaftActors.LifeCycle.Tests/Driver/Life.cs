@@ -122,6 +122,7 @@ internal sealed class Life
         {
             Procedure.Restart => Task.WhenAll(_cluster.Nodes.Take(1 + (pick % 5)).Select(n => n.RestartAsync(kill: pick >= 60, 2))),
             Procedure.Deploy or Procedure.DeployTypesOnly or Procedure.DeployLogicOnly => _deployments.DeployAsync(procedure, pick),
+            Procedure.DeployMove => _deployments.DeployAsync(procedure, pick),
             Procedure.FinishDeployment => _deployments.FinishAsync(),
             Procedure.RollBack => _deployments.RollBackAsync(pick),
             Procedure.DeployBrokenBuild => _deployments.DeployBrokenAsync(),

@@ -54,6 +54,7 @@ internal enum Procedure
     FailMigration,
     SlowMigration,
     DeployOtherResults,
+    DeployMove,
 }
 
 /// <summary>What else happens while a procedure runs.</summary>
