@@ -101,6 +101,24 @@ public sealed class MoveSpec
         Assert.Contains("IMovedFrom", banks.Until(s => s.Health == StreamHealth.NeedsUpgrade).HealthReason, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Import_that_throws_must_leave_the_stream_in_memory_where_it_can_be_rolled_back_or_repaired()
+    {
+        using BankCluster banks = new(() => new OldBank());
+        banks.Deposit("a", 1);
+        banks.Deposit("A", 10);
+        banks.Deploy(() => new MovedBank());
+        StreamStatus failed = banks.Until(s => s.HealthReason?.Contains("UNIQUE constraint failed", StringComparison.Ordinal) == true);
+        Assert.True(failed is { IsReady: true, IsRollbackPossible: true, EffectiveVersion: 1 });
+        Assert.Equal(110, banks.Deposit("A", 100));
+        Assert.Empty(Directory.GetFiles(banks.Cluster.StateDirectoryOf(failed.Node), "state.db*", SearchOption.AllDirectories));
+
+        banks.Deploy(() => new OldBank());
+        banks.AssertAll(version: 1, holdings: 111);
+        banks.Deploy(() => new MergingBank());
+        banks.AssertAll(version: 2, holdings: 111);
+    }
+
     [Theory]
     [Trait("Tier", "Extended")]
     [InlineData(true)]
