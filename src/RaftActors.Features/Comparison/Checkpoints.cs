@@ -8,6 +8,9 @@ internal sealed class Checkpoints : Feature
 {
     public static readonly TimeSpan MaxStopDelay = TimeSpan.FromSeconds(1);
 
+    // Without comparisons, nothing covers the entries after the checkpoint of a process that is killed, so it is renewed more often.
+    private const int UncomparedFactor = 10;
+
     private readonly FeatureContext _member;
     private readonly OwnVerdicts _verdicts;
     private readonly ReplayCheck _replay;
@@ -43,7 +46,8 @@ internal sealed class Checkpoints : Feature
                 break;
             case EntriesApplied when !_hash.IsRunning && _pace is not null && !_member.Machine.IsOnDisk:
                 TimeSpan spacing = (_latest?.Cost ?? TimeSpan.Zero) * StateComparison.CostFactor;
-                _hash.Start(spacing > _member.Options.StateCheckInterval ? spacing : _member.Options.StateCheckInterval);
+                TimeSpan interval = _member.Options.StateCheckInterval / (IsCompared ? 1 : UncomparedFactor);
+                _hash.Start(spacing > interval ? spacing : interval);
                 break;
             case StateHashed { Report: { Checkpoint: not null } report }:
                 _latest = report;

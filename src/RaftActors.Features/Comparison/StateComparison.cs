@@ -210,7 +210,9 @@ internal sealed class StateComparison : Feature
         round.HasEnded = true;
         if (!reports.Values.DistinctBy(r => r.Hash).Skip(1).Any())
         {
-            (_attemptsLeft, _hasLoggedBuilds) = (0, false);
+            // A member that has answered the leader since the round began is still to be compared.
+            bool hasAll = _member.Peers.WithState.Where(_member.Peers.IsCurrent).All(reports.ContainsKey);
+            (_attemptsLeft, _hasLoggedBuilds) = (hasAll ? 0 : MaxAttempts, false);
         }
         else if (round.Told.Any(told => told.Item2 == Agreement.Unknown) && !_hasLoggedBuilds)
         {

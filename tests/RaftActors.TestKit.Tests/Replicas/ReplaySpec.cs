@@ -22,7 +22,7 @@ public sealed class ReplaySpec
     public void Replay_with_other_results_must_stop_the_first_member_until_it_is_rolled_back(string kind, int members, bool isKilled)
     {
         using LocalCluster cluster = Filled(() => Build(kind, Rounded), members);
-        cluster.Pass(isKilled ? 11 : 0);
+        cluster.Pass(!isKilled ? 0 : members == 1 ? 1.1 : 11);
 
         Deploy(cluster, One, () => Build(kind, Exact, version: 1), isKilled);
 

@@ -113,6 +113,10 @@ internal static class ShapeAnalysis
     public static (string Path, RefusedShape Shape)? FirstRefusal(Type root) =>
         Reachable(root).FirstOrDefault(r => r.Shape is RefusedShape) is (string path, RefusedShape refused) ? (path, refused) : null;
 
+    /// <summary>The stored members of a class or struct; none for any other type.</summary>
+    public static IEnumerable<(string Name, FieldInfo Field)> FieldsOf(Type type) =>
+        ((Shape.OfInstance(type) as ObjectShape)?.Members ?? []).Select(static member => (member.Name, member.Field));
+
     // A sequence without a type that a program could name or create: a LINQ query, an iterator, Keys, a collection expression.
     private static bool IsView(Type type) =>
         (type.Name.StartsWith('<') || (ApplicationTypes.IsFramework(type.Assembly) && !Definition(type).IsPublic))

@@ -4,7 +4,6 @@ using System.Text;
 using RaftActors.Features.Comparison;
 using RaftActors.Hashing;
 using RaftActors.Internal.Values;
-using RaftActors.Internal.Values.Shapes;
 using static RaftActors.Hashing.SplitMix64;
 
 namespace RaftActors.Internal.TypedMachines;
@@ -93,7 +92,7 @@ internal sealed class OutcomeDigest
     private static (FieldInfo, ulong)[] FindFields(Type type) => ApplicationTypes.IsFramework(type.Assembly) || type.Name.StartsWith('<')
         ? []
         : [
-            .. from member in (Shape.OfInstance(type) as ObjectShape)?.Members ?? []
+            .. from member in ShapeAnalysis.FieldsOf(type)
                let kind = Nullable.GetUnderlyingType(member.Field.FieldType) ?? member.Field.FieldType
                where kind.IsPrimitive || kind == typeof(decimal)
                select (member.Field, Mix(Fnv.Hash(Encoding.UTF8.GetBytes($"{member.Name} {kind.Name}")))),
