@@ -19,6 +19,6 @@ public interface IMovedFrom<TInMemory> : IStateOnDisk
     /// Copies the state into the store. <c>OnVersionRaised</c> has just set that up, from 0 to the version after the class in memory, in
     /// the same transaction. It must be deterministic. A new stream imports an empty state machine.
     /// </summary>
-    /// <param name="machine">The state machine in memory. Only read it: it continues to serve if the move fails.</param>
+    /// <param name="machine">The state machine in memory. Only read it: it answers queries meanwhile, and after a failure.</param>
     void Import(TInMemory machine);
 }
