@@ -226,9 +226,10 @@ internal sealed class Finalizer : EffectQueue
         {
             _again.Start(_pause);
         }
-        else if (verdict.Gap == BuildGap.Ahead)
+        else if (verdict.Gap == BuildGap.Ahead && !waitsForOperator)
         {
-            _again.Start(_options.ElectionTimeoutMax * (waitsForOperator ? PauseWhileHeld : PauseOfFollowers));
+            // During a hold the leaders run the new build too, and their nodes report what gets in the way.
+            _again.Start(_options.ElectionTimeoutMax * PauseOfFollowers);
         }
     }
 
