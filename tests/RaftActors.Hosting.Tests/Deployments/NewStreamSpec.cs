@@ -112,6 +112,22 @@ public sealed class NewStreamSpec : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Peer_that_dies_before_it_starts_its_streams_must_not_make_a_node_without_a_quorum_ready()
+    {
+        await Task.WhenAll(_cluster.Founders.Select(node => StartAsync(node, ["stock"])));
+        await _cluster.ReadyAsync();
+        await _cluster.StopAsync(2, 3);
+        await Poll.UntilAsync(() => _cluster.ReadinessAsync(1), report => report.Status == HealthStatus.Unhealthy);
+
+        await StartAsync(2, []);
+        await Task.Delay(TimeSpan.FromSeconds(7), Poll.Time);
+        await _cluster.StopAsync(2);
+
+        await Task.Delay(Long, Poll.Time);
+        Assert.Equal(HealthStatus.Unhealthy, (await _cluster.ReadinessAsync(1)).Status);
+    }
+
+    [Fact]
     public async Task Founding_without_a_node_must_warn()
     {
         await Task.WhenAll(StartAsync(1, ["stock"], waitsForAll: false), StartAsync(2, ["stock"], waitsForAll: false));

@@ -102,7 +102,9 @@ internal sealed class RolloutWatch(RaftStreams node)
     private bool TryDecide(RaftStream stream, StreamStatus status, StreamStatus[] local, TimeSpan timeout)
     {
         Answer[] peers = [.. PeersOf(stream, status).Select(_answers.GetValueOrDefault).OfType<Answer>()];
-        Finding finding = Judge(status, local, peers);
+
+        // An old answer may uphold a decision, but not lead to one: the peer may have died while it was starting.
+        Finding finding = Judge(status, local, [.. peers.Where(peer => peer.IsFresh || stream.Link.Status.AwaitsRollout)]);
         MemberReport? dropped = finding == Finding.NotDeployed ? FindDropped(stream.NodeId, peers) : null;
         finding = dropped is null ? finding : Finding.ReplacesAnother;
         if (!_findings.TryGetValue(stream, out var known) || known.Finding != finding)
