@@ -128,6 +128,23 @@ public sealed class NewStreamSpec : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Node_that_joins_must_stay_unready_until_it_is_added_to_every_stream()
+    {
+        await Task.WhenAll(_cluster.Founders.Select(node => StartAsync(node, ["stock", "orders"])));
+        await _cluster.ReadyAsync();
+        await StartAsync(4, ["stock", "orders"], joins: true);
+
+        string add = $"members add --node {_cluster.Address(1)} --system {HostCluster.SystemName} --stream stock";
+        (int code, string output) = await _cluster.RunToolAsync($"{add} --id 4 --address {_cluster.Address(4)}".Split(' '));
+        Assert.True(code == 0, output);
+
+        await Task.Delay(3 * Long, Poll.Time);
+        HealthReportEntry ready = (await _cluster.ReadinessAsync(4)).Entries["raft-ready"];
+        Assert.Equal(HealthStatus.Unhealthy, ready.Status);
+        Assert.Contains("waits to be added", ready.Description, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Founding_without_a_node_must_warn()
     {
         await Task.WhenAll(StartAsync(1, ["stock"], waitsForAll: false), StartAsync(2, ["stock"], waitsForAll: false));
@@ -149,7 +166,7 @@ public sealed class NewStreamSpec : IAsyncLifetime
         }
     }
 
-    private Task<IServiceProvider> StartAsync(int node, string[] build, bool waitsForAll = true) => _cluster.StartHostAsync(
+    private Task<IServiceProvider> StartAsync(int node, string[] build, bool waitsForAll = true, bool joins = false) => _cluster.StartHostAsync(
         node,
         builder =>
         {
@@ -158,7 +175,9 @@ public sealed class NewStreamSpec : IAsyncLifetime
                 new("Raft:NodeId", $"{node}"),
                 new("Raft:DataPath", _cluster.DataOf(node)),
                 new("Raft:WaitForAllFounders", $"{waitsForAll}"),
-                .. _cluster.Founders.Union([node]).Select(n => new KeyValuePair<string, string?>($"Raft:Nodes:{n}", _cluster.Address(n))),
+                new("Raft:Join", $"{joins}"),
+                .. _cluster.Founders.Where(_ => !joins).Union([node])
+                    .Select(n => new KeyValuePair<string, string?>($"Raft:Nodes:{n}", _cluster.Address(n))),
             ]);
             builder.Services.AddHealthChecks();
             if (build.Contains("accounts"))

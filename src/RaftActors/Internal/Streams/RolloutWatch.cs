@@ -57,8 +57,8 @@ internal sealed class RolloutWatch(RaftStreams node)
         Answer[] lacking =
             [.. peers.Where(peer => !peer.Members.Any(m => m.StreamId == own.Stream.Value || m.KnownHealth == StreamHealth.Starting))];
 
-        // The last node that a new stream waits for may be down, while the cluster serves.
-        bool isNewInCluster = own.Term == Term.Zero && local.Any(other => other.IsReady);
+        // The last node that a new stream waits for may be down, while the cluster serves. One without members waits to be added instead.
+        bool isNewInCluster = own.Term == Term.Zero && !own.Membership.Members.IsEmpty && local.Any(other => other.IsReady);
         return isNewInCluster || lacking.Any(peer => peer.Members.Length > 0) ? Finding.NotDeployed
             : lacking.Length > 0 ? Finding.PeerRunsNoStreams
             : Finding.Other;
