@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
+using System.Globalization;
 using Microsoft.Extensions.DependencyInjection;
+using RaftActors.Internal.Catalogs;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests.Readers;
@@ -53,6 +55,25 @@ public sealed class DeletionSpec
 
         await Poll.UntilAsync(() => cluster.Books(1).ListAsync(), books => books.Count == 0);
         Assert.False(cluster.HasLogged("was not deleted"));
+    }
+
+    [Fact]
+    public void Position_of_a_reader_that_has_not_started_must_be_readable_in_every_culture()
+    {
+        // As in Swedish, Norwegian and Finnish.
+        CultureInfo before = CultureInfo.CurrentCulture, nordic = (CultureInfo)CultureInfo.InvariantCulture.Clone();
+        nordic.NumberFormat.NegativeSign = "\u2212";
+        CultureInfo.CurrentCulture = nordic;
+        try
+        {
+            ReaderPositions sent = new(7, [("outbox", -1, "")]);
+
+            Assert.Equal(-1, ReaderPositions.FromLines([.. sent.ToLines()]).Readers[0].Position);
+        }
+        finally
+        {
+            CultureInfo.CurrentCulture = before;
+        }
     }
 
     private async Task<VirtualHosts> StartAsync(int nodes)

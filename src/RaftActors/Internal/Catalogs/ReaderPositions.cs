@@ -10,7 +10,8 @@ internal sealed record ReaderPositions(long Applied, IReadOnlyList<(string Name,
     public static ReaderPositions FromLines(IReadOnlyList<string> lines) =>
         new(Number(lines[0]), [.. lines.Skip(1).Chunk(3).Select(reader => (reader[0], Number(reader[1]), reader[2]))]);
 
-    public IEnumerable<string> ToLines() => Readers.SelectMany(r => new[] { r.Name, $"{r.Position}", r.Failure }).Prepend($"{Applied}");
+    public IEnumerable<string> ToLines() =>
+        Readers.SelectMany(r => new[] { r.Name, r.Position.ToString(CultureInfo.InvariantCulture), r.Failure }).Prepend($"{Applied}");
 
     private static long Number(string line) => long.Parse(line, CultureInfo.InvariantCulture);
 }
