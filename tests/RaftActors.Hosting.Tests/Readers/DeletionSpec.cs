@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using RaftActors.Internal.Catalogs;
 using RaftActors.Tests.Shared;
 
@@ -74,6 +75,26 @@ public sealed class DeletionSpec
         {
             CultureInfo.CurrentCulture = before;
         }
+    }
+
+    [Fact]
+    public async Task Deletion_that_waits_for_a_reader_must_not_hold_up_a_host_that_stops()
+    {
+        await using VirtualHosts cluster = await StartAsync(1);
+        CatalogStream<Note> book = await cluster.Books(1).CreateAsync("ann");
+        for (int note = 0; note < 30; note++)
+        {
+            await book.ProposeAsync(new Note($"{note}"));
+        }
+
+        Task<bool> deletion = cluster.Books(1).DeleteAsync("ann");
+        await Poll.UntilAsync(() => !_sent.IsEmpty);
+        long began = Poll.Time.GetTimestamp();
+        cluster[1].GetRequiredService<IHostApplicationLifetime>().StopApplication();
+
+        Exception refused = await Assert.ThrowsAsync<RaftActorsException>(() => deletion);
+        Assert.Contains("the host is stopping", refused.Message, StringComparison.Ordinal);
+        Assert.InRange(Poll.Time.GetElapsedTime(began), TimeSpan.Zero, TimeSpan.FromSeconds(5));
     }
 
     private async Task<VirtualHosts> StartAsync(int nodes)
