@@ -38,7 +38,7 @@ internal static class MachineDescription
             SupportsSnapshots = machine.SupportsSnapshots,
             IsOnDisk = typed?.Store is not null,
             Version = version,
-            HasMigration = HasMigration(typed?.MachineType ?? machine.GetType()),
+            HasMigration = typed?.Movable is not null || HasMigration(typed?.MachineType ?? machine.GetType()),
             IsComparable = StateDigest.IsAvailable(machine),
             IsTyped = typed is not null,
             IsTimed = typed is { IsTimed: true },
