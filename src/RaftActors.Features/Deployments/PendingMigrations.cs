@@ -23,8 +23,15 @@ internal sealed class PendingMigrations
             .. all.Where(m => !m.IsDecided).GroupBy(m => m.Catalog.Length > 0 ? m.Catalog : m.Label)
                 .Select(group => group.Take(Canaries).ToArray()),
         ];
-        Labels = [.. groups.SelectMany(group => group).Select(m => m.Label)];
         Participants = [.. groups.Select(group => group.OrderBy(m => m.Stage == MigrationStage.Failed).ThenByDescending(Rank).First())];
+
+        // Those that have failed go first. The others would hold their writes for each retry, only to be undone.
+        bool isInDoubt = Array.Exists(Participants, m => m.Error.Length > 0 && m.Stage != MigrationStage.Ready);
+        Labels =
+        [
+            .. groups.Where((_, i) => !isInDoubt || Participants[i].Error.Length > 0 || IsUnderWay(Participants[i]))
+                .SelectMany(group => group).Select(m => m.Label),
+        ];
         _decided = Array.FindAll(all, m => m.IsDecided);
 
         // Of tenants that have all failed, the latest.
@@ -34,12 +41,12 @@ internal sealed class PendingMigrations
     /// <summary>One for each stream or catalog. All have to be ready first, or one that fails could not be rolled back.</summary>
     public MigrationSurvey[] Participants { get; }
 
-    /// <summary>The streams and tenants that have to migrate for that.</summary>
+    /// <summary>The streams and tenants that have to migrate for that now.</summary>
     public string[] Labels { get; }
 
     public bool AreReady => Array.TrueForAll(Participants, m => m.Stage == MigrationStage.Ready);
 
-    public bool AreUnderWay => Array.Exists(Participants, m => m.Stage is MigrationStage.Running or MigrationStage.Ready);
+    public bool AreUnderWay => Array.Exists(Participants, IsUnderWay);
 
     public bool HaveFailed => Array.Exists(Participants, m => m.Stage == MigrationStage.Failed);
 
@@ -55,4 +62,6 @@ internal sealed class PendingMigrations
     /// <summary>False while a stream that begins now would only hold its writes back for one that is slow, or has no leader.</summary>
     public bool MayBegin(TimeSpan slowAfter) =>
         !Array.Exists(Participants, m => m.Stage == MigrationStage.Following || (m.Stage == MigrationStage.Running && m.Age > slowAfter));
+
+    private static bool IsUnderWay(MigrationSurvey m) => m.Stage is MigrationStage.Running or MigrationStage.Ready;
 }

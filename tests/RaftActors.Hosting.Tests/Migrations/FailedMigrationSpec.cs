@@ -88,6 +88,38 @@ public sealed class FailedMigrationSpec
 
     [Fact]
     [Trait("Tier", "Extended")]
+    public async Task Retries_must_not_hold_the_writes_of_another_stream_whose_migration_is_slow()
+    {
+        await using UserCluster cluster = await UserCluster.OfStreamsAsync();
+        await cluster.WriteAsync(DiskUsers.Name, new AddUser("A"));
+        Release next = new(2) { Slow = MemoryUsers.Name, Duration = TimeSpan.FromSeconds(20) };
+        await cluster.DeployAsync(next);
+        await cluster.DegradedAsync(Unique);
+        await UserCluster.PassAsync(30);
+
+        // One finalizer then speaks to both leaders at once.
+        foreach (string stream in UserCluster.Streams)
+        {
+            if ((int)(await cluster.Member(1, stream).GetStatusAsync()).Leader.Value is not 1 and var leader)
+            {
+                await cluster.Member(leader, stream).TransferLeadershipAsync(new NodeId(1));
+            }
+        }
+
+        next.Runs.Clear();
+        for (int i = 0; i < 40; i++)
+        {
+            await cluster.WriteAsync(DiskUsers.Name, new RemoveUser("nobody"));
+            await UserCluster.PassAsync(2);
+        }
+
+        Assert.Equal([DiskUsers.Name], next.Runs.Distinct());
+        await cluster.WriteAsync(DiskUsers.Name, new RemoveUser("A"));
+        await cluster.MustHaveAsync(DiskUsers.Name, 2, "A B");
+        await cluster.MustHaveAsync(MemoryUsers.Name, 2, "A B");
+    }
+
+    [Fact]
     public async Task Finalize_must_name_the_error_and_try_again_each_time()
     {
         await using UserCluster cluster = await UserCluster.OfStreamsAsync("Manual");
