@@ -56,8 +56,9 @@ internal sealed class PendingMigrations
     /// <summary>Why streams and tenants have not followed an earlier decision, in words.</summary>
     public IEnumerable<string> Laggards => _decided.Select(m => m.Describe()).OfType<string>();
 
-    /// <summary>One has failed no longer ago than this, before or after the decision.</summary>
-    public bool HasFailedWithin(TimeSpan time) => Participants.Concat(_decided).Any(m => m.Stage == MigrationStage.Failed && m.Age <= time);
+    /// <summary>One has failed no longer ago than this. Those of an earlier decision count only if no other decision is pending.</summary>
+    public bool HasFailedWithin(TimeSpan time) =>
+        Array.Exists(Participants.Length > 0 ? Participants : _decided, m => m.Stage == MigrationStage.Failed && m.Age <= time);
 
     /// <summary>False while a stream that begins now would only hold its writes back for one that is slow, or has no leader.</summary>
     public bool MayBegin(TimeSpan slowAfter) =>

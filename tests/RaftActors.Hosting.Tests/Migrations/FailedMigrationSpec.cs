@@ -174,6 +174,33 @@ public sealed class FailedMigrationSpec
 
     [Fact]
     [Trait("Tier", "Extended")]
+    public async Task Finalize_must_not_refuse_what_goes_on_because_a_tenant_of_an_earlier_deployment_fails_again()
+    {
+        await using UserCluster cluster = await UserCluster.StartAsync(
+            3,
+            "Manual",
+            services => services.AddRaftCatalog<DiskUsers, IUserCommand>("users"),
+            akka => akka.WithRaftStream<MemoryUsers>(MemoryUsers.Name));
+        await cluster.WriteAsync(MemoryUsers.Name, new AddUser("a"));
+        await (await TenantAsync("good")).ProposeAsync(new AddUser("a"));
+        await (await TenantAsync("bad")).ProposeAsync(new AddUser("a"));
+        await (await TenantAsync("bad")).ProposeAsync(new AddUser("A"));
+        await cluster.DeployAsync(new Release(2) { InMemory = 1 });
+        await cluster.Hosts.ToolAsync("finalize");
+        await Poll.UntilAsync(async () => await (await TenantAsync("good")).QueryAsync(new UserNames()), names => names == "A");
+        await cluster.DeployAsync(new Release(2) { Slow = MemoryUsers.Name });
+
+        (_, string output) = await cluster.Hosts.ToolAsync("finalize");
+
+        await cluster.MustHaveAsync(MemoryUsers.Name, 2, "A");
+        Assert.Contains("has begun, but is not complete", output, StringComparison.Ordinal);
+
+        async Task<CatalogStream<IUserCommand>> TenantAsync(string name) =>
+            await cluster.Hosts[1].GetRequiredService<RaftCatalog<IUserCommand>>().CreateAsync(name);
+    }
+
+    [Fact]
+    [Trait("Tier", "Extended")]
     public async Task Migration_that_works_for_no_tenant_must_leave_the_rollback_possible()
     {
         await using UserCluster cluster = await UserCluster.StartAsync(

@@ -17,6 +17,9 @@ internal sealed record UserNames : IQuery<string>;
 /// <summary>The application on one node. Version 2 writes all names in capitals, and needs them to be unique.</summary>
 internal sealed record Release(int Version)
 {
+    /// <summary>The version of the state in memory, if it is another.</summary>
+    public int? InMemory { get; init; }
+
     /// <summary>The stream whose migration is slow.</summary>
     public string? Slow { get; init; }
 
@@ -86,7 +89,7 @@ internal sealed class MemoryUsers(Release release)
 
     private List<string> _names = [];
 
-    public int StateMachineVersion => release.Version;
+    public int StateMachineVersion => release.InMemory ?? release.Version;
 
     public void OnVersionRaised(int previous, int current)
     {
