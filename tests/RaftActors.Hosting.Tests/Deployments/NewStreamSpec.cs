@@ -145,6 +145,21 @@ public sealed class NewStreamSpec : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Node_that_is_no_voter_and_misnames_the_journal_must_stay_unready()
+    {
+        await Task.WhenAll(_cluster.Founders.Select(node => StartAsync(node, ["journal"])));
+        await _cluster.ReadyAsync();
+
+        await StartAsync(4, ["journal"], journal: "events");
+
+        for (int probe = 0; probe < 5; probe++)
+        {
+            Assert.Equal(HealthStatus.Unhealthy, (await _cluster.ReadinessAsync(4)).Status);
+            await Task.Delay(TimeSpan.FromSeconds(10), Poll.Time);
+        }
+    }
+
+    [Fact]
     public async Task Founding_without_a_node_must_warn()
     {
         await Task.WhenAll(StartAsync(1, ["stock"], waitsForAll: false), StartAsync(2, ["stock"], waitsForAll: false));
@@ -166,7 +181,8 @@ public sealed class NewStreamSpec : IAsyncLifetime
         }
     }
 
-    private Task<IServiceProvider> StartAsync(int node, string[] build, bool waitsForAll = true, bool joins = false) => _cluster.StartHostAsync(
+    private Task<IServiceProvider> StartAsync(
+        int node, string[] build, bool waitsForAll = true, bool joins = false, string? journal = null) => _cluster.StartHostAsync(
         node,
         builder =>
         {
@@ -195,7 +211,11 @@ public sealed class NewStreamSpec : IAsyncLifetime
 
             if (build.Contains("journal"))
             {
-                akka.WithRaftPersistence(options => options.Voters = node == 4 ? [.. _cluster.Founders.Select(_cluster.Address)] : []);
+                akka.WithRaftPersistence(options =>
+                {
+                    options.Voters = node == 4 ? [.. _cluster.Founders.Select(_cluster.Address)] : [];
+                    options.Stream = journal ?? options.Stream;
+                });
             }
         });
 }
