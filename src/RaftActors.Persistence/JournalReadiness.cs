@@ -1,7 +1,5 @@
-using System.Text.Json;
 using Akka.Actor;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using RaftActors.Administration;
 using RaftActors.Persistence.Client;
 using RaftActors.Persistence.Plugins;
 
@@ -18,7 +16,7 @@ internal sealed class JournalReadiness(ActorSystem system, JournalClient client,
     // Only the check that meets an outage first waits to see whether it is an election.
     private static readonly TimeSpan WaitWhileFailing = TimeSpan.FromMilliseconds(400);
 
-    private static readonly TimeSpan StatusWithin = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan IdentifyWithin = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
     private Task _probe = Task.CompletedTask;
@@ -51,25 +49,31 @@ internal sealed class JournalReadiness(ActorSystem system, JournalClient client,
         _problem = (await PluginHealth.AskAsync(client, CancellationToken.None).ConfigureAwait(false)).Problem;
         _hasAnswered |= _problem is null;
 
-        // Voters of the same application get the journal with this deployment, which must not stop here. Others should have it already.
-        _awaitsRollout = !_hasAnswered && (_awaitsRollout || (await Task.WhenAll(role.Voters
-            .Where(voter => !voter.Contains('@') || voter.Contains($"//{system.Name}@", StringComparison.Ordinal))
-            .Select(RunsOnlyOtherStreamsAsync)).ConfigureAwait(false)).Contains(true));
+        // A journal that no voter has may be misnamed, and then the deployment has to stop here.
+        _awaitsRollout = !_hasAnswered && (_awaitsRollout
+            || (await Task.WhenAll(role.Voters.Select(RunsJournalAsync)).ConfigureAwait(false) is var answers
+                && answers.Contains(true) && answers.Contains(false)));
     }
 
-    private async Task<bool> RunsOnlyOtherStreamsAsync(string voter)
+    /// <summary>Null if the voter does not answer. A client's certificate allows no question about its status.</summary>
+    private async Task<bool?> RunsJournalAsync(string voter)
     {
-        try
-        {
-            IReadOnlyList<string> members =
-                await new RaftAdmin(system).GetStatusAsync(voter, system.Name, StatusWithin, CancellationToken.None)
-                    .ConfigureAwait(false);
-            return members.Count > 0
-                && members.All(member => JsonElement.Parse(member).GetProperty("stream_id").GetUInt32() != stream.Value);
-        }
-        catch (RaftActorsException)
-        {
-            return false;
-        }
+        Address own = ((ExtendedActorSystem)system).Provider.DefaultAddress;
+        string node = voter.Contains("://", StringComparison.Ordinal) ? voter : $"{own.Protocol}://{own.System}@{voter}";
+
+        // Akka also denies an actor on a node that it cannot reach.
+        return await ExistsAsync($"{node}/user/raft/stream-{stream}").ConfigureAwait(false) ? true
+            : await ExistsAsync($"{node}/user/raft").ConfigureAwait(false) ? false
+            : await ExistsAsync($"{node}/user").ConfigureAwait(false) ? false
+            : null;
+    }
+
+    private async Task<bool> ExistsAsync(string path)
+    {
+        using CancellationTokenSource over = new();
+        Task<ActorIdentity> identity = system.ActorSelection(path).Ask<ActorIdentity>(new Identify(0), null, over.Token);
+        await Task.WhenAny(identity, client.Connection.DelayAsync(IdentifyWithin, over.Token)).ConfigureAwait(false);
+        await over.CancelAsync().ConfigureAwait(false);
+        return identity.IsCompletedSuccessfully && await identity.ConfigureAwait(false) is { Subject: not null };
     }
 }

@@ -9,9 +9,6 @@ public sealed partial class RaftCore
     /// <summary>What an empty member waits for before it helps to found the stream, as text; null for any other.</summary>
     public string? WhyNotFounded => _founding.WhyNotFounded;
 
-    /// <summary>The listed nodes without which this member has founded the stream since it started; otherwise empty.</summary>
-    public IReadOnlyList<NodeId> AbsentFounders => _founding.AbsentFounders;
-
     /// <summary>Which nodes hold a separately founded history of this stream, as text; null when none is known to.</summary>
     /// <param name="now">The time, as for <see cref="Step"/>.</param>
     public string? DescribeConflicts(TimeSpan now) => _founding.Conflicts.Describe(now);

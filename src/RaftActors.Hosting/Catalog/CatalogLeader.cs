@@ -50,7 +50,7 @@ internal sealed class CatalogLeader(CatalogLink catalog, RaftStream stream, Term
         CatalogState state = catalog.View.State;
         if (FencingTokens.IsSwitchDue(state, status) && catalog.Now >= _nextSwitch)
         {
-            await SwitchTokensAsync(state, status, stopping).ConfigureAwait(false);
+            await SwitchTokensAsync(status, stopping).ConfigureAwait(false);
         }
 
         SurveyedNode[] nodes = Survey(state, status);
@@ -89,10 +89,10 @@ internal sealed class CatalogLeader(CatalogLink catalog, RaftStream stream, Term
         }
     }
 
-    private async Task SwitchTokensAsync(CatalogState state, StreamStatus status, CancellationToken stopping)
+    private async Task SwitchTokensAsync(StreamStatus status, CancellationToken stopping)
     {
         TimeSpan timeout = CatalogLink.ElectionTimeoutOf(stream);
-        IEnumerable<CatalogNode> members = state.Nodes.Values.Where(n => status.Membership.Find(new NodeId(n.Id)) is not null);
+        IEnumerable<CatalogNode> members = status.Membership.Members.Select(m => new CatalogNode(m.Id.Value, m.Address));
         if (await catalog.KnowAllNodesSmallTokensAsync(members, timeout).ConfigureAwait(false))
         {
             await catalog.TryWriteAsync(new UseSmallTokens(), _inTerm, stopping).ConfigureAwait(false);

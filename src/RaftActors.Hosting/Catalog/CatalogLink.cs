@@ -175,7 +175,7 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
     public async Task<ReaderPositions?> AskReadersAsync(CatalogNode node, uint stream, TimeSpan timeout) =>
         await AskAsync(node, $"{AdminVerbs.Readers} {stream}", timeout).ConfigureAwait(false) switch
         {
-            { Accepted: false } => new ReaderPositions(0, []),
+            { Accepted: false } => ReaderPositions.Unknown,
             { Lines: [_, ..] lines } => ReaderPositions.FromLines(lines),
             _ => null,
         };

@@ -62,12 +62,12 @@ internal static class ReaderDrain
             [.. stream.Holders.Select(node => catalog.AskReadersAsync(state.Nodes[node], stream.Id, AnswerWithin))];
         await foreach (Task<ReaderPositions?> answer in Task.WhenEach(answers).ConfigureAwait(false))
         {
-            if (await answer.ConfigureAwait(false) is { } found)
+            if (await answer.ConfigureAwait(false) is { } found && found != ReaderPositions.Unknown)
             {
                 return found;
             }
         }
 
-        return null;
+        return (await Task.WhenAll(answers).ConfigureAwait(false)).FirstOrDefault(answer => answer is not null);
     }
 }

@@ -22,7 +22,11 @@ public abstract partial record Effect
 
     /// <summary>The member stores its founding record. The membership in force may differ from the configured one from now on.</summary>
     /// <param name="Founding">The record.</param>
-    public sealed record FoundingStored(Founding Founding) : Effect;
+    public sealed record FoundingStored(Founding Founding) : Effect
+    {
+        /// <summary>The listed nodes without which a quorum founds the stream; otherwise empty.</summary>
+        public IReadOnlyList<NodeId> Absent { get; internal init; } = [];
+    }
 
     /// <summary>
     /// A peer would overwrite a committed entry. This member has changed nothing, and has persisted its commit index: stop permanently. The

@@ -25,8 +25,6 @@ internal sealed class FoundingGate(RaftState state, Introductions introductions,
     /// <summary>What an empty member with a member list waits for; null for any other.</summary>
     public string? WhyNotFounded => state.IsUnfounded && !state.Configured.Members.IsEmpty ? _survey.WhyWaiting : null;
 
-    public IReadOnlyList<NodeId> AbsentFounders => _survey.Absent;
-
     /// <summary>The journal has been replayed.</summary>
     /// <exception cref="ArgumentException">It contradicts the configuration.</exception>
     public void OnRecovered() => _migrated = state.Options.StoresFounding ? FoundingMigration.Check(state) : null;
@@ -256,7 +254,7 @@ internal sealed class FoundingGate(RaftState state, Introductions introductions,
         }
 
         state.Persist(new IncarnationTaken(state.Incarnations.Own) { Founding = founding });
-        state.Emit(new Effect.FoundingStored(founding));
+        state.Emit(new Effect.FoundingStored(founding) { Absent = _survey.Absent });
         if (state.Role != Role.Follower && !state.Membership.DecidesLike(state.Configured))
         {
             roles.BecomeFollower(state.Term, NodeId.None, NodeId.None, "the stream exists with other members");

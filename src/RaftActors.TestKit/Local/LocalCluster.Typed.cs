@@ -73,8 +73,7 @@ public sealed partial class LocalCluster
     /// <param name="member">The member.</param>
     public T TypedStateMachine<T>(NodeId member)
         where T : class =>
-        (MemberOf(member).StateMachine as ITypedMachine)?.Application as T
-            ?? throw Error($"member {member} has no typed state machine of type {typeof(T).Name} yet");
+        MemberOf(member).Application as T ?? throw Error($"member {member} has no typed state machine of type {typeof(T).Name} yet");
 
     internal byte[] Encode(NodeId member, object command) => CodecOf(member).EncodeCommand(command, CommandsOf(member));
 
@@ -99,8 +98,7 @@ public sealed partial class LocalCluster
         {
             try
             {
-                return Decode(proposal) is { } proposed && Decode(entry) is { } logged
-                    && Translation.AreAlike(proposed, logged, codec.System);
+                return Decode(proposal) is { } sent && Decode(entry) is { } logged && Translation.AreAlike(sent, logged, codec.System);
             }
             catch (Exception e) when (e is InvalidDataException or RaftActorsException)
             {

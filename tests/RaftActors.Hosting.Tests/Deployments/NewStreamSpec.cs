@@ -27,9 +27,11 @@ public sealed class NewStreamSpec : IAsyncLifetime
         await Task.WhenAll(_cluster.Founders.Select(node => StartAsync(node, old)));
         await _cluster.ReadyAsync();
 
+        await DeployAsync(next, 1);
+
         // Node 4 is no voter.
         await DeployAsync(["journal"], 4);
-        await DeployAsync(next, 1, 2);
+        await DeployAsync(next, 2);
         long began = Poll.Time.GetTimestamp();
         ProposalFailedException write = await Assert.ThrowsAsync<ProposalFailedException>(() => DepositAsync(1, "orders"));
         Exception read = await Assert.ThrowsAsync<QueryFailedException>(() => Stream(2, "orders").QueryAsync(new Balance()));
@@ -81,7 +83,9 @@ public sealed class NewStreamSpec : IAsyncLifetime
     {
         await Task.WhenAll(_cluster.Founders.Select(node => StartAsync(node, [])));
 
-        await DeployAsync(["stock"], 1, 2, 3);
+        await DeployAsync(["stock", "journal"], 1);
+        await DeployAsync(["journal"], 4);
+        await DeployAsync(["stock", "journal"], 2, 3);
 
         await _cluster.ReadyAsync();
         Assert.Equal(1, await DepositAsync(1, "stock"));

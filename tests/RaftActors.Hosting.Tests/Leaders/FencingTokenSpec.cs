@@ -77,7 +77,7 @@ public sealed class FencingTokenSpec
     }
 
     [Fact]
-    public void Leader_must_switch_only_before_the_slots_run_out_or_right_after_a_forced_recovery()
+    public void Leader_must_switch_only_at_the_founding_before_the_slots_run_out_or_right_after_a_forced_recovery()
     {
         StreamStatus running = new() { Stream = default, Node = default, CommitIndex = new LogIndex(700) };
         StreamStatus restored = running with { CommitIndex = new LogIndex(1L << 46) };
@@ -86,8 +86,8 @@ public sealed class FencingTokenSpec
         CatalogCommand command = new CatalogCommand.UseSmallTokens();
 
         Assert.Equal(
-            [false, true, false, true, false],
-            new[] { (Before, running), (late, running), (late, restored), (Before, recovered), (After, recovered) }
+            [false, true, false, true, false, true],
+            new[] { (Before, running), (late, running), (late, restored), (Before, recovered), (After, recovered), (new(), running) }
                 .Select(c => FencingTokens.IsSwitchDue(c.Item1, c.Item2)));
         Assert.Equal((true, false), (CatalogRules.Apply(late, command).HasSmallTokens, CatalogRules.Apply(After, command).HasSmallTokens));
         Assert.Equal("""{"do":"use_small_tokens"}""", Encoding.UTF8.GetString(CatalogStateMachine.Encode(command)));

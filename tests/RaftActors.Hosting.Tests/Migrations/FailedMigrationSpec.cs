@@ -120,6 +120,7 @@ public sealed class FailedMigrationSpec
     }
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public async Task Finalize_must_name_the_error_and_try_again_each_time()
     {
         await using UserCluster cluster = await UserCluster.OfStreamsAsync("Manual");

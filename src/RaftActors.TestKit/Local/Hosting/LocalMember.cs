@@ -34,6 +34,9 @@ internal sealed class LocalMember(NodeId id, LocalJournalStore store)
     /// <summary>What is behind it when it is a typed one.</summary>
     public object? TypedStateMachine { get; set; }
 
+    /// <summary>The object in use, which is another one after a move to disk.</summary>
+    public object? Application => (StateMachine as Internal.TypedMachines.ITypedMachine)?.Application;
+
     /// <summary>The highest entry of a client that this life has applied.</summary>
     public LogIndex LastApplied { get; set; }
 

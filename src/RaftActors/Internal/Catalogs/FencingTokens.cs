@@ -34,9 +34,12 @@ internal static class FencingTokens
         !catalog.HasSmallTokens && !Epochs.IsAfterGap(new LogIndex(catalog.Index)) && catalog.NextId - catalog.FirstId <= LastSmallSlot;
 
     /// <summary>
-    /// The catalog's leader has to switch now, or never. Not earlier, because release 0.4.0 cannot run the catalog afterwards. After a
-    /// restore, that has decided: only the backup says which release may have written the history that was lost.
+    /// The catalog's leader has to switch now. Release 0.4.0 cannot run the catalog afterwards, so one that may have to return to that
+    /// release switches as late as it can. After a restore, that has decided: only the backup says which release may have written the
+    /// history that was lost.
     /// </summary>
     public static bool IsSwitchDue(CatalogState catalog, StreamStatus own) => MayBecomeSmall(catalog)
-        && (Epochs.IsAfterGap(own.CommitIndex) ? own.Generation.Number > 0 : catalog.NextId - catalog.FirstId >= LateSlot);
+        && (Epochs.IsAfterGap(own.CommitIndex)
+            ? own.Generation.Number > 0
+            : catalog.FirstId == 0 || catalog.NextId - catalog.FirstId >= LateSlot);
 }

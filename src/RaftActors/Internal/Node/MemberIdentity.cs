@@ -49,7 +49,7 @@ internal sealed class MemberIdentity(INode node, MemberChannels channels)
 
                 return true;
             case Effect.FoundingStored stored:
-                OnFounded(stored.Founding);
+                OnFounded(stored.Founding, stored.Absent);
                 return true;
             case Effect.CommittedEntryDisputed disputed:
                 node.Fail(disputed.Reason, new CommittedEntryDisputedException(disputed.Reason));
@@ -82,7 +82,7 @@ internal sealed class MemberIdentity(INode node, MemberChannels channels)
         }
     }
 
-    private void OnFounded(Founding founding)
+    private void OnFounded(Founding founding, IReadOnlyList<NodeId> absent)
     {
         channels.Adopt(node.Core.Membership);
         if (founding is { IsExact: true, Joins: false })
@@ -91,7 +91,7 @@ internal sealed class MemberIdentity(INode node, MemberChannels channels)
         }
 
         // A catalog knows that its streams are new.
-        if (node.Link.Definition.IsDeclared && node.Core.AbsentFounders is [_, ..] absent)
+        if (node.Link.Definition.IsDeclared && absent.Count > 0)
         {
             FoundingLogLines.FoundedByQuorum(node.Log, Id, Me, string.Join(", ", absent));
         }
