@@ -118,7 +118,8 @@ internal sealed class OwnVerdicts : Feature
         else
         {
             // The stopped state machine is restarted in doubt: a comparison may clear it, and the second replay may differ again.
-            _replaysAgain = !stored.IsDoubt;
+            // After a rollback, this was the first replay of the checkpoint's own code, so that needs a second one too.
+            _replaysAgain = !stored.IsDoubt || (replayed != 0 && stored.Replayed == 0);
             _verdict = stored with { Finding = Finding.NotReached, Hashes = replay.Explanation, Replayed = replayed };
         }
 

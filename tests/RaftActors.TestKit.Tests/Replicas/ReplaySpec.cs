@@ -142,6 +142,19 @@ public sealed class ReplaySpec
         }
     }
 
+    [Fact]
+    public void Rollback_must_let_a_state_machine_that_is_not_deterministic_serve_again()
+    {
+        int calls = 0;
+        using LocalCluster cluster = Filled(() => new Saved(Rounded), members: 1);
+        Deploy(cluster, One, () => new Renamed.Saved(_ => ++calls));
+        AssertNeverReady(cluster, One);
+
+        Deploy(cluster, One, () => new Saved(_ => ++calls));
+
+        cluster.UntilAny(s => s is { Health: StreamHealth.Disputed, IsReady: true });
+    }
+
     [Theory]
     [InlineData(false, "hashes its state in another way")]
     [InlineData(true, "it cannot be hashed")]
