@@ -156,6 +156,26 @@ public sealed class ReplaySpec
     }
 
     [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void Command_that_gains_the_result_type_of_another_must_raise_no_alarm(int members)
+    {
+        HashSet<NodeId> deployed = [];
+        using LocalCluster cluster = Start(1, id => new Teller(answersAll: deployed.Contains(id)), members: members);
+        cluster.Propose(cluster.Serving(), new Deposit(10));
+        cluster.Propose(cluster.Serving(), new Divide(2));
+        cluster.Pass(1);
+
+        foreach (NodeId member in cluster.Members)
+        {
+            cluster.Stop(member);
+            deployed.Add(member);
+            cluster.Restart(member);
+            cluster.Until(member, StreamHealth.Healthy);
+        }
+    }
+
+    [Theory]
     [InlineData(false, "hashes its state in another way")]
     [InlineData(true, "it cannot be hashed")]
     public void Comparison_that_stays_off_must_degrade_the_member_and_say_why(bool throws, string reason)
@@ -225,6 +245,17 @@ public sealed class ReplaySpec
 
         _deployed[member] = build;
         cluster.Restart(member);
+    }
+
+    private sealed class Teller(bool answersAll) : IStateMachine<LedgerCommand, object?>
+    {
+        private long _balance;
+
+        public object? Apply(LedgerCommand command)
+        {
+            _balance = command is Deposit deposit ? _balance + deposit.Amount : _balance / ((Divide)command).By;
+            return command is Deposit || answersAll ? _balance : null;
+        }
     }
 
     private sealed class Unhashable() : Saved(Rounded), IStateMachine<Book, Receipt>

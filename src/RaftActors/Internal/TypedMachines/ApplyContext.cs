@@ -78,7 +78,7 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
                 : Handlers.TryApplyTimed(machine, command, this, out object? handled) ? (TResult)handled!
                 : machine.Apply(command, id, version);
             reply = codec.Complete(result, encoded.Span, isWanted, _whyRejected);
-            Numbers = OutcomeDigest.Of(result, CountsFields);
+            Numbers = OutcomeDigest.OfCommand(command.GetType(), result, CountsFields);
         }
         catch (CommandRejectedException e)
         {

@@ -15,6 +15,7 @@ namespace RaftActors.Internal.TypedMachines;
 internal sealed class OutcomeDigest
 {
     private static readonly ConcurrentDictionary<Type, (FieldInfo Field, ulong Name)[]> NumberFields = new();
+    private static readonly ConcurrentDictionary<Type, ulong> CommandNames = new();
 
     private readonly HashSet<ulong> _seenKinds = [];
     private ulong _lastKind;
@@ -28,6 +29,12 @@ internal sealed class OutcomeDigest
 
     /// <summary>Comparable if the same entries were counted.</summary>
     public Witness Rejections => new(Mix(_entries + 2), _rejections);
+
+    /// <summary>A deployment may give one command the type of result that another has already, so the kind includes the command.</summary>
+    public static Witness OfCommand<TResult>(Type command, TResult result, bool withFields) =>
+        Of(result, withFields) is { Basis: not 0 } numbers
+            ? numbers with { Basis = Mix(numbers.Basis + CommandNames.GetOrAdd(command, NameOf)) }
+            : default;
 
     /// <summary>The kind and the value of a result's numbers; zero if it has none. It runs none of the application's code.</summary>
     /// <param name="result">Of a command.</param>
@@ -69,6 +76,8 @@ internal sealed class OutcomeDigest
         (_entries, _rejections, _kinds, _lastKind, _numbers) = (0, 0, 0, 0, 0);
         _seenKinds.Clear();
     }
+
+    private static ulong NameOf(Type command) => Fnv.Hash(Encoding.UTF8.GetBytes(command.Name));
 
     private static ulong OfDecimal(decimal number)
     {
