@@ -52,6 +52,13 @@ internal sealed class Replica<TCommand, TResult>(IStateMachine<TCommand, TResult
         EntryId id = new(new Term(1), new LogIndex(step + 1));
         disk?.EnsureBatch();
         byte[] reply = Reply(() => context.Apply(machine, command, id, version, hasCaller, Start.AddSeconds(step).UtcTicks));
+        if (context.WithheldEvent is { } type && RequiredVersions.OfType(type) is var required && required > machine.StateMachineVersion)
+        {
+            throw new InvalidOperationException(
+                $"The event {TypeNames.Display(type)} requires version {required}, but StateMachineVersion is "
+                + $"{machine.StateMachineVersion}, so no reader would ever get it.");
+        }
+
         Events = context.Events?.Events;
         if (endsBatch)
         {

@@ -182,6 +182,15 @@ public sealed class EventSpec
     }
 
     [Fact]
+    public async Task Check_must_find_an_event_whose_version_is_never_reached()
+    {
+        StateMachineCheckException found = await Assert.ThrowsAsync<StateMachineCheckException>(
+            () => StateMachineCheck.RunAsync(() => new UnraisedBell(), commands: [new Mute()]));
+
+        Assert.Contains("Tolled requires version 1, but StateMachineVersion is 0", found.Message);
+    }
+
+    [Fact]
     public void Handler_without_a_result_must_not_count_for_a_command_that_declares_one()
     {
         Exception refusal = Assert.ThrowsAny<Exception>(() =>
@@ -307,6 +316,11 @@ public sealed class EventSpec
         public int Save() => _count;
 
         public void Load(int state) => _count = state;
+    }
+
+    private sealed class UnraisedBell : IStateMachine<Mute>, ITimedApply<Mute>
+    {
+        public void Apply(Mute command, IApplyContext context) => context.Emit(new Tolled(1));
     }
 
     private sealed class Forgetful : IStateMachine<Counted>, IApply<Counted>

@@ -37,6 +37,9 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
     /// <summary>The events of the latest command; null if it has emitted none or was rejected.</summary>
     public CommandEvents? Events { get; private set; }
 
+    /// <summary>The type of the last event that was left out because its version was not effective.</summary>
+    public Type? WithheldEvent { get; private set; }
+
     /// <summary>Those in the result of the latest command, for the <see cref="OutcomeDigest"/>.</summary>
     public Witness Numbers { get; private set; }
 
@@ -129,6 +132,10 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
         if (RequiredVersions.Of(_isApplying ? emitted : throw UsedTooLate()) <= Version)
         {
             _events.Add(codec.EncodeEvent(emitted), codec.Finalized.Form, isEarly: (_flags & CommandEnvelope.Unfinalized) != 0);
+        }
+        else
+        {
+            WithheldEvent = emitted.GetType();
         }
     }
 
