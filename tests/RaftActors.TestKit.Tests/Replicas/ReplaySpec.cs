@@ -97,6 +97,7 @@ public sealed class ReplaySpec
     [InlineData("plain", "saved")]
     [InlineData("hashed", "hashed otherwise")]
     [InlineData("summed", "summed otherwise")]
+    [InlineData("numbered", "renumbered")]
     public void Other_shape_or_hash_function_must_raise_no_alarm_and_hide_no_changed_result(string before, string after)
     {
         using LocalCluster cluster = Filled(() => Build(before, Rounded));
@@ -203,6 +204,8 @@ public sealed class ReplaySpec
         "summed otherwise" => new SummedOtherwise(convert),
         "renamed" => new Renamed.Saved(convert),
         "retyped" => new Retyped.Saved(convert),
+        "numbered" => new Numbered.Sided(convert),
+        "renumbered" => new Renumbered.Sided(convert),
         _ => new Reduced.Saved(convert),
     };
 

@@ -120,6 +120,42 @@ internal static class Wallets
         }
     }
 
+    public static class Numbered
+    {
+        public enum BookingSide { Credit, Debit }
+
+        public sealed class Sided(Func<double, decimal> convert) : Wallet(convert), IStateMachine<Book, Receipt>
+        {
+            private BookingSide _last;
+
+            public override Receipt Apply(Book command)
+            {
+                _last = command.Amount < 0 ? BookingSide.Debit : BookingSide.Credit;
+                return base.Apply(command);
+            }
+
+            public ulong StateHash() => (ulong)_last;
+        }
+    }
+
+    public static class Renumbered
+    {
+        public enum BookingSide { Debit, Credit }
+
+        public sealed class Sided(Func<double, decimal> convert) : Wallet(convert), IStateMachine<Book, Receipt>
+        {
+            private BookingSide _last;
+
+            public override Receipt Apply(Book command)
+            {
+                _last = command.Amount < 0 ? BookingSide.Debit : BookingSide.Credit;
+                return base.Apply(command);
+            }
+
+            public ulong StateHash() => (ulong)_last;
+        }
+    }
+
     public static class Reduced
     {
         [RemovedMember("Counts")]

@@ -93,6 +93,7 @@ internal sealed partial class HashFunction
     {
         while (_unread.TryDequeue(out MemberInfo? member))
         {
+            ReadEnum((member as FieldInfo)?.FieldType ?? (member as MethodInfo)?.ReturnType);
             if (member is Type type)
             {
                 ReadShape(type);
@@ -119,6 +120,17 @@ internal sealed partial class HashFunction
         : (owner.IsAssignableFrom(_machine) ? ReachableCode.WithBases(_machine) : ApplicationTypes.TypesIn(owner.Assembly))
             .Where(owner.IsAssignableFrom).SelectMany(MethodsOf)
             .Where(other => other.IsVirtual && other.Name.Split('.')[^1] == method.Name);
+
+    // Its values are stored by name, so a deployment may renumber them. The IL that casts one stays the same.
+    private void ReadEnum(Type? type)
+    {
+        if (type is { IsEnum: true } && ReachableCode.IsOfApplication(type))
+        {
+            _parts.Add(string.Join(' ', type.GetFields(BindingFlags.Public | BindingFlags.Static)
+                .Select(static value => FormattableString.Invariant($"{value.Name}={value.GetRawConstantValue()}"))
+                .Order(StringComparer.Ordinal)));
+        }
+    }
 
     private void ReadShape(Type type)
     {
