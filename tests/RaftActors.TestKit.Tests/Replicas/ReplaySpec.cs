@@ -98,6 +98,7 @@ public sealed class ReplaySpec
     [InlineData("hashed", "hashed otherwise")]
     [InlineData("summed", "summed otherwise")]
     [InlineData("numbered", "renumbered")]
+    [InlineData("totalled", "totalled otherwise")]
     public void Other_shape_or_hash_function_must_raise_no_alarm_and_hide_no_changed_result(string before, string after)
     {
         using LocalCluster cluster = Filled(() => Build(before, Rounded));
@@ -206,6 +207,8 @@ public sealed class ReplaySpec
         "retyped" => new Retyped.Saved(convert),
         "numbered" => new Numbered.Sided(convert),
         "renumbered" => new Renumbered.Sided(convert),
+        "totalled" => new Totalled(convert),
+        "totalled otherwise" => new TotalledOtherwise(convert),
         _ => new Reduced.Saved(convert),
     };
 

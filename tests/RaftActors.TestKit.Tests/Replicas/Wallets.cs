@@ -156,6 +156,32 @@ internal static class Wallets
         }
     }
 
+    public sealed class Totalled(Func<double, decimal> convert) : Wallet(convert), IStateMachine<Book, Receipt>
+    {
+        public ulong Sum { get; private set; }
+
+        public override Receipt Apply(Book command)
+        {
+            Sum = (Sum * 31) + 1;
+            return base.Apply(command);
+        }
+
+        public ulong StateHash() => Sum;
+    }
+
+    public sealed class TotalledOtherwise(Func<double, decimal> convert) : Wallet(convert), IStateMachine<Book, Receipt>
+    {
+        public ulong Sum { get; private set; }
+
+        public override Receipt Apply(Book command)
+        {
+            Sum = (Sum * 33) + 1;
+            return base.Apply(command);
+        }
+
+        public ulong StateHash() => Sum;
+    }
+
     public static class Reduced
     {
         [RemovedMember("Counts")]

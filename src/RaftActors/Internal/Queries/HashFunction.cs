@@ -53,6 +53,9 @@ internal sealed partial class HashFunction
     private static bool HoldsHash(FieldInfo field) => IsHash(field.FieldType)
         || Array.Exists(["hash", "digest", "checksum", "crc"], word => field.Name.Contains(word, StringComparison.OrdinalIgnoreCase));
 
+    private static bool Uses(MemberInfo? member, FieldInfo field) => member?.HasSameMetadataDefinitionAs(field) == true
+        || (member is MethodInfo { Name: ['s', 'e', 't', '_', .. var property] } && field.Name == $"<{property}>k__BackingField");
+
     private static bool EndsStatement(Instruction last) =>
         last.Pushes == 0 && last.Code.FlowControl is not (FlowControl.Branch or FlowControl.Meta);
 
@@ -154,7 +157,7 @@ internal sealed partial class HashFunction
                 if (EndsStatement(code[end]))
                 {
                     List<Instruction> statement = code[start..(start = end + 1)];
-                    if (statement.Exists(instruction => instruction.Member?.HasSameMetadataDefinitionAs(field) == true))
+                    if (statement.Exists(instruction => Uses(instruction.Member, field)))
                     {
                         Read(method, statement);
                         Add(code.Select(static instruction => instruction.Member).OfType<MethodInfo>().Where(m => IsHash(m.ReturnType)));
