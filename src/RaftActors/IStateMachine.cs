@@ -52,7 +52,10 @@ public interface IStateMachine
     /// </summary>
     int StateMachineVersion => 0;
 
-    /// <summary>The effective version rises here, at the same log index on every member. May change the state, deterministically.</summary>
+    /// <summary>
+    /// Migrates the state, deterministically, where the effective version rises: at the same log index on every member. It runs before
+    /// that is decided, so it may be undone and run again, and must change nothing but the state.
+    /// </summary>
     /// <param name="previous">The version of the entries so far; 0 in a new stream.</param>
     /// <param name="current">The version of the entries that follow. Versions in between may be left out.</param>
     void OnVersionRaised(int previous, int current)
