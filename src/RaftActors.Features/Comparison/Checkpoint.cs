@@ -9,7 +9,7 @@ internal readonly record struct Witness(ulong Basis, ulong Hash);
 
 /// <summary>What a member had reached at an index, and so has to reach again when it replays its log.</summary>
 /// <param name="Witnesses">The most telling one first.</param>
-/// <param name="Code">Identifies the binaries and the runtime. It says nothing about another node.</param>
+/// <param name="Code">Identifies the binaries and the runtime.</param>
 /// <param name="Runtime">The runtime's name, for people.</param>
 internal sealed record Checkpoint(ImmutableArray<Witness> Witnesses, ulong Code, string Runtime)
 {

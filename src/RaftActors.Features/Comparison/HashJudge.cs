@@ -2,7 +2,7 @@ namespace RaftActors.Features.Comparison;
 
 /// <summary>Decides what the state hashes of one index prove.</summary>
 /// <remarks>
-/// Equal hashes always count as agreement. Different hashes count only if they have the same basis, because a deployment may
+/// Equal hashes always count as agreement. Different hashes count only if they are comparable, because a deployment may
 /// change how the hash is computed, or the shape of the state.
 /// </remarks>
 internal static class HashJudge
@@ -19,10 +19,10 @@ internal static class HashJudge
             .GroupBy(r => r.Hash).FirstOrDefault(g => g.Count() * 2 > voters.Length);
         if (majority is not null)
         {
-            return majority.Key == own.Hash ? Agreement.Agrees : majority.Any(r => r.Basis == own.Basis) ? Agreement.Diverged : null;
+            return majority.Key == own.Hash ? Agreement.Agrees : majority.Any(own.Contradicts) ? Agreement.Diverged : null;
         }
 
-        bool differ = reports.Values.Where(r => !r.IsInDoubt).GroupBy(r => r.Basis).Any(same => same.DistinctBy(r => r.Hash).Skip(1).Any());
-        return isFinal && differ ? Agreement.Disputed : null;
+        HashReport[] counted = [.. reports.Values.Where(r => !r.IsInDoubt)];
+        return isFinal && counted.Any(one => counted.Any(one.Contradicts)) ? Agreement.Disputed : null;
     }
 }

@@ -37,11 +37,25 @@ internal sealed record HashReport(LogIndex Index, ulong Hash, uint Basis, TimeSp
     /// <summary>A hash of the simple name of the state machine's class; 0 from release 0.4.0.</summary>
     public uint Class { get; init; }
 
+    /// <summary>Identifies the binaries and the runtime; 0 from release 0.4.0.</summary>
+    public ulong Code { get; init; }
+
+    /// <summary>What the digest of a state has depended on besides its basis and content.</summary>
+    public ulong Layout { get; init; }
+
     /// <summary>It is not sent.</summary>
     public Checkpoint? Checkpoint { get; init; }
 
-    public override MessageFields Encode() => new(
-        6, [Index.Value, (long)Hash, Basis, Cost.Ticks, .. IsInDoubt || Class != 0 ? [IsInDoubt ? 1 : 0, Class] : (long[])[]]);
+    /// <summary>The hashes differ, and equal states would not have done that.</summary>
+    public bool Contradicts(HashReport other) => Hash != other.Hash && IsComparableWith(other);
+
+    public bool IsComparableWith(HashReport other) => Basis == other.Basis && (Layout == other.Layout || Code == other.Code);
+
+    public override MessageFields Encode()
+    {
+        long[] added = IsInDoubt || Class != 0 || Code != 0 ? [IsInDoubt ? 1 : 0, Class, (long)Code, (long)Layout] : [];
+        return new(6, [Index.Value, (long)Hash, Basis, Cost.Ticks, .. added]);
+    }
 }
 
 /// <summary>From the leader, about the member that reported this hash.</summary>
@@ -64,6 +78,8 @@ internal static class HashMessages
             {
                 IsInDoubt = n is [_, _, _, _, 1, ..],
                 Class = n.Length > 5 ? (uint)n[5] : 0,
+                Code = n.Length > 6 ? (ulong)n[6] : 0,
+                Layout = n.Length > 7 ? (ulong)n[7] : 0,
             },
         (7, [>= 0, _, _, ..] n) => new HashVerdict(new LogIndex(n[0]), (ulong)n[1], (Agreement)n[2], fields.Text)
         {

@@ -225,11 +225,11 @@ internal sealed class StateComparison : Feature
     private static string WhyUnknown(NodeId member, IReadOnlyDictionary<NodeId, HashReport> reports, NodeId[] voters)
     {
         HashReport own = reports[member];
-        NodeId[] others = [.. voters.Where(id => reports.TryGetValue(id, out HashReport? report) && report.Basis != own.Basis)];
+        NodeId[] others = [.. voters.Where(id => reports.TryGetValue(id, out HashReport? report) && !report.IsComparableWith(own))];
         return !voters.Contains(member) && others.Any(id => reports[id].Class != own.Class) ? string.Empty
             : others.Length > 0
                 ? $"member {string.Join(" and ", others)} hashes its state in another way. Give all members the same state machine class, "
-                    + "StateHash, types, history-revision and release of RaftActors, and do not mix Debug and Release builds"
+                    + "StateHash, Save, types, history-revision and release of RaftActors, and do not mix Debug and Release builds"
             : "too few voters report a hash that counts. Look at the status of member "
                 + string.Join(" and ", voters.Where(id => reports.GetValueOrDefault(id) is not { IsInDoubt: false }));
     }

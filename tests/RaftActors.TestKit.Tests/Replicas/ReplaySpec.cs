@@ -99,6 +99,9 @@ public sealed class ReplaySpec
     [InlineData("summed", "summed otherwise")]
     [InlineData("numbered", "renumbered")]
     [InlineData("totalled", "totalled otherwise")]
+    [InlineData("listed", "listed copy")]
+    [InlineData("listed copy", "listed")]
+    [InlineData("pouched", "pouched wider")]
     public void Other_shape_or_hash_function_must_raise_no_alarm_and_hide_no_changed_result(string before, string after)
     {
         using LocalCluster cluster = Filled(() => Build(before, Rounded));
@@ -116,6 +119,23 @@ public sealed class ReplaySpec
 
         Deploy(cluster, One, () => Build(after, Rounded));
         AssertServed(cluster, 3);
+    }
+
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public void Members_of_two_builds_must_be_compared_unless_only_one_copies_a_list(bool didCopy, bool isSameSave)
+    {
+        using LocalCluster cluster = Filled(() => new Before.Lister(didCopy));
+
+        Deploy(cluster, One, () => new After.Lister(copies: isSameSave == didCopy));
+        cluster.Until(One, StreamHealth.Healthy);
+        cluster.TypedStateMachine<Wallet>(One).Balance += isSameSave ? 1 : 0;
+        cluster.Propose<Receipt>(cluster.Serving(), new Book(1));
+        cluster.Pass(25);
+
+        Assert.Equal(isSameSave ? StreamHealth.Diverged : StreamHealth.Healthy, cluster.Status(One).Health);
     }
 
     [Fact]
@@ -209,6 +229,10 @@ public sealed class ReplaySpec
         "renumbered" => new Renumbered.Sided(convert),
         "totalled" => new Totalled(convert),
         "totalled otherwise" => new TotalledOtherwise(convert),
+        "listed" => new Listed(convert),
+        "listed copy" => new ListedCopy(convert),
+        "pouched" => new Pouched(convert),
+        "pouched wider" => new PouchedWider(convert),
         _ => new Reduced.Saved(convert),
     };
 

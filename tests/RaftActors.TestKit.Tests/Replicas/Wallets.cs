@@ -182,6 +182,63 @@ internal static class Wallets
         public ulong StateHash() => Sum;
     }
 
+    public sealed record Bookings(decimal Balance, List<double> Amounts);
+
+    public class Listed(Func<double, decimal> convert) : Wallet(convert), ISnapshotOf<Bookings>
+    {
+        protected List<double> Amounts { get; private set; } = [];
+
+        public override Receipt Apply(Book command)
+        {
+            Receipt receipt = base.Apply(command);
+            Amounts.Add(command.Amount);
+            return receipt;
+        }
+
+        public virtual Bookings Save() => new(Balance, Amounts);
+
+        public void Load(Bookings state) => (Balance, Amounts) = (state.Balance, state.Amounts);
+    }
+
+    /// <summary>It has the same state, and writes the same snapshots.</summary>
+    public sealed class ListedCopy(Func<double, decimal> convert) : Listed(convert)
+    {
+        public override Bookings Save() => new(Balance, [.. Amounts]);
+    }
+
+    public static class Before
+    {
+        public class Lister(bool copies) : Listed(Rounded)
+        {
+            public override Bookings Save() => new(Balance, copies ? [.. Amounts] : Amounts);
+        }
+    }
+
+    /// <summary>The same classes in another build.</summary>
+    public static class After
+    {
+        public sealed class Lister(bool copies) : Before.Lister(copies);
+    }
+
+    /// <summary>No schema lists the type of its content.</summary>
+    public sealed record Pouch(decimal Balance, object Content);
+
+    public class Pouched(Func<double, decimal> convert) : Wallet(convert), ISnapshotOf<Pouch>
+    {
+        public virtual Pouch Save() => new(Balance, new Keepsake("coin"));
+
+        public void Load(Pouch state) => Balance = state.Balance;
+
+        private sealed record Keepsake(string Name);
+    }
+
+    public sealed class PouchedWider(Func<double, decimal> convert) : Pouched(convert)
+    {
+        public override Pouch Save() => new(Balance, new Keepsake("coin"));
+
+        private sealed record Keepsake(string Name, [AddedLater] int Year = 0);
+    }
+
     public static class Reduced
     {
         [RemovedMember("Counts")]

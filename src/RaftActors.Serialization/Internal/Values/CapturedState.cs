@@ -104,11 +104,12 @@ internal sealed class CapturedState
         return Write(writer).ToArray();
     }
 
-    /// <summary>The same as <see cref="ValueCodec.Digest(Func{object}, Shape, FinalizedForm)"/>.</summary>
+    /// <summary>The same as <see cref="ValueCodec.Digest(Func{object}, Shape, FinalizedForm, DigestLayout)"/>.</summary>
     /// <param name="earlier">What the call of <c>Save</c> before this one returned; null if the state keeps every part.</param>
     /// <param name="cancellation">Ends the work.</param>
     /// <param name="form">Its names count, and only the members that it has; null for this build's.</param>
-    public ulong? Digest(CapturedState? earlier, CancellationToken cancellation, FinalizedForm? form = null)
+    /// <param name="layout">Is filled in.</param>
+    public ulong? Digest(CapturedState? earlier, CancellationToken cancellation, FinalizedForm? form = null, DigestLayout? layout = null)
     {
         try
         {
@@ -116,7 +117,7 @@ internal sealed class CapturedState
             first?.Discover(earlier!._state, _declared);
             ValueDigest digest = new(Likeness.Content);
             using ValueWriter writer = Rent(ValueUse.Comparison, new DigestedRuns(digest, cancellation));
-            writer.Order = new SequenceOrder(first?.Seen);
+            writer.Order = new SequenceOrder(first?.Seen, layout);
             writer.Translation = form is null ? null : new Translation(form, ValueUse.Comparison);
             return digest.Compute(Write(writer).Span);
         }

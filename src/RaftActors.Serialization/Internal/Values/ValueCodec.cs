@@ -156,7 +156,8 @@ internal sealed class ValueCodec
     /// <param name="save">Called at least twice, to tell what the state keeps from what each call makes.</param>
     /// <param name="declared">The type of the state.</param>
     /// <param name="form">Its names count, and only the members that it has; null for this build's.</param>
-    public ulong? Digest(Func<object> save, Shape declared, FinalizedForm? form = null)
+    /// <param name="layout">Is filled in.</param>
+    public ulong? Digest(Func<object> save, Shape declared, FinalizedForm? form = null, DigestLayout? layout = null)
     {
         if (save() is not { } state || _akka.IsBound(state.GetType()))
         {
@@ -167,10 +168,10 @@ internal sealed class ValueCodec
         {
             using ValueWriter first = ValueWriter.Rent(_system, ValueUse.Comparison);
             first.WriteRoot(state, declared);
-            ulong digest = Digest(save(), declared, first.Seen, form);
+            ulong digest = Digest(save(), declared, first.Seen, form, layout);
 
             // A callback that reads a clock would give every member another digest.
-            return first.Traits.HasFlag(ValueTraits.IsPacked) && digest != Digest(save(), declared, first.Seen, form) ? null : digest;
+            return first.Traits.HasFlag(ValueTraits.IsPacked) && digest != Digest(save(), declared, first.Seen, form, null) ? null : digest;
         }
         catch (RaftSerializationException)
         {
@@ -180,10 +181,10 @@ internal sealed class ValueCodec
 
     private static bool IsLegacy(ReadOnlySpan<byte> request) => request is [AkkaFormat.LegacyKind or Null, ..];
 
-    private ulong Digest(object state, Shape declared, IReadOnlySet<object> kept, FinalizedForm? form)
+    private ulong Digest(object state, Shape declared, IReadOnlySet<object> kept, FinalizedForm? form, DigestLayout? layout)
     {
         using ValueWriter writer = ValueWriter.Rent(_system, ValueUse.Comparison);
-        writer.Order = new SequenceOrder(kept);
+        writer.Order = new SequenceOrder(kept, layout);
         writer.Translation = form is null ? null : new Translation(form, ValueUse.Comparison);
         return ValueDigest.Of(writer.WriteRoot(state, declared), Likeness.Content);
     }

@@ -22,8 +22,8 @@ internal static class HashReports
 
     private static readonly ConcurrentDictionary<Type, ulong> Codes = new();
 
-    /// <summary>Takes all that belongs to the applied index. The result adds the hash and its cost, on any thread.</summary>
-    public static Func<ulong, TimeSpan, HashReport> Begin(IStateMachine machine, AppliedState state, LogIndex index)
+    /// <summary>Takes all that belongs to the applied index. The result adds the hash, its layout and its cost, on any thread.</summary>
+    public static Func<ulong, TimeSpan, HashReport> Begin(IStateMachine machine, AppliedState state, LogIndex index, DigestLayout layout)
     {
         ITypedMachine? typed = machine as ITypedMachine;
         Type type = typed?.TypeInUse ?? machine.GetType();
@@ -40,10 +40,19 @@ internal static class HashReports
         ulong skips = Hash($"{string.Join(' ', state.Rules.Value.Skipped.Select(entry => entry.Value).Order())}");
         Witness[] outcomes = typed is null ? [] : [typed.Outcomes.Results, typed.Outcomes.Rejections];
         ulong code = Codes.GetOrAdd(type, CodeOf);
-        return (hash, cost) => new HashReport(index, hash, shared, cost)
+        BuildSchema? schema = typed is { CanDigest: true, OwnHash: null, Store: null } ? typed.Finalized.Schema : null;
+        return (hash, cost) =>
         {
-            Class = name,
-            Checkpoint = new([new(basis + skips, hash), .. outcomes], code, RuntimeInformation.FrameworkDescription),
+            // The layout depends on the data too, so it must not keep the same code from being compared.
+            ulong laidOut = schema is null ? 0 : layout.Under(schema);
+            Witness[] ofState = [new(basis + skips + code, hash), new(basis + skips + laidOut, hash)];
+            return new HashReport(index, hash, shared, cost)
+            {
+                Class = name,
+                Code = code,
+                Layout = laidOut,
+                Checkpoint = new([.. ofState, .. outcomes], code, RuntimeInformation.FrameworkDescription),
+            };
         };
     }
 

@@ -145,8 +145,9 @@ internal sealed class MachineFeatures(
     {
         using CallbackWatch.Scope call = machine.Calls.During(isAtOnce ? MachineCallKind.Snapshot : MachineCallKind.Callback);
         (bool isFirst, _hasHashed, TimeSpan begin) = (!_hasHashed, true, context.Clock.Now);
-        Func<ulong, TimeSpan, HashReport> reportOf = HashReports.Begin(machine.Instance, State, machine.Applied);
-        Task<ulong> hash = StateDigest.OfAsync(machine.Instance, machine.Ending, isAtOnce).AsTask();
+        DigestLayout layout = new();
+        Func<ulong, TimeSpan, HashReport> reportOf = HashReports.Begin(machine.Instance, State, machine.Applied, layout);
+        Task<ulong> hash = StateDigest.OfAsync(machine.Instance, machine.Ending, isAtOnce, layout).AsTask();
         if (hash.IsCompletedSuccessfully)
         {
             TimeSpan cost = context.Clock.Now - begin - (isFirst ? WarmUp : TimeSpan.Zero);

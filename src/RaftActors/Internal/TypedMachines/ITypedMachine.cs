@@ -76,7 +76,7 @@ internal interface ITypedMachine
     /// <summary>
     /// The application's state hash, or else a digest of its snapshot. It is that of the state at the call, even if it completes later.
     /// </summary>
-    ValueTask<ulong> DigestAsync(CancellationToken cancellation, bool isAtOnce = false);
+    ValueTask<ulong> DigestAsync(CancellationToken cancellation, bool isAtOnce = false, DigestLayout? layout = null);
 
     /// <summary>Null unless it is certain that the command has no handler, and would stop every member. Thread-safe.</summary>
     string? WhyUnhandled(ReadOnlyMemory<byte> command);

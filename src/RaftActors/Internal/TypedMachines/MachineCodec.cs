@@ -132,11 +132,11 @@ internal sealed class MachineCodec
         });
     }
 
-    /// <inheritdoc cref="ValueCodec.Digest(Func{object}, Shape, FinalizedForm)"/>
+    /// <inheritdoc cref="ValueCodec.Digest(Func{object}, Shape, FinalizedForm, DigestLayout)"/>
     public ulong? Digest(Func<object> save) => _codec.Values.Digest(save, _state);
 
     /// <summary>Does only the part of <see cref="Digest"/> during which the state must not change. The result does the rest.</summary>
-    public Func<CancellationToken, ulong?> BeginDigest(Func<object> save, out bool isLarge)
+    public Func<CancellationToken, ulong?> BeginDigest(Func<object> save, out bool isLarge, DigestLayout? layout = null)
     {
         FinalizedForm? form = Finalized.HasFinalizedState ? Finalized.Form : null;
 
@@ -157,11 +157,11 @@ internal sealed class MachineCodec
         if (state is not null)
         {
             isLarge = state.IsLarge();
-            return cancellation => state.Digest(earlier, cancellation, form);
+            return cancellation => state.Digest(earlier, cancellation, form, layout);
         }
 
         isLarge = false;
-        ulong? digest = _codec.Values.Digest(save, _state, form);
+        ulong? digest = _codec.Values.Digest(save, _state, form, layout);
         return _ => digest;
     }
 

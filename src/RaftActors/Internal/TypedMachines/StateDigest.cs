@@ -1,4 +1,5 @@
 using System.Reflection;
+using RaftActors.Internal.Values;
 
 namespace RaftActors.Internal.TypedMachines;
 
@@ -14,9 +15,10 @@ internal static class StateDigest
         : machine is not ILogForwarder && StateHashOf(machine.GetType(), typeof(IStateMachine)) is not null;
 
     /// <inheritdoc cref="ITypedMachine.DigestAsync"/>
-    public static ValueTask<ulong> OfAsync(IStateMachine machine, CancellationToken cancellation, bool isAtOnce = false) => machine switch
+    public static ValueTask<ulong> OfAsync(
+        IStateMachine machine, CancellationToken cancellation, bool isAtOnce = false, DigestLayout? layout = null) => machine switch
     {
-        ITypedMachine { CanDigest: true } typed => typed.DigestAsync(cancellation, isAtOnce),
+        ITypedMachine { CanDigest: true } typed => typed.DigestAsync(cancellation, isAtOnce, layout),
         ITypedMachine typed => new(typed.Tables.Digest + typed.Outcomes.Results.Hash),
         _ => new(machine.StateHash()),
     };

@@ -160,7 +160,7 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
         }
     }
 
-    public ValueTask<ulong> DigestAsync(CancellationToken cancellation, bool isAtOnce = false)
+    public ValueTask<ulong> DigestAsync(CancellationToken cancellation, bool isAtOnce = false, DigestLayout? layout = null)
     {
         ulong tables = Tables.Digest;
         if (OwnHash is not null || Store is not null)
@@ -168,7 +168,7 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
             return new(tables + (OwnHash is not null ? Machine.StateHash() : Store!.Digest));
         }
 
-        Func<CancellationToken, ulong?> digest = _codec.BeginDigest(Snapshots!.SaveObject, out bool isLarge);
+        Func<CancellationToken, ulong?> digest = _codec.BeginDigest(Snapshots!.SaveObject, out bool isLarge, layout);
         return isLarge && !isAtOnce && MayUseThreads ? new(OwnThread.Run(Complete)) : new(Complete());
 
         ulong Complete() =>

@@ -11,13 +11,21 @@ namespace RaftActors.Internal.Values.Graphs;
 /// lazy sequences, and views such as <c>Keys</c> without their dictionary, have become lists.
 /// </summary>
 /// <param name="kept">The instances that an earlier call of <c>Save</c> has returned too; null for all.</param>
-internal sealed class SequenceOrder(IReadOnlySet<object>? kept)
+/// <param name="layout">Is told of the decisions.</param>
+internal sealed class SequenceOrder(IReadOnlySet<object>? kept, DigestLayout? layout)
 {
+    public DigestLayout? Layout => layout;
+
     /// <summary>The position of the value that is being written.</summary>
     public Place Current { get; set; }
 
-    public void Enter(object value, Shape shape, Shape declared)
+    public void Enter(object value, Shape shape, Shape declared, string? member)
     {
+        if (shape.Type != declared.Type)
+        {
+            layout?.AddUndeclared(shape);
+        }
+
         Place holder = Current;
         bool isKept = holder.KeepsAll || (shape.HasIdentity ? kept?.Contains(value) != false : holder.IsKept);
         Type definition = ShapeAnalysis.Definition(shape.Type);
@@ -31,7 +39,8 @@ internal sealed class SequenceOrder(IReadOnlySet<object>? kept)
             || definition == typeof(IGrouping<,>) || value is ArrayList or JArray;
         bool keepsAll = holder.KeepsAll || (isKept && makesParts);
         bool counts = isKept && !mayBeAView && !holder.HasLooseParts && definition != typeof(ConcurrentBag<>);
-        Current = new Place(isKept, keepsAll && !packs, packs || value is JObject or ExpandoObject, counts);
+        Type? owner = shape is ObjectShape ? shape.Type : holder.Owner;
+        Current = new(isKept, keepsAll && !packs, packs || value is JObject or ExpandoObject, counts, owner, member ?? holder.Member);
     }
 
     private static bool HasOrder(Type declared) => declared.IsInterface
@@ -43,5 +52,7 @@ internal sealed class SequenceOrder(IReadOnlySet<object>? kept)
     /// <param name="KeepsAll">So it does with everything inside.</param>
     /// <param name="HasLooseParts">It is a table of names, or <c>[OnSerializing]</c> fills its members, perhaps from a hash table.</param>
     /// <param name="Counts">If it is a sequence, its order counts.</param>
-    public readonly record struct Place(bool IsKept, bool KeepsAll, bool HasLooseParts, bool Counts);
+    /// <param name="Owner">The type of the innermost object.</param>
+    /// <param name="Member">The innermost member.</param>
+    public readonly record struct Place(bool IsKept, bool KeepsAll, bool HasLooseParts, bool Counts, Type? Owner, string? Member);
 }

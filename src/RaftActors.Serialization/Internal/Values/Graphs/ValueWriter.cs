@@ -166,7 +166,7 @@ internal sealed class ValueWriter : IDisposable
             }
             else
             {
-                WriteForComparison(value, declared);
+                WriteForComparison(value, declared, member);
             }
 
             if (Json.BytesCommitted + Json.BytesPending > _maxBytes)
@@ -205,6 +205,7 @@ internal sealed class ValueWriter : IDisposable
             return;
         }
 
+        Order.Layout?.AddUnordered(Order.Current, item);
         Json.WriteStartObject();
         Json.WritePropertyName(Tags.Set);
         WriteItems(items, item, null);
@@ -368,12 +369,12 @@ internal sealed class ValueWriter : IDisposable
         Json.Flush();
     }
 
-    private void WriteForComparison(object value, Shape declared)
+    private void WriteForComparison(object value, Shape declared, string? member)
     {
         if (Order is not null)
         {
             SequenceOrder.Place holder = Order.Current;
-            Order.Enter(value, ShapeOf(value, declared), declared);
+            Order.Enter(value, ShapeOf(value, declared), declared, member);
             WriteValue(value, declared);
             Order.Current = holder;
         }
