@@ -17,12 +17,18 @@ internal static class HashJudge
         HashReport own = reports[member];
         IGrouping<ulong, HashReport>? majority = voters.Where(reports.ContainsKey).Select(id => reports[id]).Where(r => !r.IsInDoubt)
             .GroupBy(r => r.Hash).FirstOrDefault(g => g.Count() * 2 > voters.Length);
+        HashReport[] counted = [.. reports.Values.Where(r => !r.IsInDoubt)];
+        if (own.IsOfOutcomes && majority?.Key != own.Hash && (isFinal || majority is not null)
+            && reports.Values.Any(r => r.Code == own.Code && r.Contradicts(own)))
+        {
+            return Agreement.NotRepeatable;
+        }
+
         if (majority is not null)
         {
             return majority.Key == own.Hash ? Agreement.Agrees : majority.Any(own.Contradicts) ? Agreement.Diverged : null;
         }
 
-        HashReport[] counted = [.. reports.Values.Where(r => !r.IsInDoubt)];
         return isFinal && counted.Any(one => counted.Any(one.Contradicts)) ? Agreement.Disputed : null;
     }
 }

@@ -14,6 +14,9 @@ internal enum Agreement
 
     /// <summary>Its hash cannot be compared with that of a majority. Release 0.4.0 ignores this.</summary>
     Unknown = 18,
+
+    /// <summary>Its outcomes differ from those of the same code, so no rollback would help. No health has this number.</summary>
+    NotRepeatable = 100,
 }
 
 /// <summary>From the leader: hash your state when you have applied exactly this index.</summary>
@@ -31,7 +34,7 @@ internal sealed record HashReport(LogIndex Index, ulong Hash, uint Basis, TimeSp
     /// <summary>Asks the leader for a comparison. One of release 0.4.0 has no round for this index, and ignores it.</summary>
     public static HashReport Request { get; } = new(LogIndex.Zero, 0, 0, TimeSpan.Zero);
 
-    /// <summary>The member's replay has not reached its checkpoint, so it must not confirm or outvote another.</summary>
+    /// <summary>The member's hash comes from a replay that has proved unreliable, so it confirms and outvotes nobody.</summary>
     public bool IsInDoubt { get; init; }
 
     /// <summary>A hash of the simple name of the state machine's class; 0 from release 0.4.0.</summary>
@@ -43,6 +46,9 @@ internal sealed record HashReport(LogIndex Index, ulong Hash, uint Basis, TimeSp
     /// <summary>What the digest of a state has depended on besides its basis and content.</summary>
     public ulong Layout { get; init; }
 
+    /// <summary>The hash covers only results, which a correct state machine may give differently in a replay.</summary>
+    public bool IsOfOutcomes { get; init; }
+
     /// <summary>It is not sent.</summary>
     public Checkpoint? Checkpoint { get; init; }
 
@@ -53,7 +59,9 @@ internal sealed record HashReport(LogIndex Index, ulong Hash, uint Basis, TimeSp
 
     public override MessageFields Encode()
     {
-        long[] added = IsInDoubt || Class != 0 || Code != 0 ? [IsInDoubt ? 1 : 0, Class, (long)Code, (long)Layout] : [];
+        long[] added = IsInDoubt || Class != 0 || Code != 0
+            ? [IsInDoubt ? 1 : 0, Class, (long)Code, (long)Layout, IsOfOutcomes ? 1 : 0]
+            : [];
         return new(6, [Index.Value, (long)Hash, Basis, Cost.Ticks, .. added]);
     }
 }
@@ -80,6 +88,7 @@ internal static class HashMessages
                 Class = n.Length > 5 ? (uint)n[5] : 0,
                 Code = n.Length > 6 ? (ulong)n[6] : 0,
                 Layout = n.Length > 7 ? (ulong)n[7] : 0,
+                IsOfOutcomes = n.Length > 8 && n[8] == 1,
             },
         (7, [>= 0, _, _, ..] n) => new HashVerdict(new LogIndex(n[0]), (ulong)n[1], (Agreement)n[2], fields.Text)
         {

@@ -7,7 +7,8 @@ namespace RaftActors.Features.Comparison;
 /// <remarks>
 /// A divergence is stored. A member that starts with one applies the log, but serves nothing until a comparison agrees with it or it is
 /// rebuilt. The record is then deleted, and the node restarts as an ordinary member. A replay that misses its checkpoint is stored in
-/// the same way, and is also lifted by a later replay that reaches it, as after a rollback.
+/// the same way, and is also lifted by a later replay that reaches it, as after a rollback. If the same code misses it, there is
+/// nothing to roll back: the member serves, and its replays are not held against it any more, whatever the build.
 /// </remarks>
 internal sealed class OwnVerdicts : Feature
 {
@@ -38,6 +39,9 @@ internal sealed class OwnVerdicts : Feature
     public bool HasDiverged => _verdict is { IsDoubt: true };
 
     public bool HasMissedCheckpoint => _verdict is { Finding: Finding.NotReached };
+
+    /// <summary>Whether this report of its own must not count.</summary>
+    public bool Doubts(HashReport report) => HasMissedCheckpoint || (report.IsOfOutcomes && _verdict is { Finding: Finding.NotRepeatable });
 
     /// <summary>A restart during a write could find a verdict that no longer holds, or miss one.</summary>
     public override bool DelaysRestart => _isWriting;
@@ -83,11 +87,6 @@ internal sealed class OwnVerdicts : Feature
     /// <summary>Keeps the checkpoint, unless the state is in question.</summary>
     public void OnReached(LogIndex index, Checkpoint checkpoint)
     {
-        if (_verdict is { Finding: Finding.NotRepeatable } && _verdict.Checkpoint!.Code != checkpoint.Code)
-        {
-            EndDispute();
-        }
-
         if (!HasDiverged && !_isDisputed && _member.Raft.TermAt(index) is { } term)
         {
             _verdict = Record(index, string.Empty) with { Finding = Finding.Reached, Term = term, Checkpoint = checkpoint };
@@ -101,7 +100,6 @@ internal sealed class OwnVerdicts : Feature
     private void OnReplayChecked(ReplayChecked replay)
     {
         StoredVerdict stored = replay.Stored;
-        ulong replayed = replay.HasCodeChanged ? 0 : replay.Contradiction ?? 0;
         if (_verdict?.Index != stored.Index || _verdict.Finding != stored.Finding)
         {
             return;
@@ -109,21 +107,29 @@ internal sealed class OwnVerdicts : Feature
 
         if (replay.Contradiction is null)
         {
-            _verdict = stored.IsDoubt ? stored with { Finding = Finding.Reached, Hashes = string.Empty, Replayed = 0 } : _verdict;
+            _verdict = stored.IsDoubt ? stored with { Finding = Finding.Reached, Hashes = string.Empty } : _verdict;
         }
-        else if (replayed != 0 && stored.Replayed != 0 && replayed != stored.Replayed)
+        else if (replay.IsCodeToBlame)
         {
-            _verdict = stored with { Finding = Finding.NotRepeatable };
+            // The stopped state machine is restarted in doubt, because a comparison may clear it.
+            _replaysAgain = !stored.IsDoubt;
+            _verdict = stored with { Finding = Finding.NotReached, Hashes = replay.Explanation };
         }
         else
         {
-            // The stopped state machine is restarted in doubt: a comparison may clear it, and the second replay may differ again.
-            // After a rollback, this was the first replay of the checkpoint's own code, so that needs a second one too.
-            _replaysAgain = !stored.IsDoubt || (replayed != 0 && stored.Replayed == 0);
-            _verdict = stored with { Finding = Finding.NotReached, Hashes = replay.Explanation, Replayed = replayed };
+            OnNotRepeatable(stored with { Hashes = replay.Miss });
         }
 
         Store();
+    }
+
+    private void OnNotRepeatable(StoredVerdict found)
+    {
+        _verdict = found with { Finding = Finding.NotRepeatable };
+        Dispute($"{found.Hashes}, although code and runtime were the same. The state is changed outside of Apply, as by a query or "
+            + "OnLeaderStart, or Apply depends on something besides the log, such as a setting, a clock or a database of its own. "
+            + "Replays are no longer checked. If that is intended, set state-check-interval = 0. Otherwise fix it, and raise "
+            + "history-revision");
     }
 
     private void Dispute(string why)
@@ -157,8 +163,7 @@ internal sealed class OwnVerdicts : Feature
         _verdict = verdict;
         if (verdict.Finding == Finding.NotRepeatable)
         {
-            Dispute($"each replay of the log leads to another state at index {verdict.Index}, although the build is the same. "
-                + "Apply, Load and StateHash must not depend on a clock, random numbers or anything else besides the log");
+            OnNotRepeatable(verdict);
         }
 
         if (!verdict.IsDoubt)
@@ -176,7 +181,7 @@ internal sealed class OwnVerdicts : Feature
 
     private void OnVerdict(HashVerdict verdict)
     {
-        if (verdict.Index < _judged || !_reported.Any(r => r.Index == verdict.Index && r.Hash == verdict.Hash))
+        if (verdict.Index < _judged || _reported.LastOrDefault(r => r.Index == verdict.Index && r.Hash == verdict.Hash) is not { } own)
         {
             return;
         }
@@ -185,7 +190,13 @@ internal sealed class OwnVerdicts : Feature
         switch (verdict.Agreement)
         {
             case Agreement.Agrees when HasMissedCheckpoint && (verdict.Cost is null || _replaysAgain):
-            case Agreement.Diverged or Agreement.Disputed when HasMissedCheckpoint:
+            case not Agreement.Agrees when HasMissedCheckpoint:
+            case var _ when Doubts(own) && !HasMissedCheckpoint:
+                break;
+            case Agreement.NotRepeatable when !_isStopped && own.Checkpoint is not null:
+                string what = $"the members' results up to index {verdict.Index} differ ({verdict.Hashes})";
+                OnNotRepeatable(Record(verdict.Index, what) with { Checkpoint = own.Checkpoint });
+                Store();
                 break;
             case Agreement.Agrees:
                 Verified = verdict.Index;

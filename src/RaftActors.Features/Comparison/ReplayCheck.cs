@@ -82,7 +82,7 @@ internal sealed class ReplayCheck : Feature
                 Ask();
                 Review();
                 break;
-            case ReplayChecked { Contradiction: null } replay:
+            case ReplayChecked { IsCodeToBlame: false } replay:
                 (_expected, _hasCodeChanged) = (null, replay.HasCodeChanged);
                 Review();
                 break;
@@ -100,7 +100,8 @@ internal sealed class ReplayCheck : Feature
                 // One against one: the member that runs new code yields.
                 _waited = _hasCodeChanged ? 0 : _waited;
                 break;
-            case ReplicaEnvelope { Message: HashVerdict { Agreement: Agreement.Agrees or Agreement.Unknown } } when _hasHashed:
+            case ReplicaEnvelope { Message: HashVerdict { Agreement: Agreement.Agrees or Agreement.Unknown or Agreement.NotRepeatable } }
+                when _hasHashed:
                 _awaitsVerdict = false;
                 Review();
                 break;

@@ -73,7 +73,7 @@ internal sealed class StateComparison : Feature
     private static TimeSpan Max(TimeSpan a, TimeSpan b) => a > b ? a : b;
 
     private HashReport Own(StateHashed hashed) =>
-        hashed.Report with { IsInDoubt = _member.Get<OwnVerdicts>().HasMissedCheckpoint, Checkpoint = null };
+        hashed.Report with { IsInDoubt = _member.Get<OwnVerdicts>().Doubts(hashed.Report), Checkpoint = null };
 
     /// <summary>The member is not ready without a verdict, so it must not wait for the next regular round.</summary>
     private void OnRequest(NodeId from)
@@ -194,7 +194,7 @@ internal sealed class StateComparison : Feature
             Agreement agreement = HashJudge.Judge(id, reports, voters, isFinal) ?? Agreement.Unknown;
             if ((isFinal || agreement != Agreement.Unknown) && round.Told.Add((id, agreement)))
             {
-                bool isWrong = agreement is Agreement.Diverged or Agreement.Disputed;
+                bool isWrong = agreement is Agreement.Diverged or Agreement.Disputed or Agreement.NotRepeatable;
                 _ = isWrong ? _suspects.Add(id) : agreement == Agreement.Agrees && _suspects.Remove(id);
                 _waiting.Remove(id);
                 string text = isWrong ? round.Hashes : agreement == Agreement.Unknown ? WhyUnknown(id, reports, voters) : string.Empty;

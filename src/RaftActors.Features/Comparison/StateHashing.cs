@@ -77,7 +77,7 @@ internal sealed class StateHashing(AppliedState state) : MachinePart
 
         ReplayChecked result = new(expected, replay);
         state.Post(result);
-        if (result.Contradiction is not null && !expected.IsDoubt)
+        if (result.IsCodeToBlame && !expected.IsDoubt)
         {
             state.Machine.Stop(StopCause.Diverged, result.Explanation);
         }
@@ -140,15 +140,21 @@ internal sealed record ReplayChecked(StoredVerdict Stored, Checkpoint? Replay) :
 
     public bool HasCodeChanged => Replay is not null && Replay.Code != Stored.Checkpoint!.Code;
 
-    /// <summary>What has happened and what to do, after a contradiction.</summary>
+    /// <summary>Only then is there something to roll back.</summary>
+    public bool IsCodeToBlame => HasCodeChanged && Contradiction is not null;
+
+    /// <summary>What has happened.</summary>
+    public string Miss => $"replaying the log has not led to the state that this member had at index {Stored.Index} before its restart";
+
+    /// <summary>What has happened and what to do, if the code is to blame.</summary>
     public string Explanation =>
-        $"replaying the log has not led to the state that this member had at index {Stored.Index} before its restart: "
+        $"{Miss}: "
         + (Replay!.Runtime != Stored.Checkpoint!.Runtime
             ? $"this build on {Replay.Runtime} applies old entries differently than the one on {Stored.Checkpoint.Runtime}"
-            : HasCodeChanged ? "this build applies old entries, or loads the snapshot, differently than the one before"
-            : "Apply or Load depends on something besides the log, or the state was changed outside of Apply")
+            : "this build applies old entries, or loads the snapshot, differently than the one before")
         + ". Nothing stored is changed. Roll back, and raise StateMachineVersion for new logic. If old entries are meant to have other "
-        + "results now, accept that by raising the setting history-revision";
+        + "results now, accept that by raising the setting history-revision. If the previous build is disputed after the rollback, its "
+        + "replays differ too: deploy again";
 }
 
 internal sealed record StateNotHashed(string Reason) : IFeatureInput;

@@ -15,14 +15,14 @@ internal enum Finding : byte
     /// <summary>A replay has not reached the checkpoint.</summary>
     NotReached = 2,
 
-    /// <summary>The code of the checkpoint reaches another state each time, so no rollback would help.</summary>
+    /// <summary>The same code has given other results, so its replays prove nothing until the revision changes.</summary>
     NotRepeatable = 3,
 }
 
 /// <summary>The one record that a member keeps about its state: that it has diverged, or what a replay has to reach.</summary>
 /// <remarks>
 /// Little-endian, extend-only: version 1, finding 1, reserved 2, incarnation 8, index 8, length of the text 4, text in UTF-8; optionally
-/// the revision 4; after that, optionally a checkpoint: term 8, replayed hash 8, code 8, the number of witnesses 1, basis 8 and hash 8 of
+/// the revision 4; after that, optionally a checkpoint: term 8, code 8, the number of witnesses 1, basis 8 and hash 8 of
 /// each, and the runtime in UTF-8 after its length as a varint. With a checkpoint the incarnation is inverted, so that release 0.4.0
 /// takes the record for another member's. It is stored as a snapshot block under a persistence id of its own, which releases before that
 /// never ask for.
@@ -45,9 +45,6 @@ internal sealed record StoredVerdict(ulong Incarnation, LogIndex Index, string H
 
     /// <summary>That of the checkpoint's entry.</summary>
     public Term Term { get; init; }
-
-    /// <summary>What the checkpoint's own code has reached instead; 0 unless that has happened.</summary>
-    public ulong Replayed { get; init; }
 
     /// <summary>The state must not be served.</summary>
     public bool IsDoubt => Finding is Finding.Outvoted or Finding.NotReached;
@@ -97,7 +94,6 @@ internal sealed record StoredVerdict(ulong Incarnation, LogIndex Index, string H
         if (Checkpoint is not null)
         {
             to.Write(Term.Value);
-            to.Write(Replayed);
             to.Write(Checkpoint.Code);
             to.Write((byte)Checkpoint.Witnesses.Length);
             foreach (Witness witness in Checkpoint.Witnesses)
@@ -117,10 +113,10 @@ internal sealed record StoredVerdict(ulong Incarnation, LogIndex Index, string H
         using BinaryReader from = new(new MemoryStream(bytes));
         try
         {
-            (_, long term, ulong replayed, ulong code) = (from.ReadInt32(), from.ReadInt64(), from.ReadUInt64(), from.ReadUInt64());
+            (_, long term, ulong code) = (from.ReadInt32(), from.ReadInt64(), from.ReadUInt64());
             Witness[] witnesses = [.. Enumerable.Range(0, from.ReadByte()).Select(_ => new Witness(from.ReadUInt64(), from.ReadUInt64()))];
             Checkpoint checkpoint = new([.. witnesses], code, from.ReadString());
-            return this with { Incarnation = ~Incarnation, Term = new Term(term), Replayed = replayed, Checkpoint = checkpoint };
+            return this with { Incarnation = ~Incarnation, Term = new Term(term), Checkpoint = checkpoint };
         }
         catch (Exception e) when (e is IOException or FormatException or ArgumentException)
         {

@@ -23,7 +23,15 @@ public sealed class ChangedReplaySpec
             int node = int.Parse(builder.Configuration["Raft:NodeId"]!, CultureInfo.InvariantCulture);
             (long cap, int revision) = _deployed.GetValueOrDefault(node, (Tenants, 0));
             builder.Configuration["Raft:Hocon"] += $"\nraft-actors.stream-defaults.history-revision = {revision}";
-            builder.Services.AddSingleton(new Limit(cap)).AddRaftCatalog<CappedAccount, Deposit>("accounts");
+            builder.Services.AddSingleton(new Limit(cap));
+            if (cap == Tenants)
+            {
+                builder.Services.AddRaftCatalog<CappedAccount, Deposit>("accounts");
+            }
+            else
+            {
+                builder.Services.AddRaftCatalog<Edited.CappedAccount, Deposit>("accounts");
+            }
         })
         {
             Timeouts = HostCluster.QuickElections,
@@ -65,7 +73,7 @@ public sealed class ChangedReplaySpec
 
     public sealed record Limit(long Cap);
 
-    public sealed class CappedAccount(Limit limit)
+    public class CappedAccount(Limit limit)
         : IStateMachine<Deposit>, IApply<Deposit, long>, IAnswer<Balance, long>, ISnapshotOf<long>
     {
         private long _balance;
@@ -77,5 +85,11 @@ public sealed class ChangedReplaySpec
         public long Save() => _balance;
 
         public void Load(long state) => _balance = state;
+    }
+
+    /// <summary>The same class in another build.</summary>
+    public static class Edited
+    {
+        public sealed class CappedAccount(Limit limit) : ChangedReplaySpec.CappedAccount(limit);
     }
 }

@@ -46,7 +46,7 @@ public sealed class ReplaySpec
         using LocalCluster cluster = Filled(() => Build(kind, Rounded), settings: "snapshot-every-entries = 20");
         NodeId first = cluster.Follower();
         cluster.Crash(first);
-        _deployed[first] = () => Build(kind, Exact);
+        _deployed[first] = () => kind == "plain" ? new After.Wallet(Exact) : new After.Saved(Exact);
         Array.ForEach([.. Enumerable.Repeat(0.1, 30)], amount => cluster.Propose<Receipt>(cluster.Serving(), new Book(amount)));
 
         cluster.Restart(first);
@@ -160,7 +160,47 @@ public sealed class ReplaySpec
         {
             Deploy(cluster, One, () => new Saved(_ => ++calls));
             StreamStatus status = cluster.UntilAny(s => s is { Health: StreamHealth.Disputed, IsReady: true });
-            Assert.Contains("each replay of the log leads to another state", status.HealthReason, StringComparison.Ordinal);
+            Assert.Contains("although code and runtime were the same", status.HealthReason, StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
+    public void Single_node_whose_state_is_changed_outside_of_Apply_must_serve_after_a_restart_and_after_deployments()
+    {
+        using LocalCluster cluster = Filled(() => new Saved(Rounded), members: 1);
+        Func<Wallet>[] builds = [() => new Saved(Rounded), () => new After.Saved(Rounded), () => new Saved(Rounded, 1)];
+
+        foreach (Func<Wallet> build in builds)
+        {
+            cluster.TypedStateMachine<Wallet>(One).Balance++;
+            cluster.Propose<Receipt>(One, new Book(1));
+            Deploy(cluster, One, build);
+            AssertDisputed(cluster, One);
+        }
+    }
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(3, false)]
+    [InlineData(3, true)]
+    public void State_machine_that_skips_what_its_database_has_must_serve_after_restarts_and_deployments(int members, bool isKilled)
+    {
+        Dictionary<NodeId, Dictionary<double, decimal>> databases = new() { [One] = [], [Two] = [], [Three] = [] };
+        using LocalCluster cluster = Start(1, id => _deployed.GetValueOrDefault(id, () => new Before.Mirror(databases[id]))(), "", members);
+        int amount = 0;
+        Array.ForEach([++amount, ++amount], one => cluster.Propose<Receipt>(cluster.Serving(), new Book(one)));
+        AssertServed(cluster, 3);
+
+        foreach (bool isNew in (bool[])[false, true, false])
+        {
+            foreach (NodeId member in cluster.Members)
+            {
+                Deploy(cluster, member, () => isNew ? new After.Mirror(databases[member]) : new Before.Mirror(databases[member]), isKilled);
+                AssertDisputed(cluster, member);
+                cluster.Propose<Receipt>(cluster.Serving(), new Book(++amount));
+                cluster.Pass(11);
+                Assert.All(cluster.Members, m => Assert.True(cluster.Status(m).IsReady, cluster.Status(m).HealthReason));
+            }
         }
     }
 
@@ -246,6 +286,14 @@ public sealed class ReplaySpec
 
         Assert.Equal(StreamHealth.Diverged, cluster.Status(member).Health);
         return cluster.Status(member).HealthReason!;
+    }
+
+    private static void AssertDisputed(LocalCluster cluster, NodeId member)
+    {
+        StreamStatus status = cluster.Until(member, StreamHealth.Disputed);
+        Assert.True(status.IsReady);
+        Assert.Contains("outside of Apply", status.HealthReason, StringComparison.Ordinal);
+        Assert.Contains("state-check-interval = 0", status.HealthReason, StringComparison.Ordinal);
     }
 
     private static void AssertServed(LocalCluster cluster, decimal balance)

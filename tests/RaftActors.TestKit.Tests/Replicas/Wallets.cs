@@ -212,12 +212,28 @@ internal static class Wallets
         {
             public override Bookings Save() => new(Balance, copies ? [.. Amounts] : Amounts);
         }
+
+        /// <summary>It has no snapshots, and ignores the bookings that its database has already.</summary>
+        public class Mirror(Dictionary<double, decimal> database) : Wallet(Rounded)
+        {
+            public override Receipt Apply(Book command)
+            {
+                database.TryAdd(command.Amount, Rounded(command.Amount));
+                return new(Balance = database.Values.Sum());
+            }
+        }
     }
 
     /// <summary>The same classes in another build.</summary>
     public static class After
     {
         public sealed class Lister(bool copies) : Before.Lister(copies);
+
+        public sealed class Wallet(Func<double, decimal> convert) : Wallets.Wallet(convert);
+
+        public sealed class Saved(Func<double, decimal> convert) : Wallets.Saved(convert);
+
+        public sealed class Mirror(Dictionary<double, decimal> database) : Before.Mirror(database);
     }
 
     /// <summary>No schema lists the type of its content.</summary>

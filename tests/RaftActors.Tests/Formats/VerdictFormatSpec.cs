@@ -25,10 +25,10 @@ public sealed class VerdictFormatSpec
     public void Checkpoint_must_stay_as_frozen_and_be_no_verdict_for_release_0_4_0()
     {
         byte[] frozen = Convert.FromHexString(
-            "01020000" + "F8FFFFFFFFFFFFFF" + "0900000000000000" + "0100000061" + "01000000" + "0200000000000000" + "0300000000000000"
+            "01020000" + "F8FFFFFFFFFFFFFF" + "0900000000000000" + "0100000061" + "01000000" + "0200000000000000"
             + "0400000000000000" + "01" + "0500000000000000" + "0600000000000000" + "0162");
         Checkpoint checkpoint = new([new(5, 6)], 4, "b");
-        StoredVerdict verdict = new(7, new LogIndex(9), "a") { Finding = Finding.NotReached, Revision = 1, Term = new(2), Replayed = 3 };
+        StoredVerdict verdict = new(7, new LogIndex(9), "a") { Finding = Finding.NotReached, Revision = 1, Term = new(2) };
 
         StoredVerdict read = StoredVerdict.Decode([.. frozen, 1, 2])!;
 

@@ -55,6 +55,9 @@ internal static class ApplicationTypes
     public static IEnumerable<Assembly> AssembliesOf(Type type) =>
         Flatten(type).Where(t => !IsFramework(t.Assembly)).SelectMany(t => Closures.GetOrAdd(t.Assembly, Closure));
 
+    /// <summary>An assembly, and those of the application that it references.</summary>
+    public static IEnumerable<Assembly> ReachedFrom(Assembly root) => Closures.GetOrAdd(root, Closure);
+
     public static IEnumerable<Type> TypesIn(Assembly assembly) => TypesOf(assembly).SelectMany(named => named).Distinct();
 
     private static IEnumerable<Assembly> Assemblies(Type declared) => AppDomain.CurrentDomain.GetAssemblies()

@@ -39,7 +39,8 @@ internal static class HashReports
         // An entry that was applied here may be skipped later, and is then rightly left out of the replay.
         ulong skips = Hash($"{string.Join(' ', state.Rules.Value.Skipped.Select(entry => entry.Value).Order())}");
         Witness[] outcomes = typed is null ? [] : [typed.Outcomes.Results, typed.Outcomes.Rejections];
-        ulong code = Codes.GetOrAdd(type, CodeOf);
+        ulong code = Hash($"{Codes.GetOrAdd(type, CodeOf)} {state.Traits.Version}");
+        bool isOfOutcomes = typed is { CanDigest: false };
         BuildSchema? schema = typed is { CanDigest: true, OwnHash: null, Store: null } ? typed.Finalized.Schema : null;
         return (hash, cost) =>
         {
@@ -51,6 +52,7 @@ internal static class HashReports
                 Class = name,
                 Code = code,
                 Layout = laidOut,
+                IsOfOutcomes = isOfOutcomes,
                 Checkpoint = new([.. ofState, .. outcomes], code, RuntimeInformation.FrameworkDescription),
             };
         };
@@ -58,7 +60,9 @@ internal static class HashReports
 
     private static ulong CodeOf(Type machine)
     {
-        Assembly[] own = [.. ApplicationTypes.AssembliesOf(machine).Append(typeof(HashReports).Assembly).Distinct()];
+        // The program may inject logic from an assembly that the class does not refer to.
+        IEnumerable<Assembly> program = Assembly.GetEntryAssembly() is { } entry ? ApplicationTypes.ReachedFrom(entry) : [];
+        Assembly[] own = [.. ApplicationTypes.AssembliesOf(machine).Concat(program).Append(typeof(HashReports).Assembly).Distinct()];
         IEnumerable<string> parts = own.Select(static assembly => $"{assembly.ManifestModule.ModuleVersionId}")
             .Concat(own.SelectMany(static assembly => assembly.GetReferencedAssemblies()).Select(static name => name.FullName));
         return Hash($"{machine} {RuntimeInformation.FrameworkDescription} {string.Join(' ', parts.Order(StringComparer.Ordinal))}");
