@@ -119,12 +119,13 @@ internal sealed class ReplayCheck : Feature
 
         // A tenant that has lost its quorum, or hangs, must not keep its node out.
         _holdsNode &= _idle < NodeWaits;
-        bool isBehind = _expected is not null || _polled > _applied || (_polled is null && _idle == 0 && _applied < raft.CommitIndex);
+        bool hasWork = _applied < raft.CommitIndex;
+        bool isBehind = _expected is not null || _polled > _applied || (_polled is null && hasWork);
         if (raft.Leader.IsNone)
         {
             _waited = 0;
         }
-        else if (isBehind && _idle >= MemberWaits)
+        else if (isBehind && !hasWork && _idle >= MemberWaits)
         {
             // The quorum may need a snapshot of this member before anything more is committed.
             (_expected, _awaitsVerdict) = (null, false);

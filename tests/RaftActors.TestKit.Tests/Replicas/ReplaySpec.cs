@@ -58,6 +58,28 @@ public sealed class ReplaySpec
     }
 
     [Fact]
+    public void Replay_that_stands_still_for_minutes_must_be_checked_before_a_snapshot_is_taken()
+    {
+        using LocalCluster cluster = Filled(() => new Saved(Rounded), settings: "snapshot-every-entries = 20");
+        NodeId first = cluster.Follower();
+        cluster.Crash(first);
+        _deployed[first] = () => new After.Saved(Exact);
+        Array.ForEach([.. Enumerable.Repeat(0.1, 30)], amount => cluster.Propose<Receipt>(cluster.Serving(), new Book(amount)));
+        cluster.Restart(first);
+        var member = cluster.MemberOf(first);
+        cluster.RunUntil(() => member.Stream?.Link.Status.HoldsNode == true);
+
+        member.Run!.Block(member.Stream!);
+        cluster.Pass(120);
+        member.Run.Unblock();
+
+        AssertNeverReady(cluster, first);
+        Assert.Equal(LogIndex.Zero, cluster.Status(first).SnapshotIndex);
+        Deploy(cluster, first, () => new Saved(Rounded));
+        AssertServed(cluster, 3);
+    }
+
+    [Fact]
     public void Members_whose_replays_are_wrong_must_not_confirm_each_other_or_outvote_the_old_build()
     {
         using LocalCluster cluster = Filled(() => new Saved(Rounded));
