@@ -97,6 +97,8 @@ internal sealed class ComparisonWatch : Feature
         {
             Show("this member's state is not being checked for divergence, because " + (_cause ?? (_isPolled
                 ? "no majority of the voters has a hash that it can be compared with. They may run another release of RaftActors"
+                : _member.Leads ? "no other member with a state answers, or runs a release that compares states. Look at member "
+                    + string.Join(" and ", _member.Peers.WithState.Where(id => id != _member.Self))
                 : "the leader asks for no hash. It may reach no other member with a state, run another build, or have "
                     + "state-check-interval = 0")));
         }

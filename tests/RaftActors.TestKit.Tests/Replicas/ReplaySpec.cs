@@ -276,6 +276,26 @@ public sealed class ReplaySpec
         Assert.All([Two, Three], m => Assert.Equal(StreamHealth.Healthy, cluster.Status(m).Health));
     }
 
+    [Fact]
+    public void Only_running_member_with_a_state_must_name_the_one_that_is_down()
+    {
+        using LocalCluster cluster = new(new LocalClusterOptions
+        {
+            TypedStateMachine = _ => new Saved(Rounded),
+            Kind = id => id == Three ? MemberKind.LogOnly : MemberKind.Voter,
+            Seed = 1,
+            Settings = "state-check-interval = 1s",
+        });
+        NodeId leader = cluster.Serving(), other = leader == One ? Two : One;
+        cluster.Pass(3);
+        cluster.Crash(leader);
+        cluster.Propose<Receipt>(cluster.Serving(), new Book(1));
+
+        cluster.Pass(30);
+
+        Assert.Contains($"Look at member {leader}", cluster.Status(other).HealthReason, StringComparison.Ordinal);
+    }
+
     private static Wallet Build(string kind, Func<double, decimal> convert, int version = 0) => kind switch
     {
         "plain" => new Wallet(convert, version),
