@@ -24,7 +24,7 @@ public sealed class AddedLaterSpec
             Assert.Equal("nails//nobody/Shop", cluster.Propose<string>(i % 2 == 0 ? One : Two, Filled));
         }
 
-        Assert.Contains("commands are applied without Sell.By, Sell.Channel, Line.Note", cluster.Trace.Tail(1000));
+        Assert.Contains("commands are applied without Sell.By, Sell.Channel, Line.Note", string.Join('\n', cluster.Trace.Lines));
         cluster.SnapshotAll();
         _deployed.Add(Three);
         cluster.Restart(Three);
@@ -33,6 +33,14 @@ public sealed class AddedLaterSpec
         cluster.Redeploy(One);
         cluster.AssertAllAppliedEqual();
         cluster.AssertNoAcknowledgedWriteLost();
+    }
+
+    [Fact]
+    public void Each_node_of_the_new_build_must_warn_once_although_it_gets_no_command()
+    {
+        using LocalCluster cluster = Deployment(1);
+
+        Assert.Equal(2, cluster.Trace.Lines.Count(line => line.Contains("commands are applied without", StringComparison.Ordinal)));
     }
 
     [Theory]

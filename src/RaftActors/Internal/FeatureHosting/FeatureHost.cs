@@ -29,6 +29,7 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
     private FeatureCore? _core;
     private BuildPublisher? _publisher;
     private LogIndex _committed;
+    private LogRules? _warnedUnder;
     private bool _isRunningEffects;
 
     /// <summary>Why the node has to restart with a new state machine; null when it need not.</summary>
@@ -146,6 +147,13 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
         {
             _committed = node.Core.CommitIndex;
             Core.Step(Conditions, new CommitAdvanced());
+        }
+
+        // A log that lacks the current term may end in the rules of an old deployment.
+        if (!ReferenceEquals(_warnedUnder, _rules.AtEnd) && machine.Codec is { } codec && !node.Core.Leader.IsNone
+            && node.Core.LastEntry.Term == node.Core.Term)
+        {
+            OmissionWarning.Write(node, codec, codec.FormUnder(_warnedUnder = _rules.AtEnd));
         }
 
         RunEffects();

@@ -22,7 +22,7 @@ internal sealed class CommandForms(INode node, FinalizedCodec codec, Func<bool> 
     {
         if (!ReferenceEquals(atEnd, _atEnd))
         {
-            OmissionWarning.Write(node, codec, _form = codec.FormUnder(atEnd));
+            _form = codec.FormUnder(atEnd);
         }
 
         (_atEnd, _trustsPeers) = (atEnd, null);
