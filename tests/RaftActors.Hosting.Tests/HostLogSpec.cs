@@ -50,7 +50,10 @@ public sealed class HostLogSpec(ITestOutputHelper output)
     public async Task Starting_nodes_creating_streams_and_stopping_must_log_no_warning()
     {
         await using HostCluster cluster = new(
-            3, host => host.Services.AddRaftCatalog<Account, Deposit>("accounts"), akka => akka.WithRaftStream<Counter>("counter"));
+            3, host => host.Services.AddRaftCatalog<Account, Deposit>("accounts"), akka => akka.WithRaftStream<Counter>("counter"))
+        {
+            Settings = "raft-actors.stream-defaults.wait-for-all-founders = on",
+        };
         foreach (int node in cluster.Founders)
         {
             await cluster.StartAsync(node);

@@ -10,6 +10,7 @@ using RaftActors.Hosting.Problems;
 using RaftActors.Internal.Catalogs;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.NodeServices;
+using RaftActors.Internal.Readers;
 using RaftActors.Internal.Retries;
 using RaftActors.Internal.Sessions;
 using RaftActors.Internal.Timing;
@@ -60,6 +61,9 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
 
     /// <summary>The catalog's stream lacks its quorum because a deployment adds or removes it.</summary>
     public bool AwaitsRollout => Started.IsCompleted && Started.Result.Link.Status.AwaitsRollout;
+
+    /// <summary>Cancelled <c>stop-timeout</c> after the host has begun to stop.</summary>
+    public CancellationToken EndOfWaits => WatchLimit.Of(system).Next(null);
 
     public static TimeSpan ElectionTimeoutOf(RaftStream stream) => stream.Link.Settings.ElectionTimeoutMax;
 

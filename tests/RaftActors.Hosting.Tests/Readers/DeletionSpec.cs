@@ -4,6 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using RaftActors.Internal.Catalogs;
 using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Virtual;
 
 namespace RaftActors.Hosting.Tests.Readers;
 
@@ -113,7 +114,7 @@ public sealed class DeletionSpec
     {
         public async Task ReadAsync(AppliedCommand<Note> applied, LeaderContext leader, CancellationToken cancellationToken)
         {
-            await Task.Delay(TimeSpan.FromSeconds(2), Poll.Time, cancellationToken);
+            await Task.Delay(TimeSpan.FromSeconds(2), EventLoop.Instance, cancellationToken);
             if (applied.Command.Text == "close")
             {
                 await books.DeleteAsync(leader.Name, cancellationToken);
