@@ -146,7 +146,7 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
 
     /// <summary>A stopping host waits for its open requests, and has already stopped its readers.</summary>
     public Task WaitForReadersAsync(string what, uint stream, CancellationToken cancellationToken) =>
-        WaitAsync(what, limit => ReaderDrain.WaitAsync(Link, stream, limit), Link.EndOfWaits, cancellationToken);
+        WaitAsync(what, limit => ReaderDrain.WaitAsync(Link, stream, limit), Link.EndOfWaits(), cancellationToken);
 
     /// <summary>Runs a wait that the catalog's timeout does not limit.</summary>
     private async Task WaitAsync(

@@ -63,7 +63,7 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
     public bool AwaitsRollout => Started.IsCompleted && Started.Result.Link.Status.AwaitsRollout;
 
     /// <summary>Cancelled <c>stop-timeout</c> after the host has begun to stop.</summary>
-    public CancellationToken EndOfWaits => WatchLimit.Of(system).Next(null);
+    public CancellationToken EndOfWaits() => WatchLimit.Of(system).Next(null);
 
     public static TimeSpan ElectionTimeoutOf(RaftStream stream) => stream.Link.Settings.ElectionTimeoutMax;
 
