@@ -70,7 +70,7 @@ public sealed class MutantSpec(ITestOutputHelper output) : IDisposable
             Mutant.LeaseSurvivesTransfer => 340,
             Mutant.VoteComparesLengthFirst or Mutant.ReadWithoutQuorum => 124,
             Mutant.LostJournalsCount => 253,
-            Mutant.HoldIsConfirmedBeforeItIsApplied => 343,
+            Mutant.HoldIsConfirmedBeforeItIsApplied => 44,
             Mutant.SkipIgnoresSilentMembers => 113,
             Mutant.TransferIgnoresBacklog => 118,
             Mutant.GroupsIgnored => 91,

@@ -109,7 +109,9 @@ internal sealed class RandomFeatures(CoreCluster cluster, SimulationSchedule sch
     private void Hold(SimulatedReplica leader, string reader)
     {
         SimulatedMember member = cluster.Members.First(m => m.Replica == leader);
-        LogIndex position = member.AppliedIndex;
+
+        // A new reader starts at the oldest entry, which a member that lags may compact before it learns of the reader.
+        LogIndex position = member.AppliedIndex.Value % 4 == 0 ? member.AppliedIndex : member.Core!.LogBase.Index;
         if (leader.Propose(CommandEnvelope.Wrap(EnvelopeKind.Reader, position.Value, reader, [])) is not { } entry)
         {
             return;

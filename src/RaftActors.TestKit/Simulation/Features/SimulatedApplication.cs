@@ -39,7 +39,7 @@ internal sealed class SimulatedApplication : IMachine
         MachineTraits traits = new()
         {
             Version = world.Upgraded.Contains(self) ? 2 : 1,
-            HasMigration = world.Migrates,
+            HasMigration = world.Migrates && world.Upgraded.Contains(self),
             SupportsSnapshots = true,
             IsComparable = true,
             IsTyped = true,
