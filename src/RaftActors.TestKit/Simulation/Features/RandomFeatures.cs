@@ -167,7 +167,8 @@ internal sealed class RandomFeatures(CoreCluster cluster, SimulationSchedule sch
             return;
         }
 
-        if (world.Migrates && !IsHostile)
+        // Nobody knows of bad data before a migration has failed on it.
+        if (world.Migrates && !IsHostile && world.Seen.ContainsKey("migrations failed"))
         {
             world.HasBadData = false;
             replica.RetryMigration();
