@@ -17,11 +17,11 @@ internal static class StateDigest
     /// <inheritdoc cref="ITypedMachine.DigestAsync"/>
     public static ValueTask<ulong> OfAsync(
         IStateMachine machine, CancellationToken cancellation, bool isAtOnce = false, DigestLayout? layout = null) => machine switch
-    {
-        ITypedMachine { CanDigest: true } typed => typed.DigestAsync(cancellation, isAtOnce, layout),
-        ITypedMachine typed => new(typed.Tables.Digest + typed.Outcomes.Results.Hash),
-        _ => new(machine.StateHash()),
-    };
+        {
+            ITypedMachine { CanDigest: true } typed => typed.DigestAsync(cancellation, isAtOnce, layout),
+            ITypedMachine typed => new(typed.Tables.Digest + typed.Outcomes.Results.Hash),
+            _ => new(machine.StateHash()),
+        };
 
     /// <summary>Null unless the class implements it. The value cannot tell: 0 is the default, and also a possible hash.</summary>
     public static MethodInfo? StateHashOf(Type machine, Type contract)
