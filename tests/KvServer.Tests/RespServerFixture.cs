@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
@@ -12,7 +13,8 @@ namespace KvServer.Tests;
 /// <summary>A server on a free port with a log in memory.</summary>
 public abstract class RespServerFixture : IAsyncLifetime
 {
-    private readonly List<IAsyncDisposable> _owned = [];
+    // A test may connect many clients at once.
+    private readonly ConcurrentQueue<IAsyncDisposable> _owned = [];
 
     internal RespServer Server { get; private set; } = null!;
 
@@ -60,7 +62,7 @@ public abstract class RespServerFixture : IAsyncLifetime
     internal async Task<RespClient> ConnectAsync()
     {
         RespClient client = await RespClient.ConnectAsync(Server.Endpoint);
-        _owned.Add(client);
+        _owned.Enqueue(client);
         return client;
     }
 
