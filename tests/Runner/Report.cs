@@ -6,6 +6,7 @@ namespace RaftActors.Runner;
 internal sealed class Report
 {
     private const int SlowestClasses = 15;
+    private const int RepeatedFailures = 5;
 
     private readonly Stopwatch _clock = Stopwatch.StartNew();
     private readonly List<ProjectResult> _results = [];
@@ -61,6 +62,12 @@ internal sealed class Report
         File.WriteAllLines(classes, table);
         Console.WriteLine($"\nThe slowest classes (all are in {Path.GetRelativePath(".", classes)}):");
         Console.WriteLine(string.Join('\n', table.Take(1 + SlowestClasses)));
+
+        // Once more, because a CI service may show only the end of a long run.
+        foreach (TestResult failure in _results.SelectMany(result => result.Tests).Where(test => test.HasFailed).Take(RepeatedFailures))
+        {
+            Console.WriteLine(failure.Explain());
+        }
 
         // build.sh prints this file last.
         File.WriteAllLines(Path.Combine(Folder, "counts.txt"), [Counts([.. _results])]);
