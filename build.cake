@@ -49,9 +49,9 @@ Task("Build").Does(() => Dotnet($"build {Solution} -c {configuration} -v quiet -
 // The next build copies the original files back.
 Task("Precompile").IsDependentOn("Build").WithCriteria(all || extended).Does(() =>
 {
-    // Not every library: the compiler does not finish LanguageExt.Core, and test assemblies run only once.
-    var wanted = new Regex(@"^(RaftActors|KvServer|Akka|DotNetty|Google\.Protobuf|Newtonsoft|linq2db|Npgsql|Microsoft\.Data\.Sqlite|Spectre"
-        + @"|SQLitePCLRaw|Dapper|System\.(CommandLine|Configuration))(?!.*Tests)");
+    // Not every library: the compiler does not finish LanguageExt.Core, and what few processes load costs less in the JIT.
+    var wanted = new Regex(@"^(RaftActors|KvServer|Akka|DotNetty|Google\.Protobuf|Newtonsoft|linq2db|Microsoft\.Data\.Sqlite|Spectre"
+        + @"|SQLitePCLRaw|System\.(CommandLine|Configuration))(?!.*(Tests|Bench|Analyzers|Dcf|DistributedData|Sharding|TCK))");
     var folder = System.IO.Path.GetFullPath("artifacts/precompiled");
     CleanDirectory(folder);
     var sdk = Capture("dotnet", "msbuild", "src/RaftActors.Protocol", "-restore", "-t:ResolveFrameworkReferences;ResolveReadyToRunCompilers",

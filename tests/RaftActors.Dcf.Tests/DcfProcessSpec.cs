@@ -8,6 +8,7 @@ namespace RaftActors.Dcf.Tests;
 /// <summary>
 /// Nodes in processes of their own, which are killed; nothing is set but a data path, a cluster configuration and certificates.
 /// </summary>
+[Trait("Tier", "Extended")]
 public sealed class DcfProcessSpec : IAsyncLifetime
 {
     private readonly ProcessGroup _nodes;

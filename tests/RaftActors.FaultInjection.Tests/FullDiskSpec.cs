@@ -4,6 +4,7 @@ using RaftActors.Journal.Tests;
 namespace RaftActors.FaultInjection.Tests;
 
 /// <summary>The disk of a process is full for a while, and it learns that only when a write fails.</summary>
+[Trait("Tier", "Extended")]
 public sealed class FullDiskSpec
 {
     [SmallDiskFact]

@@ -9,11 +9,8 @@ namespace RaftActors.FaultInjection.Tests;
 public sealed class KillSpec(ITestOutputHelper output)
 {
     [Fact]
-    public Task Cluster_must_lose_nothing_when_any_node_is_killed_at_any_moment() => KillAtRandomAsync(kills: 4);
-
-    [Fact]
     [Trait("Tier", "Extended")]
-    public Task Cluster_must_lose_nothing_in_a_long_series_of_kills() => KillAtRandomAsync(kills: 21);
+    public Task Cluster_must_lose_nothing_when_any_node_is_killed_at_any_moment() => KillAtRandomAsync(kills: 21);
 
     [Fact]
     public async Task Whole_cluster_killed_at_once_must_come_back_with_everything_acknowledged()

@@ -13,6 +13,7 @@ public sealed class NoiseSpec(NoiseSpec.SharedCluster shared) : IClassFixture<No
     private const int Limit = 4 * 1024 * 1024;
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public async Task Noise_on_any_port_must_be_noticed_and_change_nothing()
     {
         Random random = new(TestSeed.Fresh());

@@ -5,6 +5,7 @@ using Xunit.Abstractions;
 namespace RaftActors.FaultInjection.Tests;
 
 /// <summary>What a node could live in, it can start in: large values behind a small state must not all be in memory at a start.</summary>
+[Trait("Tier", "Extended")]
 public sealed class RestartMemorySpec(ITestOutputHelper output)
 {
     private const long HeapLimit = 300 << 20;
@@ -16,7 +17,6 @@ public sealed class RestartMemorySpec(ITestOutputHelper output)
     public Task Node_that_wrote_large_values_starts_again_within_the_heap_that_it_had() => RunAsync(writeAheadLog: true);
 
     [Fact]
-    [Trait("Tier", "Extended")]
     public Task The_same_holds_with_the_SQL_journal() => RunAsync(writeAheadLog: false);
 
     private async Task RunAsync(bool writeAheadLog)

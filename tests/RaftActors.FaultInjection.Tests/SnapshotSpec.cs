@@ -5,6 +5,7 @@ using Xunit.Abstractions;
 namespace RaftActors.FaultInjection.Tests;
 
 /// <summary>Snapshots and compaction with processes that are killed under load.</summary>
+[Trait("Tier", "Extended")]
 public sealed class SnapshotSpec(ITestOutputHelper output)
 {
     // Takes eight seconds to send.
@@ -20,11 +21,7 @@ public sealed class SnapshotSpec(ITestOutputHelper output)
         """;
 
     [Fact]
-    public Task Cluster_must_lose_nothing_when_nodes_are_killed_during_a_transfer_and_amid_frequent_snapshots() => KillAsync(atRandom: 3);
-
-    [Fact]
-    [Trait("Tier", "Extended")]
-    public Task Cluster_must_lose_nothing_in_a_long_series_of_such_kills() => KillAsync(atRandom: 16);
+    public Task Cluster_must_lose_nothing_when_nodes_are_killed_during_a_transfer_and_amid_frequent_snapshots() => KillAsync(atRandom: 16);
 
     private static async Task KillDuringTransferAsync(TestCluster cluster, CheckedLoad load, int victim)
     {

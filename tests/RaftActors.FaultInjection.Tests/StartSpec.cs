@@ -76,6 +76,7 @@ public sealed class StartSpec
     }
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public async Task Data_folder_of_another_node_or_cluster_must_be_refused_untouched()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(3, withSql: 2);
@@ -99,6 +100,7 @@ public sealed class StartSpec
     }
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public async Task Damaged_journal_must_be_refused_untouched()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(1);
@@ -136,6 +138,7 @@ public sealed class StartSpec
     }
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public async Task Journal_that_is_gone_or_another_nodes_must_be_refused_untouched()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(3, withSql: 2);
@@ -167,6 +170,7 @@ public sealed class StartSpec
     }
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public async Task Disk_that_takes_nothing_must_not_be_taken_for_another_process()
     {
         await using TestCluster cluster = TestCluster.Prepare(1);
@@ -178,6 +182,7 @@ public sealed class StartSpec
     }
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public async Task Locked_journal_must_be_refused()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(1);
@@ -190,6 +195,7 @@ public sealed class StartSpec
     }
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public async Task Journal_that_fails_while_running_must_end_the_node_and_a_restart_recover()
     {
         await using TestCluster cluster = TestCluster.Prepare(1);

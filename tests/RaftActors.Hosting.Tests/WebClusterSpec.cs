@@ -6,6 +6,7 @@ using Xunit.Abstractions;
 namespace RaftActors.Hosting.Tests;
 
 /// <summary>examples/WebCluster: a server that holds no member of the stream uses it all the same.</summary>
+[Trait("Tier", "Extended")]
 public sealed class WebClusterSpec(ITestOutputHelper output) : IDisposable
 {
     private const int Outsider = 4;
@@ -35,7 +36,6 @@ public sealed class WebClusterSpec(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
-    [Trait("Tier", "Extended")]
     public async Task Servers_must_answer_their_requests_and_leave_the_cluster_on_SIGTERM()
     {
         await StartAsync();

@@ -11,6 +11,7 @@ namespace RaftActors.Node.Tests;
 
 /// <summary>Node and operator share this process and its heap, and talk over a socket.</summary>
 [Collection(Alone.Name)]
+[Trait("Tier", "Extended")]
 public sealed class BackupMemorySpec
 {
     private const int MiB = 1 << 20;

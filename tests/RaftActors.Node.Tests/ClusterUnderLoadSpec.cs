@@ -9,6 +9,7 @@ using Xunit.Abstractions;
 namespace RaftActors.Node.Tests;
 
 /// <summary>Three processes of <c>raftactors node</c>, and clients in this process whose requests must all succeed.</summary>
+[Trait("Tier", "Extended")]
 public sealed class ClusterUnderLoadSpec(ITestOutputHelper output) : IAsyncLifetime
 {
     private const int Clients = 8;
@@ -34,7 +35,6 @@ public sealed class ClusterUnderLoadSpec(ITestOutputHelper output) : IAsyncLifet
     [Theory]
     [InlineData(Wal)]
     [InlineData("""akka.persistence.journal.sql.connection-string = "Data Source=journal.db" """)]
-    [Trait("Tier", "Extended")]
     public async Task Every_node_must_replay_all_acknowledged_writes_after_a_stop_and_after_a_kill(string journal)
     {
         Array.ForEach(All, node => Start(node, journal));

@@ -32,6 +32,7 @@ public sealed class NodeOnceSpec(ITestOutputHelper log) : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public async Task A_node_that_was_killed_starts_again_at_once_though_clients_still_hold_its_connections()
     {
         int port = _nodes.PortOf(1);
@@ -49,6 +50,7 @@ public sealed class NodeOnceSpec(ITestOutputHelper log) : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public async Task A_leader_that_gets_two_signals_hands_over_and_ends_with_0()
     {
         int[] ports = [_nodes.PortOf(1), _nodes.PortOf(2), _nodes.PortOf(3)];

@@ -7,6 +7,7 @@ using Xunit.Abstractions;
 namespace RaftActors.Node.Tests;
 
 /// <summary><c>raftactors recover</c> and <c>members quorum</c>, as an operator uses them.</summary>
+[Trait("Tier", "Extended")]
 public sealed class RecoverCommandSpec(ITestOutputHelper log) : IDisposable
 {
     private readonly ProcessGroup _nodes = new(log);

@@ -24,6 +24,7 @@ public sealed class ClusterFaultsSpec(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public async Task With_voters_inside_an_isolated_node_must_stop_its_actors_before_they_start_elsewhere_and_down_itself()
     {
         await using ProcessCluster cluster = new(nodes: 3, output);

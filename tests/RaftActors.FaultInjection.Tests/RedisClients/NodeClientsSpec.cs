@@ -4,6 +4,7 @@ using Xunit.Abstractions;
 namespace RaftActors.FaultInjection.Tests.RedisClients;
 
 /// <summary>node-redis and ioredis, with their defaults, against both example servers.</summary>
+[Trait("Tier", "Extended")]
 public sealed class NodeClientsSpec(ITestOutputHelper output)
 {
     [NodeClientsFact]

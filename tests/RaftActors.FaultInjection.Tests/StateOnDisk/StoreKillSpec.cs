@@ -7,6 +7,7 @@ using Xunit.Abstractions;
 namespace RaftActors.FaultInjection.Tests.StateOnDisk;
 
 /// <summary>Three processes with a state in SQLite, under load.</summary>
+[Trait("Tier", "Extended")]
 public sealed class StoreKillSpec(ITestOutputHelper output)
 {
     private static readonly int[] All = [1, 2, 3];

@@ -81,6 +81,7 @@ public sealed class CatalogBackupSpec : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public async Task A_stream_without_a_quorum_must_be_named_and_its_loss_be_confirmed()
     {
         await using HostCluster old = Accounts.Cluster(3, o => o.Replicas = 2, "raft-actors.stream-defaults.client-timeout = 3s");

@@ -14,6 +14,7 @@ public sealed class InterruptedStartSpec(ITestOutputHelper output) : IDisposable
     public void Dispose() => _nodes.Dispose();
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public async Task Node_program_must_exit_with_0()
     {
         await File.WriteAllTextAsync(_nodes.Folder.File("node.conf"), $$"""
@@ -33,6 +34,7 @@ public sealed class InterruptedStartSpec(ITestOutputHelper output) : IDisposable
     public Task Hosted_application_must_exit_with_0() => MustExitAsync(Application($"--Raft:Hocon={SnapshotAtOnce}"));
 
     [Theory]
+    [Trait("Tier", "Extended")]
     [InlineData(StalledApplication.BeforeAkka)]
     [InlineData(StalledApplication.InAkka)]
     [InlineData(StalledApplication.BeforeKestrel)]

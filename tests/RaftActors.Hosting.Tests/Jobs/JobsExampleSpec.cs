@@ -8,6 +8,7 @@ using Xunit.Abstractions;
 namespace RaftActors.Hosting.Tests.Jobs;
 
 /// <summary>examples/Jobs as three processes, used through HTTP.</summary>
+[Trait("Tier", "Extended")]
 public sealed class JobsExampleSpec(ITestOutputHelper output)
 {
     private static readonly int[] Nodes = [1, 2, 3];

@@ -15,6 +15,7 @@ public sealed class EditedConfigurationSpec(ITestOutputHelper output) : IDisposa
     public void Dispose() => _nodes.Dispose();
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public async Task Listing_three_nodes_must_keep_the_data_of_the_first_and_say_how_to_add_the_others()
     {
         _nodes.Start(1, [1]);
@@ -33,6 +34,7 @@ public sealed class EditedConfigurationSpec(ITestOutputHelper output) : IDisposa
     }
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public async Task Node_that_lists_only_itself_must_commit_nothing_alone_and_swapped_folders_must_be_refused()
     {
         Array.ForEach(Three, node => _nodes.Start(node, Three, waitForAll: true));
@@ -59,6 +61,7 @@ public sealed class EditedConfigurationSpec(ITestOutputHelper output) : IDisposa
     }
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public async Task History_founded_while_the_first_node_was_down_must_be_reported_on_both_sides()
     {
         _nodes.Start(1, [1]);

@@ -8,6 +8,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Hosting.Tests.Network;
 
 [Collection(Alone.Name)]
+[Trait("Tier", "Extended")]
 public sealed class ClusterHeartbeatSpec
 {
     [Fact]

@@ -67,6 +67,7 @@ public sealed class PostgreSqlSpec(PostgreSqlServer server, ITestOutputHelper ou
     }
 
     [PostgreSqlFact]
+    [Trait("Tier", "Extended")]
     public async Task No_acknowledged_event_must_be_lost_when_the_server_is_killed()
     {
         const int writers = 8;
@@ -124,6 +125,7 @@ public sealed class PostgreSqlSpec(PostgreSqlServer server, ITestOutputHelper ou
 
     /// <summary>A commit that is not synced is lost with the processes of the server, up to three rounds of its log writer.</summary>
     [PostgreSqlFact]
+    [Trait("Tier", "Extended")]
     public async Task Streams_must_lose_nothing_on_a_server_that_confirms_commits_before_they_are_on_disk()
     {
         const int writes = 300;

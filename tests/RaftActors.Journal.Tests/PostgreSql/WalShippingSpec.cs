@@ -5,6 +5,7 @@ namespace RaftActors.Journal.Tests.PostgreSql;
 /// <summary>
 /// The example with a real server: a member and the server are killed under load, and a copy is restored from the stream.
 /// </summary>
+[Trait("Tier", "Extended")]
 public sealed class WalShippingSpec
 {
     [PostgreSqlFact]

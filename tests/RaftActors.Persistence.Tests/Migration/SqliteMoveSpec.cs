@@ -2,6 +2,7 @@ using Microsoft.Data.Sqlite;
 
 namespace RaftActors.Persistence.Tests.Migration;
 
+[Trait("Tier", "Extended")]
 public sealed class SqliteMoveSpec
 {
     private const string OlderTables =

@@ -8,13 +8,13 @@ namespace RaftActors.Persistence.Tests.Processes;
 /// <summary>examples/Bank on three processes that are also the voters.</summary>
 /// <remarks>Alone, because this process relays their traffic: while other tests stall it, all nodes are cut off.</remarks>
 [Collection(Alone.Name)]
+[Trait("Tier", "Extended")]
 public sealed class BankFaultsSpec(ITestOutputHelper output)
 {
     [Fact]
     public Task Every_acknowledged_deposit_must_exist_once_after_the_leader_is_killed_and_stopped() => RunAsync(alsoSilences: false);
 
     [Fact]
-    [Trait("Tier", "Extended")]
     public Task The_same_must_hold_when_it_is_also_paused_and_isolated() => RunAsync(alsoSilences: true);
 
     private async Task RunAsync(bool alsoSilences)

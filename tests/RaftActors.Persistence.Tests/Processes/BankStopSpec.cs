@@ -4,6 +4,7 @@ using Xunit.Abstractions;
 namespace RaftActors.Persistence.Tests.Processes;
 
 /// <summary>examples/Bank as a developer starts and stops it.</summary>
+[Trait("Tier", "Extended")]
 public sealed class BankStopSpec(ITestOutputHelper output)
 {
     [Fact]
@@ -29,7 +30,6 @@ public sealed class BankStopSpec(ITestOutputHelper output)
     }
 
     [Fact]
-    [Trait("Tier", "Extended")]
     public async Task The_demonstration_must_find_nothing_wrong_and_stop_its_three_nodes()
     {
         ProcessResult run = await TestProgram.Dotnet(BankProcesses.Program, "--seconds", "0.5").RunAsync();

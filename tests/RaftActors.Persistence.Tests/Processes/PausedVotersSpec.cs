@@ -5,6 +5,7 @@ using Xunit.Abstractions;
 namespace RaftActors.Persistence.Tests.Processes;
 
 /// <summary>Pauses that Akka.Remote's death watch answers with quarantines, on three processes of <see cref="WatchingProgram"/>.</summary>
+[Trait("Tier", "Extended")]
 public sealed class PausedVotersSpec(ITestOutputHelper output) : IDisposable
 {
     private static readonly int[] Nodes = [1, 2, 3];
@@ -17,7 +18,6 @@ public sealed class PausedVotersSpec(ITestOutputHelper output) : IDisposable
         TimeSpan.Zero, "--Raft:Hocon=akka.remote.watch-failure-detector { heartbeat-interval = 300ms, acceptable-heartbeat-pause = 4s }");
 
     [Fact]
-    [Trait("Tier", "Extended")]
     public Task The_journal_must_outlast_them_with_all_defaults() => PauseTwoAsync(TimeSpan.FromSeconds(20));
 
     public void Dispose() => _nodes.Dispose();

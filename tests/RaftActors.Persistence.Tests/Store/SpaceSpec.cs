@@ -14,6 +14,7 @@ public sealed class SpaceSpec : IDisposable
     public SpaceSpec(ITestOutputHelper output) => output.WriteLine($"{_journal.Cluster}");
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public async Task Deleting_100_000_events_must_take_small_steps_that_outlast_a_restart_and_an_election()
     {
         byte[] record = Record(Content.Of(new byte[150]), "tag");

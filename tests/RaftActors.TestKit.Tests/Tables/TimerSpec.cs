@@ -317,6 +317,7 @@ public sealed class TimerSpec
         [new Lines()]);
 
     [Fact]
+    [Trait("Tier", "Extended")]
     [Trait("Tier", "Full")]
     public void A_million_pending_timers_must_cost_no_more_turns_than_one_and_all_fire()
     {
