@@ -30,8 +30,8 @@ public sealed class LeaderContext
 
     /// <summary>
     /// A fencing token for a resource that outlives a catalog's stream. Unlike <see cref="Term"/>, it also grows when the name is deleted
-    /// and created again, and unlike the stream's id it grows across a restore. It stays below 2^53, unless release 0.4.0 may have given
-    /// out a greater one. For any other stream it is the term.
+    /// and created again, and unlike the stream's id it grows across a restore. It stays below 2^53, unless the catalog was founded with
+    /// release 0.4.0 or earlier. For any other stream it is the term.
     /// </summary>
     public long FencingToken => _catalog is null ? Term.Value : FencingTokens.Of(_catalog.View.State, Stream.Id.Value, Term);
 

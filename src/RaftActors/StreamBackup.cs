@@ -46,8 +46,5 @@ public sealed record StreamBackup
     /// <summary>The catalog that created the stream; null for any other stream, and in files of release 0.3.0.</summary>
     internal CatalogKey? Catalog { get; init; }
 
-    /// <summary>It is a catalog's own stream, and was copied from a release that keeps fencing tokens small where it can.</summary>
-    internal bool KnowsSmallTokens { get; init; }
-
     internal string Label => Name ?? Id.ToString();
 }

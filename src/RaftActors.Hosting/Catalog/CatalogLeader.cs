@@ -19,7 +19,6 @@ internal sealed class CatalogLeader(CatalogLink catalog, RaftStream stream, Term
     private readonly Dictionary<uint, TimeSpan> _moving = [];
     private (LogIndex Older, LogIndex Recent, TimeSpan At)? _commits;
     private (long Index, int Free) _planned;
-    private TimeSpan _nextSwitch;
 
     /// <summary>Leads in every term in which this node is the catalog's leader.</summary>
     public static async Task RunAsync(CatalogLink catalog, RaftStream stream, CancellationToken stopping)
@@ -48,9 +47,14 @@ internal sealed class CatalogLeader(CatalogLink catalog, RaftStream stream, Term
         }
 
         CatalogState state = catalog.View.State;
-        if (FencingTokens.IsSwitchDue(state, status) && catalog.Now >= _nextSwitch)
+        if (state is { FirstId: 0, HasSmallTokens: false } && !await HasEarlierReleaseAsync(status).ConfigureAwait(false))
         {
-            await SwitchTokensAsync(status, stopping).ConfigureAwait(false);
+            await catalog.TryWriteAsync(new UseSmallTokens(), _inTerm, stopping).ConfigureAwait(false);
+            if (!(state = catalog.View.State).HasSmallTokens)
+            {
+                // The first survey would rule them out for good.
+                return;
+            }
         }
 
         SurveyedNode[] nodes = Survey(state, status);
@@ -89,19 +93,8 @@ internal sealed class CatalogLeader(CatalogLink catalog, RaftStream stream, Term
         }
     }
 
-    private async Task SwitchTokensAsync(StreamStatus status, CancellationToken stopping)
-    {
-        TimeSpan timeout = CatalogLink.ElectionTimeoutOf(stream);
-        IEnumerable<CatalogNode> members = status.Membership.Members.Select(m => new CatalogNode(m.Id.Value, m.Address));
-        if (await catalog.KnowAllNodesSmallTokensAsync(members, timeout).ConfigureAwait(false))
-        {
-            await catalog.TryWriteAsync(new UseSmallTokens(), _inTerm, stopping).ConfigureAwait(false);
-        }
-        else
-        {
-            _nextSwitch = catalog.Now + (timeout * 5);
-        }
-    }
+    private Task<bool> HasEarlierReleaseAsync(StreamStatus status) => catalog.HasEarlierReleaseAsync(
+        status.Membership.Members.Select(m => new CatalogNode(m.Id.Value, m.Address)), CatalogLink.ElectionTimeoutOf(stream));
 
     private SurveyedNode[] Survey(CatalogState state, StreamStatus status)
     {

@@ -184,10 +184,10 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
             _ => null,
         };
 
-    /// <summary>Every node answers, and none runs release 0.4.0 or earlier, which does not know the question.</summary>
-    public async Task<bool> KnowAllNodesSmallTokensAsync(IEnumerable<CatalogNode> nodes, TimeSpan timeout) =>
+    /// <summary>A node runs release 0.4.0 or earlier, which does not know the question. A silent one does not count.</summary>
+    public async Task<bool> HasEarlierReleaseAsync(IEnumerable<CatalogNode> nodes, TimeSpan timeout) =>
         (await Task.WhenAll(nodes.Select(node => AskAsync(node, $"{AdminVerbs.Readers} 0", timeout))).ConfigureAwait(false))
-            .All(reply => reply is { Accepted: true });
+            .Any(reply => reply is { Accepted: false });
 
     /// <summary>A linearizable read. Retries until it is cancelled.</summary>
     /// <exception cref="QueryFailedException">The actor system has stopped.</exception>

@@ -59,37 +59,27 @@ public sealed class FencingTokenSpec
     }
 
     [Theory]
-    [InlineData(true, 700, 6, true)]
-    [InlineData(false, 700, 6, false)]
-    [InlineData(true, 1L << 46, 6, false)]
-    [InlineData(true, 700, 32_768, false)]
-    public async Task Restore_must_make_tokens_small_only_if_no_large_one_can_be_known(bool isNewBackup, long index, uint ids, bool isSmall)
+    [InlineData(true, 700)]
+    [InlineData(false, 700)]
+    [InlineData(true, 1L << 46)]
+    [InlineData(false, 1L << 46)]
+    public async Task Restore_must_keep_the_kind_of_tokens(bool isSmall, long index)
     {
         StreamBackup written = new() { Name = "c", TakenAt = Restored, LastIndex = new LogIndex(index) };
-        byte[] record = BackupFormat.Encode(written with { KnowsSmallTokens = isNewBackup });
-        using MemoryStream state = new(CatalogStateMachine.Encode(Before with { Index = index, NextId = Before.FirstId + ids }));
+        using MemoryStream state = new(CatalogStateMachine.Encode(Before with { Index = index, HasSmallTokens = isSmall }));
 
-        CatalogListing? listing = await CatalogBackups.ReadAsync(BackupFormat.DecodeStream(record)!, state, []);
+        CatalogListing? listing = await CatalogBackups.ReadAsync(written, state, []);
 
-        Assert.Equal(isNewBackup ? "6301" : "63", Convert.ToHexString(record[88..]));
         string restored = Encoding.UTF8.GetString(CatalogBackups.Place(listing!, written.LastIndex).State);
         Assert.EndsWith(isSmall ? "\"streams\":[],\"small_tokens\":true}" : "\"streams\":[]}", restored, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void Leader_must_switch_only_at_the_founding_before_the_slots_run_out_or_right_after_a_forced_recovery()
+    public void Only_a_catalog_without_a_survey_must_switch_to_small_tokens()
     {
-        StreamStatus running = new() { Stream = default, Node = default, CommitIndex = new LogIndex(700) };
-        StreamStatus restored = running with { CommitIndex = new LogIndex(1L << 46) };
-        StreamStatus recovered = restored with { Generation = new Generation(1, new NodeId(1)) };
-        CatalogState late = Before with { NextId = Before.FirstId + 32_000 };
         CatalogCommand command = new CatalogCommand.UseSmallTokens();
 
-        Assert.Equal(
-            [false, true, false, true, false, true],
-            new[] { (Before, running), (late, running), (late, restored), (Before, recovered), (After, recovered), (new(), running) }
-                .Select(c => FencingTokens.IsSwitchDue(c.Item1, c.Item2)));
-        Assert.Equal((true, false), (CatalogRules.Apply(late, command).HasSmallTokens, CatalogRules.Apply(After, command).HasSmallTokens));
+        Assert.Equal([true, false, false], new[] { new(), Before, After }.Select(c => CatalogRules.Apply(c, command).HasSmallTokens));
         Assert.Equal("""{"do":"use_small_tokens"}""", Encoding.UTF8.GetString(CatalogStateMachine.Encode(command)));
     }
 

@@ -33,7 +33,6 @@ internal static class BackupFormat
 
     private const int StreamFieldsSize = 88;
     private const int CatalogFieldsSize = 12;
-    private const byte SmallTokensMark = 1;
 
     public static ReadOnlySpan<byte> Magic => "RAFTBKUP"u8;
 
@@ -55,9 +54,7 @@ internal static class BackupFormat
         BinaryPrimitives.WriteInt32LittleEndian(at[80..], stream.EffectiveVersion);
         BinaryPrimitives.WriteInt32LittleEndian(at[84..], name.Length);
         name.CopyTo(at[StreamFieldsSize..]);
-        return stream.Catalog is { } catalog ? [.. bytes, .. Encode(catalog)]
-            : stream.KnowsSmallTokens ? [.. bytes, SmallTokensMark]
-            : bytes;
+        return stream.Catalog is { } catalog ? [.. bytes, .. Encode(catalog)] : bytes;
     }
 
     /// <summary>Null when the contents are impossible. Bytes after the known fields are skipped.</summary>
@@ -93,7 +90,6 @@ internal static class BackupFormat
             EffectiveVersion = BinaryPrimitives.ReadInt32LittleEndian(at[80..]),
             Name = name == 0 ? null : Encoding.UTF8.GetString(at.Slice(StreamFieldsSize, name)),
             Catalog = DecodeCatalog(at[(StreamFieldsSize + name)..]),
-            KnowsSmallTokens = at[(StreamFieldsSize + name)..] is [SmallTokensMark],
         };
         bool hasSnapshot = stream.SnapshotIndex > LogIndex.Zero;
         bool isPossible = stream.LastIndex > LogIndex.Zero && stream.SnapshotIndex >= LogIndex.Zero

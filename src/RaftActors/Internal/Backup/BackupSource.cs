@@ -89,7 +89,6 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
             Id = stream.Id,
             Name = stream.Definition.Name,
             Catalog = environment.Catalogs.Named(stream.Definition.Catalog)?.Key,
-            KnowsSmallTokens = stream.Definition.IsCatalog,
             Identity = status.Identity,
             TakenAt = takenAt,
             Term = status.Term,

@@ -50,8 +50,7 @@ internal static class CatalogBackups
             catalog.Streams.Values.ToImmutableSortedDictionary(s => new StreamId(s.Id), s => $"{name}/{s.Name}"),
             [.. catalog.Nodes.Values.Where(n => n.IsMember).Select(n => new Member(new NodeId(n.Id), MemberKind.Voter, n.Address))])
         {
-            // Release 0.4.0 may have restored one of its own backups before.
-            HasSmallTokens = catalog.HasSmallTokens || (backup.KnowsSmallTokens && FencingTokens.MayBecomeSmall(catalog)),
+            HasSmallTokens = catalog.HasSmallTokens,
         };
     }
 

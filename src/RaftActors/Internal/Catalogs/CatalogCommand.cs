@@ -45,6 +45,6 @@ internal abstract record CatalogCommand
     /// <summary>From a node that has deleted its data of a stream.</summary>
     internal sealed record Release(uint Stream, uint Node) : CatalogCommand;
 
-    /// <summary>From the catalog's leader; see <see cref="FencingTokens"/>.</summary>
+    /// <summary>From the catalog's leader, before the first survey; see <see cref="FencingTokens"/>.</summary>
     internal sealed record UseSmallTokens : CatalogCommand;
 }

@@ -22,7 +22,7 @@ internal static class CatalogRules
             Relocate(state, stream, stream.Nodes.Remove(evict.Node)),
         Release release when state.Nodes.TryGetValue(release.Node, out CatalogNode? node) =>
             state.With(node with { Obsolete = node.Obsolete.Remove(release.Stream) }),
-        UseSmallTokens when FencingTokens.MayBecomeSmall(state) => state with { HasSmallTokens = true },
+        UseSmallTokens when state.FirstId == 0 => state with { HasSmallTokens = true },
 
         // It was overtaken by another command.
         _ => state,
