@@ -168,11 +168,14 @@ public sealed class RaftCatalog<TCommand>
     private async Task<bool> RemoveAsync(string name, bool waitsForReaders, CancellationToken cancellationToken)
     {
         string what = $"delete stream '{name}'";
+        TimeSpan began = Link.Now;
         if ((await _host.CallAsync(what, Link.ReadAsync, cancellationToken).ConfigureAwait(false)).Find(name) is not { Id: var id })
         {
             return false;
         }
 
+        // The time that readers take does not count.
+        TimeSpan used = Link.Now - began;
         if (waitsForReaders && Link.Readers.Count > 0)
         {
             await _host.WaitForReadersAsync(what, id, cancellationToken).ConfigureAwait(false);
@@ -186,6 +189,7 @@ public sealed class RaftCatalog<TCommand>
                 await Link.View.UntilAsync(s => !s.Nodes.Values.Any(n => n.IsUp && n.Obsolete.Contains(id)), limit).ConfigureAwait(false);
                 return true;
             },
+            used,
             cancellationToken).ConfigureAwait(false);
     }
 

@@ -106,7 +106,12 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
     }
 
     /// <summary>Runs an application's or operator's call with a time limit, and explains a failure.</summary>
-    public async Task<T> CallAsync<T>(string what, Func<CancellationToken, Task<T>> call, CancellationToken cancellationToken)
+    public Task<T> CallAsync<T>(string what, Func<CancellationToken, Task<T>> call, CancellationToken cancellationToken) =>
+        CallAsync(what, call, TimeSpan.Zero, cancellationToken);
+
+    /// <summary>The same for the rest of a call whose first part has used some of the time.</summary>
+    public async Task<T> CallAsync<T>(
+        string what, Func<CancellationToken, Task<T>> call, TimeSpan used, CancellationToken cancellationToken)
     {
         if (Link.AwaitsRollout && await (await Link.Started.ConfigureAwait(false)).ProbeAsync(cancellationToken).ConfigureAwait(false)
             is { Health: StreamHealth.NoLeader, HealthReason: var reason })
@@ -115,7 +120,7 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
         }
 
         TimeSpan timeout = Link.Options.Timeout;
-        using CancellationTokenSource late = new(timeout, Link.Time);
+        using CancellationTokenSource late = new(used < timeout ? timeout - used : TimeSpan.Zero, Link.Time);
         using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _ended.Token, late.Token);
         try
         {

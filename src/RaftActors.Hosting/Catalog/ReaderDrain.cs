@@ -5,69 +5,96 @@ using RaftActors.Internal.Catalogs;
 namespace RaftActors.Hosting.Catalog;
 
 /// <summary>Waits until the durable readers of a catalog's stream have handled its commands, wherever it is led.</summary>
-internal static class ReaderDrain
+internal sealed class ReaderDrain
 {
     /// <summary>Handlers may write to their stream, so it stays open. A steady writer must not put off its deletion for ever.</summary>
     private const int MaxRounds = 3;
 
-    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan MaxInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan AnswerWithin = TimeSpan.FromSeconds(2);
+
+    private readonly CatalogLink _catalog;
+    private readonly uint _id;
+    private readonly Dictionary<string, long> _reached = new(StringComparer.Ordinal);
+    private uint? _leader;
+    private TimeSpan _movedAt;
+
+    private ReaderDrain(CatalogLink catalog, uint id) => (_catalog, _id, _movedAt) = (catalog, id, catalog.Now);
 
     /// <exception cref="TimeoutException">No reader that is behind has handled anything for the catalog's timeout.</exception>
     public static async Task WaitAsync(CatalogLink catalog, uint id, CancellationToken cancellationToken)
     {
         using IDisposable? own = ReaderMeasure.ExcuseCaller(new StreamId(id));
-        Dictionary<string, long> reached = new(StringComparer.Ordinal);
-        (long? target, int rounds, TimeSpan movedAt) = (null, 0, catalog.Now);
-        while (catalog.View.State is var state && state.Find(id) is { } stream)
+        ReaderDrain drain = new(catalog, id);
+        long? target = long.MinValue;
+        for (int round = 0; round <= MaxRounds && target is { } index; round++)
         {
-            string why = "it has no leader that serves";
-            if (await AskLeaderAsync(catalog, state, stream).WaitAsync(cancellationToken).ConfigureAwait(false) is { } answer)
-            {
-                if (answer.Readers.All(reader => reader.Position >= (target ?? answer.Applied)) || target is null)
-                {
-                    if (answer.Readers.All(reader => reader.Position >= answer.Applied) || rounds++ == MaxRounds)
-                    {
-                        return;
-                    }
-
-                    (target, movedAt) = (answer.Applied, catalog.Now);
-                }
-
-                var behind = answer.Readers.Where(reader => reader.Position < target).ToArray();
-                foreach (var reader in behind.Where(reader => reader.Position > reached.GetValueOrDefault(reader.Name)))
-                {
-                    (reached[reader.Name], movedAt) = (reader.Position, catalog.Now);
-                }
-
-                why = string.Join("; ", behind.Select(reader => $"reader '{reader.Name}' has handled nothing after entry "
-                    + $"{Math.Max(0, reader.Position)}{(reader.Failure.Length > 0 ? $" ({reader.Failure})" : "")}"));
-            }
-
-            if (catalog.Now - movedAt >= catalog.Options.Timeout)
-            {
-                throw Problem.Own(new TimeoutException(
-                    $"Stream '{stream.Name}' of catalog '{catalog.Name}' was not deleted, because its readers have made no progress for "
-                    + $"{catalog.Options.Timeout.TotalSeconds:0.#} s: {why}. Repeat the call, or drop what they have not read with "
-                    + "ForceDeleteAsync."));
-            }
-
-            await Task.Delay(Interval, catalog.Time, cancellationToken).ConfigureAwait(false);
+            target = await drain.ReachAsync(index, cancellationToken).ConfigureAwait(false);
         }
     }
 
-    private static async Task<ReaderPositions?> AskLeaderAsync(CatalogLink catalog, CatalogState state, Placement stream)
+    /// <summary>Waits until all readers are at that index. Returns the stream's end by then, or null if they are there too.</summary>
+    private async Task<long?> ReachAsync(long target, CancellationToken cancellationToken)
     {
-        Task<ReaderPositions?>[] answers =
-            [.. stream.Holders.Select(node => catalog.AskReadersAsync(state.Nodes[node], stream.Id, AnswerWithin))];
-        await foreach (Task<ReaderPositions?> answer in Task.WhenEach(answers).ConfigureAwait(false))
+        for (int poll = 1; _catalog.View.State is var state && state.Find(_id) is { } stream; poll++)
         {
-            if (await answer.ConfigureAwait(false) is { } found && found != ReaderPositions.Unknown)
+            ReaderPositions? answer = await AskLeaderAsync(state, stream).WaitAsync(cancellationToken).ConfigureAwait(false);
+            var behind = answer?.Readers.Where(reader => reader.Position < target).ToArray() ?? [];
+            if (answer is not null && behind is [])
             {
-                return found;
+                _movedAt = _catalog.Now;
+                return answer.Readers.Any(reader => reader.Position < answer.Applied) ? answer.Applied : null;
             }
+
+            foreach (var reader in behind.Where(reader => reader.Position > _reached.GetValueOrDefault(reader.Name)))
+            {
+                (_reached[reader.Name], _movedAt) = (reader.Position, _catalog.Now);
+            }
+
+            if (_catalog.Now - _movedAt >= _catalog.Options.Timeout)
+            {
+                throw NoProgress(stream, behind);
+            }
+
+            TimeSpan pause = MinInterval * poll < MaxInterval ? MinInterval * poll : MaxInterval;
+            await Task.Delay(pause, _catalog.Time, cancellationToken).ConfigureAwait(false);
         }
 
-        return (await Task.WhenAll(answers).ConfigureAwait(false)).FirstOrDefault(answer => answer is not null);
+        return null;
+    }
+
+    private Exception NoProgress(Placement stream, (string Name, long Position, string Failure)[] behind)
+    {
+        IEnumerable<string> reasons = behind.Select(reader => $"reader '{reader.Name}' has handled nothing after entry "
+            + $"{Math.Max(0, reader.Position)}{(reader.Failure.Length > 0 ? $" ({reader.Failure})" : "")}");
+        string why = behind is [] ? "it has no leader that serves" : string.Join("; ", reasons);
+        return Problem.Own(new TimeoutException(
+            $"Stream '{stream.Name}' of catalog '{_catalog.Name}' was not deleted, because its readers have made no progress for "
+            + $"{_catalog.Options.Timeout.TotalSeconds:0.#} s: {why}. "
+            + "Repeat the call, or drop what they have not read with ForceDeleteAsync."));
+    }
+
+    /// <summary>Asks the node that has answered last time, or else all holders.</summary>
+    private async Task<ReaderPositions?> AskLeaderAsync(CatalogState state, Placement stream)
+    {
+        uint[] nodes = _leader is { } known && stream.IsHeldBy(known) ? [known] : [.. stream.Holders];
+        (ReaderPositions? unknown, _leader) = (null, null);
+        await foreach (var asked in Task.WhenEach(nodes.Select(AskAsync)).ConfigureAwait(false))
+        {
+            (uint node, ReaderPositions? answer) = await asked.ConfigureAwait(false);
+            if (answer is not null && answer != ReaderPositions.Unknown)
+            {
+                _leader = node;
+                return answer;
+            }
+
+            unknown ??= answer;
+        }
+
+        return unknown;
+
+        async Task<(uint, ReaderPositions?)> AskAsync(uint node) =>
+            (node, await _catalog.AskReadersAsync(state.Nodes[node], _id, AnswerWithin).ConfigureAwait(false));
     }
 }

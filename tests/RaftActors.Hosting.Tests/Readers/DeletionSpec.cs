@@ -49,6 +49,27 @@ public sealed class DeletionSpec
     }
 
     [Fact]
+    public async Task Slow_lookup_must_count_against_the_timeout_of_a_deletion()
+    {
+        await using VirtualHosts cluster = await StartAsync(3);
+        await cluster.Books(1).CreateAsync("ann");
+        RaftStream catalog = cluster.System(1).GetRaftStream("books");
+        int follower = (await catalog.GetStatusAsync()).Role == Role.Leader ? 2 : 1;
+        Machine[] machines = [.. cluster.Running.Select(cluster.MachineOf)];
+        Array.ForEach(machines, machine => machine.DiskDelay = TimeSpan.FromSeconds(15));
+        cluster.MachineOf(follower).IsPartitioned = true;
+        long began = Poll.Time.GetTimestamp();
+
+        Task<bool> deletion = cluster.Books(follower).ForceDeleteAsync("ann");
+        await EventLoop.DelayAsync(4);
+        cluster.MachineOf(follower).IsPartitioned = false;
+
+        await Assert.ThrowsAsync<TimeoutException>(() => deletion);
+        Assert.InRange(Poll.Time.GetElapsedTime(began).TotalSeconds, 10, 11);
+        Array.ForEach(machines, machine => machine.DiskDelay = TimeSpan.Zero);
+    }
+
+    [Fact]
     public async Task Reader_must_be_able_to_delete_its_own_stream()
     {
         await using VirtualHosts cluster = await StartAsync(1);
