@@ -19,7 +19,7 @@ internal static class HashJudge
             .GroupBy(r => r.Hash).FirstOrDefault(g => g.Count() * 2 > voters.Length);
         HashReport[] counted = [.. reports.Values.Where(r => !r.IsInDoubt)];
         if (own.IsOfOutcomes && majority?.Key != own.Hash && (isFinal || majority is not null)
-            && reports.Values.Any(r => r.Code == own.Code && r.Contradicts(own)))
+            && reports.Values.Any(r => r.HasCodeOf(own) && r.Contradicts(own)))
         {
             return Agreement.NotRepeatable;
         }

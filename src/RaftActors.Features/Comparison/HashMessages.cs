@@ -43,6 +43,11 @@ internal sealed record HashReport(LogIndex Index, ulong Hash, uint Basis, TimeSp
     /// <summary>Identifies the binaries and the runtime; 0 from release 0.4.0.</summary>
     public ulong Code { get; init; }
 
+    /// <summary>
+    /// For a hash of outcomes, identifies the handlers on every platform. It may miss a change, so it is 0 from a member that knows of one.
+    /// </summary>
+    public ulong Source { get; init; }
+
     /// <summary>What the digest of a state has depended on besides its basis and content.</summary>
     public ulong Layout { get; init; }
 
@@ -57,10 +62,12 @@ internal sealed record HashReport(LogIndex Index, ulong Hash, uint Basis, TimeSp
 
     public bool IsComparableWith(HashReport other) => Basis == other.Basis && (Layout == other.Layout || Code == other.Code);
 
+    public bool HasCodeOf(HashReport other) => Code == other.Code || (Source != 0 && Source == other.Source);
+
     public override MessageFields Encode()
     {
         long[] added = IsInDoubt || Class != 0 || Code != 0
-            ? [IsInDoubt ? 1 : 0, Class, (long)Code, (long)Layout, IsOfOutcomes ? 1 : 0]
+            ? [IsInDoubt ? 1 : 0, Class, (long)Code, (long)Layout, IsOfOutcomes ? 1 : 0, (long)Source]
             : [];
         return new(6, [Index.Value, (long)Hash, Basis, Cost.Ticks, .. added]);
     }
@@ -89,6 +96,7 @@ internal static class HashMessages
                 Code = n.Length > 6 ? (ulong)n[6] : 0,
                 Layout = n.Length > 7 ? (ulong)n[7] : 0,
                 IsOfOutcomes = n.Length > 8 && n[8] == 1,
+                Source = n.Length > 9 ? (ulong)n[9] : 0,
             },
         (7, [>= 0, _, _, ..] n) => new HashVerdict(new LogIndex(n[0]), (ulong)n[1], (Agreement)n[2], fields.Text)
         {

@@ -19,7 +19,6 @@ internal sealed class ReplayCheck : Feature
     private Checkpoint? _expected;
     private bool _awaitsVerdict;
     private bool _holdsNode;
-    private bool _hasCodeChanged;
     private LogIndex? _polled;
     private bool _hasHashed;
     private LogIndex _applied;
@@ -28,6 +27,18 @@ internal sealed class ReplayCheck : Feature
     private ShowReplay? _shown;
 
     public ReplayCheck(FeatureContext member) => (_member, _tick) = (member, new FeatureTimer(member, OnTick));
+
+    private enum Phase
+    {
+        NoLeader,
+        Replaying,
+        Stuck,
+        Hashing,
+        AwaitingVerdict,
+    }
+
+    /// <summary>Other binaries, or another runtime, have written the checkpoint.</summary>
+    public bool HasCodeChanged { get; private set; }
 
     public bool IsPending => _expected is not null || _awaitsVerdict;
 
@@ -83,7 +94,7 @@ internal sealed class ReplayCheck : Feature
                 Review();
                 break;
             case ReplayChecked { IsCodeToBlame: false } replay:
-                (_expected, _hasCodeChanged) = (null, replay.HasCodeChanged);
+                (_expected, HasCodeChanged) = (null, replay.HasCodeChanged);
                 Review();
                 break;
             case StateNotHashed:
@@ -98,7 +109,7 @@ internal sealed class ReplayCheck : Feature
                 break;
             case ReplicaEnvelope { Message: HashVerdict { Agreement: Agreement.Disputed } }:
                 // One against one: the member that runs new code yields.
-                _waited = _hasCodeChanged ? 0 : _waited;
+                _waited = HasCodeChanged ? 0 : _waited;
                 break;
             case ReplicaEnvelope { Message: HashVerdict { Agreement: Agreement.Agrees or Agreement.Unknown or Agreement.NotRepeatable } }
                 when _hasHashed:
@@ -119,40 +130,42 @@ internal sealed class ReplayCheck : Feature
 
         // A tenant that has lost its quorum, or hangs, must not keep its node out.
         _holdsNode &= _idle < NodeWaits;
-        bool hasWork = _applied < raft.CommitIndex;
-        bool isBehind = _expected is not null || _polled > _applied || (_polled is null && hasWork);
-        if (raft.Leader.IsNone)
+        switch (PhaseOf(raft))
         {
-            _waited = 0;
-        }
-        else if (isBehind && !hasWork && _idle >= MemberWaits)
-        {
-            // The quorum may need a snapshot of this member before anything more is committed.
-            (_expected, _awaitsVerdict) = (null, false);
-        }
-        else if (!_hasHashed && _polled is not null && _waited < MemberWaits)
-        {
-            // A large state takes long to hash.
-            _waited += isBehind ? 0 : 1;
-        }
-        else if (isBehind)
-        {
-            // Its poll waits at the state machine, unless the request was lost.
-            if (_polled is null)
-            {
+            case Phase.NoLeader:
+                _waited = 0;
+                break;
+            case Phase.Replaying when _polled is null:
+                // The request may be lost. A poll would wait at the state machine.
                 Ask();
-            }
-        }
-        else if (_member.Get<OwnVerdicts>().HasDiverged || ++_waited < VerdictWaits)
-        {
-            Ask();
-        }
-        else
-        {
-            _awaitsVerdict = false;
+                break;
+            case Phase.Stuck:
+                // The quorum may need a snapshot of this member before anything more is committed.
+                (_expected, _awaitsVerdict) = (null, false);
+                break;
+            case Phase.Hashing:
+                // A large state takes long to hash.
+                _waited++;
+                break;
+            case Phase.AwaitingVerdict when _member.Get<OwnVerdicts>().HasDiverged || ++_waited < VerdictWaits:
+                Ask();
+                break;
+            case Phase.AwaitingVerdict:
+                _awaitsVerdict = false;
+                break;
         }
 
         Review();
+    }
+
+    private Phase PhaseOf(RaftCore raft)
+    {
+        bool hasWork = _applied < raft.CommitIndex;
+        bool isBehind = _expected is not null || _polled > _applied || (_polled is null && hasWork);
+        return raft.Leader.IsNone ? Phase.NoLeader
+            : isBehind ? (!hasWork && _idle >= MemberWaits ? Phase.Stuck : Phase.Replaying)
+            : !_hasHashed && _polled is not null && _waited < MemberWaits ? Phase.Hashing
+            : Phase.AwaitingVerdict;
     }
 
     private void Ask()

@@ -72,8 +72,12 @@ internal sealed class StateComparison : Feature
 
     private static TimeSpan Max(TimeSpan a, TimeSpan b) => a > b ? a : b;
 
-    private HashReport Own(StateHashed hashed) =>
-        hashed.Report with { IsInDoubt = _member.Get<OwnVerdicts>().Doubts(hashed.Report), Checkpoint = null };
+    private HashReport Own(StateHashed hashed) => hashed.Report with
+    {
+        IsInDoubt = _member.Get<OwnVerdicts>().Doubts(hashed.Report),
+        Source = _member.Get<ReplayCheck>().HasCodeChanged || _member.Get<OwnVerdicts>().HasDiverged ? 0 : hashed.Report.Source,
+        Checkpoint = null,
+    };
 
     /// <summary>The member is not ready without a verdict, so it must not wait for the next regular round.</summary>
     private void OnRequest(NodeId from)

@@ -52,11 +52,9 @@ internal sealed class Replica<TCommand, TResult>(IStateMachine<TCommand, TResult
         EntryId id = new(new Term(1), new LogIndex(step + 1));
         disk?.EnsureBatch();
         byte[] reply = Reply(() => context.Apply(machine, command, id, version, hasCaller, Start.AddSeconds(step).UtcTicks));
-        if (context.WithheldEvent is { } type && RequiredVersions.OfType(type) is var required && required > machine.StateMachineVersion)
+        if (context.UnreachableEvent is { } unreachable)
         {
-            throw new InvalidOperationException(
-                $"The event {TypeNames.Display(type)} requires version {required}, but StateMachineVersion is "
-                + $"{machine.StateMachineVersion}, so no reader would ever get it.");
+            throw new InvalidOperationException(unreachable);
         }
 
         Events = context.Events?.Events;

@@ -1,4 +1,5 @@
 using RaftActors.Protocol;
+using RaftActors.Tests.Shared;
 using static RaftActors.TestKit.Tests.Replicas.Clusters;
 using static RaftActors.TestKit.Tests.Replicas.Wallets;
 
@@ -224,6 +225,23 @@ public sealed class ReplaySpec
                 Assert.All(cluster.Members, m => Assert.True(cluster.Status(m).IsReady, cluster.Status(m).HealthReason));
             }
         }
+    }
+
+    [Fact]
+    public void State_machine_that_skips_what_its_database_has_must_not_be_outvoted_by_other_platforms_without_a_checkpoint()
+    {
+        Dictionary<NodeId, Dictionary<double, decimal>> databases = new() { [One] = [], [Two] = [], [Three] = [] };
+        using LocalCluster cluster = Start(
+            1, id => Activator.CreateInstance(OtherPlatform.Publish(typeof(Before.Mirror), id == One ? "arm64" : "x64"), databases[id])!);
+        Array.ForEach([1, 2], amount => cluster.Propose<Receipt>(cluster.Serving(), new Book(amount)));
+        AssertServed(cluster, 3);
+
+        cluster.Crash(One);
+        cluster.Restart(One);
+
+        StreamStatus status = cluster.Until(One, StreamHealth.Disputed);
+        Assert.True(status.IsReady);
+        Assert.Contains("the members' results up to index", status.HealthReason, StringComparison.Ordinal);
     }
 
     [Fact]

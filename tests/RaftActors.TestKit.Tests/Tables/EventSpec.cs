@@ -191,6 +191,18 @@ public sealed class EventSpec
     }
 
     [Fact]
+    public void Each_node_must_warn_once_of_an_event_whose_version_is_never_reached()
+    {
+        using LocalCluster cluster = Start(10, _ => new UnraisedBell());
+        cluster.Propose(cluster.Serving(), new Mute());
+        cluster.Propose(cluster.Serving(), new Mute());
+        cluster.Pass(1);
+
+        const string Warning = "Tolled requires version 1, but StateMachineVersion is 0";
+        Assert.Equal(3, cluster.Trace.Lines.Count(line => line.Contains(Warning, StringComparison.Ordinal)));
+    }
+
+    [Fact]
     public void Handler_without_a_result_must_not_count_for_a_command_that_declares_one()
     {
         Exception refusal = Assert.ThrowsAny<Exception>(() =>

@@ -29,18 +29,23 @@ internal sealed partial class HashFunction
 
     private HashFunction(Type machine) => _machine = machine;
 
-    public static ulong Of(Type machine, MethodInfo hash) => Known.GetOrAdd((machine, hash), static key => Identify(key.Item1, key.Item2));
+    public static ulong Of(Type machine, MethodInfo hash) =>
+        Known.GetOrAdd((machine, hash), static key => Identify(key.Item1, [key.Item2]));
 
-    private static ulong Identify(Type machine, MethodInfo hash)
+    /// <summary>The same for all that applies commands. It misses logic that is injected, and is not cached.</summary>
+    public static ulong OfHandlers(Type machine) => Identify(
+        machine, [.. ReachableCode.WithBases(machine).SelectMany(MethodsOf).Where(static method => method.Name.Split('.')[^1] == "Apply")]);
+
+    private static ulong Identify(Type machine, MethodBase[] roots)
     {
         try
         {
-            return Fnv.Hash(Encoding.UTF8.GetBytes(new HashFunction(machine).Describe(hash)));
+            return Fnv.Hash(Encoding.UTF8.GetBytes(new HashFunction(machine).Describe(roots)));
         }
         catch (Exception e) when (e is IOException or TypeLoadException or ArgumentException or MissingMemberException)
         {
             // Some of the code names an assembly that was not deployed. Only the same binary is then known to hash alike.
-            return Fnv.Hash(hash.Module.ModuleVersionId.ToByteArray());
+            return Fnv.Hash((roots is [var only] ? only.Module : machine.Module).ModuleVersionId.ToByteArray());
         }
     }
 
@@ -70,9 +75,9 @@ internal sealed partial class HashFunction
         .. type.GetNestedTypes(ReachableCode.Declared).Where(static nested => nested.Name.StartsWith('<')).SelectMany(MethodsOf),
     ];
 
-    private string Describe(MethodInfo hash)
+    private string Describe(MethodBase[] roots)
     {
-        Add([hash]);
+        Add(roots);
         ReadAll();
         if (_isFormatting)
         {

@@ -21,6 +21,7 @@ internal static class HashReports
     private const int Format = 1;
 
     private static readonly ConcurrentDictionary<Type, ulong> Codes = new();
+    private static readonly ConcurrentDictionary<Type, ulong> Sources = new();
 
     /// <summary>Takes all that belongs to the applied index. The result adds the hash, its layout and its cost, on any thread.</summary>
     public static Func<ulong, TimeSpan, HashReport> Begin(IStateMachine machine, AppliedState state, LogIndex index, DigestLayout layout)
@@ -38,22 +39,27 @@ internal static class HashReports
 
         // An entry that was applied here may be skipped later, and is then rightly left out of the replay.
         ulong skips = Hash($"{string.Join(' ', state.Rules.Value.Skipped.Select(entry => entry.Value).Order())}");
-        Witness[] outcomes = typed is null ? [] : [typed.Outcomes.Results, typed.Outcomes.Rejections];
+        Witness[] outcomes = typed is null ? [] : [typed.Outcomes.LabeledResults, typed.Outcomes.Results, typed.Outcomes.Rejections];
         ulong code = Hash($"{Codes.GetOrAdd(type, CodeOf)} {state.Traits.Version}");
         bool isOfOutcomes = typed is { CanDigest: false };
+        ulong source = isOfOutcomes ? Hash($"{Sources.GetOrAdd(type, SourceOf)} {state.Traits.Version}") : 0;
         BuildSchema? schema = typed is { CanDigest: true, OwnHash: null, Store: null } ? typed.Finalized.Schema : null;
         return (hash, cost) =>
         {
             // The layout depends on the data too, so it must not keep the same code from being compared.
             ulong laidOut = schema is null ? 0 : layout.Under(schema);
             Witness[] ofState = [new(basis + skips + code, hash), new(basis + skips + laidOut, hash)];
+
+            // A hash of outcomes adds only the tables to the numbers, so the labels come first.
+            Witness[] first = isOfOutcomes ? [new(basis + skips + outcomes[0].Basis, hash + outcomes[0].Hash)] : [];
             return new HashReport(index, hash, shared, cost)
             {
                 Class = name,
                 Code = code,
+                Source = source,
                 Layout = laidOut,
                 IsOfOutcomes = isOfOutcomes,
-                Checkpoint = new([.. ofState, .. outcomes], code, RuntimeInformation.FrameworkDescription),
+                Checkpoint = new([.. first, .. ofState, .. outcomes], code, RuntimeInformation.FrameworkDescription),
             };
         };
     }
@@ -66,6 +72,13 @@ internal static class HashReports
         IEnumerable<string> parts = own.Select(static assembly => $"{assembly.ManifestModule.ModuleVersionId}")
             .Concat(own.SelectMany(static assembly => assembly.GetReferencedAssemblies()).Select(static name => name.FullName));
         return Hash($"{machine} {RuntimeInformation.FrameworkDescription} {string.Join(' ', parts.Order(StringComparer.Ordinal))}");
+    }
+
+    private static ulong SourceOf(Type machine)
+    {
+        IEnumerable<string> libraries = ApplicationTypes.AssembliesOf(machine).Select(static assembly => assembly.FullName!);
+        string versions = string.Join(' ', libraries.Distinct().Order(StringComparer.Ordinal));
+        return Hash($"{machine} {Environment.Version.Major} {versions} {HashFunction.OfHandlers(machine)}");
     }
 
     private static ulong Hash(FormattableString text) =>

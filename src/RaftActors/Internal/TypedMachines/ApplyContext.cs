@@ -1,6 +1,5 @@
 using RaftActors.Features;
 using RaftActors.Features.Commands;
-using RaftActors.Features.Comparison;
 using RaftActors.Features.Readers;
 using RaftActors.Features.Timers;
 using RaftActors.Internal.Codecs;
@@ -17,6 +16,7 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
 
     // A change without a command is a cancellation.
     private readonly List<(string Key, long Due, byte[]? Command)> _changes = [];
+    private readonly HashSet<Type> _withheld = [];
     private readonly FinalizedEvents _events = codec.Finalized.NewEvents();
     private readonly Func<Exception, string?>? _whyRejected = store is null ? null : store.RejectionFor;
     private long? _time;
@@ -37,11 +37,11 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
     /// <summary>The events of the latest command; null if it has emitted none or was rejected.</summary>
     public CommandEvents? Events { get; private set; }
 
-    /// <summary>The type of the last event that was left out because its version was not effective.</summary>
-    public Type? WithheldEvent { get; private set; }
+    /// <summary>Describes the last event that was left out because it requires a version that the state machine does not have.</summary>
+    public string? UnreachableEvent { get; private set; }
 
-    /// <summary>Those in the result of the latest command, for the <see cref="OutcomeDigest"/>.</summary>
-    public Witness Numbers { get; private set; }
+    /// <summary>Of the latest command that was not rejected.</summary>
+    public Outcome Outcome { get; private set; }
 
     /// <summary>The fields of a result count too, because nothing else shows of the state.</summary>
     public bool CountsFields { get; init; }
@@ -70,6 +70,7 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
         (Id, Version, _time, _flags) = (id, version, time, flags);
         _changes.Clear();
         _events.Clear();
+        _withheld.Clear();
         Events = null;
         store?.BeginCommand(id, time ?? 0);
         byte[]? reply = null;
@@ -81,7 +82,11 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
                 : Handlers.TryApplyTimed(machine, command, this, out object? handled) ? (TResult)handled!
                 : machine.Apply(command, id, version);
             reply = codec.Complete(result, encoded.Span, isWanted, _whyRejected);
-            Numbers = OutcomeDigest.OfCommand(command.GetType(), result, CountsFields);
+            Outcome = Outcome.Of(command.GetType(), result, CountsFields);
+            if (_withheld.Count > 0)
+            {
+                ReportUnreachable(machine.GetType(), machine.StateMachineVersion);
+            }
         }
         catch (CommandRejectedException e)
         {
@@ -135,7 +140,7 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
         }
         else
         {
-            WithheldEvent = emitted.GetType();
+            _withheld.Add(emitted.GetType());
         }
     }
 
@@ -176,6 +181,14 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
     private static InvalidOperationException UsedTooLate() => new($"An {nameof(IApplyContext)} is valid only during the call of Apply.");
 
     private static CommandRejectedException Refusal(string key, string why) => new($"The timer '{key}' cannot be scheduled: {why}");
+
+    private void ReportUnreachable(Type machine, int version)
+    {
+        foreach (Type type in _withheld.Where(type => RequiredVersions.OfType(type) > version))
+        {
+            UnreachableEvent = OmissionWarning.WriteUnreachable(codec.System, machine, version, type);
+        }
+    }
 
     private byte[] Encode(string key, object command)
     {

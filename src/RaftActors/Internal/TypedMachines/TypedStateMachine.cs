@@ -299,7 +299,7 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
     {
         bool isRejected = ObjectCodec.IsRejection(reply);
         HasAppliedCommand |= !isRejected;
-        Outcomes.Add(entry.Index, isRejected ? null : Context.Numbers);
+        Outcomes.Add(entry.Index, isRejected ? null : Context.Outcome);
         if ((isRejected || isStampOld || Context.RefusedTimers is not null) && Store is null)
         {
             Memory.Note(entry.Index, Tables.Time, Context.RefusedTimers);

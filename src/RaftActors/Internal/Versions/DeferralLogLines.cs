@@ -10,4 +10,7 @@ internal static class DeferralLogLines
 
     public static void Omissions(ILoggingAdapter log, StreamId stream, NodeId node, string what) =>
         log.Event(742).Warning("Stream {Stream} node {Node}: until the deployment is finalized, {What}", stream, node, what);
+
+    public static void UnreachableEvent(ILoggingAdapter log, string what) =>
+        log.Event(743).Warning("{What} Raise StateMachineVersion, or remove [RequiresVersion] from the event", what);
 }

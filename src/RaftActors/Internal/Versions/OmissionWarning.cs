@@ -1,16 +1,32 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using Akka.Actor;
+using Akka.Event;
 using RaftActors.Internal.Clients;
+using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Values;
 
 namespace RaftActors.Internal.Versions;
 
-/// <summary>Says what commands and readers lack during a deployment: once on each node, however many tenants it has. Thread-safe.</summary>
+/// <summary>Says what commands and readers lack: once on each node, however many tenants it has. Thread-safe.</summary>
 internal static class OmissionWarning
 {
-    private static readonly ConditionalWeakTable<ActorSystem, ConcurrentDictionary<FinalizedForm, bool>> Written = [];
+    private static readonly ConditionalWeakTable<ActorSystem, ConcurrentDictionary<object, bool>> Written = [];
 
+    /// <summary>An event was emitted whose version no finalization of this build will reach. Returns the warning.</summary>
+    public static string WriteUnreachable(ActorSystem system, Type machine, int version, Type emitted)
+    {
+        string what = $"The event {TypeNames.Display(emitted)} requires version {RequiredVersions.OfType(emitted)}, "
+            + $"but StateMachineVersion is {version} in {TypeNames.Display(machine)}, so no reader gets it.";
+        if (Written.GetOrCreateValue(system).TryAdd(what, true))
+        {
+            DeferralLogLines.UnreachableEvent(Logging.GetLogger(system, typeof(RaftStreams)), what);
+        }
+
+        return what;
+    }
+
+    /// <summary>During a deployment.</summary>
     public static void Write(INode node, FinalizedCodec codec, FinalizedForm? form)
     {
         if (form is not { IsRecorded: true } || !Written.GetOrCreateValue(codec.System).TryAdd(form, true))

@@ -1,0 +1,64 @@
+using RaftActors.Protocol;
+using static RaftActors.TestKit.Tests.Replicas.Clusters;
+
+namespace RaftActors.TestKit.Tests.Replicas;
+
+/// <summary>A replay of a state machine whose state shows only in the enums and strings of its results.</summary>
+[Trait("Tier", "Quick")]
+public sealed class ResultLabelSpec
+{
+    public enum Tier { Low, High }
+
+    [Theory]
+    [InlineData(Tier.Low, Tier.High, StreamHealth.Diverged)]
+    [InlineData("INV-0042", "INV-0043", StreamHealth.Diverged)]
+    [InlineData("paid", "open", StreamHealth.Diverged)]
+    [InlineData("paid", "paid", StreamHealth.Healthy)]
+    [InlineData("the order is paid", "this order has been paid", StreamHealth.Healthy)]
+    [InlineData("Accepted", "Angenommen", StreamHealth.Healthy)]
+    [InlineData("\u5b8c\u4e86", "\u6210\u529f", StreamHealth.Healthy)]
+    public void Other_enum_or_code_must_be_noticed_and_other_wording_must_not(object before, object after, StreamHealth health)
+    {
+        Assert.Equal(health, HealthAfter(before, after));
+        Assert.Equal(health, HealthAfter(Wrap(before), Wrap(after)));
+
+        static Answer Wrap(object label) => new(1, label as Tier?, label as string);
+    }
+
+    [Fact]
+    public void Message_that_appears_must_be_noticed() =>
+        Assert.Equal(StreamHealth.Diverged, HealthAfter(new Answer(1, null, null), new Answer(1, null, "It is sold out.")));
+
+    [Theory]
+    [InlineData(1, StreamHealth.Healthy)]
+    [InlineData(2, StreamHealth.Diverged)]
+    public void Renumbered_enum_must_raise_no_alarm_and_hide_no_changed_number(int count, StreamHealth health) =>
+        Assert.Equal(health, HealthAfter(new Answer(1, Tier.Low, null), new NextAnswer(count, NextTier.Low, null)));
+
+    private static StreamHealth HealthAfter(object before, object after)
+    {
+        bool isDeployed = false;
+        using LocalCluster cluster = Start(1, _ => isDeployed ? new NextClerk(after) : new Clerk(before), members: 1);
+        cluster.Propose(cluster.Serving(), new Order());
+        cluster.Stop(One);
+        isDeployed = true;
+        cluster.Restart(One);
+        cluster.Pass(5);
+        return cluster.Status(One).Health;
+    }
+
+    private enum NextTier { None, Low, High }
+
+    private sealed record Order;
+
+    private sealed record Answer(int Count, Tier? Tier, string? Note);
+
+    private sealed record NextAnswer(int Count, NextTier? Tier, string? Note);
+
+    private class Clerk(object result) : IStateMachine<Order, object>
+    {
+        public object Apply(Order command) => result;
+    }
+
+    private sealed class NextClerk(object result) : Clerk(result);
+}
