@@ -17,7 +17,7 @@ public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess
     [Fact]
     public Task An_ordinary_deployment_needs_no_special_knowledge() => lives.RunAsync(
         "29 4 automatic 100000 DeployOtherResults:1 DeployOtherResults:0",
-        "28 4 automatic 25 AddStream BlockFinalization FinishDeployment DeleteTenant Restore:0");
+        "28 4 automatic 25 AddStream FillKeys BlockFinalization FinishDeployment DeleteTenant Restore:0");
 
     [Fact]
     public Task A_migration_that_fails_or_is_slow_leaves_the_service_up() =>
@@ -25,8 +25,8 @@ public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess
 
     [Fact]
     [Trait("Tier", "Extended")]
-    public Task A_migration_that_fails_on_disk_is_rolled_back_and_fixed() =>
-        lives.RunAsync("34 4 automatic 25 disk FailMigration FinishDeployment");
+    public Task A_migration_that_fails_or_is_slow_on_disk_leaves_the_service_up() =>
+        lives.RunAsync("34 4 automatic 25 disk FailMigration SlowMigration FinishDeployment");
 
     [Fact]
     public Task A_backup_from_any_node_restores_the_whole_cluster_on_any_nodes() => lives.RunAsync(

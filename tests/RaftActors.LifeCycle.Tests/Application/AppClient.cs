@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Akka.Actor;
 using Microsoft.Extensions.DependencyInjection;
 using RaftActors.Hosting;
 using RaftActors.LifeCycle.Tests.Model;
@@ -38,6 +39,9 @@ internal abstract class AppClient<TCommand>(IServiceProvider services) : IAppCli
             yield return (applied.Index, number);
         }
     }
+
+    public Task<int> ReturnAsync(long number, string key) => services.GetRequiredService<ActorSystem>()
+        .GetRaftStream<TCommand>(IAppClient.Returns).ProposeOnceAsync(key, Make(CommandKind.Plain, number));
 
     public Task HoldAsync(LogIndex after) => Orders.HoldLogAsync(IAppClient.Reader, after);
 

@@ -6,6 +6,7 @@ using Microsoft.Extensions.Logging;
 using RaftActors.Coordination;
 using RaftActors.Hosting;
 using RaftActors.Persistence;
+using RaftActors.Tests.Shared;
 
 namespace RaftActors.LifeCycle.Tests.Application;
 
@@ -15,7 +16,13 @@ internal static class AppHost
     public const string SystemName = "shop";
 
     public static IHost Create(
-        string appSettings, Build build, bool isOnDisk, ILoggerProvider log, Action<LeaderContext> onLeading, Action<StreamId, Booked> send)
+        string appSettings,
+        Build build,
+        string? platform,
+        bool isOnDisk,
+        ILoggerProvider log,
+        Action<LeaderContext> onLeading,
+        Action<StreamId, Booked> send)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Configuration.AddJsonFile(appSettings);
@@ -29,6 +36,12 @@ internal static class AppHost
             (true, false) => Add<Second.Ledger, Second.ILedgerCommand, Second.Client>,
             (true, true) => Add<Second.LedgerOnDisk, Second.ILedgerCommand, Second.Client>,
         };
+        if (platform is not null && add.Method.GetGenericArguments() is [var machine, .. var others])
+        {
+            add = add.Method.GetGenericMethodDefinition().MakeGenericMethod([OtherPlatform.Publish(machine, platform), .. others])
+                .CreateDelegate<Action<HostApplicationBuilder, bool, Build>>();
+        }
+
         add(builder, isOnDisk, build);
         builder.Services.AddSingleton(send).AddSingleton<Stalls>();
         builder.Services.AddRaftLocks().AddRaftLeaderService<Fenced>(IAppClient.Orders).AddRaftLeaderService<Fenced>(IAppClient.Catalog);
@@ -48,7 +61,8 @@ internal static class AppHost
                 .ConfigureLoggers(loggers => loggers.ClearLoggers().AddLoggerFactory());
             if (build.HasReturns)
             {
-                akka.WithRaftStream<TMachine>("returns");
+                akka.WithRaftStream<TMachine>(
+                    IAppClient.Returns, options => options.Settings = "max-idempotency-bytes = 64KiB, idempotency-key-retention = 15s");
             }
 
             if (hasJournal)

@@ -1,8 +1,14 @@
+using System.Data;
+using Dapper;
+
 namespace RaftActors.LifeCycle.Tests.Application;
 
 internal sealed record Entries : IQuery<long[]>;
 
 internal sealed record EntryCount : IQuery<int>;
+
+/// <summary>Counts the entries on disk. Its handler uses only the connection, so it needs no second instance during a migration.</summary>
+internal sealed record RowCount : IQuery<int>;
 
 /// <summary>Counts the entries, and takes this long for it.</summary>
 internal sealed record Report(int Seconds) : IQuery<int>;
@@ -24,11 +30,13 @@ internal sealed record Booked(long Number, int Place) : IRaftEvent;
 internal sealed record Signed<T>(T? By) : IRaftEvent;
 
 /// <summary>What both builds do: every command that takes effect adds its number to a list, and is answered with its place there.</summary>
-internal abstract class Book(Build build, MemoryFault fault, Stalls stalls)
-    : IAnswer<Entries, long[]>, IAnswer<EntryCount, int>, IAnswer<Report, int>
+internal abstract class Book(Build build, MemoryFault fault, Stalls stalls, Database database)
+    : IAnswer<Entries, long[]>, IAnswer<EntryCount, int>, IAnswer<RowCount, int>, IAnswer<Report, int>
 {
     /// <summary>The number in the changes of commands that never complete. No list and no event may have it.</summary>
     public const long Poison = 700_000_000;
+
+    private readonly IDbConnection _connection = database.Sql;
 
     public int StateMachineVersion => build.Version;
 
@@ -40,9 +48,17 @@ internal abstract class Book(Build build, MemoryFault fault, Stalls stalls)
     /// <summary>Depends on the effective version, so the members' states differ if they disagree about it.</summary>
     protected long Fees { get; set; }
 
+    /// <summary>One for each entry in memory.</summary>
+    protected Dictionary<long, int> Users { get; set; } = [];
+
+    /// <summary>A view of <see cref="Users"/> that is part of the state. It has to follow them after every snapshot and copy.</summary>
+    protected ICollection<long> Names { get => field ??= Users.Keys; set; }
+
     public long[] Answer(Entries query) => Database?.Numbers() ?? [.. Numbers];
 
     public int Answer(EntryCount query) => Database?.Count() ?? Numbers.Count;
+
+    public int Answer(RowCount query) => _connection.ExecuteScalar<int>("SELECT count(*) FROM entries");
 
     public int Answer(Report query)
     {
@@ -71,12 +87,14 @@ internal abstract class Book(Build build, MemoryFault fault, Stalls stalls)
         {
             // No query may see this, and a failure must not leave it behind.
             Numbers.Add(Poison);
+            Database?.Add(Poison, 0, current);
             run(stalls);
+            Database?.Remove(Poison);
             Numbers.Remove(Poison);
         }
     }
 
-    protected IStateStore OpenDatabase(string directory) => (Database ??= new Database()).Open(directory);
+    protected IStateStore OpenDatabase(string directory) => (Database = database).Open(directory);
 
     protected int Add(long number, IApplyContext context)
     {
@@ -86,14 +104,20 @@ internal abstract class Book(Build build, MemoryFault fault, Stalls stalls)
             throw new InvalidOperationException("This build has a bug.");
         }
 
-        int fee = context.Version + build.Surcharge + (fault.Strikes(number) ? 1000 : 0);
+        bool isDamaged = fault.Strikes(number);
+        int fee = context.Version + build.Surcharge;
         if (Database is null)
         {
             Fees += fee;
             Numbers.Add(number);
+            if (!isDamaged)
+            {
+                Users[number] = fee;
+            }
         }
 
-        int place = Database?.Add(number, fee, context.Version) ?? Numbers.Count;
+        // A view that has come loose from its dictionary gives the caller a false answer.
+        int place = Database?.Add(number, isDamaged ? 1000 : fee, context.Version) ?? Numbers.Count + Names.Count - Users.Count;
         context.Emit(new Booked(number, place));
         return place;
     }

@@ -1,3 +1,4 @@
+using System.Data;
 using Dapper;
 using RaftActors.Sqlite;
 using RaftActors.TestKit.Local;
@@ -8,6 +9,8 @@ namespace RaftActors.LifeCycle.Tests.Application;
 /// <summary>A <see cref="Book"/> in SQLite. Every version adds a column, so a command fails if the schema is behind it.</summary>
 internal sealed class Database : SqliteStateMachine
 {
+    public IDbConnection Sql => Connection;
+
     protected override long MaxCommandSteps => 2_000_000;
 
     public IStateStore Open(string directory) =>
@@ -29,6 +32,8 @@ internal sealed class Database : SqliteStateMachine
 
     public int Add(long number, int fee, int version) => Connection.ExecuteScalar<int>(
         $"INSERT INTO entries (number, fee{version}) VALUES (@number, @fee) RETURNING place", new { number, fee });
+
+    public void Remove(long number) => Connection.Execute("DELETE FROM entries WHERE number = @number", new { number });
 
     public long[] Numbers() => [.. Connection.Query<long>("SELECT number FROM entries ORDER BY place")];
 

@@ -19,9 +19,9 @@ internal static class First
 
     internal sealed record Hang : ILedgerCommand, ICommand<int>;
 
-    internal sealed record State(List<long> Ids, long Fees);
+    internal sealed record State(List<long> Ids, long Fees, Dictionary<long, int> Users, ICollection<long> Names);
 
-    internal abstract class Handlers(Build build, MemoryFault fault, Stalls stalls) : Book(build, fault, stalls),
+    internal abstract class Handlers(Build build, MemoryFault fault, Stalls stalls) : Book(build, fault, stalls, new()),
         IStateMachine<ILedgerCommand>, ITimedApply<Fail, int>, ITimedApply<Hang, int>, ITimedApply<Buy, Receipt>,
         ITimedApply<Append, int>, ITimedApply<Remind, int>, ITimedApply<PlantBugs, int>, ITimedApply<Explode, int>
     {
@@ -42,14 +42,14 @@ internal static class First
         public int Apply(Hang command, IApplyContext context) => ChangeAndHang(new Append(Poison), context);
     }
 
-    internal sealed class Ledger(Build build, MemoryFault fault, Stalls stalls) : Handlers(build, fault, stalls), ISnapshotOf<State>
+    internal class Ledger(Build build, MemoryFault fault, Stalls stalls) : Handlers(build, fault, stalls), ISnapshotOf<State>
     {
-        public State Save() => new([.. Numbers], Fees);
+        public State Save() => new([.. Numbers], Fees, Users, Names);
 
-        public void Load(State state) => (Numbers, Fees) = (state.Ids, state.Fees);
+        public void Load(State state) => (Numbers, Fees, Users, Names) = (state.Ids, state.Fees, state.Users, state.Names);
     }
 
-    internal sealed class LedgerOnDisk(Build build, MemoryFault fault, Stalls stalls) : Handlers(build, fault, stalls), IStateOnDisk
+    internal class LedgerOnDisk(Build build, MemoryFault fault, Stalls stalls) : Handlers(build, fault, stalls), IStateOnDisk
     {
         public IStateStore OpenStore(string directory) => OpenDatabase(directory);
     }

@@ -23,6 +23,7 @@ internal interface IAppStream
 internal interface IAppClient
 {
     const string Orders = "orders";
+    const string Returns = "returns";
     const string Catalog = "tenants";
     const string Reader = "outbox";
 
@@ -38,6 +39,9 @@ internal interface IAppClient
     Task<Tenant[]> ListAsync();
 
     IAsyncEnumerable<(LogIndex Index, long Number)> SubscribeAsync(LogIndex after, CancellationToken cancellationToken);
+
+    /// <summary>A command to the stream that a later build has added.</summary>
+    Task<int> ReturnAsync(long number, string key);
 
     Task HoldAsync(LogIndex after);
 

@@ -1,6 +1,6 @@
 namespace RaftActors.LifeCycle.Tests.Application;
 
-/// <summary>Damages the state of one node's state machine, once, when it applies the command with this number.</summary>
+/// <summary>Damages the state of one node's state machine, once: it loses a row in memory, or gets a wrong one on disk.</summary>
 internal sealed class MemoryFault
 {
     private long _number;

@@ -26,9 +26,10 @@ internal static class Second
     [RequiresVersion(1)]
     internal sealed record Bonus(long Number) : ILedgerCommand, ICommand<int>;
 
-    internal sealed record State([property: FormerName("Ids")] List<long> Numbers, long Fees, int Bonuses);
+    internal sealed record State(
+        [property: FormerName("Ids")] List<long> Numbers, long Fees, Dictionary<long, int> Users, ICollection<long> Names, int Bonuses);
 
-    internal abstract class Handlers(Build build, MemoryFault fault, Stalls stalls) : Book(build, fault, stalls),
+    internal abstract class Handlers(Build build, MemoryFault fault, Stalls stalls) : Book(build, fault, stalls, new()),
         IStateMachine<ILedgerCommand>, ITimedApply<Fail, int>, ITimedApply<Hang, int>, ITimedApply<Buy, Receipt>,
         ITimedApply<Post, int>, ITimedApply<Remind, int>, ITimedApply<PlantBugs, int>, ITimedApply<Explode, int>, ITimedApply<Bonus, int>
     {
@@ -63,19 +64,20 @@ internal static class Second
         }
     }
 
-    internal sealed class Ledger(Build build, MemoryFault fault, Stalls stalls) : Handlers(build, fault, stalls), ISnapshotOf<State>
+    internal class Ledger(Build build, MemoryFault fault, Stalls stalls) : Handlers(build, fault, stalls), ISnapshotOf<State>
     {
-        public State Save() => new([.. Numbers], Fees, Bonuses);
+        public State Save() => new([.. Numbers], Fees, Users, Names, Bonuses);
 
-        public void Load(State state) => (Numbers, Fees, Bonuses) = (state.Numbers, state.Fees, state.Bonuses);
+        public void Load(State state) =>
+            (Numbers, Fees, Users, Names, Bonuses) = (state.Numbers, state.Fees, state.Users, state.Names, state.Bonuses);
     }
 
-    internal sealed class LedgerOnDisk(Build build, MemoryFault fault, Stalls stalls) : Handlers(build, fault, stalls), IStateOnDisk
+    internal class LedgerOnDisk(Build build, MemoryFault fault, Stalls stalls) : Handlers(build, fault, stalls), IStateOnDisk
     {
         public IStateStore OpenStore(string directory) => OpenDatabase(directory);
     }
 
-    internal sealed class MovedLedger(Build build, MemoryFault fault, Stalls stalls) : Handlers(build, fault, stalls), IMovedFrom<Ledger>
+    internal class MovedLedger(Build build, MemoryFault fault, Stalls stalls) : Handlers(build, fault, stalls), IMovedFrom<Ledger>
     {
         private readonly (Build Build, MemoryFault Fault, Stalls Stalls) _old =
             (build with { Version = build.MovesAfter!.Value }, fault, stalls);

@@ -25,6 +25,22 @@ internal sealed class Additions(Cluster cluster, Deployments deployments, Client
         deployments.OnRestored(next);
     }
 
+    /// <summary>The added stream has room for over 200 of these keys. They arrive faster than they expire.</summary>
+    public async Task FillKeysAsync()
+    {
+        ServiceNode node = cluster.AnyNode();
+        for (int key = 1; key <= 130; key++)
+        {
+            await Task.WhenAll(node.Client.ReturnAsync(key, $"{key:d200}"), EventLoop.DelayAsync(0.05));
+        }
+
+        (HealthStatus health, _, string reason) = await Callers.HealthOfAsync(node);
+        ThrowUnless(
+            health == HealthStatus.Degraded && reason.Contains("shorten idempotency-key-retention", StringComparison.Ordinal),
+            "no warning of a full table of keys",
+            () => $"{node} is {health}: {reason}");
+    }
+
     /// <summary>The rollout has to stop at the first node, and end with its rollback. Only for a state in memory.</summary>
     public async Task DeployOtherResultsAsync(bool isKilled)
     {
@@ -42,7 +58,7 @@ internal sealed class Additions(Cluster cluster, Deployments deployments, Client
         await deployments.RollBackAsync(1);
     }
 
-    /// <summary>The last node is forgotten.</summary>
+    /// <summary>The last node is forgotten, and then down for a while.</summary>
     public async Task BlockFinalizationAsync()
     {
         await deployments.DeployAsync(Procedure.Deploy, cluster.Nodes.Count - 2);
@@ -53,6 +69,9 @@ internal sealed class Additions(Cluster cluster, Deployments deployments, Client
             orders is { Health: StreamHealth.Degraded, BlockingNodes: [var blocking] } && blocking == last,
             "a blocked deployment is not reported",
             () => $"{orders.Health} ({orders.HealthReason}), blocked by [{string.Join(", ", orders.BlockingNodes)}]");
+        await cluster.Nodes[^1].StopAsync(kill: true);
+        await deployments.CheckNewTypesAsync();
+        await cluster.Nodes[^1].StartAsync();
     }
 
     /// <summary>The broker is away when the tenant gets its last command.</summary>

@@ -106,11 +106,7 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
             await AwaitFinalizationAsync();
         }
 
-        if (_candidate is { HasNewTypes: true } && !Finalized.HasNewTypes)
-        {
-            await Task.WhenAll(cluster.Model.Streams.Select(stream => CheckNewTypesAsync(stream.Name)));
-        }
-
+        await CheckNewTypesAsync();
         await Cluster.UntilAsync("wrong state of the deployment", async () =>
         {
             foreach (ServiceNode node in cluster.Nodes)
@@ -132,6 +128,10 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
             return null;
         });
     }
+
+    public Task CheckNewTypesAsync() => _candidate is { HasNewTypes: true } && !Finalized.HasNewTypes
+        ? Task.WhenAll(cluster.Model.Streams.Select(stream => CheckNewTypesAsync(stream.Name)))
+        : Task.CompletedTask;
 
     private static bool IsLedger(StreamStatus status) =>
         status.Name is IAppClient.Orders || status.Name!.Contains('/', StringComparison.Ordinal);

@@ -144,6 +144,7 @@ internal sealed class Life
             Procedure.BlockFinalization => _additions.BlockFinalizationAsync(),
             Procedure.DeployOtherResults => _additions.DeployOtherResultsAsync(isKilled: pick % 2 == 1),
             Procedure.DeleteTenant => _additions.DeleteTenantAsync(),
+            Procedure.FillKeys => _additions.FillKeysAsync(),
             Procedure.FailMigration => _migrations.FailAsync(),
             Procedure.SlowMigration => _migrations.DelayAsync(),
             >= Procedure.KillNode => _failures.InjectAsync(procedure, pick),

@@ -18,7 +18,6 @@ internal sealed class Migrations(Cluster cluster, Deployments deployments, Clien
         await deployments.RollBackAsync(1);
     }
 
-    /// <summary>Only for a state in memory: the book on disk opens its store itself, so no second instance can answer for it.</summary>
     public async Task DelayAsync()
     {
         bool isSlow = true;
@@ -40,7 +39,10 @@ internal sealed class Migrations(Cluster cluster, Deployments deployments, Clien
 
     private async Task ReadAsync(ServiceNode node)
     {
-        await clients.CallOnceAsync(node, IAppClient.Orders, null).WaitAsync(TimeSpan.FromSeconds(1), EventLoop.Instance);
+        // The book on disk opens its store itself, so no second instance can answer a query that uses its fields.
+        IQuery<int> query = cluster.Plan.IsOnDisk ? new RowCount() : new EntryCount();
+        (IAppStream? orders, int least) = (await node.Client.FindAsync(IAppClient.Orders), cluster.Model.Orders.MinCount);
+        cluster.Model.Orders.Read(await orders!.QueryAsync(query).WaitAsync(TimeSpan.FromSeconds(1), EventLoop.Instance), least);
         (HealthStatus readiness, bool isLive, string reason) = await Callers.HealthOfAsync(node);
         ThrowUnless(isLive && readiness == HealthStatus.Degraded, "wrong health during a migration", () => $"{node}: {reason}");
     }

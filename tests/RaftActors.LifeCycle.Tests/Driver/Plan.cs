@@ -55,6 +55,7 @@ internal enum Procedure
     SlowMigration,
     DeployOtherResults,
     DeployMove,
+    FillKeys,
 }
 
 /// <summary>What else happens while a procedure runs.</summary>

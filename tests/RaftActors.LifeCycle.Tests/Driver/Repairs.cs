@@ -150,13 +150,19 @@ internal sealed partial class Repairs(
         }
     }
 
-    /// <summary>Damages a member's state in memory. No fault may happen until that is noticed, or a snapshot could spread it.</summary>
+    /// <summary>
+    /// Damages the state of a member that is alone on its platform. No fault may happen until that is noticed, or a snapshot could
+    /// spread it.
+    /// </summary>
     public async Task DamageAsync(int pick)
     {
         // A deployment that changes the shape of the state suspends the comparison.
         await deployments.RollBackAsync(1);
         await nodes.GrowAndSettleAsync(3);
         ServiceNode node = cluster.Nodes[pick % cluster.Nodes.Count];
+        node.Platform = $"platform {node.Id}";
+        await node.RestartAsync(kill: false);
+        await Cluster.UntilAsync("the cluster does not settle", inspector.WhyUnsettledAsync);
         await clients.WriteAsync(IAppClient.Orders, before: node.Get<MemoryFault>().Arm);
         await Cluster.UntilAsync("a divergence is not noticed", async () =>
             (await node.StatusAsync()).Any(s => s.Health == StreamHealth.Diverged) ? null : $"{node}");

@@ -25,6 +25,9 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
 
     public Build Build { get; private set; } = build;
 
+    /// <summary>What its builds are published for; null for the platform of the others.</summary>
+    public string? Platform { get; set; }
+
     public MemoryDisk Disk { get; set; } = new();
 
     public bool Joins { get; set; }
@@ -107,7 +110,8 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
         Machine machine = Machine = cluster.NewMachine(Disk);
         machine.IsPartitioned = IsIsolated;
         string settings = cluster.WriteSettings(machine, this);
-        IHost host = AppHost.Create(settings, Build, cluster.Plan.IsOnDisk, cluster.Trace.LogOf(id, machine), OnLeading, Publish);
+        IHost host = AppHost.Create(
+            settings, Build, Platform, cluster.Plan.IsOnDisk, cluster.Trace.LogOf(id, machine), OnLeading, Publish);
         try
         {
             await Task.Run(() => host.StartAsync()).WaitAsync(Cluster.Patience, EventLoop.Instance);
