@@ -8,6 +8,9 @@ namespace RaftActors.Sqlite;
 /// <summary>The runtime's records.</summary>
 internal sealed class RecordTable(Database db, RedoLog redo)
 {
+    // A LIMIT with a parameter would make SQLite prepare the statement again for each call.
+    public const string ScanSql = $"SELECT key, value FROM {Table} WHERE key >= ? AND key < ? ORDER BY key";
+
     private const string Table = TableSum.Records;
     private const string PutSql = $"REPLACE INTO {Table} VALUES (?, ?)";
     private const string DeleteSql = $"DELETE FROM {Table} WHERE key = ?";
@@ -15,9 +18,7 @@ internal sealed class RecordTable(Database db, RedoLog redo)
     private readonly nint _get = db.Keep($"SELECT value FROM {Table} WHERE key = ?");
     private readonly nint _put = db.Keep(PutSql);
     private readonly nint _delete = db.Keep(DeleteSql);
-
-    // A LIMIT with a parameter would make SQLite prepare the statement again for each call.
-    private readonly nint _scan = db.Keep($"SELECT key, value FROM {Table} WHERE key >= ? AND key < ? ORDER BY key");
+    private readonly nint _scan = db.Keep(ScanSql);
 
     public byte[]? Get(ReadOnlySpan<byte> key)
     {
@@ -42,17 +43,22 @@ internal sealed class RecordTable(Database db, RedoLog redo)
         redo.Add(DeleteSql, key);
     }
 
-    public List<KeyValuePair<byte[], byte[]>> Scan(ReadOnlySpan<byte> from, ReadOnlySpan<byte> before, int limit)
+    public List<KeyValuePair<byte[], byte[]>> Scan(ReadOnlySpan<byte> from, ReadOnlySpan<byte> before, int limit) =>
+        Scan(db, _scan, from, before, limit);
+
+    /// <summary>Runs a prepared <see cref="ScanSql"/> of any connection.</summary>
+    public static List<KeyValuePair<byte[], byte[]>> Scan(
+        Database db, nint scan, ReadOnlySpan<byte> from, ReadOnlySpan<byte> before, int limit)
     {
-        db.Bind(_scan, 1, from);
-        db.Bind(_scan, 2, before);
+        db.Bind(scan, 1, from);
+        db.Bind(scan, 2, before);
         List<KeyValuePair<byte[], byte[]>> records = [];
-        while (records.Count < limit && db.Step(_scan))
+        while (records.Count < limit && db.Step(scan))
         {
-            records.Add(new(Column(_scan, 0), Column(_scan, 1)));
+            records.Add(new(Column(scan, 0), Column(scan, 1)));
         }
 
-        _ = sqlite3_reset(_scan);
+        _ = sqlite3_reset(scan);
         return records;
     }
 

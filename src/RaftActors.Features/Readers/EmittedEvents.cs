@@ -76,6 +76,14 @@ internal sealed class EmittedEvents
     /// <summary>The commands after an index that have events, in order.</summary>
     public IEnumerable<CommandEvents> After(long index) => _storage.After(index);
 
+    /// <summary>A copy of the events in memory, for another thread.</summary>
+    public EmittedEvents Copy()
+    {
+        EmittedEvents copy = new() { KnownAfter = KnownAfter };
+        Array.ForEach(((EventsInMemory)_storage).Capture(), copy._storage.Add);
+        return copy;
+    }
+
     /// <summary>Only named readers can still need the events up to this index.</summary>
     public void ForgetUpTo(LogIndex index) => _obsoleteUpTo = Math.Max(_obsoleteUpTo, index.Value);
 

@@ -15,6 +15,7 @@ internal sealed class QueryView : IStoreView
     private readonly FailureLatch _ofStore;
     private readonly object? _owner;
     private readonly CancellationTokenRegistration _registration;
+    private nint? _scan;
 
     /// <param name="db">A connection in a read transaction, which the view then owns.</param>
     /// <param name="owner">The state machine's connection; null for that of any instance.</param>
@@ -52,6 +53,15 @@ internal sealed class QueryView : IStoreView
             {
                 _failure.Record(e);
             }
+        }
+    }
+
+    public IReadOnlyList<KeyValuePair<byte[], byte[]>> Scan(ReadOnlySpan<byte> from, ReadOnlySpan<byte> before, int limit)
+    {
+        lock (Session.Gate)
+        {
+            Session.CheckAccess();
+            return RecordTable.Scan(Session.Database, _scan ??= Session.Database.Keep(RecordTable.ScanSql), from, before, limit);
         }
     }
 

@@ -1,28 +1,27 @@
-using RaftActors.Features.Machines;
 using RaftActors.Features.Readers;
+using RaftActors.Internal.StateMachine;
 
 namespace RaftActors.Internal.Readers;
 
-/// <summary>Completes a page in the state machine's actor, which owns the events. Large events shorten the page.</summary>
-internal sealed record AttachEvents(PendingCommandPage Request, CommandPage Page) : MachineRequest
+/// <summary>Completes a page with its events. Large events shorten the page.</summary>
+internal sealed record AttachEvents(PendingCommandPage Request, CommandPage Page) : EventsRequest
 {
-    public override void Run(AppliedState state)
+    public override bool IsAnswered => Request.IsAnswered;
+
+    public override bool Answer(Func<EmittedEvents> open)
     {
         try
         {
-            EmittedEvents events = state.Tables!.Get<ReaderTable>().Events;
+            EmittedEvents events = open();
             bool areDropped = Request.After.Value < events.KnownAfter;
             Request.Answer(areDropped ? new PendingCommandPage.TryAgain() : Attach(events));
-            if (areDropped)
-            {
-                // That happened after the node had looked. Once it knows, it explains it on the next attempt.
-                state.Publish();
-            }
+            return !areDropped;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             // The store has failed, or is being replaced.
             Request.Answer(new PendingCommandPage.Failed(e.Message, MayPass: true));
+            return true;
         }
     }
 

@@ -211,11 +211,28 @@ internal sealed class CommandPages(
         else
         {
             Keep(_attaching, request);
-            request.EventSource = stateMachine;
+            request.EventSource = Attach;
             Read(request);
         }
 
         return true;
+    }
+
+    private void Attach(AttachEvents page)
+    {
+        if (applying.Migration is not { Attempt: not null })
+        {
+            stateMachine.Tell(page);
+        }
+        else if (applying.StandIn is { } standIn)
+        {
+            standIn.Take(page);
+        }
+        else
+        {
+            // The stand-in may not be ready yet, and the mailbox would keep the page for the whole migration.
+            page.Request.TimeOut();
+        }
     }
 
     private void Read(PendingCommandPage request)

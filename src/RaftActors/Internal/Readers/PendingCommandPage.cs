@@ -1,6 +1,5 @@
 using RaftActors.Features.Readers;
 using RaftActors.Internal.Clients;
-using RaftActors.Internal.StateMachine;
 
 namespace RaftActors.Internal.Readers;
 
@@ -18,8 +17,8 @@ internal sealed class PendingCommandPage(LogIndex after, bool waits, PageContent
     /// <summary>It comes from a client, which can turn to another member.</summary>
     public bool IsOfClient { get; init; }
 
-    /// <summary>The state machine's actor, if the page has to pass it to get its events.</summary>
-    public MachineMailbox? EventSource { get; set; }
+    /// <summary>Adds the events to the page; null if it needs none.</summary>
+    public Action<AttachEvents>? EventSource { get; set; }
 
     /// <summary>Answers with these entries and their events.</summary>
     public void Deliver(CommandPage page)
@@ -30,7 +29,7 @@ internal sealed class PendingCommandPage(LogIndex after, bool waits, PageContent
         }
         else
         {
-            EventSource.Tell(new AttachEvents(this, page));
+            EventSource(new AttachEvents(this, page));
         }
     }
 

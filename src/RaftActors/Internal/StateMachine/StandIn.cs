@@ -1,3 +1,4 @@
+using RaftActors.Features.Readers;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Diagnostics;
@@ -22,8 +23,11 @@ internal sealed class StandIn : IRunningQuery
     private readonly NodeId _leader;
     private readonly FinalizedForm? _form;
     private readonly ReadOnlyMemory<byte> _schema;
+    private readonly EmittedEvents? _eventsInMemory;
     private readonly Lock _gate = new();
-    private readonly Queue<(LogIndex Index, PendingRead Read)> _reads = new();
+
+    // Messages for the state machine: an EventsRequest, or RunReads with one read.
+    private readonly Queue<object> _reads = new();
     private bool _isRunning;
     private volatile bool _isClosed;
     private volatile bool _isUnable;
@@ -39,6 +43,7 @@ internal sealed class StandIn : IRunningQuery
         (_context, _machine, _store, _state) = (context, machine.Typed!, store, state);
         (_applied, _leader) = (machine.Applied, machine.Leadership.Now.Leader);
         (_form, _schema) = (_machine.Finalized.Form, _machine.Finalized.Rules.Schema.AsMemory());
+        _eventsInMemory = store is null ? _machine.Tables.Get<ReaderTable>().Events.Copy() : null;
     }
 
     /// <summary>False once it is known that queries have to wait for the migration.</summary>
@@ -67,29 +72,17 @@ internal sealed class StandIn : IRunningQuery
     }
 
     /// <summary>Takes reads for which no entry up to that index has changed the state.</summary>
-    public void Take(LogIndex index, PendingRead[] reads)
-    {
-        lock (_gate)
-        {
-            // A query that never ends must not let the reads that have timed out pile up.
-            while (_reads.TryPeek(out var oldest) && oldest.Read.IsAnswered)
-            {
-                _reads.Dequeue();
-            }
+    public void Take(LogIndex index, PendingRead[] reads) => Array.ForEach(reads, read => Enqueue(new RunReads(index, [read])));
 
-            Array.ForEach(reads, read => _reads.Enqueue((index, read)));
-        }
-
-        Start();
-    }
+    public void Take(EventsRequest request) => Enqueue(request);
 
     /// <summary>The reads that have not begun go to the state machine.</summary>
     public void Close()
     {
         _isClosed = true;
-        while (Next(endsRun: false) is var (index, read))
+        while (Next(endsRun: false) is { } read)
         {
-            _context.Self.Tell(new RunReads(index, [read]));
+            _context.Self.Tell(read);
         }
 
         if (Volatile.Read(ref _second) is not null)
@@ -108,6 +101,23 @@ internal sealed class StandIn : IRunningQuery
 
     private static bool IsOpenedByEngine(Type machine, IMigrationStore store) =>
         machine.GetInterfaceMap(typeof(IStateOnDisk)).TargetMethods.All(method => method.Module == store.GetType().Module);
+
+    private void Enqueue(object read)
+    {
+        lock (_gate)
+        {
+            // A query that never ends must not let the reads that have timed out pile up.
+            while (_reads.TryPeek(out object? oldest)
+                && oldest is RunReads { Reads: [{ IsAnswered: true }] } or EventsRequest { IsAnswered: true })
+            {
+                _reads.Dequeue();
+            }
+
+            _reads.Enqueue(read);
+        }
+
+        Start();
+    }
 
     private void Start()
     {
@@ -131,11 +141,11 @@ internal sealed class StandIn : IRunningQuery
         }
     }
 
-    private (LogIndex Index, PendingRead Read)? Next(bool endsRun)
+    private object? Next(bool endsRun)
     {
         lock (_gate)
         {
-            if (_reads.TryDequeue(out var next))
+            if (_reads.TryDequeue(out object? next))
             {
                 return next;
             }
@@ -147,15 +157,11 @@ internal sealed class StandIn : IRunningQuery
 
     private void Run()
     {
-        while ((Next(endsRun: false) ?? Idle()) is var (index, read))
+        while ((Next(endsRun: false) ?? Idle()) is { } next)
         {
-            if ((_isClosed ? null : TryAnswer(read, LogIndex.Max(index, _applied))) is { } answer)
+            if (!(next is EventsRequest events ? TryServe(events) : TryServe((RunReads)next)))
             {
-                read.Answer(answer);
-            }
-            else if (!read.IsCallerGone)
-            {
-                _context.Self.Tell(new RunReads(index, [read]));
+                _context.Self.Tell(next);
             }
         }
 
@@ -166,7 +172,7 @@ internal sealed class StandIn : IRunningQuery
     }
 
     /// <summary>Frees what this thread holds, before another may take over. Returns a read that has arrived meanwhile.</summary>
-    private (LogIndex Index, PendingRead Read)? Idle()
+    private object? Idle()
     {
         CloseView();
         if (_isClosed && Interlocked.Exchange(ref _second, null) is { } second)
@@ -182,6 +188,37 @@ internal sealed class StandIn : IRunningQuery
         }
 
         return Next(endsRun: true);
+    }
+
+    private bool TryServe(RunReads one)
+    {
+        PendingRead read = one.Reads[0];
+        if (_isClosed || TryAnswer(read, LogIndex.Max(one.Index, _applied)) is not { } answer)
+        {
+            return read.IsCallerGone;
+        }
+
+        read.Answer(answer);
+        return true;
+    }
+
+    private bool TryServe(EventsRequest request)
+    {
+        _current = null;
+        if (_isClosed || !TryOpenView())
+        {
+            return false;
+        }
+
+        request.Answer(() => _eventsInMemory ?? EventsInView());
+        return true;
+    }
+
+    private EmittedEvents EventsInView()
+    {
+        EmittedEvents events = new();
+        events.Open(new ViewRecords(_view!));
+        return events;
     }
 
     private ReadAnswer? TryAnswer(PendingRead read, LogIndex index)

@@ -8,4 +8,7 @@ internal interface IStoreView : IDisposable
 
     /// <summary>On this thread, the state machine reads the view from now on, until the thread disposes it.</summary>
     void Enter();
+
+    /// <inheritdoc cref="IStateStore.Scan"/>
+    IReadOnlyList<KeyValuePair<byte[], byte[]>> Scan(ReadOnlySpan<byte> from, ReadOnlySpan<byte> before, int limit);
 }
