@@ -46,6 +46,12 @@ internal sealed class DeploymentVerdict
         _blockers.AddRange(Migrations.Blockers);
         _blocking.UnionWith(
             _nodes.Where(node => node.Migrations.Intersect(Migrations.Participants).Any(m => m.Error.Length > 0)).Select(node => node.Id));
+        foreach (string label in MayMigrate ? Migrations.WithoutLeader : [])
+        {
+            NodeId[] due = [.. _nodes.Where(node => node.Migrations.Any(m => m.Label == label)).Select(node => node.Id)];
+            _blocking.UnionWith(due);
+            _blockers.Add($"stream {label} has a migration on {Nodes(due)}, but its leader is changing or lacks OnVersionRaised");
+        }
     }
 
     /// <summary>The largest gap of any member.</summary>
@@ -69,6 +75,10 @@ internal sealed class DeploymentVerdict
     public bool NeedsOperator { get; private set; }
 
     public bool IsHeld => IsManual || (Gap == BuildGap.Ahead && Doubter is not null);
+
+    /// <summary>Each node's doubt, and its manual hold as an empty reason.</summary>
+    public IEnumerable<(NodeId Node, string Reason)> Holds => _nodes.Where(node => node.Holds).Select(node => (node.Id, ""))
+        .Concat(_nodes.Where(node => node.Doubt.Length > 0).Select(node => (node.Id, node.Doubt)));
 
     /// <summary>Only an operator ends the hold.</summary>
     public bool IsManual => Gap == BuildGap.Ahead && _nodes.Any(node => node.Holds);

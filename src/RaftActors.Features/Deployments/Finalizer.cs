@@ -28,6 +28,7 @@ internal sealed class Finalizer : EffectQueue
     private readonly Poll<long, NodeReport> _poll;
     private readonly Dictionary<long, (long Round, NodeMember Via, NodeId From)> _routes = [];
     private readonly List<OpenRequest> _requests = [];
+    private readonly HashSet<(NodeId Node, string Reason)> _lifted = [];
     private readonly FeatureTimer _soon;
     private readonly FeatureTimer _again;
     private FeatureOptions _options;
@@ -109,7 +110,9 @@ internal sealed class Finalizer : EffectQueue
         _options = (waiting ?? members.FirstOrDefault())?.Options ?? _options;
         _startedAt = _now;
         _poll.Begin(++_round);
-        DeploymentPoll question = new(_id, _round, _requests.Exists(request => request.HasReleased), _waitsFor, []);
+
+        // Polls for health are rare, so their text would be older than the one that it replaces.
+        DeploymentPoll question = new(_id, _round, _requests.Exists(request => request.HasReleased), isForHealth ? "" : _waitsFor, []);
 
         // This node's own report is taken with each of the others, so that it is as fresh as the last of them.
         DeploymentVerdict verdict = new([]);
@@ -191,9 +194,7 @@ internal sealed class Finalizer : EffectQueue
 
     private void Conclude(DeploymentVerdict verdict, bool isForHealth)
     {
-        // A migration may take longer than the operator who has lifted the hold waits.
-        bool isMigrating = verdict.Migrations.AreUnderWay;
-        bool isHeld = verdict.IsHeld && _requests.Count == 0 && _now >= _releasedUntil && !isMigrating;
+        bool isMigrating = verdict.Migrations.AreUnderWay, isHeld = ReviewHolds(verdict);
         bool proceeds = verdict.Gap != BuildGap.None && verdict.MayMigrate && !isHeld;
         IFeatureInput? step = proceeds ? NextStep(verdict) : null;
         if (step is not null)
@@ -207,7 +208,7 @@ internal sealed class Finalizer : EffectQueue
             Emit(new TellLeaders(new MigrationRetryWanted()));
         }
 
-        string waitsFor = verdict.IsBlocked || verdict.IsHeld ? verdict.Describe(isReleased: isMigrating) : "";
+        string waitsFor = verdict.IsBlocked || verdict.IsHeld ? verdict.Describe(isReleased: isMigrating && !isHeld) : "";
         bool waitsForOperator = isHeld && verdict.IsManual && !verdict.IsBlocked;
         if (waitsForOperator && waitsFor != _waitsFor)
         {
@@ -231,6 +232,23 @@ internal sealed class Finalizer : EffectQueue
             // During a hold the leaders run the new build too, and their nodes report what gets in the way.
             _again.Start(_options.ElectionTimeoutMax * PauseOfFollowers);
         }
+    }
+
+    /// <summary>True if a hold is in force. A migration may outlast the operator's request, so what that has lifted stays lifted.</summary>
+    private bool ReviewHolds(DeploymentVerdict verdict)
+    {
+        if (_requests.Count > 0 || _now < _releasedUntil)
+        {
+            _lifted.UnionWith(verdict.Holds);
+            return false;
+        }
+
+        if (!verdict.Migrations.AreUnderWay && !verdict.Migrations.WithoutLeader.Any())
+        {
+            _lifted.Clear();
+        }
+
+        return verdict.IsHeld && !(verdict.Migrations.AreUnderWay && _lifted.IsSupersetOf(verdict.Holds));
     }
 
     /// <summary>The two phases: every stream migrates without committing, and only then comes the decision.</summary>

@@ -50,6 +50,9 @@ internal sealed class PendingMigrations
 
     public bool HaveFailed => Array.Exists(Participants, m => m.Stage == MigrationStage.Failed);
 
+    /// <summary>The participants that only followers have reported.</summary>
+    public IEnumerable<string> WithoutLeader => Participants.Where(m => m.Stage == MigrationStage.Following).Select(m => m.Label);
+
     /// <summary>What is in the way of the decision, in words.</summary>
     public IEnumerable<string> Blockers => Participants.Select(m => m.Describe()).OfType<string>();
 
@@ -62,7 +65,7 @@ internal sealed class PendingMigrations
 
     /// <summary>False while a stream that begins now would only hold its writes back for one that is slow, or has no leader.</summary>
     public bool MayBegin(TimeSpan slowAfter) =>
-        !Array.Exists(Participants, m => m.Stage == MigrationStage.Following || (m.Stage == MigrationStage.Running && m.Age > slowAfter));
+        !WithoutLeader.Any() && !Array.Exists(Participants, m => m.Stage == MigrationStage.Running && m.Age > slowAfter);
 
     private static bool IsUnderWay(MigrationSurvey m) => m.Stage is MigrationStage.Running or MigrationStage.Ready;
 }

@@ -174,6 +174,35 @@ public sealed class FailedMigrationSpec
     }
 
     [Fact]
+    public async Task Catalog_must_not_be_finalized_while_only_followers_report_a_migration_and_must_say_so()
+    {
+        await using UserCluster cluster = await UserCluster.StartAsync(
+            3,
+            "Manual",
+            services => _ = services.Any(service => service.ImplementationInstance is Release { LacksMigration: true })
+                ? services.AddRaftCatalog<PlainUsers, IUserCommand>("users")
+                : services.AddRaftCatalog<MemoryUsers, IUserCommand>("users"),
+            null);
+        await (await TenantAsync(1)).ProposeAsync(new AddUser("a"));
+        await cluster.DeployAsync(new Release(2) { LacksMigration = true }, 1);
+        await cluster.DeployAsync(new Release(2), 2, 3);
+        if ((await (await TenantAsync(1)).Local!.Stream.GetStatusAsync()).Leader.Value is not 1 and var leader)
+        {
+            await (await TenantAsync((int)leader)).Local!.Stream.TransferLeadershipAsync(new NodeId(1));
+        }
+
+        RepairAnswer answer = await RaftStreams.Get(cluster.Hosts.System(1)).FinalizeDeploymentAsync(TimeSpan.FromSeconds(3));
+
+        Assert.Contains("stream users/t has a migration on nodes 2, 3, but its leader", answer.Reason, StringComparison.Ordinal);
+        StreamStatus catalog = await cluster.Member(1, "users").GetStatusAsync();
+        Assert.True(catalog.IsRollbackPossible);
+        Assert.Contains("lacks OnVersionRaised", catalog.FinalizationWaitsFor, StringComparison.Ordinal);
+
+        Task<CatalogStream<IUserCommand>> TenantAsync(int node) =>
+            cluster.Hosts[node].GetRequiredService<RaftCatalog<IUserCommand>>().CreateAsync("t");
+    }
+
+    [Fact]
     [Trait("Tier", "Extended")]
     public async Task Finalize_must_not_refuse_what_goes_on_because_a_tenant_of_an_earlier_deployment_fails_again()
     {

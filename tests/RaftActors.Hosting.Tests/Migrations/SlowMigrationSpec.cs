@@ -14,6 +14,7 @@ public sealed class SlowMigrationSpec
     public async Task Reads_must_go_on_and_writes_be_refused_for_a_minute_also_when_the_leader_changes(string slow)
     {
         await using UserCluster cluster = await UserCluster.OfStreamsAsync();
+        await cluster.WriteAsync(slow, new Greet("a"));
         Release next = new(2) { Slow = slow };
         await cluster.DeployAsync(next);
         await cluster.DegradedAsync($"stream {slow}: the migration to version 2 has been running for");
@@ -25,6 +26,7 @@ public sealed class SlowMigrationSpec
             foreach (int node in cluster.Hosts.Running)
             {
                 Assert.Equal("a b", await cluster.Users(node, slow).QueryAsync(new UserNames()));
+                Assert.Equal([new Greeted("a")], await FirstEventsAsync(cluster.Users(node, slow)));
                 Assert.Equal(HealthStatus.Degraded, (await cluster.HealthAsync(node)).Status);
             }
 
@@ -41,6 +43,37 @@ public sealed class SlowMigrationSpec
         Assert.False(cluster.Hosts.HasLogged("has not returned"));
         await cluster.WriteAsync(slow, new AddUser("c"));
         await cluster.Hosts.ReadyAsync();
+    }
+
+    [Theory]
+    [InlineData("Automatic")]
+    [InlineData("Manual")]
+    public async Task Commands_that_begin_to_throw_during_a_migration_must_hold_the_finalization(string finalize)
+    {
+        await using UserCluster cluster = await UserCluster.StartAsync(
+            3, finalize, null, akka => akka.WithRaftStream<DiskUsers>(DiskUsers.Name).WithRaftStream<MemoryUsers>(MemoryUsers.Name));
+        await cluster.WriteAsync(DiskUsers.Name, new AddUser("a"));
+        await cluster.DeployAsync(new Release(2) { InMemory = 1, Slow = DiskUsers.Name, Duration = TimeSpan.FromSeconds(10) });
+        await FinalizeAsync();
+        await cluster.DegradedAsync("has been running for 6 s");
+
+        await Assert.ThrowsAnyAsync<RaftActorsException>(() => cluster.Users(1, MemoryUsers.Name).ProposeAsync(new AddUser("")));
+
+        await UserCluster.PassAsync(10);
+        StreamStatus held = await cluster.Member(1, DiskUsers.Name).GetStatusAsync();
+        Assert.Equal((1, true), (held.EffectiveVersion, held.IsRollbackPossible));
+        Assert.Contains("commands of stream memory throw", held.FinalizationWaitsFor, StringComparison.Ordinal);
+
+        // The operator's word outlasts the request, and the leader that has heard it.
+        await cluster.WriteAsync(MemoryUsers.Name, new AddUser("a"));
+        await FinalizeAsync();
+        await cluster.DegradedAsync("has been running for 6 s");
+        await TransferAsync(cluster, DiskUsers.Name);
+        await cluster.MustHaveAsync(DiskUsers.Name, 2, "A");
+
+        Task FinalizeAsync() => finalize == "Manual"
+            ? RaftStreams.Get(cluster.Hosts.System(1)).FinalizeDeploymentAsync(TimeSpan.FromSeconds(3))
+            : Task.CompletedTask;
     }
 
     [Fact]
@@ -111,6 +144,12 @@ public sealed class SlowMigrationSpec
         await cluster.MustHaveAsync(DiskUsers.Name, 2, "A B");
         await cluster.MustHaveAsync(MemoryUsers.Name, 2, "A B");
         Assert.True(await session.ProposeAsync(new AddUser("c")));
+    }
+
+    private static async Task<IRaftEvent[]> FirstEventsAsync(RaftStream<IUserCommand> users)
+    {
+        using CancellationTokenSource late = new(TimeSpan.FromSeconds(1), Poll.Time);
+        return [.. (await users.SubscribeAsync(LogIndex.Zero, late.Token).FirstAsync(applied => applied.Command is Greet)).Events];
     }
 
     private static async Task TransferAsync(UserCluster cluster, string stream)

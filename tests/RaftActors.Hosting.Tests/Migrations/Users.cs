@@ -12,6 +12,10 @@ internal sealed record AddUser(string Name) : IUserCommand, ICommand<bool>;
 
 internal sealed record RemoveUser(string Name) : IUserCommand, ICommand<bool>;
 
+internal sealed record Greet(string Name) : IUserCommand, ICommand<bool>;
+
+internal sealed record Greeted(string Name) : IRaftEvent;
+
 internal sealed record UserNames : IQuery<string>;
 
 /// <summary>The application on one node. Version 2 writes all names in capitals, and needs them to be unique.</summary>
@@ -31,6 +35,9 @@ internal sealed record Release(int Version)
     /// <summary>The migration of the state on disk draws random numbers.</summary>
     public bool IsRandom { get; init; }
 
+    /// <summary>The tenants run <see cref="PlainUsers"/>.</summary>
+    public bool LacksMigration { get; init; }
+
     /// <summary>The streams whose migration has begun, once for each time.</summary>
     public ConcurrentQueue<string> Runs { get; } = new();
 
@@ -44,8 +51,8 @@ internal sealed record Release(int Version)
     }
 }
 
-internal sealed class DiskUsers(Release release)
-    : SqliteStateMachine, IStateMachine<IUserCommand>, IApply<AddUser, bool>, IApply<RemoveUser, bool>, IAnswer<UserNames, string>
+internal sealed class DiskUsers(Release release) : SqliteStateMachine, IStateMachine<IUserCommand>, IApply<AddUser, bool>,
+    IApply<RemoveUser, bool>, ITimedApply<Greet, bool>, IAnswer<UserNames, string>
 {
     public const string Name = "disk";
 
@@ -70,6 +77,12 @@ internal sealed class DiskUsers(Release release)
 
     public bool Apply(RemoveUser command) => Run($"DELETE FROM users WHERE name = '{command.Name}'") is null;
 
+    public bool Apply(Greet command, IApplyContext context)
+    {
+        context.Emit(new Greeted(command.Name));
+        return true;
+    }
+
     public string Answer(UserNames query) => $"{Run("SELECT group_concat(name, ' ' ORDER BY rowid) FROM users")}";
 
     private object? Run(string sql)
@@ -82,42 +95,55 @@ internal sealed class DiskUsers(Release release)
     }
 }
 
-internal sealed class MemoryUsers(Release release)
-    : IStateMachine<IUserCommand>, IApply<AddUser, bool>, IApply<RemoveUser, bool>, IAnswer<UserNames, string>, ISnapshotOf<List<string>>
+/// <summary>It lacks the migration.</summary>
+internal class PlainUsers(Release release) : IStateMachine<IUserCommand>, IApply<AddUser, bool>, IApply<RemoveUser, bool>,
+    ITimedApply<Greet, bool>, IAnswer<UserNames, string>, ISnapshotOf<List<string>>
+{
+    public int StateMachineVersion => Release.InMemory ?? Release.Version;
+
+    protected Release Release { get; } = release;
+
+    protected List<string> Names { get; private set; } = [];
+
+    public bool Apply(AddUser command)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(command.Name);
+        Names.Add(command.Name);
+        return true;
+    }
+
+    public bool Apply(RemoveUser command) => Names.Remove(command.Name);
+
+    public bool Apply(Greet command, IApplyContext context)
+    {
+        context.Emit(new Greeted(command.Name));
+        return true;
+    }
+
+    public string Answer(UserNames query) => string.Join(' ', Names);
+
+    public List<string> Save() => Names;
+
+    public void Load(List<string> state) => Names = state;
+}
+
+internal sealed class MemoryUsers(Release release) : PlainUsers(release), IStateMachine<IUserCommand>
 {
     public const string Name = "memory";
-
-    private List<string> _names = [];
-
-    public int StateMachineVersion => release.InMemory ?? release.Version;
 
     public void OnVersionRaised(int previous, int current)
     {
         if (previous < 2 && current >= 2)
         {
-            for (int i = 0; i < _names.Count; i++)
+            for (int i = 0; i < Names.Count; i++)
             {
-                _names[i] = _names[i].ToUpperInvariant();
+                Names[i] = Names[i].ToUpperInvariant();
             }
 
-            release.OnHalfDone(Name);
-            _ = _names.ToDictionary(name => name);
+            Release.OnHalfDone(Name);
+            _ = Names.ToDictionary(name => name);
         }
     }
-
-    public bool Apply(AddUser command)
-    {
-        _names.Add(command.Name);
-        return true;
-    }
-
-    public bool Apply(RemoveUser command) => _names.Remove(command.Name);
-
-    public string Answer(UserNames query) => string.Join(' ', _names);
-
-    public List<string> Save() => _names;
-
-    public void Load(List<string> state) => _names = state;
 }
 
 /// <summary>Holds the text of the last command. Its migration fails on "bad".</summary>

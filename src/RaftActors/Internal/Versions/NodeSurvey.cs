@@ -90,18 +90,22 @@ internal sealed class NodeSurvey(RaftStreams streams, NodeEnvironment environmen
         TimeSpan now = environment.Clock.Now;
         MigrationSurvey[] all =
         [
-            .. streams.Links.OrderBy(link => (link.Id, link.Self)).Select(link => BuildOf(link)?.Migration).OfType<MigrationSurvey>()
+            .. streams.Links.OrderBy(link => (link.Id, link.Self)).Select(MigrationOf).OfType<MigrationSurvey>()
                 .Select(migration => migration with { Age = migration.Age + now }),
         ];
-        MigrationSurvey[] led = Array.FindAll(all, m => m.Stage != MigrationStage.Following);
         return
         [
             .. all.Where(m => m is { IsDecided: false, Catalog: "" }),
-            .. led.Where(m => m is { IsDecided: false, Catalog: not "" }).GroupBy(m => m.Catalog)
+            .. all.Where(m => m is { IsDecided: false, Catalog: not "" }).GroupBy(m => m.Catalog)
                 .SelectMany(tenants => tenants.OrderBy(m => m.Label, StringComparer.Ordinal).Take(PendingMigrations.Canaries)),
-            .. led.Where(m => m.IsDecided && m.Describe() is not null).OrderBy(m => m.Age).Take(MaxDecided),
+            .. all.Where(m => m is { IsDecided: true, Stage: not MigrationStage.Following } && m.Describe() is not null)
+                .OrderBy(m => m.Age).Take(MaxDecided),
         ];
     }
+
+    /// <summary>A tenant's followers count too: while its leader changes, no node may answer as the leader.</summary>
+    private MigrationSurvey? MigrationOf(StreamLink link) => BuildOf(link) is { } build
+        && (link.Definition.Catalog is null || !(link.Gate.IsStopping || HasNothingToProve(link, build))) ? build.Migration : null;
 
     /// <summary>A tenant that is led here may have to migrate before the decision, and only this node's finalizer can tell it to.</summary>
     private bool LeadsCanary(string catalog) => streams.Links.Any(link =>
