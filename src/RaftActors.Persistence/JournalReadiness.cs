@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using RaftActors.Internal.Network;
 using RaftActors.Persistence.Client;
 using RaftActors.Persistence.Plugins;
 
@@ -9,7 +10,7 @@ namespace RaftActors.Persistence;
 /// The health check <c>raft-journal</c> of a node that is no voter. It reads from the journal, so it also fails on an idle node.
 /// Thread-safe.
 /// </summary>
-internal sealed class JournalReadiness(ActorSystem system, JournalClient client, StreamId stream, VoterRole role)
+internal sealed class JournalReadiness(ExtendedActorSystem system, JournalClient client, StreamId stream, VoterRole role)
 {
     public const string Name = "raft-journal";
 
@@ -48,32 +49,28 @@ internal sealed class JournalReadiness(ActorSystem system, JournalClient client,
     {
         _problem = (await PluginHealth.AskAsync(client, CancellationToken.None).ConfigureAwait(false)).Problem;
         _hasAnswered |= _problem is null;
-
-        // A journal that no voter has may be misnamed, and then the deployment has to stop here.
-        _awaitsRollout = !_hasAnswered && (_awaitsRollout
-            || (await Task.WhenAll(role.Voters.Select(RunsJournalAsync)).ConfigureAwait(false) is var answers
-                && answers.Contains(true) && answers.Contains(false)));
+        _awaitsRollout = !_hasAnswered && (await IsNewAsync().ConfigureAwait(false) ?? _awaitsRollout);
     }
 
-    /// <summary>Null if the voter does not answer. A client's certificate allows no question about its status.</summary>
-    private async Task<bool?> RunsJournalAsync(string voter)
+    /// <summary>Null if the voters' answers do not tell. A client's certificate allows no question about their status.</summary>
+    private async Task<bool?> IsNewAsync()
     {
-        Address own = ((ExtendedActorSystem)system).Provider.DefaultAddress;
-        string node = voter.Contains("://", StringComparison.Ordinal) ? voter : $"{own.Protocol}://{own.System}@{voter}";
+        bool?[] runsIt = await AskVotersAsync($"user/raft/stream-{stream}").ConfigureAwait(false);
+        if (runsIt.Contains(true) || !runsIt.Contains(false))
+        {
+            return runsIt.Contains(false) ? true : null;
+        }
 
-        // Akka also denies an actor on a node that it cannot reach.
-        return await ExistsAsync($"{node}/user/raft/stream-{stream}").ConfigureAwait(false) ? true
-            : await ExistsAsync($"{node}/user/raft").ConfigureAwait(false) ? false
-            : await ExistsAsync($"{node}/user").ConfigureAwait(false) ? false
-            : null;
+        // If they have another journal, this one is misnamed, and the deployment has to stop here. Single voters may just be starting.
+        bool?[] hasAny = await AskVotersAsync($"system/{Connection.ActorName}").ConfigureAwait(false);
+        return MostSay(false) ? true : MostSay(true) ? false : null;
+
+        bool MostSay(bool answer) => hasAny.Count(has => has == answer) > hasAny.Length / 2;
     }
 
-    private async Task<bool> ExistsAsync(string path)
+    private Task<bool?[]> AskVotersAsync(string path)
     {
-        using CancellationTokenSource over = new();
-        Task<ActorIdentity> identity = system.ActorSelection(path).Ask<ActorIdentity>(new Identify(0), null, over.Token);
-        await Task.WhenAny(identity, client.Connection.DelayAsync(IdentifyWithin, over.Token)).ConfigureAwait(false);
-        await over.CancelAsync().ConfigureAwait(false);
-        return identity.IsCompletedSuccessfully && await identity.ConfigureAwait(false) is { Subject: not null };
+        PeerProbe probe = new(system, over => client.Connection.DelayAsync(IdentifyWithin, over));
+        return Task.WhenAll(role.Voters.Select(voter => probe.HasAsync(voter, path)));
     }
 }

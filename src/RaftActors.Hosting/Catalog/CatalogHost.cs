@@ -23,7 +23,6 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
     private readonly CancellationTokenSource _stopping = new();
     private readonly CancellationTokenSource _ended = new();
     private string? _whyEnded;
-    private volatile bool _hasAwaitedRollout;
 
     public CatalogHost(IServiceProvider services, CatalogLink link, Type stateMachine, Type commands)
     {
@@ -97,9 +96,7 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
 
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
     {
-        // A new catalog gets its leader on all nodes at once, and must not take them all out while it starts.
-        _hasAwaitedRollout |= Link.AwaitsRollout;
-        HealthStatus status = _hasAwaitedRollout && !_ended.IsCancellationRequested ? HealthStatus.Degraded : HealthStatus.Unhealthy;
+        HealthStatus status = Link.AwaitsRollout && !_ended.IsCancellationRequested ? HealthStatus.Degraded : HealthStatus.Unhealthy;
         return Task.FromResult(WhyNotReady is { } why
             ? new HealthCheckResult(status, $"catalog {Link.Name}: {why}")
             : HealthCheckResult.Healthy($"catalog {Link.Name} has {Link.View.State.Streams.Count} streams"));

@@ -8,6 +8,9 @@ namespace RaftActors.Persistence.Client;
 /// <summary>Commands and queries to the journal's stream, through a member on this node if there is one. Thread-safe.</summary>
 internal sealed class Connection
 {
+    /// <summary>Other nodes tell by this actor that a node has a journal, so the name must not change.</summary>
+    public const string ActorName = "raft-persistence";
+
     private static readonly TimeSpan FirstAnswerWithin = TimeSpan.FromMinutes(10);
 
     private readonly ActorSystem _system;
@@ -25,7 +28,7 @@ internal sealed class Connection
         Log = Logging.GetLogger(system, typeof(RaftPersistence));
 
         // Among the system's actors it outlives the application's, which may persist until they stop.
-        _client = system.SystemActorOf(StreamClient.Props<byte[]>(system, options), "raft-persistence");
+        _client = system.SystemActorOf(StreamClient.Props<byte[]>(system, options), ActorName);
         string? transport = system.Settings.Config.GetStringList("akka.remote.enabled-transports", []).FirstOrDefault();
         long frame = system.Settings.Config.GetByteSize($"{transport ?? "akka.remote.dot-netty.tcp"}.maximum-frame-size", null)
             ?? int.MaxValue;

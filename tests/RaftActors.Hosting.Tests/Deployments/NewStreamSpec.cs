@@ -27,11 +27,9 @@ public sealed class NewStreamSpec : IAsyncLifetime
         await Task.WhenAll(_cluster.Founders.Select(node => StartAsync(node, old)));
         await _cluster.ReadyAsync();
 
-        await DeployAsync(next, 1);
-
-        // Node 4 is no voter.
+        // Node 4 is no voter. A StatefulSet begins with it.
         await DeployAsync(["journal"], 4);
-        await DeployAsync(next, 2);
+        await DeployAsync(next, 1, 2);
         long began = Poll.Time.GetTimestamp();
         ProposalFailedException write = await Assert.ThrowsAsync<ProposalFailedException>(() => DepositAsync(1, "orders"));
         Exception read = await Assert.ThrowsAsync<QueryFailedException>(() => Stream(2, "orders").QueryAsync(new Balance()));

@@ -1,6 +1,7 @@
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Journaling;
+using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Peers;
 using RaftActors.Internal.StateMachine;
 using Finding = (RaftActors.StreamHealth Health, string? Why);
@@ -8,7 +9,7 @@ using Finding = (RaftActors.StreamHealth Health, string? Why);
 namespace RaftActors.Internal.Health;
 
 /// <summary>Whether this member takes part. Who looks at its status, its log or its answers must not take it for one that serves.</summary>
-internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk, MemberProgress progress)
+internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk, MemberProgress progress, LocalCatalogs catalogs)
 {
     /// <summary>The first that holds is reported, so those under which the member still <see cref="Serves"/> come last.</summary>
     private static readonly Func<MemberHealth, Finding?>[] Conditions =
@@ -46,6 +47,10 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
 
     private bool IsFarBehind =>
         node.Core.Role != Role.Leader && (node.Core.IsJoining || _leaderHad - node.Core.AppliedIndex > node.Link.Settings.CatchUpMargin);
+
+    /// <summary>A new stream gets its leader on all nodes at once, and must not take them all out until then.</summary>
+    private bool HasStarted => _hasCaughtUp && !IsFarBehind && (node.Core.Role != Role.Leader || node.Core.IsReady)
+        && !(node.Link.Definition.IsCatalog && catalogs.Named(node.Link.Definition.Name)?.WhyNotReady() is not null);
 
     public Finding Read()
     {
@@ -117,7 +122,7 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
         {
             node.Link.OnLeaderless?.Invoke();
         }
-        else if (_leaderlessSince is null && _hasCaughtUp && !IsFarBehind && (node.Core.Role != Role.Leader || node.Core.IsReady))
+        else if (node.Link.Status.AwaitsRollout && _leaderlessSince is null && HasStarted)
         {
             node.Link.Status.AwaitsRollout = false;
         }

@@ -80,7 +80,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         MachineView machine = new();
         HeldLog held = new(this, applying, machine, stateMachine, storage, clock);
         SnapshotSchedule snapshots = new(this, applying, machine, stateMachine, _children.Snapshots, storage, environment.Randomness, held);
-        _health = new MemberHealth(this, applying, disk, new MemberProgress(this, writes, snapshots.Review));
+        _health = new MemberHealth(this, applying, disk, new MemberProgress(this, writes, snapshots.Review), environment.Catalogs);
         LocalBuilds builds = LocalBuilds.Of(Context.System);
         FeaturePorts ports = new(Self, stateMachine, _children.Snapshots, channels, applying, _health, snapshots, held, builds, storage);
         _features = new FeatureHost(this, environment, machine, ports);

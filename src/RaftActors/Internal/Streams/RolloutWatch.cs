@@ -6,6 +6,7 @@ using RaftActors.Configuration;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Health;
 using RaftActors.Internal.MemberState;
+using RaftActors.Internal.Network;
 using RaftActors.Internal.Timing;
 
 namespace RaftActors.Internal.Streams;
@@ -142,15 +143,18 @@ internal sealed class RolloutWatch(RaftStreams node)
     private async Task AskAsync(string peer, TimeSpan timeout)
     {
         ExtendedActorSystem system = node.ActorSystem;
-        Address address = PeerAddress.Resolve(peer, system.Provider.DefaultAddress);
+        PeerProbe probe = new(system, over => Task.Delay(timeout, Clock.Timers, over));
         IReadOnlyList<string>? lines;
         try
         {
             // An application without RaftActors could not even deserialize the request for its status.
-            AdminChannel channel = new(system);
-            lines = await ExistsAsync("user/raft").ConfigureAwait(false)
-                ? await channel.ProbeAsync($"{address}", system.Name, timeout, CancellationToken.None).ConfigureAwait(false)
-                : await ExistsAsync("user").ConfigureAwait(false) ? [] : null;
+            string address = $"{PeerAddress.Resolve(peer, system.Provider.DefaultAddress)}";
+            lines = await probe.HasAsync(peer, "user/raft").ConfigureAwait(false) switch
+            {
+                true => await new AdminChannel(system).ProbeAsync(address, system.Name, timeout, default).ConfigureAwait(false),
+                false => [],
+                null => null,
+            };
         }
         catch (Exception e) when (e is AskTimeoutException or NodeUnreachableException)
         {
@@ -165,10 +169,6 @@ internal sealed class RolloutWatch(RaftStreams node)
         {
             _answers[peer] = last with { IsFresh = false };
         }
-
-        // Akka also denies an actor on a node that it cannot reach.
-        async Task<bool> ExistsAsync(string path) => await system.ActorSelection($"{address}/{path}")
-            .AskWithin<ActorIdentity>(new Identify(path), timeout, system).ConfigureAwait(false) is { Subject: not null };
     }
 
     private sealed record Answer(MemberReport[] Members, bool IsFresh);
