@@ -16,6 +16,7 @@ internal sealed class OpenDatabase
     private readonly nint _commit;
     private readonly nint _dataVersion;
     private long _knownDataVersion;
+    private long? _walBeforeRaise;
 
     public OpenDatabase(string file, StoreOptions options, Lock gate, FailureLatch failure, CancellationToken closing)
     {
@@ -61,6 +62,7 @@ internal sealed class OpenDatabase
     {
         Session.CloseReaders();
         _db.Step(_begin);
+        _walBeforeRaise = null;
         NoticeForeignWrites();
     }
 
@@ -75,10 +77,14 @@ internal sealed class OpenDatabase
         Scrubber.StartIfDue();
     }
 
+    public void OnRaiseBegins() => _walBeforeRaise = _db.WalBytes;
+
+    /// <summary>The batch holds only a raise. What that has written may have filled the disk, and must not stay there.</summary>
     public void RollBack()
     {
         Session.CloseReaders();
         _db.Execute("ROLLBACK");
+        _db.TruncateWal(_walBeforeRaise ?? long.MaxValue);
         _redo.Clear();
         Session.Cache.Clear();
         Digest.Load();

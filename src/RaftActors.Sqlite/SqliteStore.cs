@@ -199,6 +199,11 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore
     private void Begin(Phase phase, EntryId id, DateTimeOffset now) => Call((phase, id, now), static (store, open, command) =>
     {
         store.CheckBetweenCommands(open);
+        if (command.phase == Phase.VersionRaise)
+        {
+            open.OnRaiseBegins();
+        }
+
         open.Session.Begin(command.phase, command.id, command.now);
         return true;
     });

@@ -109,6 +109,13 @@ internal sealed unsafe class Database : IDisposable
     /// <summary>Refuses SQL that could corrupt the file, such as writes to the tables behind a full-text index.</summary>
     public void BeDefensive() => Check(Configure(Handle, DefensiveOption, 1));
 
+    /// <summary>Only for frames that were never committed. SQLite leaves those in the file.</summary>
+    public void TruncateWal(long bytes)
+    {
+        VfsFile* wal = FileOf(WalFileControl);
+        CheckFile(SizeOf(wal) > bytes ? wal->Methods->Truncate(wal, bytes) : ResultCodes.Ok);
+    }
+
     public void CheckpointOnClose() => _ = Configure(Handle, NoCheckpointOnCloseOption, 0);
 
     public void Execute(string sql)

@@ -26,6 +26,7 @@ internal sealed class WriteSession(
     private SqliteException? _indexError;
     private bool _isFatalErrorUncaught;
 
+    /// <summary>Null unless the running raise is an attempt, which is not in the log yet.</summary>
     public Func<bool>? IsRaiseCancelled { get; set; }
 
     /// <summary>The last command or raise has drawn a random number.</summary>
@@ -160,6 +161,9 @@ internal sealed class WriteSession(
     {
         switch (error)
         {
+            case SqliteException { SqliteErrorCode: ResultCodes.Full } when IsRaiseCancelled is not null && !digest.HasLargestRowid:
+                // All members run this attempt at once, and it can still be undone. As the store's failure it would stop them all.
+                throw Interruption ??= new CommandAbortedException("The disk is full.", error);
             case var _ when Phase != Phase.Reading && !Database.IsInTransaction:
                 Failure.Record(error);
                 break;
