@@ -4,4 +4,5 @@ namespace RaftActors.Features;
 /// <param name="Now">The monotonic clock.</param>
 /// <param name="UtcTicks">This node's date.</param>
 /// <param name="IsReadOnly">An operator has forbidden writes, the disks are full, or the member is stopping.</param>
-internal readonly record struct Conditions(TimeSpan Now, long UtcTicks, bool IsReadOnly = false);
+/// <param name="IsOnDisk">The state is in a store of its own now. Snapshots then have content only when that is asked for.</param>
+internal readonly record struct Conditions(TimeSpan Now, long UtcTicks, bool IsReadOnly = false, bool IsOnDisk = false);

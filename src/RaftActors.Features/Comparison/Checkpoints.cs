@@ -32,7 +32,7 @@ internal sealed class Checkpoints : Feature
     /// <summary>The last checkpoint is being hashed or written.</summary>
     public bool DelaysStop => _stop.IsRunning && (_verdicts.DelaysRestart || (MayKeep && _kept < _last));
 
-    private bool MayKeep => _pace is not null && _member.Failure is null && !_member.Machine.IsOnDisk && !_replay.IsPending
+    private bool MayKeep => _pace is not null && _member.Failure is null && !_member.Conditions.IsOnDisk && !_replay.IsPending
         && _member.Peers.WithState.Contains(_member.Self);
 
     private bool IsCompared => _member.Machine.IsComparable && _member.Peers.WithState.Skip(1).Any();
@@ -44,7 +44,7 @@ internal sealed class Checkpoints : Feature
             case ReplayBegins { Stored.IsStoring: true } start when _member.Options.StateCheckInterval > TimeSpan.Zero:
                 _pace = start.Pace;
                 break;
-            case EntriesApplied when !_hash.IsRunning && _pace is not null && !_member.Machine.IsOnDisk:
+            case EntriesApplied when !_hash.IsRunning && _pace is not null && !_member.Conditions.IsOnDisk:
                 TimeSpan spacing = (_latest?.Cost ?? TimeSpan.Zero) * StateComparison.CostFactor;
                 TimeSpan interval = _member.Options.StateCheckInterval / (IsCompared ? 1 : UncomparedFactor);
                 _hash.Start(spacing > interval ? spacing : interval);

@@ -75,7 +75,7 @@ internal sealed class ReplayCheck : Feature
         _awaitsVerdict = stored is not { Finding: not Finding.Reached } && _member.Machine.IsComparable
             && _member.Options.StateCheckInterval > TimeSpan.Zero && _member.Raft.LastEntry.Index > LogIndex.Zero && HasOtherVoter
             && _member.Peers.WithState.Contains(_member.Self)
-            && (_expected is not null || (LeaderReadsRequests(_member) && !_member.Machine.IsOnDisk));
+            && (_expected is not null || (LeaderReadsRequests(_member) && !_member.Conditions.IsOnDisk));
         _holdsNode = stored is { Finding: Finding.NotReached } || (IsPending && start.MayHoldNode);
         Show();
     }

@@ -9,8 +9,8 @@ internal sealed record MachineTraits
 {
     public bool SupportsSnapshots { get; init; }
 
-    /// <summary>Its state is in a store of its own, or will move there. Snapshots then have content only when that is asked for.</summary>
-    public bool IsOnDisk { get; init; }
+    /// <summary>It moves to disk from a class in memory that has no snapshots.</summary>
+    public bool LacksSnapshotsInMemory { get; init; }
 
     public int Version { get; init; }
 

@@ -35,7 +35,7 @@ internal sealed class RebuildSource(FeatureContext member) : Feature
             : _whyNotTaken);
 
         // Of a state on disk, only a snapshot that was just asked for is sure to have content.
-        LogIndex available = member.Machine.IsOnDisk ? _taken : member.Raft.Snapshot?.Last.Index ?? LogIndex.Zero;
+        LogIndex available = member.Conditions.IsOnDisk ? _taken : member.Raft.Snapshot?.Last.Index ?? LogIndex.Zero;
         (_whyNotTaken, _taken) = (null, LogIndex.Zero);
         if (failure is not null)
         {

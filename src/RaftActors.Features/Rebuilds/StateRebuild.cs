@@ -24,6 +24,10 @@ internal sealed class StateRebuild : Feature
     /// <summary>A finished attempt may still wait for its cancelled fetch, and clears the member's verdict only then.</summary>
     public override bool DelaysRestart => _attempt is { IsDone: true };
 
+    /// <summary>A member that has lost its store starts in memory too, but its log no longer begins at the first entry.</summary>
+    private bool HasSnapshots => _member.Machine.SupportsSnapshots
+        && (!_member.Machine.LacksSnapshotsInMemory || _member.Conditions.IsOnDisk || _member.Raft.Snapshot is not null);
+
     public override void Handle(IFeatureInput input)
     {
         if (input is RebuildRequest request)
@@ -47,7 +51,7 @@ internal sealed class StateRebuild : Feature
             // It would only forget the checkpoint, and no comparison would follow.
             _member.Answer(request, RequestOutcome.Refused, $"no other member has the state, and {_member.Failure}");
         }
-        else if (!_member.Machine.SupportsSnapshots)
+        else if (!HasSnapshots)
         {
             _member.Restart("an operator has asked for a rebuild");
             _verdicts.OnRebuilt();

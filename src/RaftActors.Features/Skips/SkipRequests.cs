@@ -179,7 +179,7 @@ internal sealed class SkipRequests : Feature
 
     /// <summary>A stopped leader cannot copy its state on disk, so that member would never reach the entry.</summary>
     private bool AwaitsCopy(NodeId id) =>
-        _member.Machine.IsOnDisk && _member.Raft.Peers.Any(peer => peer.Id == id && peer.State == PeerState.InstallingSnapshot);
+        _member.Conditions.IsOnDisk && _member.Raft.Peers.Any(peer => peer.Id == id && peer.State == PeerState.InstallingSnapshot);
 
     private void OnDecided(EntryId? decision)
     {

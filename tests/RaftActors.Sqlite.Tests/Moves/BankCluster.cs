@@ -30,8 +30,13 @@ internal sealed class BankCluster : IDisposable
 
     public void Restart(NodeId member, Func<object>? build = null)
     {
-        _builds[member] = build ?? _builds.GetValueOrDefault(member, _default);
         Cluster.Stop(member);
+        Start(member, build);
+    }
+
+    public void Start(NodeId member, Func<object>? build = null)
+    {
+        _builds[member] = build ?? _builds.GetValueOrDefault(member, _default);
         Cluster.Restart(member);
     }
 

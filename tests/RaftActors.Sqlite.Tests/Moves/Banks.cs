@@ -30,10 +30,14 @@ internal class PlainBank : IStateMachine<IBankCommand>, ITimedApply<Deposit, lon
 
     public Dictionary<string, long> Accounts { get; protected set; } = [];
 
+    /// <summary>Stands for an edit without a version, which changes what large deposits do.</summary>
+    protected virtual long Bonus => 0;
+
     public long Apply(Deposit command, IApplyContext context)
     {
         context.Emit(new Deposited(command.Amount >= 0 ? command.Amount : throw new CommandRejectedException("negative")));
-        return Accounts[command.Account] = Accounts.GetValueOrDefault(command.Account) + command.Amount;
+        long amount = command.Amount + (command.Amount < 100 ? 0 : Bonus);
+        return Accounts[command.Account] = Accounts.GetValueOrDefault(command.Account) + amount;
     }
 
     public bool Apply(DepositLater command, IApplyContext context)

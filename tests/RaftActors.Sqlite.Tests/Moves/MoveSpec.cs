@@ -69,33 +69,36 @@ public sealed class MoveSpec
     }
 
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void Swapping_the_class_must_stop_at_the_first_node_and_name_the_way(bool isCompacted)
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    [InlineData(false, false)]
+    public void Swapping_the_class_must_stop_at_the_first_node_and_name_the_way(bool hasSnapshots, bool isCompacted)
     {
-        using BankCluster banks = new(() => new OldBank(), ShortLog);
+        Func<object> old = () => hasSnapshots ? new OldBank() : new OldPlainBank();
+        using BankCluster banks = new(old, ShortLog);
         banks.Deposit("a", 1);
         if (isCompacted)
         {
             banks.Compact();
         }
 
+        banks.AssertAll(version: 1, holdings: 1);
         banks.Restart(banks.Follower, () => new Bank());
         StreamStatus refused = banks.Until(s => s.Health == StreamHealth.NeedsUpgrade);
         Assert.False(refused.IsReady);
         Assert.Contains("implement IMovedFrom", refused.HealthReason, StringComparison.Ordinal);
         banks.Deposit("a", 10);
 
-        banks.Deploy(() => new OldBank(), refused.Node);
+        banks.Deploy(old, refused.Node);
         banks.AssertAll(version: 1, holdings: 11);
-        banks.Deploy(() => new MovedBank());
+        banks.Deploy(() => hasSnapshots ? new MovedBank() : new MovedPlainBank());
         banks.AssertAll(version: 2, holdings: 11);
     }
 
     [Fact]
-    public void Swapping_a_class_that_has_no_snapshots_must_be_refused_too()
+    public void Swapping_a_class_that_has_neither_snapshots_nor_checkpoints_must_be_refused_too()
     {
-        using BankCluster banks = new(() => new Counter());
+        using BankCluster banks = new(() => new Counter(), "state-check-interval = 0");
         banks.Cluster.Propose(banks.Leader, new Deposit("a", 1));
         banks.Restart(banks.Follower, () => new Bank());
         Assert.Contains("IMovedFrom", banks.Until(s => s.Health == StreamHealth.NeedsUpgrade).HealthReason, StringComparison.Ordinal);
@@ -143,18 +146,35 @@ public sealed class MoveSpec
     }
 
     [Fact]
-    public void Import_that_throws_must_leave_the_stream_in_memory_until_its_data_is_repaired()
+    public void Replay_must_be_checked_while_the_move_waits()
     {
         using BankCluster banks = new(() => new OldBank());
-        banks.Deposit("a", 3);
-        banks.Deposit("bad", 0);
+        banks.Deposit("a", 1);
+        banks.Deposit("A", 1);
+        banks.Deploy(() => new MovedBank());
+        banks.Deposit("a", 100);
+        banks.Cluster.Advance(TimeSpan.FromSeconds(5));
 
-        banks.Deploy(() => new StrictBank());
+        // All at once, so that only their checkpoints can tell.
+        Assert.All(banks.Cluster.Members, member => banks.Cluster.Stop(member));
+        Assert.All(banks.Cluster.Members, member => banks.Start(member, () => new EditedBank()));
 
-        Assert.True(banks.Until(s => s.HealthReason?.Contains("DivideByZero", StringComparison.Ordinal) == true).IsRollbackPossible);
-        Assert.False(banks.Cluster.Query(banks.Follower, new IsInSqlite()));
-        banks.Deposit("bad", 1);
-        banks.AssertAll(2, 4);
+        banks.Until(s => s.HealthReason?.Contains("replaying the log has not led to the state", StringComparison.Ordinal) == true);
+    }
+
+    [Fact]
+    public void Member_without_snapshots_must_be_rebuilt_from_its_log_while_the_move_waits()
+    {
+        using BankCluster banks = new(() => new OldPlainBank());
+        banks.Deposit("a", 1);
+        NodeId member = banks.Follower;
+        banks.Deploy(() => new MovedPlainBank(), member);
+
+        RepairAnswer answer = banks.Cluster.Wait(
+            banks.Cluster.Begin(member, "rebuild", stream => stream.RebuildAsync(), reason => new(RepairOutcome.Unknown, reason)));
+
+        Assert.True(answer.Outcome == RepairOutcome.Done, answer.Reason);
+        banks.AssertAll(version: 1, holdings: 1);
     }
 
     [Fact]
@@ -226,13 +246,16 @@ public sealed class MoveSpec
         public object? Apply(IBankCommand command) => 1L;
     }
 
-    internal sealed class StrictBank : Bank, IMovedFrom<BankInMemory>
+    internal sealed class GenerousBank : BankInMemory
     {
-        public void Import(BankInMemory machine)
-        {
-            Insert(machine);
-            _ = 1 / machine.Accounts["bad"];
-        }
+        protected override long Bonus => 1;
+    }
+
+    internal sealed class EditedBank : Bank, IMovedFrom<BankInMemory>
+    {
+        public BankInMemory CreateInMemory() => new GenerousBank();
+
+        public void Import(BankInMemory machine) => Insert(machine);
     }
 
     internal sealed class SameVersion : MovedBank

@@ -43,7 +43,8 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
     public Conditions Conditions => new(
         node.Now,
         environment.Clock.Date.UtcTicks,
-        node.Link.Status.IsReadOnly || node.Link.Gate.IsStopping || node.Core is { LacksDiskSpace: true });
+        node.Link.Status.IsReadOnly || node.Link.Gate.IsStopping || node.Core is { LacksDiskSpace: true },
+        node.Link.Status.IsOnDisk);
 
     /// <inheritdoc cref="FeatureCore.AwaitsOutcomes"/>
     public bool AwaitsOutcomes => _core is { AwaitsOutcomes: true };
@@ -61,7 +62,6 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
         {
             case StateMachineReady ready:
                 machine.Learn(ready);
-                node.Link.Status.IsOnDisk = ready.Traits.IsOnDisk;
                 break;
             case MachineReports reports:
                 _beforeStart.AddRange(reports.Inputs);
@@ -93,6 +93,11 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
         ports.Health.Warnings = () => keys.WhyFilling(environment.Clock.Date.UtcTicks) ?? _publisher.WhyBlocked;
         _beforeStart.ForEach(Step);
         _beforeStart.Clear();
+        if (ports.Applying.Migration.IsDue && node.Core.Snapshot is null)
+        {
+            ports.StateMachine.Tell(new CheckFactory());
+        }
+
         Step(new ReplayBegins(stored, !node.Link.Status.HasReleasedNode, environment.Checkpoints));
         ports.Held.Positions.OnLoaded();
     }

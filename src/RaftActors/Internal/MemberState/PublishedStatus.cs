@@ -75,7 +75,7 @@ internal sealed class PublishedStatus(StreamContext stream)
     /// <summary>The status that the member gave last.</summary>
     public StreamStatus? Last { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
-    /// <summary>The stream lacks its quorum because a deployment adds or removes it. That holds until the member serves.</summary>
+    /// <summary>The stream lacks its quorum because a deployment adds or removes it. That holds until it, or its catalog, serves.</summary>
     public bool AwaitsRollout { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>Only for the node's actor.</summary>
@@ -89,8 +89,8 @@ internal sealed class PublishedStatus(StreamContext stream)
     /// <summary>What the frames of this member say about itself. Set by the node before it sends anything.</summary>
     public FrameIdentity Identity { get; set; }
 
-    /// <summary>The state machine keeps its state on disk. Set by the node before it takes requests.</summary>
-    public bool IsOnDisk { get; set; }
+    /// <summary>The state is on disk now. Set by the node as it starts, and after that only by a move.</summary>
+    public bool IsOnDisk { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>This member takes in no writes while it leads.</summary>
     public bool IsReadOnly => Volatile.Read(ref _readOnly) != 0;

@@ -36,7 +36,6 @@ internal sealed class NodeStart(
     private bool _isVerdictRead;
     private LogIndex? _restoredTo;
     private string? _whyStateIsLost;
-    private bool _isOnDisk;
     private string? _whyStoreIsUnusable;
     private RaftOptions? _options;
 
@@ -62,6 +61,8 @@ internal sealed class NodeStart(
 
     public bool MayHaveUnfinishedSnapshots => _supportsSnapshots && _journal.Count > 0;
 
+    private bool IsOnDisk => node.Link.Status.IsOnDisk;
+
     /// <summary>Takes what the actors below report while the node starts.</summary>
     /// <returns>The core, when that was the last thing to wait for.</returns>
     public RaftCore? Take(object message)
@@ -83,7 +84,7 @@ internal sealed class NodeStart(
             case StateMachineReady ready:
                 _isStateMachineReady = true;
                 _supportsSnapshots = ready.Traits.SupportsSnapshots;
-                _isOnDisk = ready.Traits.IsOnDisk;
+                node.Link.Status.IsOnDisk = ready.Typed?.Store is not null;
                 bool hasHash = ready.Traits.IsComparable || ready.Traits.IsTyped;
                 Verdict = new(hasHash && (_supportsSnapshots || environment.SnapshotPlugin.Length > 0), null);
                 return MakeCoreWhenReady();
@@ -103,7 +104,7 @@ internal sealed class NodeStart(
                     LogLines.OlderSnapshot(node.Log, node.Link.Id, node.Link.Self, found.Index, why);
                 }
 
-                if (_isOnDisk && _whyStoreIsUnusable is { } trouble)
+                if (IsOnDisk && _whyStoreIsUnusable is { } trouble)
                 {
                     StoreLogLines.ReplacesStore(node.Log, node.Link.Id, node.Link.Self, found.Index, trouble);
                 }
@@ -111,14 +112,14 @@ internal sealed class NodeStart(
                 stateMachine.Tell(new RestoreSnapshot(storage, found.Index));
                 return null;
             case StoreUnusable unusable:
-                (_whyStoreIsUnusable, _isOnDisk) = (unusable.Reason, !unusable.StartsInMemory);
-                if (unusable.StartsInMemory && _journal.Count > 0)
+                _whyStoreIsUnusable = unusable.Reason;
+                if (!IsOnDisk && _journal.Count > 0)
                 {
                     StoreLogLines.StartsInMemory(node.Log, node.Link.Id, node.Link.Self, unusable.Reason);
                 }
 
                 return MakeCoreWhenReady();
-            case SnapshotsLost when _isOnDisk && _journal.Compaction!.Base.Index == LogIndex.Zero:
+            case SnapshotsLost when IsOnDisk && _journal.Compaction!.Base.Index == LogIndex.Zero:
                 IsNewestUnusable = true;
                 StartWithEmptyStore();
                 return null;
@@ -128,7 +129,7 @@ internal sealed class NodeStart(
                 return MakeCoreWhenReady();
             case SnapshotsLost lost:
                 _whyStateIsLost = _whyStoreIsUnusable is null ? $"{lost.Reason}{StoreHint()}"
-                    : _isOnDisk ? _whyStoreIsUnusable
+                    : IsOnDisk ? _whyStoreIsUnusable
                     : $"{_whyStoreIsUnusable}; {lost.Reason}";
                 return MakeCoreWhenReady();
             case NoUsableSnapshot none:
@@ -201,7 +202,7 @@ internal sealed class NodeStart(
     /// <summary>False if there is nothing to restore.</summary>
     private bool TryBeginRestore()
     {
-        if (_isOnDisk && _whyStoreIsUnusable is null)
+        if (IsOnDisk && _whyStoreIsUnusable is null)
         {
             if (environment.StateDirectory is not { } root)
             {
@@ -216,12 +217,12 @@ internal sealed class NodeStart(
         {
             snapshots.Tell(new FindSnapshot(compaction));
         }
-        else if (_isOnDisk)
+        else if (IsOnDisk)
         {
             StartWithEmptyStore();
         }
 
-        return _isOnDisk || _journal.Compaction is not null;
+        return IsOnDisk || _journal.Compaction is not null;
     }
 
     private string? StoreHint() =>
@@ -277,6 +278,6 @@ internal sealed class NodeStart(
         };
 
         // A store must never hold an entry that its own log could still lose.
-        return node.Link.Status.Tuning.ApplyTo(_isOnDisk ? options with { ApplyBeforeOwnDisk = false } : options);
+        return node.Link.Status.Tuning.ApplyTo(IsOnDisk ? options with { ApplyBeforeOwnDisk = false } : options);
     }
 }

@@ -48,11 +48,7 @@ internal sealed record RestoreSnapshot(Lazy<SnapshotStorage> Storage, LogIndex I
 internal sealed record OpenStore(string Folder, RaftCore Journal);
 
 /// <summary>The answer to <see cref="OpenStore"/>, unless that is <see cref="StateRestored"/>.</summary>
-internal sealed record StoreUnusable(string Reason) : ISnapshotReport
-{
-    /// <summary>The state may not have moved to disk yet, so it is restored like one in memory.</summary>
-    public bool StartsInMemory { get; init; }
-}
+internal sealed record StoreUnusable(string Reason) : ISnapshotReport;
 
 /// <summary>From the state machine's actor: the state that was in memory is in a durable store now.</summary>
 internal sealed record StateMoved : ISnapshotReport;

@@ -52,12 +52,23 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
         Typed = _machine as ITypedMachine;
     }
 
-    /// <summary>Replaces the application's object of a typed state machine. False if its factory has returned the same one.</summary>
-    public bool Renew()
+    /// <summary>Replaces the application's object. False if its factory has returned the same one.</summary>
+    public bool Renew(string reason = "the state is restored after a failed command")
     {
-        Retire("the state is restored after a failed command");
-        return Typed!.Renew();
+        Retire(reason);
+        if (Typed is not null)
+        {
+            return Typed.Renew();
+        }
+
+        (IStateMachine? previous, _machine) = (_machine, null);
+        Create();
+        return !ReferenceEquals(previous, _machine);
     }
+
+    public void FailForFactory(string reason) => Fail(
+        reason,
+        new RaftActorsException("The state machine's factory has returned the same object again. It has to create a new one each time."));
 
     /// <summary>The last calls to an object that another one replaces while the member runs.</summary>
     public void Retire(string reason)

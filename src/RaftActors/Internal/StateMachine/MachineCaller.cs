@@ -1,4 +1,5 @@
 using Akka.Actor;
+using RaftActors.Features.Comparison;
 using RaftActors.Features.Machines;
 using RaftActors.Features.Skips;
 using RaftActors.Internal.Clients;
@@ -137,6 +138,13 @@ internal sealed class MachineCaller
                 break;
             case CompleteStatus status:
                 Complete(status.Request);
+                break;
+            case CheckFactory:
+                _migrations.CheckFactory();
+                break;
+            case ExpectCheckpoint checkpoint:
+                _machine.Typed?.InMemoryUpTo = checkpoint.Stored.Index;
+                checkpoint.Run(_features.State);
                 break;
             case MachineRequest request:
                 request.Run(_features.State);

@@ -36,7 +36,7 @@ internal static class MachineDescription
         return version < 0 ? throw new InvalidOperationException($"StateMachineVersion is {version}; it must be 0 or more.") : new()
         {
             SupportsSnapshots = machine.SupportsSnapshots,
-            IsOnDisk = typed?.Store is not null,
+            LacksSnapshotsInMemory = typed?.Movable is { HasSnapshotsInMemory: false },
             Version = version,
             HasMigration = typed?.Movable is not null || HasMigration(typed?.MachineType ?? machine.GetType()),
             IsComparable = StateDigest.IsAvailable(machine),

@@ -34,6 +34,23 @@ internal sealed class MigrationRunner(
     public static bool IsTakenInPause(object message) =>
         message is ApplyRuns or RestoreSnapshot or RoleNotice or UndoMigration or CompleteStatus or ShutdownStateMachine;
 
+    /// <summary>
+    /// Undoing an attempt will take an empty object, on all members at once. A factory that has none must stop the first node instead.
+    /// </summary>
+    public void CheckFactory()
+    {
+        bool isNew = true;
+        if (machine.Store is null)
+        {
+            machine.Call(_ => isNew = machine.Renew("a migration is due"), "the state machine could not be created");
+        }
+
+        if (!isNew)
+        {
+            machine.FailForFactory("the migration that is due could not be undone");
+        }
+    }
+
     public void Begin(MigrationAttempt attempt)
     {
         _attempt = attempt;

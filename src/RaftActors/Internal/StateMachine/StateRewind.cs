@@ -46,8 +46,7 @@ internal sealed class StateRewind(CallerContext context, GuardedMachine machine)
             (_at, _version) = (start.Index, 0);
             if (!machine.Renew() && _at == LogIndex.Zero)
             {
-                machine.Fail("a failed command cannot be undone", new RaftActorsException(
-                    "The state machine's factory has returned the same object again. It has to create a new one each time."));
+                machine.FailForFactory("a failed command cannot be undone");
                 _onRewound();
                 return;
             }

@@ -60,9 +60,7 @@ internal sealed class StoredState(CallerContext context, GuardedMachine machine,
 
         if (!machine.HasFailed)
         {
-            context.Node.Tell(why is null
-                ? new StateRestored(machine.Applied)
-                : new StoreUnusable($"{store.Description}: {why}") { StartsInMemory = Move.IsPending });
+            context.Node.Tell(why is null ? new StateRestored(machine.Applied) : new StoreUnusable($"{store.Description}: {why}"));
         }
     }
 

@@ -8,6 +8,8 @@ internal interface IMovable
     /// <summary>The version of the class in memory.</summary>
     int LastVersionInMemory { get; }
 
+    bool HasSnapshotsInMemory { get; }
+
     /// <summary>The store of the class on disk, also while that is not in use.</summary>
     MemberStore Store { get; }
 

@@ -47,6 +47,9 @@ internal interface ITypedMachine
     /// <summary>Null unless the class is an <see cref="IMovedFrom{TInMemory}"/>. The reference never changes.</summary>
     IMovable? Movable { get; }
 
+    /// <summary>The index of this member's checkpoint. Only a state in memory stores one.</summary>
+    LogIndex InMemoryUpTo { get; set; }
+
     /// <summary>How often a snapshot has replaced the state of an <see cref="ISnapshotOf{TState}"/>.</summary>
     int Loads { get; }
 

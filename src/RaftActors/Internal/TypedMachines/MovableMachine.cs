@@ -26,7 +26,7 @@ internal sealed class MovableMachine<TCommand, TResult> : IMovable
 
         // Mistakes have to show at the start, while the previous build can still take over.
         IStateMachine<TCommand, TResult> sample = CreateInMemory();
-        LastVersionInMemory = sample.StateMachineVersion;
+        (LastVersionInMemory, HasSnapshotsInMemory) = (sample.StateMachineVersion, sample is IObjectSnapshots or IStreamedSnapshots);
         sample.OnShutdown();
         if (_onDisk.StateMachineVersion <= LastVersionInMemory)
         {
@@ -39,6 +39,8 @@ internal sealed class MovableMachine<TCommand, TResult> : IMovable
     }
 
     public int LastVersionInMemory { get; }
+
+    public bool HasSnapshotsInMemory { get; }
 
     public MemberStore Store { get; }
 

@@ -42,6 +42,8 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
 
     public StreamTables Tables { get; } = new();
 
+    public LogIndex InMemoryUpTo { get; set; }
+
     public int Loads { get; private set; }
 
     public Type MachineType { get; }
@@ -262,14 +264,15 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
 
     private void Apply(in CommittedEntry entry, int version)
     {
-        if (!CommandEnvelope.IsPresent(entry.Data.Span))
+        // The signs of a predecessor in memory without snapshots: its checkpoint, or an unstamped command, which no leader on disk writes.
+        bool hasEnvelope = CommandEnvelope.IsPresent(entry.Data.Span);
+        if (Store is not null && _movable is null && (entry.Index <= InMemoryUpTo || (!hasEnvelope && Tables.Time == 0 && IsWholeLog)))
         {
-            // The leader of a state on disk stamps every command. No other sign tells of a class in memory without snapshots.
-            if (Store is not null && _movable is null && Tables.Time == 0 && IsWholeLog)
-            {
-                throw new WrongKindOfStateException(isMachineOnDisk: true);
-            }
+            throw new WrongKindOfStateException(isMachineOnDisk: true);
+        }
 
+        if (!hasEnvelope)
+        {
             Reply(entry, Context.Apply(Machine, CommandVersion.Unwrap(entry.Data), new(entry.Term, entry.Index), version, entry.HasWaiter));
             return;
         }
