@@ -20,7 +20,7 @@ internal static class Frames
     /// <summary>Hashing takes no virtual time, so its cost is written into the report, before the last five numbers.</summary>
     public static PeerFrame WithHashCost(PeerFrame frame, TimeSpan cost) =>
         (PeerFrameType)frame.Bytes.Span[1] == PeerFrameType.Replica && frame.Bytes.Span[PeerFrameHeader.Size] == 6
-            ? WithEnd(frame, [.. BitConverter.GetBytes(cost.Ticks), .. frame.Bytes.Span[^(5 * sizeof(long))..]])
+            ? WithEnd(frame, [.. BitConverter.GetBytes(cost.Ticks), .. frame.Bytes.Span[^(6 * sizeof(long))..]])
             : frame;
 
     private static PeerFrame WithEnd(PeerFrame frame, byte[] end)
