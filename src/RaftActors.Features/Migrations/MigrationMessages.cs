@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using RaftActors.Features.Comparison;
 using RaftActors.Features.Machines;
 using RaftActors.Features.Messaging;
 
@@ -16,8 +17,10 @@ internal sealed record UndoMigration(MigrationAttempt Attempt) : MachineRequest
     public override void Run(AppliedState state) => state.Machine.UndoMigration(Attempt);
 }
 
-/// <summary><c>OnVersionRaised</c> has returned, or has thrown this.</summary>
-internal sealed record MigrationRan(string? Error) : IFeatureInput;
+/// <summary><c>OnVersionRaised</c> has returned, or has thrown.</summary>
+/// <param name="Error">What it has thrown.</param>
+/// <param name="Result">The hash of the migrated state, on the basis of the state before it; null if there is none.</param>
+internal sealed record MigrationRan(string? Error, Witness? Result = null) : IFeatureInput;
 
 /// <summary>The attempt is kept or undone.</summary>
 /// <param name="NeedsRestart">It can be undone only by replacing the state machine.</param>
@@ -68,7 +71,11 @@ internal enum AttemptOutcome
 
 internal sealed record MigrationReport(long Round, AttemptOutcome Outcome, string Error = "") : ReplicaMessage
 {
-    public override MessageFields Encode() => new(17, [Round, (long)Outcome], Error);
+    /// <summary>See <see cref="MigrationRan.Result"/>.</summary>
+    public Witness? Result { get; init; }
+
+    public override MessageFields Encode() =>
+        new(17, Result is var (basis, hash) ? [Round, (long)Outcome, (long)basis, (long)hash] : [Round, (long)Outcome], Error);
 }
 
 internal static class MigrationMessages
@@ -79,7 +86,10 @@ internal static class MigrationMessages
         (1, [< 0 and > long.MinValue and var round, > 0 and var after]) when fields.Data.Length >= sizeof(int) =>
             new MigrationPoll(-round, new(after), BinaryPrimitives.ReadInt32LittleEndian(fields.Data.Span)),
         (2, [< 0 and > long.MinValue and var round, ..]) => new MigrationReport(-round, AttemptOutcome.Abstains),
-        (17, [var round, >= 0 and <= 3 and var outcome, ..]) => new MigrationReport(round, (AttemptOutcome)outcome, fields.Text),
+        (17, [var round, >= 0 and <= 3 and var outcome, ..] n) => new MigrationReport(round, (AttemptOutcome)outcome, fields.Text)
+        {
+            Result = n.Length > 3 ? new Witness((ulong)n[2], (ulong)n[3]) : null,
+        },
         _ => null,
     };
 }

@@ -1,3 +1,4 @@
+using RaftActors.Features.Comparison;
 using RaftActors.Features.Deployments;
 using RaftActors.Features.Messaging;
 using RaftActors.Features.Versions;
@@ -253,9 +254,25 @@ internal sealed class MigrationRound : Feature
         }
         else if (_readyAt is null && _own.HasSucceeded && HaveOthersSucceeded())
         {
-            _readyAt = _member.Now;
-            OnChanged();
+            CompareResults();
         }
+    }
+
+    private void CompareResults()
+    {
+        (NodeId Member, Witness? Result)[] all =
+            [(_member.Self, _own.Result), .. _poll.Reports.OrderBy(r => r.Key).Select(r => (r.Key, r.Value.Report.Result))];
+        foreach ((NodeId member, Witness? result) in all)
+        {
+            if (Array.Find(all, other => other.Result?.Basis == result?.Basis && other.Result != result) is { Result: not null } differing)
+            {
+                Fail(member, $"it has led to another state than on node {differing.Member}. It has to be deterministic");
+                return;
+            }
+        }
+
+        _readyAt = _member.Now;
+        OnChanged();
     }
 
     /// <summary>

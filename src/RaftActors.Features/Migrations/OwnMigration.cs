@@ -1,3 +1,4 @@
+using RaftActors.Features.Comparison;
 using RaftActors.Features.Messaging;
 using RaftActors.Features.Versions;
 
@@ -27,6 +28,9 @@ internal sealed class OwnMigration : Feature
 
     /// <summary>How long the attempt took to succeed; null if it has not.</summary>
     public TimeSpan? Took { get; private set; }
+
+    /// <summary>The <see cref="MigrationRan.Result"/> of the last attempt that has ended.</summary>
+    public Witness? Result { get; private set; }
 
     /// <summary>The log lacks this build's version, and reaching that runs the application's code on existing data.</summary>
     public bool IsDue => _member.Machine.HasMigration && !_member.Rules.IsBlank && _member.Machine.Version > _member.Rules.AtEnd.Version;
@@ -77,6 +81,7 @@ internal sealed class OwnMigration : Feature
                 BeginIfAsked();
                 break;
             case MigrationRan ran:
+                Result = ran.Result;
                 OnRan(ran.Error);
                 break;
             case MigrationEnded ended:
@@ -208,7 +213,8 @@ internal sealed class OwnMigration : Feature
         // A member that lags may need a snapshot, which nobody takes during the migration. It counts as absent.
         if (outcome != AttemptOutcome.Pending || Attempt is not null || HasStateFor(poll))
         {
-            _member.Peers.Send(_member.Raft.Leader, new MigrationReport(poll.Round, outcome, _error ?? ""));
+            Witness? result = outcome == AttemptOutcome.Succeeded ? Result : null;
+            _member.Peers.Send(_member.Raft.Leader, new MigrationReport(poll.Round, outcome, _error ?? "") { Result = result });
         }
     }
 

@@ -45,6 +45,27 @@ public sealed class FailedMigrationSpec
         await cluster.Hosts.ReadyAsync();
     }
 
+    [Theory]
+    [InlineData(DiskUsers.Name)]
+    [InlineData(MemoryUsers.Name)]
+    public async Task Migration_that_gives_a_member_another_state_must_be_undone(string stream)
+    {
+        await using UserCluster cluster = await UserCluster.StartAsync(
+            3,
+            "Automatic",
+            null,
+            akka => _ = stream == DiskUsers.Name ? akka.WithRaftStream<DiskUsers>(stream) : akka.WithRaftStream<MemoryUsers>(stream));
+        await cluster.WriteAsync(stream, new AddUser("a"));
+
+        await cluster.DeployAsync(new Release(2), 1, 2);
+        await cluster.DeployAsync(new Release(2) { Suffix = "!" }, 3);
+
+        await cluster.DegradedAsync("it has led to another state than on node");
+        await cluster.MustHaveAsync(stream, 1, "a");
+        await cluster.DeployAsync(new Release(2), 3);
+        await cluster.MustHaveAsync(stream, 2, "A");
+    }
+
     [Fact]
     [Trait("Tier", "Extended")]
     public async Task Duplicate_that_arrives_after_a_successful_attempt_must_leave_the_rollback_possible()

@@ -35,6 +35,9 @@ internal sealed record Release(int Version)
     /// <summary>The migration of the state on disk draws random numbers.</summary>
     public bool IsRandom { get; init; }
 
+    /// <summary>Both migrations append it to every name.</summary>
+    public string Suffix { get; init; } = "";
+
     /// <summary>The tenants run <see cref="PlainUsers"/>.</summary>
     public bool LacksMigration { get; init; }
 
@@ -67,7 +70,7 @@ internal sealed class DiskUsers(Release release) : SqliteStateMachine, IStateMac
 
         if (previous < 2 && current >= 2)
         {
-            Run($"UPDATE users SET name = upper(name){(release.IsRandom ? " || random()" : "")}");
+            Run($"UPDATE users SET name = upper(name) || '{release.Suffix}'{(release.IsRandom ? " || random()" : "")}");
             release.OnHalfDone(Name);
             Run(release.IsBroken ? "DROP TABLE misspelled" : "CREATE UNIQUE INDEX names ON users (name)");
         }
@@ -137,7 +140,7 @@ internal sealed class MemoryUsers(Release release) : PlainUsers(release), IState
         {
             for (int i = 0; i < Names.Count; i++)
             {
-                Names[i] = Names[i].ToUpperInvariant();
+                Names[i] = Names[i].ToUpperInvariant() + Release.Suffix;
             }
 
             Release.OnHalfDone(Name);

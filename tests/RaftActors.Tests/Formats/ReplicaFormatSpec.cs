@@ -37,6 +37,7 @@ public sealed class ReplicaFormatSpec
         (new MigrationPoll(7, new LogIndex(3), 2), "0102" + Minus7 + N3 + "02000000"),
         (new MigrationCalledOff(7, "a"), "0102" + Minus7 + "0000000000000000" + "61"),
         (new MigrationReport(7, AttemptOutcome.Failed, "a"), "1102" + N7 + N2 + "61"),
+        (new MigrationReport(7, AttemptOutcome.Succeeded) { Result = new(2, 3) }, "1104" + N7 + N1 + N2 + N3),
         (new SkipPoll(3, Seven), "0302" + N3 + N7),
         (new SkipPoll(3, Seven, SkipStep.Abandon), "0303" + N3 + N7 + N1),
         (new SkipPoll(3, Seven, SkipStep.Withdraw), "0303" + N3 + N7 + N2),

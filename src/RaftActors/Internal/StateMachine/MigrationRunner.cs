@@ -1,5 +1,8 @@
+using System.Text;
 using Akka.Actor;
+using RaftActors.Features.Comparison;
 using RaftActors.Features.Migrations;
+using RaftActors.Hashing;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Snapshots;
@@ -68,9 +71,10 @@ internal sealed class MigrationRunner(
 
         _standIn = StandIn.Prepare(context, machine, LeavesMemoryAlone);
         context.Node.Tell(new StandInChanged(_standIn));
+        Witness? before = TryHash(machine.Store);
         if (Run(attempt) is not { } failure)
         {
-            features.State.Post(new MigrationRan(null));
+            features.State.Post(new MigrationRan(null, before is { } origin ? ResultOf(attempt, origin) : null));
             context.Self.Pause(IsTakenInPause);
             return;
         }
@@ -159,6 +163,29 @@ internal sealed class MigrationRunner(
         finally
         {
             Store?.InterruptRaiseWhen(null);
+        }
+    }
+
+    /// <summary>Members must agree on it only if they have begun with the same state, and with the same seed for random numbers.</summary>
+    private Witness? ResultOf(MigrationAttempt attempt, Witness before) =>
+        TryHash(machine.Store ?? (IsMove ? machine.Typed!.Movable!.Store : null)) is { } after
+            ? after with { Basis = after.Basis + Fnv.Hash(Encoding.UTF8.GetBytes($"{before} {attempt.Raise}")) }
+            : null;
+
+    /// <summary>Of the store, or else of the state in memory. Null if states are not compared.</summary>
+    private Witness? TryHash(MemberStore? store)
+    {
+        try
+        {
+            return !features.State.Traits.IsComparable || features.State.Options.StateCheckInterval <= TimeSpan.Zero ? null
+                : store is not null ? new Witness(0, store.Digest)
+                : features.State.Machine.Hash(isAtOnce: true) is { } report ? new Witness(report.Basis + report.Layout, report.Hash)
+                : null;
+        }
+        catch (Exception) when (!machine.Calls.IsAbandoned)
+        {
+            // Hashing changes nothing, and the regular comparison logs why it fails.
+            return null;
         }
     }
 
