@@ -13,6 +13,9 @@ internal readonly record struct Witness(ulong Basis, ulong Hash);
 /// <param name="Runtime">The runtime's name, for people.</param>
 internal sealed record Checkpoint(ImmutableArray<Witness> Witnesses, ulong Code, string Runtime)
 {
+    /// <summary>Hashing has taken so long that it would delay a start noticeably.</summary>
+    public bool IsCostly { get; init; }
+
     /// <summary>The hash of the replay if it contradicts this checkpoint; null if it agrees, or the two have no basis in common.</summary>
     public ulong? Contradiction(Checkpoint replay) =>
         (from had in Witnesses

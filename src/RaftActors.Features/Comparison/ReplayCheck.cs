@@ -64,11 +64,6 @@ internal sealed class ReplayCheck : Feature
     private void Start(ReplayBegins start)
     {
         StoredVerdict? stored = start.Stored.Verdict is { } verdict && verdict.Concerns(_member) ? verdict : null;
-        if (stored is { Finding: Finding.Reached or Finding.NotReached })
-        {
-            _member.AskMachine(new ExpectCheckpoint(stored));
-        }
-
         _expected = stored is { Finding: Finding.Reached } ? stored.Checkpoint : null;
 
         // A state on disk has a checkpoint only while it has yet to move there.
@@ -76,6 +71,11 @@ internal sealed class ReplayCheck : Feature
             && _member.Options.StateCheckInterval > TimeSpan.Zero && _member.Raft.LastEntry.Index > LogIndex.Zero && HasOtherVoter
             && _member.Peers.WithState.Contains(_member.Self)
             && (_expected is not null || (LeaderReadsRequests(_member) && !_member.Conditions.IsOnDisk));
+        if (stored is { Finding: Finding.Reached or Finding.NotReached })
+        {
+            _member.AskMachine(new ExpectCheckpoint(stored, IsCompared: _awaitsVerdict));
+        }
+
         _holdsNode = stored is { Finding: Finding.NotReached } || (IsPending && start.MayHoldNode);
         Show();
     }

@@ -25,8 +25,15 @@ internal sealed class StateHashing(AppliedState state) : MachinePart
         }
     }
 
-    public void Expect(StoredVerdict stored)
+    public void Expect(StoredVerdict stored, bool isCompared)
     {
+        // A miss of the same code would only be reported, which is not worth a second hash of a large state before it serves.
+        if (isCompared && stored.Checkpoint is { IsCostly: true } checkpoint && checkpoint.Code == state.Machine.Code)
+        {
+            state.Post(new ReplayChecked(stored, null));
+            return;
+        }
+
         (_expected, _atStart) = (stored, state.Traits.IsTyped || stored.Index == state.Machine.AppliedIndex ? null : HashAtOnce());
         OnApplied();
     }
@@ -127,9 +134,9 @@ internal sealed class StateHashing(AppliedState state) : MachinePart
     }
 }
 
-internal sealed record ExpectCheckpoint(StoredVerdict Stored) : MachineRequest
+internal sealed record ExpectCheckpoint(StoredVerdict Stored, bool IsCompared) : MachineRequest
 {
-    public override void Run(AppliedState state) => state.Get<StateHashing>().Expect(Stored);
+    public override void Run(AppliedState state) => state.Get<StateHashing>().Expect(Stored, IsCompared);
 }
 
 /// <summary>The replay has come to the stored checkpoint. Its own is null if that cannot be told.</summary>

@@ -21,11 +21,11 @@ internal enum Finding : byte
 
 /// <summary>The one record that a member keeps about its state: that it has diverged, or what a replay has to reach.</summary>
 /// <remarks>
-/// Little-endian, extend-only: version 1, finding 1, reserved 2, incarnation 8, index 8, length of the text 4, text in UTF-8; optionally
-/// the revision 4; after that, optionally a checkpoint: term 8, code 8, the number of witnesses 1, basis 8 and hash 8 of
-/// each, and the runtime in UTF-8 after its length as a varint. With a checkpoint the incarnation is inverted, so that release 0.4.0
-/// takes the record for another member's. It is stored as a snapshot block under a persistence id of its own, which releases before that
-/// never ask for.
+/// Little-endian, extend-only: version 1, finding 1, whether the checkpoint is costly 1, reserved 1, incarnation 8, index 8, length of the
+/// text 4, text in UTF-8; optionally the revision 4; after that, optionally a checkpoint: term 8, code 8, the number of witnesses 1,
+/// basis 8 and hash 8 of each, and the runtime in UTF-8 after its length as a varint. With a checkpoint the incarnation is inverted, so
+/// that release 0.4.0 takes the record for another member's. It is stored as a snapshot block under a persistence id of its own, which
+/// releases before that never ask for.
 /// </remarks>
 /// <param name="Incarnation">The member's. A verdict that was left behind says nothing about a later member with the same id.</param>
 /// <param name="Index">Where the state was hashed.</param>
@@ -67,7 +67,7 @@ internal sealed record StoredVerdict(ulong Incarnation, LogIndex Index, string H
             Finding = (Finding)bytes[1],
             Revision = rest.Length < sizeof(int) ? 0 : BinaryPrimitives.ReadInt32LittleEndian(rest),
         };
-        return verdict.Finding == Finding.Outvoted ? verdict : verdict.WithCheckpoint(rest.ToArray());
+        return verdict.Finding == Finding.Outvoted ? verdict : verdict.WithCheckpoint(rest.ToArray(), isCostly: bytes[2] == 1);
     }
 
     /// <summary>Whether it says anything about a member that has just started.</summary>
@@ -81,7 +81,7 @@ internal sealed record StoredVerdict(ulong Incarnation, LogIndex Index, string H
         byte[] text = Encoding.UTF8.GetBytes(Hashes);
         using MemoryStream bytes = new();
         using BinaryWriter to = new(bytes);
-        to.Write([Version, (byte)Finding, 0, 0]);
+        to.Write([Version, (byte)Finding, Checkpoint is { IsCostly: true } ? (byte)1 : (byte)0, 0]);
         to.Write(Checkpoint is null ? Incarnation : ~Incarnation);
         to.Write(Index.Value);
         to.Write(text.Length);
@@ -108,14 +108,14 @@ internal sealed record StoredVerdict(ulong Incarnation, LogIndex Index, string H
         return bytes.ToArray();
     }
 
-    private StoredVerdict? WithCheckpoint(byte[] bytes)
+    private StoredVerdict? WithCheckpoint(byte[] bytes, bool isCostly)
     {
         using BinaryReader from = new(new MemoryStream(bytes));
         try
         {
             (_, long term, ulong code) = (from.ReadInt32(), from.ReadInt64(), from.ReadUInt64());
             Witness[] witnesses = [.. Enumerable.Range(0, from.ReadByte()).Select(_ => new Witness(from.ReadUInt64(), from.ReadUInt64()))];
-            Checkpoint checkpoint = new([.. witnesses], code, from.ReadString());
+            Checkpoint checkpoint = new([.. witnesses], code, from.ReadString()) { IsCostly = isCostly };
             return this with { Incarnation = ~Incarnation, Term = new Term(term), Checkpoint = checkpoint };
         }
         catch (Exception e) when (e is IOException or FormatException or ArgumentException)

@@ -9,6 +9,9 @@ namespace RaftActors.Features.Machines;
 /// <summary>The application's state machine, as the features may call it between two entries.</summary>
 internal interface IMachine
 {
+    /// <inheritdoc cref="HashReport.Code"/>
+    ulong Code { get; }
+
     /// <summary>Nothing is applied any more.</summary>
     bool HasFailed { get; }
 

@@ -35,6 +35,7 @@ public sealed class VerdictFormatSpec
         Assert.Equal(frozen, (verdict with { Checkpoint = checkpoint }).Encode());
         Assert.Equal(verdict, read with { Checkpoint = null });
         Assert.Equal(frozen, read.Encode());
+        Assert.True(StoredVerdict.Decode([1, 2, 1, .. frozen[3..]])!.Checkpoint!.IsCostly);
         Assert.All(Enumerable.Range(0, frozen.Length), cut => Assert.Null(StoredVerdict.Decode(frozen.AsSpan(0, cut))));
     }
 

@@ -59,6 +59,8 @@ internal sealed class SimulatedApplication : IMachine
 
     public bool HasFailed => Stopped is not null;
 
+    public ulong Code => 0;
+
     public LogIndex AppliedIndex { get; private set; }
 
     public bool IsPaused => _paused is not null;

@@ -20,6 +20,7 @@ internal static class HashReports
     /// <summary>Raise it when a release hashes the same state differently: its values, tables, store or outcomes.</summary>
     private const int Format = 1;
 
+    private static readonly TimeSpan Costly = TimeSpan.FromMilliseconds(500);
     private static readonly ConcurrentDictionary<Type, ulong> Codes = new();
     private static readonly ConcurrentDictionary<Type, ulong> Sources = new();
 
@@ -40,7 +41,7 @@ internal static class HashReports
         // An entry that was applied here may be skipped later, and is then rightly left out of the replay.
         ulong skips = Hash($"{string.Join(' ', state.Rules.Value.Skipped.Select(entry => entry.Value).Order())}");
         Witness[] outcomes = typed is null ? [] : [typed.Outcomes.LabeledResults, typed.Outcomes.Results, typed.Outcomes.Rejections];
-        ulong code = Hash($"{Codes.GetOrAdd(type, CodeOf)} {state.Traits.Version}");
+        ulong code = CodeOf(machine, state);
         bool isOfOutcomes = typed is { CanDigest: false };
         ulong source = isOfOutcomes ? Hash($"{Sources.GetOrAdd(type, SourceOf)} {state.Traits.Version}") : 0;
         BuildSchema? schema = typed is { CanDigest: true, OwnHash: null, Store: null } ? typed.Finalized.Schema : null;
@@ -59,12 +60,18 @@ internal static class HashReports
                 Source = source,
                 Layout = laidOut,
                 IsOfOutcomes = isOfOutcomes,
-                Checkpoint = new([.. first, .. ofState, .. outcomes], code, RuntimeInformation.FrameworkDescription),
+                Checkpoint = new([.. first, .. ofState, .. outcomes], code, RuntimeInformation.FrameworkDescription)
+                {
+                    IsCostly = cost >= Costly,
+                },
             };
         };
     }
 
-    private static ulong CodeOf(Type machine)
+    public static ulong CodeOf(IStateMachine machine, AppliedState state) =>
+        Hash($"{Codes.GetOrAdd((machine as ITypedMachine)?.TypeInUse ?? machine.GetType(), BinariesOf)} {state.Traits.Version}");
+
+    private static ulong BinariesOf(Type machine)
     {
         // The program may inject logic from an assembly that the class does not refer to.
         IEnumerable<Assembly> program = Assembly.GetEntryAssembly() is { } entry ? ApplicationTypes.ReachedFrom(entry) : [];

@@ -42,6 +42,8 @@ internal sealed class MachineFeatures(
 
     bool IMachine.HasFailed => machine.HasFailed;
 
+    ulong IMachine.Code => HashReports.CodeOf(machine.Instance, State);
+
     LogIndex IMachine.AppliedIndex => machine.Applied;
 
     public void Start() =>
@@ -143,7 +145,7 @@ internal sealed class MachineFeatures(
 
     HashReport? IMachine.Hash(bool isAtOnce)
     {
-        using CallbackWatch.Scope call = machine.Calls.During(isAtOnce ? MachineCallKind.Snapshot : MachineCallKind.Callback);
+        using CallbackWatch.Scope call = machine.Calls.During(isAtOnce ? MachineCallKind.Checkpoint : MachineCallKind.Callback);
         (bool isFirst, _hasHashed, TimeSpan begin) = (!_hasHashed, true, context.Clock.Now);
         DigestLayout layout = new();
         Func<ulong, TimeSpan, HashReport> reportOf = HashReports.Begin(machine.Instance, State, machine.Applied, layout);
