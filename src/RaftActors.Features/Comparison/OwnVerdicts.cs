@@ -205,7 +205,9 @@ internal sealed class OwnVerdicts : Feature
                 Store();
                 break;
             case Agreement.Diverged:
-                _verdict = HasDiverged ? _verdict : Record(verdict.Index, verdict.Hashes);
+                _verdict = HasDiverged
+                    ? _verdict
+                    : Record(verdict.Index, verdict.Hashes) with { IsOfReplay = _member.Get<ReplayCheck>().IsPending };
                 Store();
                 Stop(verdict);
                 break;

@@ -76,7 +76,7 @@ internal sealed class ReplayCheck : Feature
             _member.AskMachine(new ExpectCheckpoint(stored, IsCompared: _awaitsVerdict));
         }
 
-        _holdsNode = stored is { Finding: Finding.NotReached } || (IsPending && start.MayHoldNode);
+        _holdsNode = stored is { Finding: Finding.NotReached } or { IsOfReplay: true } || (IsPending && start.MayHoldNode);
         Show();
     }
 

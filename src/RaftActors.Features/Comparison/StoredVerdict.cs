@@ -21,7 +21,7 @@ internal enum Finding : byte
 
 /// <summary>The one record that a member keeps about its state: that it has diverged, or what a replay has to reach.</summary>
 /// <remarks>
-/// Little-endian, extend-only: version 1, finding 1, whether the checkpoint is costly 1, reserved 1, incarnation 8, index 8, length of the
+/// Little-endian, extend-only: version 1, finding 1, a costly checkpoint 1, of a replay 1, incarnation 8, index 8, length of the
 /// text 4, text in UTF-8; optionally the revision 4; after that, optionally a checkpoint: term 8, code 8, the number of witnesses 1,
 /// basis 8 and hash 8 of each, and the runtime in UTF-8 after its length as a varint. With a checkpoint the incarnation is inverted, so
 /// that release 0.4.0 takes the record for another member's. It is stored as a snapshot block under a persistence id of its own, which
@@ -36,6 +36,9 @@ internal sealed record StoredVerdict(ulong Incarnation, LogIndex Index, string H
     private const int HeadSize = 24;
 
     public Finding Finding { get; init; }
+
+    /// <summary>The member was outvoted while its replay was checked, so its node must not let a rollout go on.</summary>
+    public bool IsOfReplay { get; init; }
 
     /// <summary>The <c>history-revision</c> under which it was found.</summary>
     public int Revision { get; init; }
@@ -65,6 +68,7 @@ internal sealed record StoredVerdict(ulong Incarnation, LogIndex Index, string H
             Encoding.UTF8.GetString(bytes.Slice(HeadSize, length)))
         {
             Finding = (Finding)bytes[1],
+            IsOfReplay = bytes[3] == 1,
             Revision = rest.Length < sizeof(int) ? 0 : BinaryPrimitives.ReadInt32LittleEndian(rest),
         };
         return verdict.Finding == Finding.Outvoted ? verdict : verdict.WithCheckpoint(rest.ToArray(), isCostly: bytes[2] == 1);
@@ -81,7 +85,7 @@ internal sealed record StoredVerdict(ulong Incarnation, LogIndex Index, string H
         byte[] text = Encoding.UTF8.GetBytes(Hashes);
         using MemoryStream bytes = new();
         using BinaryWriter to = new(bytes);
-        to.Write([Version, (byte)Finding, Checkpoint is { IsCostly: true } ? (byte)1 : (byte)0, 0]);
+        to.Write([Version, (byte)Finding, Checkpoint is { IsCostly: true } ? (byte)1 : (byte)0, IsOfReplay ? (byte)1 : (byte)0]);
         to.Write(Checkpoint is null ? Incarnation : ~Incarnation);
         to.Write(Index.Value);
         to.Write(text.Length);

@@ -19,6 +19,7 @@ public sealed class VerdictFormatSpec
 
         Assert.Equal(Frozen, verdict.Encode());
         Assert.Equal(verdict, StoredVerdict.Decode([.. Frozen, 1, 2]));
+        Assert.Equal(verdict with { IsOfReplay = true }, StoredVerdict.Decode([1, 0, 0, 1, .. Frozen[4..]]));
     }
 
     [Fact]
