@@ -14,7 +14,9 @@ public sealed class CostlyCheckpointSpec
     {
         Build build = new(Version: 0, Fee: 0);
         await using VirtualHosts cluster = new(
-            3, host => host.Services.AddSingleton(new Build(build.Version, build.Fee)).AddHealthChecks(), akka => akka.WithRaftStream<Till>("till"))
+            3,
+            host => host.Services.AddSingleton(new Build(build.Version, build.Fee)).AddHealthChecks(),
+            akka => akka.WithRaftStream<Till>("till"))
         {
             Timeouts = HostCluster.ProductDefaults,
         };
