@@ -28,7 +28,7 @@ internal readonly record struct MachineCall(MachineCallKind Kind, TimeSpan Durat
         MachineCallKind.Command => $"applying entry {Entry}{TypeName}",
         MachineCallKind.Query => $"a query{TypeName}",
         MachineCallKind.Snapshot => "saving or loading a snapshot",
-        MachineCallKind.Checkpoint => "hashing the state to check its replay",
+        MachineCallKind.Hash => "hashing the state",
         MachineCallKind.Store => "a call to the state store",
         MachineCallKind.Creation => "creating the state machine",
         MachineCallKind.Migration => nameof(IStateMachine.OnVersionRaised),

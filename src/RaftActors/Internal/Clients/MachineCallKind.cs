@@ -7,7 +7,7 @@ internal enum MachineCallKind
     Command,
     Query,
     Snapshot,
-    Checkpoint,
+    Hash,
 
     /// <summary>Opening or closing a state on disk, and beginning or committing a batch.</summary>
     Store,

@@ -145,7 +145,7 @@ internal sealed class MachineFeatures(
 
     HashReport? IMachine.Hash(bool isAtOnce)
     {
-        using CallbackWatch.Scope call = machine.Calls.During(isAtOnce ? MachineCallKind.Checkpoint : MachineCallKind.Callback);
+        using CallbackWatch.Scope call = machine.Calls.During(isAtOnce ? MachineCallKind.Hash : MachineCallKind.Callback);
         (bool isFirst, _hasHashed, TimeSpan begin) = (!_hasHashed, true, context.Clock.Now);
         DigestLayout layout = new();
         Func<ulong, TimeSpan, HashReport> reportOf = HashReports.Begin(machine.Instance, State, machine.Applied, layout);
