@@ -16,6 +16,9 @@ internal sealed class MigrationAttempt(int version, EntryId raise)
 
     public EntryId Raise => raise;
 
+    /// <summary>Otherwise a state in memory can be restored only in a new object.</summary>
+    public bool HasSnapshot { get; init; }
+
     /// <summary>The state machine takes no message while it migrates, so it reads this to end early.</summary>
     public bool IsCancelled => _isCancelled;
 

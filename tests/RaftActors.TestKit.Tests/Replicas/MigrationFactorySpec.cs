@@ -7,27 +7,34 @@ namespace RaftActors.TestKit.Tests.Replicas;
 public sealed class MigrationFactorySpec
 {
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void Build_must_stop_at_its_first_node_while_the_others_serve(bool isTyped)
+    [InlineData(true, false)]
+    [InlineData(false, false)]
+    [InlineData(true, true)]
+    [InlineData(false, true)]
+    public void Migration_must_work_as_in_earlier_releases_and_its_failure_must_leave_the_rollback_open(bool isTyped, bool throws)
     {
-        Func<object> build = () => Create(0);
+        Func<NodeId, object> build = _ => Create(0);
         using LocalCluster cluster = new(isTyped
-            ? new LocalClusterOptions { Seed = 1, TypedStateMachine = _ => build() }
-            : new LocalClusterOptions { Seed = 1, StateMachine = _ => (IStateMachine)build() });
+            ? new LocalClusterOptions { Seed = 1, TypedStateMachine = member => build(member) }
+            : new LocalClusterOptions { Seed = 1, StateMachine = member => (IStateMachine)build(member) });
         Write();
-        (NodeId first, object only) = (cluster.Follower(), Create(1));
+        Dictionary<NodeId, object> only = cluster.Members.ToDictionary(member => member, _ => Create(1));
 
-        build = () => only;
-        cluster.Redeploy(first);
-
-        Assert.Contains("returned the same object", cluster.Until(first, StreamHealth.Failed).HealthReason, StringComparison.Ordinal);
-        Write();
-        build = () => Create(1);
+        build = member => only[member];
         cluster.Redeploy(cluster.Members);
-        cluster.UntilAll(status => status is { Health: StreamHealth.Healthy, EffectiveVersion: 1 });
 
-        object Create(int version) => isTyped ? new Typed(version) : new Bytes(version);
+        if (throws)
+        {
+            StreamStatus stopped = cluster.UntilAny(status => status.Health == StreamHealth.Failed);
+            Assert.Contains("returned the same object", stopped.HealthReason, StringComparison.Ordinal);
+            build = _ => Create(0);
+            cluster.Redeploy(cluster.Members);
+        }
+
+        cluster.UntilAll(status => status.Health == StreamHealth.Healthy && status.EffectiveVersion == (throws ? 0 : 1));
+        Write();
+
+        object Create(int version) => isTyped ? new Typed(version, throws) : new Bytes(version, throws);
 
         void Write()
         {
@@ -44,24 +51,24 @@ public sealed class MigrationFactorySpec
 
     internal sealed record Touch;
 
-    internal sealed class Typed(int version) : IStateMachine<Touch, long>
+    internal sealed class Typed(int version, bool throws) : IStateMachine<Touch, long>
     {
         private long _count;
 
         public int StateMachineVersion => version;
 
-        public void OnVersionRaised(int previous, int current) => _count *= 100;
+        public void OnVersionRaised(int previous, int current) => _count *= throws ? throw new InvalidDataException("duplicate") : 100;
 
         public long Apply(Touch command) => ++_count;
     }
 
-    internal sealed class Bytes(int version) : IStateMachine
+    internal sealed class Bytes(int version, bool throws) : IStateMachine
     {
         private long _count;
 
         public int StateMachineVersion => version;
 
-        public void OnVersionRaised(int previous, int current) => _count *= 100;
+        public void OnVersionRaised(int previous, int current) => _count *= throws ? throw new InvalidDataException("duplicate") : 100;
 
         public void Apply(CommittedEntries entries)
         {

@@ -93,11 +93,6 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
         ports.Health.Warnings = () => keys.WhyFilling(environment.Clock.Date.UtcTicks) ?? _publisher.WhyBlocked;
         _beforeStart.ForEach(Step);
         _beforeStart.Clear();
-        if (ports.Applying.Migration.IsDue && node.Core.Snapshot is null)
-        {
-            ports.StateMachine.Tell(new CheckFactory());
-        }
-
         Step(new ReplayBegins(stored, !node.Link.Status.HasReleasedNode, environment.Checkpoints));
         ports.Held.Positions.OnLoaded();
     }

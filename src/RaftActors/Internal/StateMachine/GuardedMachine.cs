@@ -52,18 +52,24 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
         Typed = _machine as ITypedMachine;
     }
 
-    /// <summary>Replaces the application's object. False if its factory has returned the same one.</summary>
-    public bool Renew(string reason = "the state is restored after a failed command")
+    /// <summary>Replaces the application's object of a typed state machine. False if its factory has returned the same one.</summary>
+    public bool Renew()
     {
-        Retire(reason);
-        if (Typed is not null)
+        Retire("the state is restored after a failed command");
+        return Typed!.Renew();
+    }
+
+    /// <summary>The factory of a byte state machine returns the object that is in use. Only for one that is about to end.</summary>
+    public bool IsOnlyObject()
+    {
+        IStateMachine? next = null;
+        Call(_ => next = context.Link.Definition.StateMachine(), "the state machine could not be created");
+        if (next is not null && !ReferenceEquals(next, _machine))
         {
-            return Typed.Renew();
+            LastCall(_ => next.OnShutdown(), LogLines.ShutdownFailed);
         }
 
-        (IStateMachine? previous, _machine) = (_machine, null);
-        Create();
-        return !ReferenceEquals(previous, _machine);
+        return ReferenceEquals(next, _machine);
     }
 
     public void FailForFactory(string reason) => Fail(

@@ -139,9 +139,6 @@ internal sealed class MachineCaller
             case CompleteStatus status:
                 Complete(status.Request);
                 break;
-            case CheckFactory:
-                _migrations.CheckFactory();
-                break;
             case ExpectCheckpoint checkpoint:
                 _machine.Typed?.InMemoryUpTo = checkpoint.Stored.Index;
                 checkpoint.Run(_features.State);

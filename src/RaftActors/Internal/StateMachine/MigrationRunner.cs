@@ -37,23 +37,6 @@ internal sealed class MigrationRunner(
     public static bool IsTakenInPause(object message) =>
         message is ApplyRuns or RestoreSnapshot or RoleNotice or UndoMigration or CompleteStatus or ShutdownStateMachine;
 
-    /// <summary>
-    /// Undoing an attempt will take an empty object, on all members at once. A factory that has none must stop the first node instead.
-    /// </summary>
-    public void CheckFactory()
-    {
-        bool isNew = true;
-        if (machine.Store is null)
-        {
-            machine.Call(_ => isNew = machine.Renew("a migration is due"), "the state machine could not be created");
-        }
-
-        if (!isNew)
-        {
-            machine.FailForFactory("the migration that is due could not be undone");
-        }
-    }
-
     public void Begin(MigrationAttempt attempt)
     {
         _attempt = attempt;
@@ -231,6 +214,12 @@ internal sealed class MigrationRunner(
         else if (machine.Store is not null && (Store is not null || failure is not null))
         {
             UndoInStore();
+            End();
+        }
+        else if (machine.Store is null && _attempt is { HasSnapshot: false } && machine.IsOnlyObject())
+        {
+            // A restart would replay the whole log onto the migrated state.
+            machine.FailForFactory("a migration cannot be undone");
             End();
         }
         else

@@ -19,9 +19,6 @@ internal sealed record RunReads(LogIndex Index, PendingRead[] Reads);
 /// <summary>From the state machine's actor: who answers reads during the migration that is open; null for nobody.</summary>
 internal sealed record StandInChanged(StandIn? StandIn);
 
-/// <summary>To the state machine's actor, before its first entry: a migration is due, and no snapshot could undo it.</summary>
-internal sealed record CheckFactory;
-
 /// <summary>Queries that have had to wait for a long one may be able to run.</summary>
 internal sealed record RetryQueries;
 

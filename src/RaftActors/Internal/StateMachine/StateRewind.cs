@@ -46,7 +46,7 @@ internal sealed class StateRewind(CallerContext context, GuardedMachine machine)
             (_at, _version) = (start.Index, 0);
             if (!machine.Renew() && _at == LogIndex.Zero)
             {
-                machine.FailForFactory("a failed command cannot be undone");
+                machine.FailForFactory("a failed command or migration cannot be undone");
                 _onRewound();
                 return;
             }
