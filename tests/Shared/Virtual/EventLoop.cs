@@ -22,6 +22,7 @@ internal sealed class EventLoop : TimeProvider
     private int _realTimeUsers;
     private int _workers;
     private Task? _main;
+    private ExecutionContext? _ambient;
     private volatile Thread? _thread;
 
     private EventLoop() => _context = new LoopContext(this);
@@ -81,6 +82,7 @@ internal sealed class EventLoop : TimeProvider
     {
         _context.Post(_ => _main = main(), null);
         (_main, _workers, _thread) = (null, IdleWorkers(), Thread.CurrentThread);
+        _ambient = ExecutionContext.Capture();
         Pump();
         return ((Task<T>)_main!).GetAwaiter().GetResult();
     }
@@ -105,7 +107,9 @@ internal sealed class EventLoop : TimeProvider
             resumed.SetResult();
         });
         _ = until.ContinueWith(_ => Post(resume), default, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
-        (_thread = new Thread(Pump) { IsBackground = true }).UnsafeStart();
+
+        // If two callers block at once, the new thread may keep the loop. Actors must then still find this clock in Poll.Time.
+        (_thread = new Thread(() => ExecutionContext.Run(_ambient!, _ => Pump(), null)) { IsBackground = true }).UnsafeStart();
         resumed.Task.Wait();
     }
 
