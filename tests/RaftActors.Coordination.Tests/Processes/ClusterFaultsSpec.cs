@@ -5,6 +5,7 @@ namespace RaftActors.Coordination.Tests.Processes;
 
 /// <summary>Akka's own singleton, sharding and <c>lease-majority</c>, in processes that write to a fenced resource.</summary>
 [Collection(Alone.Name)]
+[Trait("Tier", "Extended")]
 public sealed class ClusterFaultsSpec(ITestOutputHelper output)
 {
     [Fact]
@@ -24,7 +25,6 @@ public sealed class ClusterFaultsSpec(ITestOutputHelper output)
     }
 
     [Fact]
-    [Trait("Tier", "Extended")]
     public async Task With_voters_inside_an_isolated_node_must_stop_its_actors_before_they_start_elsewhere_and_down_itself()
     {
         await using ProcessCluster cluster = new(nodes: 3, output);
@@ -44,7 +44,6 @@ public sealed class ClusterFaultsSpec(ITestOutputHelper output)
     }
 
     [Fact]
-    [Trait("Tier", "Extended")]
     public async Task With_three_raftactors_nodes_a_paused_killed_or_isolated_holder_must_never_write_after_its_successor()
     {
         await using ProcessCluster cluster = new(nodes: 4, output);

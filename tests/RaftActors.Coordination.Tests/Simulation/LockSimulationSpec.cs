@@ -10,6 +10,7 @@ public sealed class LockSimulationSpec(ITestOutputHelper output)
     public void Holders_must_never_overlap_under_faults() => Run(TimeSpan.FromSeconds(100));
 
     [Fact]
+    [Trait("Tier", "Extended")]
     [Trait("Tier", "Full")]
     public void Holders_must_never_overlap_in_a_long_run() => Run(TimeSpan.FromMinutes(10));
 

@@ -4,6 +4,7 @@ using Xunit.Abstractions;
 namespace RaftActors.Hosting.Tests.Health;
 
 /// <summary>SIGTERM arrives during the start, for instance while a snapshot loads.</summary>
+[Trait("Tier", "Extended")]
 public sealed class InterruptedStartSpec(ITestOutputHelper output) : IDisposable
 {
     private const string SnapshotAtOnce = "raft-actors.stream-defaults.snapshot-every-entries = 1";
@@ -14,7 +15,6 @@ public sealed class InterruptedStartSpec(ITestOutputHelper output) : IDisposable
     public void Dispose() => _nodes.Dispose();
 
     [Fact]
-    [Trait("Tier", "Extended")]
     public async Task Node_program_must_exit_with_0()
     {
         await File.WriteAllTextAsync(_nodes.Folder.File("node.conf"), $$"""
@@ -34,7 +34,6 @@ public sealed class InterruptedStartSpec(ITestOutputHelper output) : IDisposable
     public Task Hosted_application_must_exit_with_0() => MustExitAsync(Application($"--Raft:Hocon={SnapshotAtOnce}"));
 
     [Theory]
-    [Trait("Tier", "Extended")]
     [InlineData(StalledApplication.BeforeAkka)]
     [InlineData(StalledApplication.InAkka)]
     [InlineData(StalledApplication.BeforeKestrel)]

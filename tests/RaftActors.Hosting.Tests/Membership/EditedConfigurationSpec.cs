@@ -7,6 +7,7 @@ using Xunit.Abstractions;
 namespace RaftActors.Hosting.Tests.Membership;
 
 /// <summary>What operators do to the README's counter, as real processes.</summary>
+[Trait("Tier", "Extended")]
 public sealed class EditedConfigurationSpec(ITestOutputHelper output) : IDisposable
 {
     private static readonly int[] Three = [1, 2, 3];
@@ -15,7 +16,6 @@ public sealed class EditedConfigurationSpec(ITestOutputHelper output) : IDisposa
     public void Dispose() => _nodes.Dispose();
 
     [Fact]
-    [Trait("Tier", "Extended")]
     public async Task Listing_three_nodes_must_keep_the_data_of_the_first_and_say_how_to_add_the_others()
     {
         _nodes.Start(1, [1]);
@@ -34,7 +34,6 @@ public sealed class EditedConfigurationSpec(ITestOutputHelper output) : IDisposa
     }
 
     [Fact]
-    [Trait("Tier", "Extended")]
     public async Task Node_that_lists_only_itself_must_commit_nothing_alone_and_swapped_folders_must_be_refused()
     {
         Array.ForEach(Three, node => _nodes.Start(node, Three, waitForAll: true));
@@ -61,7 +60,6 @@ public sealed class EditedConfigurationSpec(ITestOutputHelper output) : IDisposa
     }
 
     [Fact]
-    [Trait("Tier", "Extended")]
     public async Task History_founded_while_the_first_node_was_down_must_be_reported_on_both_sides()
     {
         _nodes.Start(1, [1]);

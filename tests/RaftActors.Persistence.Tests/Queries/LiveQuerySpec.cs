@@ -123,6 +123,7 @@ public sealed class LiveQuerySpec(JournalCluster cluster)
     }
 
     [Theory]
+    [Trait("Tier", "Extended")]
     [InlineData(false)]
     [InlineData(true)]
     public async Task More_readers_at_once_than_the_client_has_room_for_must_not_fail_a_write(bool ofLargeEvents)

@@ -46,6 +46,7 @@ public sealed class CheckerBoundsSpec(ITestOutputHelper output)
     }
 
     [Theory]
+    [Trait("Tier", "Extended")]
     [InlineData("register", 100, 0.0)]
     [InlineData("register", 100, 0.01)]
     [InlineData("unique", 100, 0.01)]

@@ -50,6 +50,7 @@ public sealed class ManyStreamsMetricsSpec : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public void Each_of_10_000_streams_must_be_named_while_it_is_unhealthy_also_when_all_are()
     {
         _ = new StatusGauges(_parts, () => _members);
