@@ -50,12 +50,13 @@ internal sealed class ReadReply(ReadService reads, CommandKind kind, byte[][] ar
 
     public override void Write(RespConnection connection, RespOutput output)
     {
-        connection.ReadAnswered();
         if (_failure is null && !reads.TryExecute(_generation, kind, arguments, output))
         {
             _failure = "the state is being rebuilt";
         }
 
+        // Only now, because this lets the connection's next write start.
+        connection.ReadAnswered();
         if (_failure is not null)
         {
             output.Error($"NOLEADER not read: {_failure}");
