@@ -10,7 +10,7 @@ targets() {
   ./build.sh build    compile everything, warnings are errors
                       --configuration=Debug|Release
   ./build.sh test     the quick tests; closes with the slowest classes and 'N passed, N failed, N skipped'
-                      --all (also real processes, packages, upgrades and examples)
+                      --all (also real processes, packages, released data and examples)
                       --extended (instead, long seed runs, other runtimes and older releases; with --all, everything)
                       --project=NAME (part of a project's name) --filter=EXPRESSION (as in dotnet test): not only quick tests
                       --jobs=N (projects at once; the default is one more than there are cores)
