@@ -37,6 +37,7 @@ internal static class Program
             BackupCommand.Create(),
             RestoreCommand.Create(),
             PersistenceCommand.Create(),
+            SqlCommand.Create(),
         };
         ParseResult parsed = root.Parse(args);
         if (parsed.Errors.Count > 0)

@@ -39,13 +39,24 @@ public abstract class SqliteStateMachine : IStateOnDisk
     /// <remarks>Return a positive constant. A member stops at an entry that exceeds its limit and that others have applied.</remarks>
     protected virtual long MaxCommandSteps => StoreOptions.Default.MaxCommandSteps;
 
+    /// <summary>Why operators must not change it with SQL, and what to do instead; null if they may.</summary>
+    internal virtual string? WhyNoSqlChanges => null;
+
     /// <summary>Creates or changes the schema, which nothing else may. Every member runs it once, at the same log index.</summary>
     /// <param name="previous">The version of the schema so far; 0 for an empty database.</param>
     /// <param name="current">The version that it must have afterwards.</param>
     public abstract void OnVersionRaised(int previous, int current);
 
+    /// <summary>An operator's read in the state machine's own format. It runs in turn with the commands. No client can send one.</summary>
+    internal virtual byte[] AnswerOperator(byte[] request) => throw NoJournal();
+
+    /// <summary>The same for a change, which is applied as a command. Returns a summary for the logs, without any of the data.</summary>
+    internal virtual string ApplyOperator(byte[] change, IApplyContext context) => throw NoJournal();
+
+    private static CommandRejectedException NoJournal() => new("The stream is not a journal of RaftActors.Persistence.");
+
     /// <inheritdoc/>
     IStateStore IStateOnDisk.OpenStore(string directory) => MaxCommandSteps is > 0 and var steps
-        ? new SqliteStore(directory, _connection, StoreOptions.Default with { MaxCommandSteps = steps })
+        ? new SqliteStore(directory, _connection, StoreOptions.Default with { MaxCommandSteps = steps }) { Machine = this }
         : throw new InvalidOperationException($"{nameof(MaxCommandSteps)} must be positive.");
 }

@@ -1,16 +1,18 @@
 using Microsoft.Data.Sqlite;
 using Microsoft.Win32.SafeHandles;
+using RaftActors.Internal.Clients;
 using RaftActors.Internal.Stores;
 using RaftActors.Sqlite.Ado;
 using RaftActors.Sqlite.Files;
 using RaftActors.Sqlite.Native;
+using RaftActors.Sqlite.Operators;
 using RaftActors.Sqlite.Sql;
 using RaftActors.Threads;
 
 namespace RaftActors.Sqlite;
 
 /// <summary>One member's database.</summary>
-internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore
+internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, IOperatedStore
 {
     private readonly Lock _gate = new();
     private readonly FailureLatch _failure = new();
@@ -49,6 +51,19 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore
 
     public bool HasRaiseUsedEntry => _open?.Session.HasUsedRandomness == true;
 
+    /// <summary>It serves operators' requests in its own format, and may forbid their SQL.</summary>
+    public SqliteStateMachine? Machine { get; init; }
+
+    public void UseFormat(byte format) => _open?.Session.Format = format;
+
+    public byte[] Answer(OperatorQuery query) =>
+        !query.IsSql ? Machine!.AnswerOperator(query.Request.ToArray())
+        : query.IsPreview ? Preview(query.Request)
+        : OperatorSql.Query(_connection, SqlRequest.Decode(query.Request));
+
+    public string Apply(ReadOnlyMemory<byte> change, bool isSql, IApplyContext context) =>
+        isSql ? Change(change, null) : Machine!.ApplyOperator(change.ToArray(), context);
+
     public void BeginQuery(IRunningQuery query) => _open?.Session.SetQuery(query);
 
     public void EndQuery() => _open?.Session.SetQuery(null);
@@ -70,6 +85,7 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore
     {
         store.CheckBetweenCommands(open);
         open.RollBack();
+        open.Session.ReloadSchema();
         return store._isInBatch = false;
     });
 
@@ -163,6 +179,40 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore
             _importing?.Dispose();
             _open?.Close(mayCheckpoint: true);
             _open = null;
+        }
+    }
+
+    private string Change(ReadOnlyMemory<byte> change, MemoryStream? results) => Machine?.WhyNoSqlChanges is { } why
+        ? throw new CommandRejectedException(why)
+        : OperatorSql.Change(_connection, Call(0, static (_, open, _) => open.Digest), SqlRequest.Decode(change), results);
+
+    /// <summary>A batch of its own that is rolled back like a migration's attempt, so that not even a full disk stops the member.</summary>
+    private byte[] Preview(ReadOnlyMemory<byte> change)
+    {
+        BeginBatch();
+        InterruptRaiseWhen(static () => false);
+        try
+        {
+            Call(0, static (_, open, _) =>
+            {
+                open.OnRaiseBegins();
+                return true;
+            });
+            BeginCommand(default, DateTimeOffset.UtcNow);
+            using MemoryStream results = new();
+            return SqlAnswer.Complete(Change(change, results), results);
+        }
+        finally
+        {
+            InterruptRaiseWhen(null);
+            try
+            {
+                EndCommand(keepChanges: false);
+            }
+            finally
+            {
+                RollBackBatch();
+            }
         }
     }
 

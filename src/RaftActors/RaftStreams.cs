@@ -83,7 +83,7 @@ public sealed partial class RaftStreams : IExtension
             };
             new ResourceWatch(system, Environment, _log).Start();
             Builds = LocalBuilds.Of(system);
-            Backups = new BackupRequests(system, this);
+            (Backups, States) = (new BackupRequests(system, this), new StateCalls(this));
             Environment.AskSnapshotStore = Backups.Pins.Guard(Environment.AskSnapshotStore);
             Supervisor = system.ActorOf(RaftSupervisor.Props(this, Environment), "raft");
             _transport.Start(Supervisor);
@@ -237,6 +237,8 @@ public sealed partial class RaftStreams : IExtension
     internal NodeEnvironment Environment { get; }
 
     internal BackupRequests Backups { get; }
+
+    internal StateCalls States { get; }
 
     internal ExtendedActorSystem ActorSystem => _system;
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using RaftActors.Features.Commands;
 using RaftActors.Features.Tables;
+using RaftActors.Features.Versions;
 
 namespace RaftActors.Features.Machines;
 
@@ -22,6 +23,12 @@ internal sealed record MachineTraits
 
     /// <summary>Its commands may have a <see cref="CommandEnvelope"/>, and it has <see cref="StreamTables"/>.</summary>
     public bool IsTyped { get; init; }
+
+    /// <summary>Its class keeps the state on disk, at the latest after a move.</summary>
+    public bool IsOnDisk { get; init; }
+
+    /// <summary>The typed format of its build; 0 for a byte state machine.</summary>
+    public byte Format => IsTyped ? LogRules.FormatFor(IsOnDisk) : (byte)0;
 
     /// <summary>Some of its commands use the replicated time, so the leader stamps all.</summary>
     public bool IsTimed { get; init; }

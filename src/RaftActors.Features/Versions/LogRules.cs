@@ -20,7 +20,10 @@ namespace RaftActors.Features.Versions;
 /// <param name="Skipped">Entries that are left out.</param>
 internal sealed record LogRules(int Version, byte Format, ImmutableArray<LogIndex> Skipped)
 {
-    public const byte CurrentFormat = 1;
+    public const byte CurrentFormat = OperatorFormat;
+
+    /// <summary>Adds operators' changes, and ANALYZE in commands. Only states on disk rise to it; others can return to 0.4.0.</summary>
+    public const byte OperatorFormat = 2;
 
     private const int HeaderSize = 9;
     private const int FinalizationSize = 12;
@@ -42,6 +45,9 @@ internal sealed record LogRules(int Version, byte Format, ImmutableArray<LogInde
     public bool IsNone => Version == 0 && Format == 0 && Skipped.IsEmpty && Schema.IsEmpty;
 
     private static ReadOnlySpan<byte> EntryPrefix => [0, 0, 0, 0, 0x56];
+
+    /// <summary>The format that a typed state machine's stream rises to.</summary>
+    public static byte FormatFor(bool isOnDisk) => isOnDisk ? OperatorFormat : (byte)1;
 
     public static LogRules Skip(LogIndex entry) => new(0, 0, [entry]);
 

@@ -20,7 +20,7 @@ internal sealed class OwnBuild
     public OwnBuild(MachineTraits machine, IKnownBuilds known, string? catalog = null, bool isTenant = false, Build? tenants = null)
     {
         (_known, _catalog, IsTenant, StandsForTenants) = (known, catalog, isTenant, tenants is not null);
-        Value = tenants ?? new Build(machine.Version, machine.IsTyped ? LogRules.CurrentFormat : (byte)0, machine.Schema);
+        Value = tenants ?? new Build(machine.Version, machine.Format, machine.Schema);
         Key = Value.KeyFor(catalog ?? $"{machine.Class}");
         NeedsRules = machine.NeedsRules || StandsForTenants;
     }

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Configuration;
 using RaftActors.Configuration;
+using RaftActors.Node.Watching;
 using RaftActors.Transport;
 
 namespace RaftActors.Node.Commands;
@@ -62,6 +63,10 @@ internal static class AskingSystem
         catch (NodeUnreachableException e)
         {
             code = await TellAsync(e).ConfigureAwait(false);
+        }
+        catch (StateRequestException e)
+        {
+            code = await ExitCode.FailAsync(TerminalText.Clean(e.Message), ExitCode.Failure).ConfigureAwait(false);
         }
 
         await system.Terminate().ConfigureAwait(false);

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using RaftActors.Node.Watching;
 using RaftActors.Protocol;
 
 namespace RaftActors.Node.Commands;
@@ -52,5 +53,5 @@ internal static class SkipCommand
         """;
 
     // An entry is a client's data: it must not control the terminal.
-    private static string Printable(string text) => string.Concat(text.Select(c => char.IsControl(c) ? ' ' : c));
+    private static string Printable(string text) => TerminalText.Clean(string.Concat(text.Select(c => char.IsControl(c) ? ' ' : c)));
 }

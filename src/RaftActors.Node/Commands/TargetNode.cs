@@ -15,6 +15,9 @@ internal sealed record TargetNode(RaftAdmin Admin, string Address, string System
 
     public override string ToString() => Address;
 
+    /// <summary>The state machine of a stream, which need not run on this node. It gets SQL, or bytes in its own format.</summary>
+    public RemoteState StateOf(string stream, bool isSql = false) => new(Admin.Channel, Address, System, stream, Timeout) { IsSql = isSql };
+
     /// <summary>Empty for a node without catalogs.</summary>
     public async Task<CatalogKey[]> ListCatalogsAsync(CancellationToken cancellationToken) =>
         await SendAsync(AdminVerbs.Catalogs, cancellationToken).ConfigureAwait(false) is { Accepted: true } reply

@@ -25,6 +25,30 @@ internal static class TerminalText
     /// <summary>The same, and no longer than a cell of a table can be.</summary>
     public static string Short(string text) => Clean(text.Length <= Longest ? text : string.Concat(text.AsSpan(0, Longest), "…"));
 
+    /// <summary>Stored text on one line, without loss: a backslash, and what is not shown as it is, get the escapes of JSON.</summary>
+    public static string Escape(string text)
+    {
+        if (!text.AsSpan().ContainsAnyExceptInRange(' ', '~') && !text.Contains('\\', StringComparison.Ordinal))
+        {
+            return text;
+        }
+
+        StringBuilder escaped = new(text.Length);
+        foreach (Rune rune in text.EnumerateRunes())
+        {
+            escaped.Append(rune.Value switch
+            {
+                '\\' => @"\\",
+                '\n' => @"\n",
+                '\r' => @"\r",
+                '\t' => @"\t",
+                _ => IsHarmless(rune) ? rune.ToString() : string.Concat(rune.ToString().Select(unit => $@"\u{(int)unit:X4}")),
+            });
+        }
+
+        return escaped.ToString();
+    }
+
     private static bool IsHarmless(Rune rune) => Rune.GetUnicodeCategory(rune)
         is not (UnicodeCategory.Control or UnicodeCategory.Format or UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator);
 }

@@ -18,7 +18,7 @@ internal static class ContentCheck
     {
         db.Execute("SAVEPOINT reading");
         long version = db.Number("PRAGMA schema_version");
-        Schema schema = new(db);
+        Schema schema = new(db, TableSum.ReadStored(db).ContainsKey(Schema.Statistics));
         string check = db.Number("PRAGMA page_count") <= MaxPagesForIndexes ? "integrity_check" : "quick_check";
         Dictionary<string, TableSum> summed = schema.Tables.Values.ToDictionary(static table => table.Name, StringComparer.Ordinal);
         (ulong Drift, List<string> Tables) found = (0, []);

@@ -42,6 +42,11 @@ internal sealed unsafe class ContentDigest
     /// <summary>The bytes of texts and blobs by which rows have ever grown.</summary>
     public long AddedBytes { get; private set; }
 
+    /// <summary>While it is set, it gets the numbers of inserted, updated and deleted rows of each table.</summary>
+    public SortedDictionary<string, long[]>? Tally { get; set; }
+
+    public bool HasStatistics => _schema.Physical.Contains(Schema.Statistics);
+
     public ulong Value
     {
         get
@@ -59,13 +64,16 @@ internal sealed unsafe class ContentDigest
     /// <summary>Forgets what is in memory. Only between batches.</summary>
     public void Load()
     {
-        _schema = new Schema(_db);
         Dictionary<string, ulong> stored = TableSum.ReadStored(_db);
+        _schema = new Schema(_db, stored.ContainsKey(Schema.Statistics));
         foreach (TableSum table in _schema.Tables.Values)
         {
             table.Sum = table.Stored = stored.GetValueOrDefault(table.Name);
         }
     }
+
+    /// <summary>False for the runtime's records, and for tables that hold the index of a virtual table.</summary>
+    public bool IsContent(string table) => table != TableSum.Records && _schema.IsSummed(table);
 
     /// <summary>The start of a command. No earlier change can be undone any more.</summary>
     public Mark MarkCommand()
@@ -91,13 +99,13 @@ internal sealed unsafe class ContentDigest
         (_schema, _statementStart) = (mark.Schema, mark.Changes);
     }
 
-    /// <summary>After each statement that changes the schema.</summary>
-    public void OnSchemaChanged()
+    /// <summary>After each statement that changes the schema or its statistics. The hook does not see all changes of the latter.</summary>
+    public void OnSchemaChanged(bool hasAnalyzed = false)
     {
-        Schema next = new(_db);
+        Schema next = new(_db, hasAnalyzed || _schema.IsSummed(Schema.Statistics));
         foreach (TableSum table in next.Tables.Values)
         {
-            TableSum? earlier = _schema.Tables.GetValueOrDefault(table.Seed);
+            TableSum? earlier = table.Name == Schema.Statistics ? null : _schema.Tables.GetValueOrDefault(table.Seed);
             (table.Sum, table.IsStale) = earlier is { IsStale: false } && table.HashesLike(earlier) ? (earlier.Sum, false) : (0, true);
         }
 
@@ -164,9 +172,15 @@ internal sealed unsafe class ContentDigest
 
     private void Apply(int operation, ReadOnlySpan<byte> name, long newRowid)
     {
-        if (IsPaused || !_schema.Tables.TryGetValue(TableSum.SeedOf(name), out TableSum? table))
+        if (IsPaused || !_schema.Tables.TryGetValue(TableSum.SeedOf(name), out TableSum? table) || table.Name == Schema.Statistics)
         {
             return;
+        }
+
+        if (Tally is not null)
+        {
+            long[] counts = Tally.GetValueOrDefault(table.Name) ?? (Tally[table.Name] = new long[3]);
+            counts[operation == Insert ? 0 : operation == Delete ? 2 : 1]++;
         }
 
         HasLargestRowid |= operation != Delete && newRowid == long.MaxValue;

@@ -6,7 +6,11 @@ namespace RaftActors.Sqlite.Digests;
 /// <summary>What the digest knows of a database's schema.</summary>
 internal sealed class Schema
 {
-    public Schema(Database db)
+    public const string Statistics = "sqlite_stat1";
+
+    /// <param name="db">The connection.</param>
+    /// <param name="withStatistics">They have a sum since the first ANALYZE. Those that came with an imported file have none.</param>
+    public Schema(Database db, bool withStatistics)
     {
         HashSet<string> hidden = new(StringComparer.Ordinal) { TableSum.Records, "sqlite_sequence" };
         foreach (object[] row in db.Query("PRAGMA main.table_list"))
@@ -23,7 +27,7 @@ internal sealed class Schema
             }
 
             // The other tables behind a virtual table hold its index, whose layout is not logical content.
-            if (type is "table" ? !name.StartsWith("sqlite_", StringComparison.Ordinal)
+            if (type is "table" ? !name.StartsWith("sqlite_", StringComparison.Ordinal) || (withStatistics && name == Statistics)
                 : type is "shadow" && name.EndsWith("_content", StringComparison.Ordinal))
             {
                 TableSum table = new(db, name);
@@ -50,4 +54,6 @@ internal sealed class Schema
 
     /// <summary>Of the application's tables, indexes, views and triggers; 0 if there are none.</summary>
     public ulong Hash { get; }
+
+    public bool IsSummed(string table) => Tables.ContainsKey(TableSum.SeedOf(Encoding.UTF8.GetBytes(table)));
 }

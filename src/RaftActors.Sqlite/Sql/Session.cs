@@ -18,7 +18,7 @@ internal class Session : IDisposable
     public Session(Database db, Lock gate, long maxSteps, FailureLatch failure, CancellationToken closing)
     {
         (Database, Gate, MaxSteps, Failure, _closing) = (db, gate, maxSteps, failure, closing);
-        _rules = new StatementRules(db);
+        _rules = new StatementRules(db, IsAnalyzed);
         Functions = new CommandFunctions(db);
         Meter = new WorkMeter(db, () => ProducedBytes, () => MustStop() || IsMoving);
     }
@@ -30,6 +30,9 @@ internal class Session : IDisposable
     public StatementCache Cache { get; } = new();
 
     public Phase Phase { get; protected set; }
+
+    /// <summary>The stream's typed format. Under format 1, a command must not succeed with SQL that release 0.4.0 refuses.</summary>
+    public byte Format { get => _rules.Format; set => _rules.Format = value; }
 
     /// <summary>Once it is set, all further SQL of the command or query throws it.</summary>
     public Exception? Interruption { get; protected set; }
@@ -58,7 +61,7 @@ internal class Session : IDisposable
         lock (Gate)
         {
             CloseReaders();
-            (_query, _target, Interruption) = (query, null, null);
+            (_query, _target, Interruption, _askQueryAt) = (query, null, null, 0);
             Meter.Reset();
         }
     }
@@ -174,6 +177,9 @@ internal class Session : IDisposable
         Cache.Clear();
         _isDisposed = true;
     }
+
+    /// <summary>Whether ANALYZE gathers statistics of this table.</summary>
+    protected virtual bool IsAnalyzed(string table) => false;
 
     /// <summary>Null if the running SQL may go on.</summary>
     protected virtual Exception? WhyStop()

@@ -16,6 +16,9 @@ internal sealed unsafe class Statement(nint handle, string verb)
 
     public bool ChangesSchema { get; } = verb is "CREATE" or "DROP" or "ALTER" or "REINDEX";
 
+    /// <summary>It changes what the planner knows.</summary>
+    public bool ChangesPlans => ChangesSchema || Verb == "ANALYZE";
+
     /// <summary>With their prefixes; null for <c>?</c>.</summary>
     public string?[] Parameters { get; } =
         [.. Enumerable.Range(1, sqlite3_bind_parameter_count(handle)).Select(i => StringOf(sqlite3_bind_parameter_name(handle, i)))];
@@ -48,7 +51,7 @@ internal sealed unsafe class Statement(nint handle, string verb)
     {
         string? why = (ChangesSchema || NeedsVersionRaise) && phase != Phase.VersionRaise ? StatementRules.OnlyInVersionRaise
             : phase != Phase.Reading ? WhyLocal
-            : Writes ? "The database can be changed only while a command is applied. Propose a command."
+            : Writes ? StatementRules.OnlyInCommand
             : null;
         if (why is not null)
         {

@@ -2,4 +2,4 @@ namespace RaftActors.Sqlite.Sql;
 
 /// <summary>What the outcome of a statement depends on, beside its parameters and the data.</summary>
 internal readonly record struct StatementContext(
-    DateTimeOffset Now, (ulong, long, long, long) Functions, bool IgnoresForeignKeys = false, bool IsLegacyAlter = false);
+    DateTimeOffset Now, (ulong, long, long, long) Functions, bool IgnoresForeignKeys, bool IsLegacyAlter, bool ChangesPlans);

@@ -15,6 +15,7 @@ namespace RaftActors.Sqlite.Sql;
 internal sealed unsafe class StatementRules
 {
     public const string OnlyInVersionRaise = "The schema can be changed only in OnVersionRaised.";
+    public const string OnlyInCommand = "The database can be changed only while a command is applied. Propose a command.";
     public const string OwnTransaction =
         "Each command is atomic, and RaftActors commits it. Do not begin or end transactions or savepoints; throw "
         + "CommandRejectedException to undo a command.";
@@ -24,16 +25,23 @@ internal sealed unsafe class StatementRules
     private const string Reserved = $"The table {TableSum.Records} belongs to RaftActors.";
     private const string Temporary = "Temporary tables, views and triggers are not replicated. Use WITH, or an ordinary table.";
 
+    private const string AnalyzeTooEarly =
+        "ANALYZE cannot be used in a command while a node may run release 0.4.0. Finalize the upgrade, or use it in OnVersionRaised.";
+
+    // What the authorizer returns to leave a table out of ANALYZE.
+    private const int Ignore = 2;
+
     private readonly Database _db;
+    private readonly Func<string, bool> _isAnalyzed;
     private bool _isPreparing;
     private string _verb = "";
     private bool _writesSequence;
     private string? _whyRefused;
     private string? _whyLocal;
 
-    public StatementRules(Database db)
+    public StatementRules(Database db, Func<string, bool> isAnalyzed)
     {
-        _db = db;
+        (_db, _isAnalyzed) = (db, isAnalyzed);
         db.Check(sqlite3_set_authorizer(
             db.Handle, (delegate* unmanaged[Cdecl]<nint, int, byte*, byte*, byte*, byte*, int>)&Authorize, db.StateFor(this)));
     }
@@ -47,9 +55,13 @@ internal sealed unsafe class StatementRules
         Insert = 18,
         Read = 20,
         Update = 23,
+        Analyze = 28,
         CreateVirtualTable = 29,
         Function = 31,
     }
+
+    /// <inheritdoc cref="Session.Format"/>
+    public byte Format { get; set; } = 2;
 
     public static bool IsLocalTime(string? modifier) =>
         "localtime".Equals(modifier, StringComparison.OrdinalIgnoreCase) || "utc".Equals(modifier, StringComparison.OrdinalIgnoreCase);
@@ -100,17 +112,19 @@ internal sealed unsafe class StatementRules
 
     private static string[] PragmaOf(List<string> tokens) => [.. tokens.Skip(tokens is [_, _, ".", ..] ? 3 : 1).Select(SqlTokens.NameOf)];
 
-    private static string? WhyRefused(List<string> start, Phase phase) => start[0] switch
+    private string? WhyRefused(List<string> start, Phase phase) => start[0] switch
     {
         "BEGIN" or "COMMIT" or "END" or "ROLLBACK" or "SAVEPOINT" or "RELEASE" => OwnTransaction,
         "ATTACH" or "DETACH" => "Other databases are not replicated, and cannot be attached.",
-        "VACUUM" or "ANALYZE" => $"{start[0]} cannot be used on a replicated database.",
+        "VACUUM" => "VACUUM cannot be used on a replicated database.",
+        "ANALYZE" => phase == Phase.Reading ? OnlyInCommand : phase == Phase.Command && Format < 2 ? AnalyzeTooEarly : null,
         "CREATE" when start is [_, "TEMP" or "TEMPORARY", ..] => Temporary,
         "CREATE" or "DROP" or "ALTER" or "REINDEX" when phase != Phase.VersionRaise => OnlyInVersionRaise,
         "EXPLAIN" when phase != Phase.Reading || start.Contains("PRAGMA") => "Only queries may use EXPLAIN, and not with a pragma.",
         "PRAGMA" => PragmaOf(start).FirstOrDefault() switch
         {
             "FOREIGN_KEYS" or "LEGACY_ALTER_TABLE" => phase == Phase.VersionRaise ? null : OnlyInVersionRaise,
+            "OPTIMIZE" => "PRAGMA optimize cannot be used: it depends on the queries that each member has run. Use ANALYZE.",
             var name => DescribesSchema(name) ? null : $"PRAGMA {name?.ToLowerInvariant()} cannot be used on a replicated database.",
         },
         _ => null,
@@ -130,7 +144,7 @@ internal sealed unsafe class StatementRules
                     return "ROLLBACK as a conflict resolution would undo other commands too. Use ABORT.";
                 case ["INITIALLY", "DEFERRED", ..]:
                     return "A deferred foreign key would be checked after several commands at once. Use an immediate one.";
-                case [string name, ..] when statement.ChangesSchema && IsReserved(SqlTokens.NameOf(name)):
+                case [string name, ..] when statement.ChangesPlans && IsReserved(SqlTokens.NameOf(name)):
                     return Reserved;
             }
         }
@@ -180,6 +194,12 @@ internal sealed unsafe class StatementRules
     private static int Authorize(nint state, int action, byte* first, byte* second, byte* schema, byte* trigger)
     {
         StatementRules rules = Database.Target<StatementRules>(state);
+        if ((Access)action == Access.Analyze)
+        {
+            // Also when SQLite prepares the statement again, and when a batch is redone.
+            return rules._isAnalyzed(StringOf(first) ?? "") ? ResultCodes.Ok : Ignore;
+        }
+
         if (!rules._isPreparing)
         {
             return ResultCodes.Ok;
@@ -204,13 +224,17 @@ internal sealed unsafe class StatementRules
             case Access.Insert or Access.Update or Access.Delete when table == "sqlite_sequence":
                 _writesSequence = true;
                 break;
+            case Access.Insert or Access.Update or Access.Delete when table == Schema.Statistics && _verb is not ("ANALYZE" or "DROP"):
+                _whyRefused = $"Only ANALYZE may change {table}: members would load other changes at different times.";
+                break;
             case Access.Read when table == "pragma_quick_check" && _verb == "ALTER":
                 // SQLite itself checks the existing rows against a new column this way.
                 break;
             case Access.Read when table.ToUpperInvariant() is ['P', 'R', 'A', 'G', 'M', 'A', '_', .. string name] && !DescribesSchema(name):
                 _whyRefused = $"{table} cannot be used on a replicated database.";
                 break;
-            case Access.Read when table == "sqlite_master" && detail == "rootpage" && _verb is not ("CREATE" or "DROP" or "ALTER"):
+            case Access.Read when table == "sqlite_master" && detail == "rootpage"
+                && _verb is not ("CREATE" or "DROP" or "ALTER" or "ANALYZE"):
                 _whyLocal = "Page numbers may differ between members, so only queries may read rootpage.";
                 break;
             case Access.Function when detail is "optimize":

@@ -21,6 +21,7 @@ internal sealed class WriteSession(
     private bool _hasWritten;
     private bool _ignoresForeignKeys;
     private bool _hasSuspendedForeignKeys;
+    private bool _hasChangedPlans;
 
     // The corruption that a full-text index has reported in this command.
     private SqliteException? _indexError;
@@ -41,7 +42,7 @@ internal sealed class WriteSession(
     {
         CloseReaders();
         (Phase, Now, _thread, _hasWritten) = (phase, now, Environment.CurrentManagedThreadId, false);
-        (_indexError, _isFatalErrorUncaught) = (null, false);
+        (_indexError, _isFatalErrorUncaught, _hasChangedPlans) = (null, false, false);
         (_start, _redoStart) = (digest.MarkCommand(), redo.Length);
         Functions.BeginCommand(id, now);
         _firstSeed = Functions.Seed;
@@ -78,6 +79,16 @@ internal sealed class WriteSession(
         }
     }
 
+    /// <summary>
+    /// Makes the planner know exactly what a new connection would read from the file. SQLite itself keeps statistics after their rollback,
+    /// and the size of a table after that has been emptied, so a member that has restarted would choose other plans.
+    /// </summary>
+    public void ReloadSchema()
+    {
+        Cache.Clear();
+        Database.Execute("PRAGMA writable_schema = RESET");
+    }
+
     /// <summary>The command has thrown this.</summary>
     public void OnUncaught(Exception exception) => _isFatalErrorUncaught |= exception == FatalError;
 
@@ -103,9 +114,16 @@ internal sealed class WriteSession(
     }
 
     /// <summary>Runs a statement to its end, so that its errors appear now, whatever becomes of the rows that it returns.</summary>
-    /// <returns>The number of changed rows; -1 for a change of the schema.</returns>
+    /// <returns>The number of changed rows; -1 for a change of the schema or its statistics.</returns>
     public int Write(Statement statement, out Queue<object[]>? rows)
     {
+        if (statement.Verb == "ANALYZE" || (statement.ChangesSchema && digest.HasStatistics))
+        {
+            // No statement may be running when the schema is reloaded.
+            Readers.ForEach(static reader => reader.Buffer());
+            _hasChangedPlans = true;
+        }
+
         // Without a savepoint, SQLite keeps part of a statement after some errors, and does not say which part.
         Savepoint savepoint = _hasWritten ? _statement : _command;
         Run(savepoint.Begin);
@@ -115,7 +133,8 @@ internal sealed class WriteSession(
         try
         {
             bool isLegacyAlter = statement.ChangesSchema && Database.Number("PRAGMA legacy_alter_table") != 0;
-            StatementContext context = new(Now.GetValueOrDefault(), Functions.State, _ignoresForeignKeys, isLegacyAlter);
+            bool reloads = statement.ChangesPlans && _hasChangedPlans;
+            StatementContext context = new(Now.GetValueOrDefault(), Functions.State, _ignoresForeignKeys, isLegacyAlter, reloads);
             rows = null;
             while (Read(statement) is { } row)
             {
@@ -127,8 +146,8 @@ internal sealed class WriteSession(
                 throw Rejections.Refusal($"The rowid {long.MaxValue} cannot be used: after it, SQLite chooses rowids at random.");
             }
 
-            int changes = statement.ChangesSchema ? -1 : sqlite3_changes(Database.Handle);
-            Complete(changes);
+            int changes = statement.ChangesPlans ? -1 : sqlite3_changes(Database.Handle);
+            Complete(changes, reloads, hasAnalyzed: statement.Verb == "ANALYZE");
             redo.Add(statement, context);
             return changes;
         }
@@ -181,6 +200,9 @@ internal sealed class WriteSession(
         }
     }
 
+    // The runtime's records, and the indexes of virtual tables, depend on where each member's batches have ended.
+    protected override bool IsAnalyzed(string table) => digest.IsContent(table);
+
     protected override Exception? WhyStop() => Phase == Phase.Command && Meter.Steps > MaxSteps
         ? new CommandAbortedException(
             $"The command's SQL was interrupted after {MaxSteps} steps. If it is not endless, split the command or raise MaxCommandSteps.")
@@ -199,12 +221,17 @@ internal sealed class WriteSession(
         {
             Database.Step(_command.RollBack);
             Database.Step(_command.Release);
+            if (_hasChangedPlans)
+            {
+                ReloadSchema();
+            }
         }
     }
 
     /// <summary>Restores what the batch held before the interrupted command. The sums in memory still include it.</summary>
     private void RedoBatch()
     {
+        ReloadSchema();
         Database.Execute("BEGIN IMMEDIATE");
         digest.IsPaused = true;
         foreach ((string sql, StatementContext context, object?[] values) in redo.Statements())
@@ -226,6 +253,11 @@ internal sealed class WriteSession(
             {
                 _ = sqlite3_finalize(statement);
             }
+
+            if (context.ChangesPlans)
+            {
+                ReloadSchema();
+            }
         }
 
         Configure(ignoresForeignKeys: false, isLegacyAlter: false);
@@ -239,7 +271,7 @@ internal sealed class WriteSession(
         _ignoresForeignKeys = ignoresForeignKeys;
     }
 
-    private void Complete(int changes)
+    private void Complete(int changes, bool reloads, bool hasAnalyzed)
     {
         if (changes >= 0)
         {
@@ -250,7 +282,12 @@ internal sealed class WriteSession(
         Cache.Clear();
         try
         {
-            digest.OnSchemaChanged();
+            if (reloads)
+            {
+                ReloadSchema();
+            }
+
+            digest.OnSchemaChanged(hasAnalyzed);
         }
         catch (SqliteException e)
         {

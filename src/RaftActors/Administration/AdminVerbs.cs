@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json;
+using Akka.Actor;
 using RaftActors.Internal.Catalogs;
 using RaftActors.Internal.NodeServices;
 
@@ -64,6 +65,7 @@ internal static class AdminVerbs
         new NodeVerb(Drain, "FIRST_ID ID", OnDrain),
         new NodeVerb(FinalizeDeployment, "within MS", OnFinalize),
         new NodeVerb(BackupRequests.Verb, "begin|read|end ..", (node, words) => node.Backups.RunAsync(words)),
+        new SenderVerb(StateCalls.Verb, "where|put|run|get|end ..", (node, words, sender) => node.States.RunAsync(words, sender)),
         new NodeVerb(LeaderRelay.Verb, "MS REQUEST", OnRelay),
         Membership(MembershipWords.Add, $"ID KIND ADDRESS PRIORITY [GROUP] MS {WithQuorum}"),
         Membership(MembershipWords.Remove, $"ID MS {WithQuorum}"),
@@ -88,7 +90,8 @@ internal static class AdminVerbs
     /// <summary>Does what the words say.</summary>
     /// <param name="node">The streams of this node.</param>
     /// <param name="request">The words, separated by single blanks.</param>
-    public static async Task<AdminReply> RunAsync(RaftStreams node, string request)
+    /// <param name="sender">Where they come from.</param>
+    public static async Task<AdminReply> RunAsync(RaftStreams node, string request, Address? sender = null)
     {
         string[] words = request.Split(' ');
         Verb? verb = Array.Find(Table, known => known.Name == words[0]);
@@ -100,12 +103,26 @@ internal static class AdminVerbs
         Task<AdminReply> reply = verb switch
         {
             NodeVerb ofNode => ofNode.Run(node, words[1..]),
+            SenderVerb ofSender => ofSender.Run(node, words[1..], sender),
             StreamVerb ofStream when words is [_, var stream, .. var arguments] => RunOnStream(node, ofStream, stream, arguments),
             _ => Malformed,
         };
         return reply == Malformed
             ? new AdminReply(false, [$"the request '{request}' {NotKnown}; {Usage}"])
             : await reply.ConfigureAwait(false);
+    }
+
+    public static bool IsNotKnown(AdminReply reply) =>
+        reply is { Accepted: false, Lines: [var line] } && line.Contains(NotKnown, StringComparison.Ordinal);
+
+    /// <summary>The members of the node's declared streams, and of one more.</summary>
+    public static async Task<Member[]> MembersAsync(RaftStreams node, RaftStream? also = null)
+    {
+        StreamStatus[] all =
+            await Task.WhenAll(node.All.Where(s => s.Definition.IsDeclared || s == also).Select(s => s.ProbeAsync())).ConfigureAwait(false);
+        IEnumerable<Member> members =
+            all.SelectMany(s => s.Membership.Members.Concat(s.Membership.Outgoing).Concat(s.Membership.Recovery?.Excluded ?? []));
+        return [.. members.DistinctBy(m => m.Id)];
     }
 
     private static Task<AdminReply> RunOnStream(RaftStreams node, StreamVerb verb, string word, string[] arguments)
@@ -126,14 +143,8 @@ internal static class AdminVerbs
         return verb.Run(stream, arguments);
     }
 
-    private static async Task<AdminReply> AddressesAsync(RaftStreams node)
-    {
-        StreamStatus[] all =
-            await Task.WhenAll(node.All.Where(s => s.Definition.IsDeclared).Select(s => s.ProbeAsync())).ConfigureAwait(false);
-        IEnumerable<Member> members =
-            all.SelectMany(s => s.Membership.Members.Concat(s.Membership.Outgoing).Concat(s.Membership.Recovery?.Excluded ?? []));
-        return new AdminReply(true, [.. members.DistinctBy(m => m.Id).Select(m => $"{m.Id} {m.Address}")]);
-    }
+    private static async Task<AdminReply> AddressesAsync(RaftStreams node) =>
+        new(true, [.. (await MembersAsync(node).ConfigureAwait(false)).Select(m => $"{m.Id} {m.Address}")]);
 
     private static Task<AdminReply> OnCatalogs(RaftStreams node, string[] words) =>
         words is [] && node.Environment.Catalogs.Keys is [_, ..] catalogs
@@ -281,6 +292,9 @@ internal static class AdminVerbs
     }
 
     private sealed record NodeVerb(string Name, string Help, Func<RaftStreams, string[], Task<AdminReply>> Run) : Verb(Name, Help);
+
+    private sealed record SenderVerb(string Name, string Help, Func<RaftStreams, string[], Address?, Task<AdminReply>> Run)
+        : Verb(Name, Help);
 
     private sealed record StreamVerb(string Name, string Arguments, Func<RaftStream, string[], Task<AdminReply>> Run)
         : Verb(Name, $"STREAM {Arguments}");

@@ -27,7 +27,7 @@ public sealed class RulesSpec : IDisposable
     [InlineData("SAVEPOINT mine", "RaftActors commits")]
     [InlineData("ATTACH ':memory:' AS other", "cannot be attached")]
     [InlineData("VACUUM", "VACUUM cannot")]
-    [InlineData("ANALYZE", "ANALYZE cannot")]
+    [InlineData("PRAGMA optimize", "Use ANALYZE")]
     [InlineData("CREATE TEMP TABLE x (a)", "Temporary")]
     [InlineData("CREATE TABLE x (a)", "only in OnVersionRaised")]
     [InlineData("DROP TABLE t", "only in OnVersionRaised")]

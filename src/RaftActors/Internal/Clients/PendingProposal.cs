@@ -34,6 +34,9 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
     /// <summary>What kind of entry it becomes: a user's, or one about sessions.</summary>
     public EntryKind Kind { get; init; }
 
+    /// <summary>An operator's change. This mark is never forwarded, so only the leader's own node can make one.</summary>
+    public bool IsOfOperator { get; init; }
+
     /// <summary>For an attempt that would be repeated after its deadline: when its caller stops waiting.</summary>
     public TimeSpan RunDeadline { get; init; }
 

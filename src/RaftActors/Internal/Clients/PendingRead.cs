@@ -23,6 +23,9 @@ internal abstract class PendingRead(ReadOnlyMemory<byte> request, bool isBarrier
 
     public ReadOnlyMemory<byte> Request { get; } = request;
 
+    /// <summary>If set, the state machine gets this in place of the request.</summary>
+    public OperatorQuery? OfOperator { get; init; }
+
     /// <summary>True when only the applied index matters and no query is run.</summary>
     public bool IsBarrier { get; } = isBarrier;
 

@@ -10,7 +10,7 @@ namespace RaftActors.Internal.Codecs;
 /// The objects of typed streams as bytes. The first byte is the kind: 0 null; 1 and 4 <see cref="AkkaFormat"/>; 3
 /// <see cref="ValueFormat"/>; 2 a rejection and 5 a reply that could not be encoded, both followed by the reason as UTF-8; 6 a
 /// refusal with its code and reason, and 7 an overload with its reason, decided when the entry was applied; 8 the
-/// <see cref="SchemaQuery"/>; 9 a query for a page of a subscription. Thread-safe.
+/// <see cref="SchemaQuery"/>; 9 a query for a page of a subscription; 10 an <see cref="OperatorChange"/>. Thread-safe.
 /// </summary>
 internal sealed class ObjectCodec(ExtendedActorSystem system)
 {
@@ -69,7 +69,9 @@ internal sealed class ObjectCodec(ExtendedActorSystem system)
 
     /// <inheritdoc cref="ValueCodec.Describe"/>
     public static string Describe(ReadOnlySpan<byte> bytes) =>
-        IsRejection(bytes) ? $"rejected: {ValueCodec.Printable(bytes[1..])}" : ValueCodec.Describe(bytes);
+        IsRejection(bytes) ? $"rejected: {ValueCodec.Printable(bytes[1..])}"
+        : OperatorChange.Is(bytes) ? "an operator's change"
+        : ValueCodec.Describe(bytes);
 
     /// <summary>Refuses a type whose declaration, or that of a subtype, shows that it cannot be stored.</summary>
     public void Check(Type contract) => Values.Check([contract], mayBeOld: true);

@@ -1,5 +1,7 @@
 using RaftActors.Features.Commands;
+using RaftActors.Features.Versions;
 using RaftActors.Internal.Clients;
+using RaftActors.Internal.Codecs;
 using RaftActors.Internal.StateMachine;
 using RaftActors.Internal.Versions;
 
@@ -56,6 +58,11 @@ internal sealed class CommandGate(INode node, FeatureHost features, MachineView 
     /// <summary>Why the command must stay out of the log; null when it need not, and then has the form for the log.</summary>
     public ProposalRefused? WhyNot(PendingProposal proposal)
     {
+        if (proposal.IsOfOperator)
+        {
+            return WhyNoChange(proposal);
+        }
+
         if (machine.Typed is not { } typed || proposal.Kind != EntryKind.Normal)
         {
             return null;
@@ -66,18 +73,27 @@ internal sealed class CommandGate(INode node, FeatureHost features, MachineView 
             return new ProposalRefused(refusal.AwaitsFinalization ? RefusalCode.VersionNotEffective : RefusalCode.Invalid, refusal.Reason);
         }
 
-        return typed.WhyUnhandled(command) is { } why ? new ProposalRefused(RefusalCode.Invalid, why)
-            : Forms.ToFinalized(proposal) is { } unreadable ? unreadable
-            : features.Admission.WhyNotAgain(proposal.Data) is { } failure ? new ProposalRefused(RefusalCode.CommandFailed, failure)
-            : null;
+        return OperatorChange.Is(command.Span) ? new ProposalRefused(RefusalCode.Invalid, "only an operator may make such a change")
+            : typed.WhyUnhandled(command) is { } why ? new ProposalRefused(RefusalCode.Invalid, why)
+            : Forms.ToFinalized(proposal) ?? WhyNotAgain(proposal);
     }
+
+    private ProposalRefused? WhyNoChange(PendingProposal proposal) =>
+        machine.Traits.Format < LogRules.OperatorFormat ? new ProposalRefused(RefusalCode.Invalid, OperatorQuery.NotSupported)
+        : features.Admission.Rules.Format < LogRules.OperatorFormat ? new ProposalRefused(
+            RefusalCode.VersionNotEffective,
+            "release 0.4.0 could not apply the change. Finish the deployment on all nodes, and if it is held, run 'raftactors finalize'")
+        : WhyNotAgain(proposal);
+
+    private ProposalRefused? WhyNotAgain(PendingProposal proposal) =>
+        features.Admission.WhyNotAgain(proposal.Data) is { } failure ? new ProposalRefused(RefusalCode.CommandFailed, failure) : null;
 
     private void Convert(OpenProposals open)
     {
         for (int left = open.Arrived; left > 0; left--)
         {
             PendingProposal proposal = open.TakeArrived();
-            if (!proposal.IsAnswered && proposal.Kind == EntryKind.Normal && Convert(proposal) is { } refusal)
+            if (proposal is { IsAnswered: false, IsOfOperator: false, Kind: EntryKind.Normal } && Convert(proposal) is { } refusal)
             {
                 proposal.Answer(refusal);
             }

@@ -74,6 +74,9 @@ internal sealed class Association : AssociationHandle, IHandleEventListener
     /// <summary>A client or an operator has opened it, and Akka.Remote keeps no state for that peer.</summary>
     public bool IsFromClient => IsInbound && _isClient && _peer is { } peer && Table.MayForget(peer);
 
+    /// <summary>The names in the peer's certificate; null unless roles are set.</summary>
+    public string? Certificate => _rights?.Name;
+
     private AssociationTable Table => _adapter.Associations;
 
     // Akka.Remote answers on an inbound connection only if it does not remember an earlier one, and forgets peers that have shut down.

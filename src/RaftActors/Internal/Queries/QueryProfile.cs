@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Reflection;
+using RaftActors.Internal.Clients;
 
 namespace RaftActors.Internal.Queries;
 
@@ -14,7 +15,11 @@ internal sealed class QueryProfile
     private static readonly ConcurrentDictionary<Type, MachineFields> Machines = new();
     private static readonly ConcurrentDictionary<(Type Machine, Type Query), QueryProfile> Profiles = new();
 
+    private static readonly QueryProfile OfSql = new(whyInTurn: null);
+    private static readonly QueryProfile OfOtherRequests = new("it is a preview, or a request to the state machine itself");
+
     private readonly FieldInfo[] _fields = [];
+    private readonly bool _isAlwaysLong;
 
     // The short runs that it takes to be trusted. An update that is lost to a race does no harm.
     private volatile int _probation = MaxProbation;
@@ -43,6 +48,8 @@ internal sealed class QueryProfile
         }
     }
 
+    private QueryProfile(string? whyInTurn) => (Type, WhyInTurn, _isAlwaysLong) = (typeof(OperatorQuery), whyInTurn, true);
+
     public Type Type { get; }
 
     /// <summary>Why it must not run beside commands; null if it may.</summary>
@@ -51,11 +58,16 @@ internal sealed class QueryProfile
     /// <summary>It may share data with commands or with other queries.</summary>
     public bool UsesMutableData => WhyInTurn is not null || _fields.Length > 0;
 
-    public bool IsExpectedShort => _probation == 0;
+    public bool IsExpectedShort => _probation == 0 && !_isAlwaysLong;
 
     public TimeSpan LastRun => new(Volatile.Read(ref _lastRun));
 
     public static QueryProfile Of(Type machine, Type query) => Profiles.GetOrAdd((machine, query), static k => new(k.Machine, k.Query));
+
+    /// <summary>An operator's SQL uses no field, and how long the last one took says nothing of the next.</summary>
+    public static QueryProfile For(Type machine, object? query) =>
+        query is OperatorQuery own ? own is { IsSql: true, IsPreview: false } ? OfSql : OfOtherRequests
+        : Of(machine, query?.GetType() ?? typeof(object));
 
     public bool SharesFieldsWith(QueryProfile other) => _fields.Length > 0 && MachineFields.Shared(_fields, other._fields) is not null;
 

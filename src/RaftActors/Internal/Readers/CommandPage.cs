@@ -1,4 +1,5 @@
 using RaftActors.Features.Readers;
+using RaftActors.Internal.Codecs;
 
 namespace RaftActors.Internal.Readers;
 
@@ -22,11 +23,12 @@ internal sealed record CommandPage(IReadOnlyList<EntryBatch> Batches, LogIndex F
         let events = Events?.GetValueOrDefault(entry.Id.Index.Value)
         select new AppliedEntry(entry.Id.Index, entry.Data, withEarlyEvents ? events?.Both : events?.Events);
 
-    /// <summary>The entries of the commands that took effect.</summary>
+    /// <summary>The entries of the commands that took effect. An operator's change is not a command that subscribers could read.</summary>
     public IEnumerable<LogEntry> Entries() =>
         from batch in Batches
         from entry in batch
         let index = entry.Id.Index
         where entry.Kind == EntryKind.Normal && index >= First && index <= Last && Ineffective.BinarySearch(index.Value) < 0
+        where !OperatorChange.IsIn(entry.Data)
         select entry;
 }

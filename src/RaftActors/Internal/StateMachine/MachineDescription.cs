@@ -41,6 +41,7 @@ internal static class MachineDescription
             HasMigration = typed?.Movable is not null || HasMigration(typed?.MachineType ?? machine.GetType()),
             IsComparable = StateDigest.IsAvailable(machine),
             IsTyped = typed is not null,
+            IsOnDisk = typed?.MachineType.IsAssignableTo(typeof(IStateOnDisk)) == true,
             IsTimed = typed is { IsTimed: true },
             Schema = typed?.Finalized.Schema.Bytes ?? [],
             Class = typed?.MachineType ?? machine.GetType(),

@@ -25,6 +25,13 @@ internal sealed class QueryRunner(CallerContext context, GuardedMachine machine,
             return;
         }
 
+        if (read.OfOperator is { } query)
+        {
+            query.Rejection = OperatorQuery.NotSupported;
+            read.AnswerForLater(new ReadCompleted(default, machine.Applied));
+            return;
+        }
+
         machine.Calls.Begin(read);
         try
         {

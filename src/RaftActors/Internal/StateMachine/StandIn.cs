@@ -232,9 +232,10 @@ internal sealed class StandIn : IRunningQuery
         try
         {
             _current = read;
-            object query = _machine.DecodeQuery(read.Request);
-            bool isShared = _store is null || QueryProfile.Of(_machine.MachineType, query?.GetType() ?? typeof(object)).UsesMutableData;
-            answer = (isShared && !TryCreateSecond()) || !TryOpenView() || !read.TryStart() ? null : new ReadCompleted(
+            object query = read.OfOperator ?? _machine.DecodeQuery(read.Request);
+            bool isShared = _store is null || QueryProfile.For(_machine.MachineType, query).UsesMutableData;
+            bool mustWait = isShared && (query is OperatorQuery || !TryCreateSecond());
+            answer = mustWait || !TryOpenView() || !read.TryStart() ? null : new ReadCompleted(
                 isShared ? _second!.Answer(query!, read.Request.Span, _form) : _machine.Answer(query!, read.Request.Span, _form), index);
         }
         catch (Exception e)

@@ -154,8 +154,8 @@ internal sealed class StoreQueries(CallerContext context, GuardedMachine machine
         QueryProfile profile;
         try
         {
-            request = machine.Typed!.DecodeQuery(read.Request);
-            profile = QueryProfile.Of(machine.Typed.MachineType, request?.GetType() ?? typeof(object));
+            request = read.OfOperator ?? machine.Typed!.DecodeQuery(read.Request);
+            profile = QueryProfile.For(machine.Typed!.MachineType, request);
         }
         catch (Exception)
         {

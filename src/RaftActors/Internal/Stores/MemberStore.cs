@@ -29,6 +29,9 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
     /// <summary>Null unless the engine offers that. A simulation's wrapper is passed by, because queries start no task.</summary>
     public IQueryStore? Queries => (_engine is IStoreWrapper wrapper ? wrapper.Engine : _engine) as IQueryStore;
 
+    /// <inheritdoc cref="Queries"/>
+    public IOperatedStore? Operated => Queries as IOperatedStore;
+
     public ulong Digest => Engine.Digest;
 
     public string Description => _folder is null ? "the state store" : $"the state store in {_folder.Store}";

@@ -124,7 +124,7 @@ internal sealed class RaftSupervisor : UntypedActor
                 (_finalizer ??= Context.ActorOf(FinalizerActor.Props(_streams, _environment), "finalizer")).Forward(message);
                 break;
             case AdminRequest request:
-                _ = AdminVerbs.RunAsync(_streams, request.Verb)
+                _ = AdminVerbs.RunAsync(_streams, request.Verb, Sender.Path.Address)
                     .PipeTo(Sender, Self, failure: e => new AdminReply(false, [e.GetBaseException().Message]));
                 break;
             default:

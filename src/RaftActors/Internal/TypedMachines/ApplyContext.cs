@@ -2,6 +2,7 @@ using RaftActors.Features;
 using RaftActors.Features.Commands;
 using RaftActors.Features.Readers;
 using RaftActors.Features.Timers;
+using RaftActors.Internal.Clients;
 using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Stores;
 using RaftActors.Internal.Versions;
@@ -67,14 +68,8 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
     {
         (Stage, RefusedTimers) = (ApplyStage.Decoding, _isReplaying ? RefusedTimers : null);
         TCommand command = (TCommand)codec.DecodeCommand(encoded);
-        (Id, Version, _time, _flags) = (id, version, time, flags);
-        _changes.Clear();
-        _events.Clear();
-        _withheld.Clear();
-        Events = null;
-        store?.BeginCommand(id, time ?? 0);
+        Begin(id, version, time, flags);
         byte[]? reply = null;
-        (_isApplying, Stage) = (true, ApplyStage.Handling);
         try
         {
             TResult result = !isTimed ? machine.Apply(command, id, version)
@@ -98,18 +93,38 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
         }
         finally
         {
-            _isApplying = false;
-            store?.EndCommand(keepChanges: reply is not null && !ObjectCodec.IsRejection(reply));
+            End(reply);
         }
 
-        Stage = ApplyStage.None;
-        if (_changes.Count > 0 && !_isReplaying && !ObjectCodec.IsRejection(reply))
+        return Complete(reply);
+    }
+
+    /// <summary>Applies an <see cref="OperatorChange"/> under the same rules.</summary>
+    public byte[] Change(in CommandEnvelope envelope, EntryId id, int version, long time)
+    {
+        (ReadOnlyMemory<byte> change, bool isSql) = OperatorChange.Decode(envelope.Command);
+        (RefusedTimers, Outcome) = (null, default);
+        Begin(id, version, time, envelope.Flags);
+        byte[]? reply = null;
+        try
         {
-            ChangeTimers();
+            IOperatedStore operated = store?.Operated ?? throw new CommandRejectedException(OperatorQuery.NotSupported);
+            reply = OperatorChange.EncodeReply(id.Index, operated.Apply(change, isSql, this));
+        }
+        catch (CommandRejectedException e)
+        {
+            reply = ObjectCodec.EncodeRejection(e.Message);
+        }
+        catch (Exception e) when (store?.RejectionFor(e) is { } reason)
+        {
+            reply = ObjectCodec.EncodeRejection(reason);
+        }
+        finally
+        {
+            End(reply);
         }
 
-        Events = ObjectCodec.IsRejection(reply) ? null : _events.Result;
-        return reply;
+        return Complete(reply);
     }
 
     /// <summary>Runs a command again, for the state machine alone: the timers have its changes already.</summary>
@@ -181,6 +196,35 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
     private static InvalidOperationException UsedTooLate() => new($"An {nameof(IApplyContext)} is valid only during the call of Apply.");
 
     private static CommandRejectedException Refusal(string key, string why) => new($"The timer '{key}' cannot be scheduled: {why}");
+
+    private void Begin(EntryId id, int version, long? time, byte flags)
+    {
+        (Id, Version, _time, _flags) = (id, version, time, flags);
+        _changes.Clear();
+        _events.Clear();
+        _withheld.Clear();
+        Events = null;
+        store?.BeginCommand(id, time ?? 0);
+        (_isApplying, Stage) = (true, ApplyStage.Handling);
+    }
+
+    private void End(byte[]? reply)
+    {
+        _isApplying = false;
+        store?.EndCommand(keepChanges: reply is not null && !ObjectCodec.IsRejection(reply));
+    }
+
+    private byte[] Complete(byte[] reply)
+    {
+        Stage = ApplyStage.None;
+        if (_changes.Count > 0 && !_isReplaying && !ObjectCodec.IsRejection(reply))
+        {
+            ChangeTimers();
+        }
+
+        Events = ObjectCodec.IsRejection(reply) ? null : _events.Result;
+        return reply;
+    }
 
     private void ReportUnreachable(Type machine, int version)
     {

@@ -5,6 +5,8 @@ using RaftActors.Features.Commands;
 using RaftActors.Features.Readers;
 using RaftActors.Features.Tables;
 using RaftActors.Features.Timers;
+using RaftActors.Features.Versions;
+using RaftActors.Internal.Clients;
 using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Stores;
 using RaftActors.Internal.Values;
@@ -81,6 +83,9 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
     /// <summary>The state was built from the log's first entry, and not by a bootstrap.</summary>
     private bool IsWholeLog => Ineffective.KnownAfter == LogIndex.Zero;
 
+    /// <summary>Without rules there is no stream, as in a check of the state machine.</summary>
+    private byte Format => Finalized.Rules.Format is > 0 and var format ? format : LogRules.CurrentFormat;
+
     private IneffectiveEntries Ineffective => field ??= Tables.Get<ReaderTable>().Ineffective;
 
     private ApplyContext Context { get; set; }
@@ -100,6 +105,7 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
     public void Apply(CommittedEntries entries)
     {
         Memory.Trim();
+        Store?.Operated?.UseFormat(Format);
         foreach (CommittedEntry entry in entries)
         {
             try
@@ -205,6 +211,11 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
     // An answer that is serialized shares nothing with the state, which goes on changing.
     public byte[] Answer(object query, ReadOnlySpan<byte> encoded, FinalizedForm? form)
     {
+        if (query is OperatorQuery own)
+        {
+            return Answer(own);
+        }
+
         try
         {
             return _codec.EncodeAnswer(Machine.Query(query), encoded, form);
@@ -262,6 +273,25 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
 
     public void OnShutdown() => Machine.OnShutdown();
 
+    private byte[] Answer(OperatorQuery query)
+    {
+        try
+        {
+            IOperatedStore store = Store?.Operated ?? throw new CommandRejectedException(OperatorQuery.NotSupported);
+            if (query.IsPreview)
+            {
+                store.UseFormat(Format);
+            }
+
+            return store.Answer(query);
+        }
+        catch (CommandRejectedException e)
+        {
+            query.Rejection = e.Message;
+            return [];
+        }
+    }
+
     private void Apply(in CommittedEntry entry, int version)
     {
         // The signs of a predecessor in memory without snapshots: its checkpoint, or an unstamped command, which no leader on disk writes.
@@ -286,7 +316,8 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
             return;
         }
 
-        byte[] reply = Context.Apply(
+        bool isChange = OperatorChange.Is(envelope.Command.Span) && Finalized.Rules.Format >= LogRules.OperatorFormat;
+        byte[] reply = isChange ? Context.Change(envelope, new(entry.Term, entry.Index), version, Tables.Time) : Context.Apply(
             Machine,
             CommandVersion.Unwrap(envelope.Command),
             new(entry.Term, entry.Index),
@@ -295,13 +326,13 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
             time: envelope.Time is null ? null : Tables.Time,
             envelope.Flags);
         EnvelopeRules.Remember(Tables, envelope, reply);
-        Reply(entry, reply, isStampOld: envelope.Time < Tables.Time);
+        Reply(entry, reply, isStampOld: envelope.Time < Tables.Time, isChange);
     }
 
-    private void Reply(in CommittedEntry entry, byte[] reply, bool isStampOld = false)
+    private void Reply(in CommittedEntry entry, byte[] reply, bool isStampOld = false, bool isChange = false)
     {
         bool isRejected = ObjectCodec.IsRejection(reply);
-        HasAppliedCommand |= !isRejected;
+        HasAppliedCommand |= !isRejected && !isChange;
         Outcomes.Add(entry.Index, isRejected ? null : Context.Outcome);
         if ((isRejected || isStampOld || Context.RefusedTimers is not null) && Store is null)
         {
