@@ -57,6 +57,9 @@ public abstract class SqliteStateMachine : IStateOnDisk
 
     /// <inheritdoc/>
     IStateStore IStateOnDisk.OpenStore(string directory) => MaxCommandSteps is > 0 and var steps
-        ? new SqliteStore(directory, _connection, StoreOptions.Default with { MaxCommandSteps = steps }) { Machine = this }
+        ? Open(() => new SqliteStore(directory, _connection, StoreOptions.Default with { MaxCommandSteps = steps }) { Machine = this })
         : throw new InvalidOperationException($"{nameof(MaxCommandSteps)} must be positive.");
+
+    /// <summary>Lets a base class of ours refuse to start, before or after the store is opened.</summary>
+    private protected virtual IStateStore Open(Func<IStateStore> open) => open();
 }

@@ -2,6 +2,7 @@ using System.Data.Common;
 using System.Globalization;
 using System.Text;
 using Microsoft.Data.Sqlite;
+using RaftActors.Sqlite.Native;
 
 namespace RaftActors.Sqlite.Ado;
 

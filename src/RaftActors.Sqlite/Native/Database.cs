@@ -52,6 +52,15 @@ internal sealed unsafe class Database : IDisposable
 
         _ = sqlite3_busy_timeout(db, BusyMilliseconds);
         _ = Configure(db, NoCheckpointOnCloseOption, 1);
+        try
+        {
+            EfFunctions.AddTo(this);
+        }
+        catch
+        {
+            Dispose();
+            throw;
+        }
     }
 
     /// <summary>0 once it is closed.</summary>

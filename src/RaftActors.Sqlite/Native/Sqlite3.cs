@@ -157,6 +157,15 @@ internal static unsafe class Sqlite3
     public static extern int sqlite3_create_function(
         nint db, byte* name, int arguments, int flags, nint state, void* call, nint step, nint final);
 
+    [DllImport(Library, CallingConvention = Cdecl)]
+    public static extern int sqlite3_create_collation(nint db, byte* name, int encoding, nint state, void* compare);
+
+    [DllImport(Library, CallingConvention = Cdecl)]
+    public static extern void* sqlite3_aggregate_context(nint context, int bytes);
+
+    [DllImport(Library, CallingConvention = Cdecl)]
+    public static extern void sqlite3_result_text(nint context, byte* text, int length, nint destructor);
+
     [DllImport(Library, CallingConvention = Cdecl), SuppressGCTransition]
     public static extern nint sqlite3_user_data(nint context);
 

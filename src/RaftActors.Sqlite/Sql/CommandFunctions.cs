@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using System.Security.Cryptography;
 using RaftActors.Hashing;
 using RaftActors.Sqlite.Native;
 using static RaftActors.Sqlite.Native.Sqlite3;
@@ -20,6 +21,7 @@ internal sealed unsafe class CommandFunctions
 
     private readonly Database _db;
     private ulong _seed = (ulong)Random.Shared.NextInt64();
+    private (EntryId Id, DateTimeOffset Now) _command;
     private long _changes;
     private long _totalChanges;
 
@@ -67,8 +69,26 @@ internal sealed unsafe class CommandFunctions
     public void BeginCommand(EntryId id, DateTimeOffset now)
     {
         _seed = SplitMix64.Mix(SplitMix64.Mix(SplitMix64.Mix((ulong)id.Term.Value) ^ (ulong)id.Index.Value) ^ (ulong)now.UtcTicks);
-        (_changes, _totalChanges) = (0, 0);
+        (_command, _changes, _totalChanges) = ((id, now), 0, 0);
         sqlite3_set_last_insert_rowid(_db.Handle, 0);
+    }
+
+    /// <summary>The results are part of replicated states, and must never change.</summary>
+    public Guid NewGuid(StreamId stream)
+    {
+        // The seed alone has too few bits for keys that must be unique across streams.
+        ReadOnlySpan<long> parts = [stream.Value, _command.Id.Term.Value, _command.Id.Index.Value, _command.Now.UtcTicks, (long)Next()];
+        Span<byte> input = stackalloc byte[parts.Length * sizeof(long)], hash = stackalloc byte[SHA256.HashSizeInBytes];
+        for (int i = 0; i < parts.Length; i++)
+        {
+            BinaryPrimitives.WriteInt64LittleEndian(input[(i * sizeof(long))..], parts[i]);
+        }
+
+        SHA256.HashData(input, hash);
+
+        // Version 4, variant 2.
+        (hash[6], hash[8]) = ((byte)((hash[6] & 0x0F) | 0x40), (byte)((hash[8] & 0x3F) | 0x80));
+        return new Guid(hash[..16], bigEndian: true);
     }
 
     public void OnChanged(int rows) => (_changes, _totalChanges) = (rows, _totalChanges + rows);

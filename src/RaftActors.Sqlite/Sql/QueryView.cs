@@ -67,6 +67,7 @@ internal sealed class QueryView : IStoreView
 
     public void Dispose()
     {
+        Session.EndUnitOfWork();
         _current = null;
         Close();
         _registration.Dispose();

@@ -6,15 +6,18 @@ namespace RaftActors.Sqlite.Sql;
 /// <summary>Marks the errors that reject a command unless it catches them. They must occur on every member alike.</summary>
 internal static class Rejections
 {
-    private const string Mark = "RaftActors.Rejects";
+    private const string Key = "RaftActors.Rejects";
 
     public static SqliteException Refusal(string why) => Marked(new SqliteException(why, ResultCodes.Refused));
 
     public static SqliteException Marked(SqliteException e)
     {
-        e.Data[Mark] = true;
+        Mark(e, e.Message);
         return e;
     }
 
-    public static string? ReasonOf(Exception e) => e is SqliteException && e.Data.Contains(Mark) ? e.Message : null;
+    public static void Mark(Exception e, string reason) => e.Data[Key] = reason;
+
+    /// <summary>Libraries wrap the errors of their SQL, as EF Core does in <c>DbUpdateException</c>.</summary>
+    public static string? ReasonOf(Exception? e) => e is null ? null : e.Data[Key] as string ?? ReasonOf(e.InnerException);
 }

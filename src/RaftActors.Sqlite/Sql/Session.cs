@@ -37,6 +37,9 @@ internal class Session : IDisposable
     /// <summary>Once it is set, all further SQL of the command or query throws it.</summary>
     public Exception? Interruption { get; protected set; }
 
+    /// <summary>What a library keeps for the running command, query or callback. It ends with that.</summary>
+    public IUnitOfWork? UnitOfWork { get; set; }
+
     /// <summary>The query has taken too long for this connection, and has to <see cref="Move"/>.</summary>
     public bool IsMoving => _target is not null;
 
@@ -60,6 +63,7 @@ internal class Session : IDisposable
     {
         lock (Gate)
         {
+            EndUnitOfWork();
             CloseReaders();
             (_query, _target, Interruption, _askQueryAt) = (query, null, null, 0);
             Meter.Reset();
@@ -76,6 +80,7 @@ internal class Session : IDisposable
             Readers[^1].MoveTo(view.Session);
         }
 
+        (view.Session.UnitOfWork, UnitOfWork) = (UnitOfWork, null);
         SetQuery(null);
         view.Enter();
         Gate.Exit();
@@ -93,6 +98,12 @@ internal class Session : IDisposable
         // SQLite may have rolled the batch back, and a further statement would be committed on its own.
         Failure.ThrowIfSet();
         ThrowIfInterrupted();
+    }
+
+    public void EndUnitOfWork()
+    {
+        (IUnitOfWork? ended, UnitOfWork) = (UnitOfWork, null);
+        ended?.Discard();
     }
 
     public void Add(IOpenReader reader) => Readers.Add(reader);

@@ -14,6 +14,8 @@ internal sealed class WriteSession(
 {
     private readonly Savepoint _command = new(db, "command");
     private readonly Savepoint _statement = new(db, "statement");
+    private readonly Savepoint _nested = new(db, "nested");
+    private readonly List<NestedStart> _openNested = [];
     private ContentDigest.Mark _start;
     private long _redoStart;
     private ulong _firstSeed;
@@ -40,6 +42,7 @@ internal sealed class WriteSession(
 
     public void Begin(Phase phase, EntryId id, DateTimeOffset now)
     {
+        EndUnitOfWork();
         CloseReaders();
         (Phase, Now, _thread, _hasWritten) = (phase, now, Environment.CurrentManagedThreadId, false);
         (_indexError, _isFatalErrorUncaught, _hasChangedPlans) = (null, false, false);
@@ -54,7 +57,10 @@ internal sealed class WriteSession(
     {
         CloseReaders();
         bool isRaise = Phase == Phase.VersionRaise;
-        Exception? fatal = FatalError;
+        Exception? unfinished = keepChanges ? FindUnfinished() : null;
+        _openNested.Clear();
+        EndUnitOfWork();
+        Exception? fatal = FatalError ?? unfinished;
         HasUsedRandomness = Functions.Seed != _firstSeed;
         (Phase, Now, Interruption) = (Phase.Reading, null, null);
         object? orphans = isRaise ? EndVersionRaise(keepChanges && fatal is null) : null;
@@ -88,6 +94,49 @@ internal sealed class WriteSession(
         Cache.Clear();
         Database.Execute("PRAGMA writable_schema = RESET");
     }
+
+    /// <summary>Begins a transaction within the command, which can be rolled back alone.</summary>
+    public NestedStart BeginNested()
+    {
+        CheckAccess();
+        if (!_hasWritten)
+        {
+            Run(_command.Begin);
+            _hasWritten = true;
+        }
+
+        Run(_nested.Begin);
+        _openNested.Add(new NestedStart(digest.MarkStatement(), redo.Length));
+        return _openNested[^1];
+    }
+
+    /// <summary>Also ends those that began after it. It does nothing once the whole command is ended or certain to be undone.</summary>
+    public void EndNested(NestedStart start, bool keepChanges)
+    {
+        int index = _openNested.LastIndexOf(start);
+        if (index < 0 || Failure.First is not null || Interruption is not null || Database.Handle == 0)
+        {
+            return;
+        }
+
+        CheckAccess();
+        for (int inner = _openNested.Count - 1; inner > index; inner--)
+        {
+            Run(_nested.Release);
+        }
+
+        _openNested.RemoveRange(index, _openNested.Count - index);
+        if (!keepChanges)
+        {
+            RollBack(_nested, start.Digest);
+            redo.Truncate(start.RedoLength);
+        }
+
+        Run(_nested.Release);
+    }
+
+    /// <summary>A random GUID that all members of that stream compute alike.</summary>
+    public Guid NewGuid(StreamId stream) => Functions.NewGuid(stream);
 
     /// <summary>The command has thrown this.</summary>
     public void OnUncaught(Exception exception) => _isFatalErrorUncaught |= exception == FatalError;
@@ -153,11 +202,7 @@ internal sealed class WriteSession(
         }
         catch (SqliteException) when (Failure.First is null)
         {
-            // If the batch has changed the schema, a rollback aborts all readers, and batches differ between members.
-            Readers.ForEach(static reader => reader.Buffer());
-            Failure.ThrowIfSet();
-            Run(savepoint.RollBack);
-            digest.RollBack(mark);
+            RollBack(savepoint, mark);
             Functions.OnChanged(0);
             throw;
         }
@@ -208,6 +253,19 @@ internal sealed class WriteSession(
             $"The command's SQL was interrupted after {MaxSteps} steps. If it is not endless, split the command or raise MaxCommandSteps.")
         : Phase == Phase.VersionRaise && IsRaiseCancelled?.Invoke() == true ? new CommandAbortedException("The migration was called off.")
         : base.WhyStop();
+
+    private Exception? FindUnfinished() => _openNested.Count > 0
+        ? new InvalidOperationException("The handler has left a transaction open. Commit it, or dispose it to roll it back.")
+        : UnitOfWork?.FindUnfinished();
+
+    private void RollBack(Savepoint savepoint, ContentDigest.Mark mark)
+    {
+        // If the batch has changed the schema, a rollback aborts all readers, and batches differ between members.
+        Readers.ForEach(static reader => reader.Buffer());
+        Failure.ThrowIfSet();
+        Run(savepoint.RollBack);
+        digest.RollBack(mark);
+    }
 
     private void Undo()
     {
@@ -322,6 +380,14 @@ internal sealed class WriteSession(
             Failure.Record(e);
             throw;
         }
+    }
+
+    /// <summary>Where a nested transaction began. Two at the same point are still different ones.</summary>
+    public sealed class NestedStart(ContentDigest.Mark digest, long redoLength)
+    {
+        public ContentDigest.Mark Digest => digest;
+
+        public long RedoLength => redoLength;
     }
 
     private sealed class Savepoint(Database db, string name)

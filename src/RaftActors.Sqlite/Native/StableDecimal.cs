@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace RaftActors.Sqlite.Ado;
+namespace RaftActors.Sqlite.Native;
 
 /// <summary>
 /// The decimal that .NET 10 makes of a double: 15 significant digits, without trailing zeros. The cast of .NET 11 keeps all digits, so
