@@ -150,9 +150,9 @@ Task("Docs").Does(() =>
 {
     CleanDirectories(new[] { "artifacts/api", "artifacts/api-assemblies", "artifacts/docs" });
     // Between them, these bring every library and what it depends on.
-    foreach (var name in new[] { "Node", "Dcf", "Sqlite" })
+    foreach (var name in new[] { "Node", "Dcf", "EntityFrameworkCore" })
     {
-        Dotnet($"build src/RaftActors.{name} -c {configuration} -v quiet -nologo -clp:NoSummary");
+        Dotnet($"build src/RaftActors.{name} -c {configuration} -v quiet -nologo -clp:NoSummary -p:CopyLocalLockFileAssemblies=true");
         CopyFiles($"src/RaftActors.{name}/bin/{configuration}/net10.0/*.{{dll,xml}}", "artifacts/api-assemblies");
     }
     CopyFiles($"{aspNetCore}/*.dll", "artifacts/api-assemblies");

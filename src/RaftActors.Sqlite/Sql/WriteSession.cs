@@ -130,6 +130,10 @@ internal sealed class WriteSession(
         {
             RollBack(_nested, start.Digest);
             redo.Truncate(start.RedoLength);
+            if (_hasChangedPlans || Phase == Phase.VersionRaise)
+            {
+                ReloadSchema();
+            }
         }
 
         Run(_nested.Release);

@@ -21,6 +21,7 @@ public sealed class PackagesSpec(PackagesFixture made, ITestOutputHelper log) : 
         Assert.Contains(files, f => Path.GetFileName(f).StartsWith("RaftActors.Coordination.", StringComparison.Ordinal));
         Assert.Contains(files, f => Path.GetFileName(f).StartsWith("RaftActors.Persistence.", StringComparison.Ordinal));
         Assert.Contains(files, f => Path.GetFileName(f).StartsWith("RaftActors.Sqlite.", StringComparison.Ordinal));
+        Assert.Contains(files, f => Path.GetFileName(f).StartsWith("RaftActors.EntityFrameworkCore.", StringComparison.Ordinal));
         foreach (string file in files)
         {
             using ZipArchive package = ZipFile.OpenRead(file);

@@ -59,9 +59,17 @@ internal sealed class MachineFields
         || type == typeof(TimeProvider) || type == typeof(JsonSerializerOptions) || type.IsAssignableTo(typeof(IDbConnection))
         || type == typeof(CultureInfo) || type == typeof(TimeZoneInfo) || type == typeof(Encoding) || type == typeof(StringComparer)
         || (type.IsValueType && !type.IsGenericType && !ReachableCode.IsOfApplication(type))
-        || type.Name is "ILogger" or "ILoggingAdapter" or "ActivitySource"
+        || type.Name is "ILogger" or "ILoggingAdapter" or "ActivitySource" || IsOfEfModel(type)
         || type.Namespace is "Microsoft.Extensions.Logging" or "Microsoft.Extensions.Options" or "Microsoft.Extensions.Configuration"
             or "System.Diagnostics.Metrics";
+
+    /// <summary>What EF Core shares between contexts itself: options, converters, comparers and compiled queries.</summary>
+    private static bool IsOfEfModel(Type type) => type.IsAssignableTo(typeof(Delegate))
+        ? ReachableCode.WithBases(type.GenericTypeArguments.FirstOrDefault()).Any(static t => IsOfEf(t, "DbContext"))
+        : ReachableCode.WithBases(type).Any(static t => IsOfEf(t, "DbContextOptions", "ValueConverter", "ValueComparer"));
+
+    private static bool IsOfEf(Type type, params string[] names) =>
+        names.Contains(type.Name) && type.Namespace?.StartsWith("Microsoft.EntityFrameworkCore", StringComparison.Ordinal) == true;
 
     private bool IsTable(Type type) => type.IsArray
         ? IsConstant(type.GetElementType()!, [])

@@ -38,7 +38,8 @@ internal sealed class ReachableCode
     public static bool IsOfApplication(Type type) => Assemblies.GetOrAdd(
         type.Assembly,
         static assembly => !ApplicationTypes.IsFramework(assembly) && assembly.GetName().Name!.Split('.')
-            is not (["Dapper" or "Serilog" or "NLog", ..] or ["RaftActors"] or ["RaftActors", "Sqlite" or "Protocol"]));
+            is not (["Dapper" or "Serilog" or "NLog", ..] or ["RaftActors"]
+                or ["RaftActors", "Sqlite" or "Protocol" or "EntityFrameworkCore"]));
 
     public static IEnumerable<Type> WithBases(Type? type) =>
         type is null || type == typeof(object) ? [] : [type, .. WithBases(type.BaseType)];
@@ -118,7 +119,12 @@ internal sealed class ReachableCode
         UsesThreads |= owner == typeof(Parallel) || owner == typeof(ParallelEnumerable) || owner == typeof(ThreadPool)
             || (owner.Namespace is "System.Threading" or "System.Threading.Tasks"
                 && called.Name is "Run" or "Start" or "StartNew" or "ContinueWith" or "Yield" or "Delay");
-        if (called.IsConstructor)
+        if (called.Name == "get_Db" && owner.Namespace == "RaftActors.EntityFrameworkCore")
+        {
+            // It calls the state machine back, for a new DbContext.
+            Add(WithBases(_machine).SelectMany(static type => type.GetMethods(Declared)).Where(static m => m.Name == "CreateContext"));
+        }
+        else if (called.IsConstructor)
         {
             // Libraries call these, as the serializer does with the getters of a result.
             Add(WithBases(owner).Where(IsOfApplication).SelectMany(static type => type.GetMethods(Declared))

@@ -45,6 +45,7 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
     public void Admit(StreamLink member)
     {
         member.Resources.Watch(_disk = member.Resources.States);
+        (machine as IGeneratesKeys)?.Stream = member.Id;
 
         // A member that restarts has just given its descriptors back.
         if (!member.Gate.HasRun)

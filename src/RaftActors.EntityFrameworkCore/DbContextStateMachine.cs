@@ -1,0 +1,150 @@
+using System.Collections.ObjectModel;
+using System.Reflection;
+using RaftActors.EntityFrameworkCore.Models;
+using RaftActors.EntityFrameworkCore.Services;
+using RaftActors.Features.Tables;
+using RaftActors.Features.Versions;
+using RaftActors.Internal.Stores;
+using RaftActors.Protocol;
+using RaftActors.Sqlite;
+using RaftActors.Sqlite.Ado;
+using RaftActors.Sqlite.Sql;
+
+namespace RaftActors.EntityFrameworkCore;
+
+/// <summary>
+/// The base class of a typed state machine whose state is the database of an EF Core context. Implement
+/// <see cref="IStateMachine{TCommand}"/> and its handlers, and use <see cref="Db"/> in them.
+/// </summary>
+/// <remarks>
+/// A <see cref="DbUpdateException"/> for a violated constraint or a concurrency conflict rejects the command unless it is caught. A member
+/// refuses to start with a model or with migrations that would make members differ.
+/// </remarks>
+/// <typeparam name="TContext">The context. It needs a constructor that takes its options.</typeparam>
+public abstract class DbContextStateMachine<TContext> : SqliteStateMachine, IGeneratesKeys
+    where TContext : DbContext
+{
+    private static readonly DbContextOptions<TContext> CommonOptions = new DbContextOptionsBuilder<TContext>().UseSqlite().Options;
+
+    private static readonly ConstructorInvoker? Constructor =
+        typeof(TContext).GetConstructors(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic)
+            .Where(static c => c.GetParameters() is [var only] && only.ParameterType.IsAssignableFrom(typeof(DbContextOptions<TContext>)))
+            .Select(ConstructorInvoker.Create).FirstOrDefault();
+
+    /// <summary>Creates the state machine. EF Core is first used when the member opens its store.</summary>
+    protected DbContextStateMachine() => State.AllowsNestedTransactions = true;
+
+    /// <summary>The highest version in <see cref="Migrations"/>, or 1. Override it to raise the version without a migration.</summary>
+    public override int StateMachineVersion => Migrations.Keys.Append(1).Max();
+
+    StreamId IGeneratesKeys.Stream { get; set; }
+
+    /// <summary>
+    /// For each version that has changed the schema, the name of its last migration. Add an entry for new migrations, and never change
+    /// one that was deployed. A context without migrations needs none: its tables are created as by <c>EnsureCreated</c>.
+    /// </summary>
+    protected virtual IReadOnlyDictionary<int, string> Migrations => ReadOnlyDictionary<int, string>.Empty;
+
+    /// <summary>
+    /// The context of the running command or query. Each gets a new one, which is disposed at its end. A command that leaves changes
+    /// unsaved fails. Do not keep the context or its entities in a field.
+    /// </summary>
+    protected TContext Db
+    {
+        get
+        {
+            if (CurrentScope() is not { } scope)
+            {
+                // Reading the history may move a query to another session.
+                scope = new ContextScope(Create(Plan.OlderSchemaOf(State, Create)));
+                State.Session!.UnitOfWork = scope;
+            }
+
+            return (TContext)scope.Context;
+        }
+    }
+
+    private StateConnection State => (StateConnection)Connection;
+
+    private MigrationPlan Plan => field ??= MigrationPlan.Of(GetType(), StateMachineVersion, Migrations, () => Create(null));
+
+    /// <summary>Runs the migrations up to that of <paramref name="current"/>. An override calls it before its own steps.</summary>
+    /// <param name="previous">The version of the schema so far; 0 for an empty or an imported database.</param>
+    /// <param name="current">The version that it must have afterwards.</param>
+    public override void OnVersionRaised(int previous, int current)
+    {
+        if (CurrentScope()?.FindUnfinished() is { } unsaved)
+        {
+            throw unsaved;
+        }
+
+        // The next use of Db needs the model of the new schema.
+        State.Session!.EndUnitOfWork();
+        Plan.Migrate(previous, current, Create, schema => Create(schema, StateMachineVersion));
+    }
+
+    /// <summary>Creates a context. Override it to pass further arguments, or to map an older schema in a derived context.</summary>
+    /// <param name="options">They lead to the member's database, whatever connection <c>OnConfiguring</c> names.</param>
+    /// <param name="version">
+    /// The highest version that has the database's schema. It is below <see cref="StateMachineVersion"/> while a migration is still to
+    /// come, as during a deployment or a replay.
+    /// </param>
+    protected virtual TContext CreateContext(DbContextOptions<TContext> options, int version) => (TContext?)Constructor?.Invoke(options)
+        ?? throw new InvalidOperationException(
+            $"{typeof(TContext).Name} needs a constructor that takes only DbContextOptions<{typeof(TContext).Name}> and passes them to "
+            + $"its base class. If it needs further arguments, override {nameof(CreateContext)}.");
+
+    private protected override IStateStore Open(Func<IStateStore> open)
+    {
+        // This builds the model, so that no command has to wait for that.
+        MigrationPlan plan = Plan;
+        IStateStore store = open();
+        try
+        {
+            if (store.Get([RecordKeys.Rules]) is { } rules && LogRules.Decode(rules) is { Version: > 0 and var version })
+            {
+                Action<int, int> raise = OnVersionRaised;
+                plan.CheckDatabase(version, hasOwnSteps: raise.Method.DeclaringType != typeof(DbContextStateMachine<TContext>), Create);
+                _ = plan.OlderSchemaOf(State, Create);
+            }
+
+            return store;
+        }
+        catch
+        {
+            store.Dispose();
+            throw;
+        }
+    }
+
+    private ContextScope? CurrentScope()
+    {
+        Session session = State.Session ?? throw new InvalidOperationException("Db can be used only in commands, queries and callbacks.");
+        lock (session.Gate)
+        {
+            session.CheckAccess();
+            return (ContextScope?)session.UnitOfWork;
+        }
+    }
+
+    private TContext Create(OlderSchema? schema) => Create(schema, schema?.Version ?? StateMachineVersion);
+
+    private TContext Create(OlderSchema? schema, int version)
+    {
+        StateExtension extension = new(State, NewGuid, schema);
+        TContext context = CreateContext((DbContextOptions<TContext>)CommonOptions.WithExtension(extension), version);
+        if (context.GetService<IDbContextOptions>().FindExtension<StateExtension>() != extension
+            || context.Database.GetDbConnection() != State)
+        {
+            throw new InvalidOperationException(
+                $"{context.GetType().Name} does not use the member's database. Create a new context each time, with the options that "
+                + $"{nameof(CreateContext)} gets, and without a service provider of your own.");
+        }
+
+        return context;
+    }
+
+    private Guid NewGuid() => State.Session is WriteSession { Phase: not Phase.Reading } session
+        ? session.NewGuid(((IGeneratesKeys)this).Stream)
+        : Guid.NewGuid();
+}
