@@ -24,6 +24,7 @@ internal static class Analysis
         List<Visit> visits = Walk(graph, entries, reporting);
 
         KnownApis apis = new(graph);
+        EfContexts contexts = new(graph, entries);
         MutableStatics statics = new(graph, owners);
         HashOrder order = new(
             graph, owners, reporting, [.. visits.Where(visit => visit.Rules.HasFlag(Rule.HashOrder)).Select(visit => visit.Routine)]);
@@ -35,10 +36,10 @@ internal static class Analysis
             Routine routine = visit.Routine;
             IEnumerable<Finding> findings = routine.Operations
                 .Where(operation => !Sinks.IsSink(operation))
-                .Select(operation => apis.Check(operation, routine) ?? CultureUse.Check(operation) ?? Conversions.Check(operation)
-                    ?? statics.Check(operation, routine))
+                .Select(operation => contexts.Check(operation) ?? apis.Check(operation, routine) ?? CultureUse.Check(operation)
+                    ?? Conversions.Check(operation) ?? statics.Check(operation, routine))
                 .OfType<Finding>()
-                .Where(finding => visit.Rules.HasFlag(finding.Rule))
+                .Where(finding => visit.Rules.HasFlag(finding.Rule) && !contexts.IsHarmless(finding))
                 .Where(finding => finding.Rule is Rule.IO or Rule.Tasks || !reporting.IsOnlyReported(finding.At))
                 .Concat(visit.Rules.HasFlag(Rule.HashOrder) ? order.Check(routine) : [])
                 .Concat(visit.Rules.HasFlag(Rule.LateRejection) ? LateRejections.Check(routine, graph, owners, effects) : []);

@@ -77,6 +77,6 @@ internal static partial class Sample
     [GeneratedRegex(@"(?<=// .*)RAFT\d{3}")]
     private static partial Regex Marker();
 
-    [GeneratedRegex(@"^(System\b|netstandard|Akka\.dll|RaftActors\.(?!Analyzers)|Microsoft\.(Extensions|AspNetCore\.Http)\.)")]
+    [GeneratedRegex(@"^(System\b|netstandard|Akka\.dll|RaftActors\.(?!Analyzers)|Microsoft\.(Extensions\.|AspNetCore\.Http\.|Entity))")]
     private static partial Regex Referenced();
 }
