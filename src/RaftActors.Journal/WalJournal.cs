@@ -28,6 +28,9 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
     /// <summary>Answered with the persistence ids that have events. The runtime asks so to find out whose log this is.</summary>
     private const string ListPersistenceIds = "list-persistence-ids";
 
+    /// <summary>Answered with an empty text when the bytes of deleted events are gone, or with the reason why they are not.</summary>
+    private const string Purge = "purge";
+
     private readonly ExtendedActorSystem _system = (ExtendedActorSystem)Context.System;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly WalSettings _settings;
@@ -106,7 +109,7 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
             case CheckJournalHealth:
                 Sender.Tell(new JournalHealthCheckResponse(Health()), Self);
                 return true;
-            case WriteMessages or ReplayMessages or ReplayWhile or DeleteMessagesTo or GroupCommit.Round or IWriteGroup
+            case WriteMessages or ReplayMessages or ReplayWhile or DeleteMessagesTo or Purge or GroupCommit.Round or IWriteGroup
                 when _opened is null && _notOpened is null:
                 _early.Enqueue((message, Sender));
                 return true;
@@ -130,6 +133,10 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
                 return true;
             case ListPersistenceIds:
                 _ = _opening.PipeTo(Sender, Self, static log => log.PersistenceIds());
+                return true;
+            case Purge:
+                _ = (_opened?.PurgeAsync() ?? Task.FromException(_notOpened!))
+                    .PipeTo(Sender, Self, static () => string.Empty, static e => e.GetBaseException().Message);
                 return true;
             case LookForOverdue:
                 _answers.GiveUp(_callTimeout, _settings.Directory);

@@ -70,6 +70,32 @@ internal sealed class LogState
         return stream;
     }
 
+    /// <summary>The last of the oldest segments that hold no live event; one less than the oldest when there is none.</summary>
+    public ulong LastDeadBefore(Segment active)
+    {
+        ulong last = OldestSegment - 1;
+        while (last + 1 < active.Number && Segments[last + 1].Live == 0)
+        {
+            last++;
+        }
+
+        return last;
+    }
+
+    /// <summary>True if more than this share of a log of several segments is deleted.</summary>
+    public bool HasGarbage(double ratio)
+    {
+        long used = 0;
+        long live = 0;
+        foreach (Segment segment in Segments.Values)
+        {
+            used += segment.End - SegmentHeader.Length;
+            live += segment.Live;
+        }
+
+        return Segments.Count >= 3 && used - live > used * ratio;
+    }
+
     /// <summary>Takes in a record that is durable. Of an event, the fields are enough.</summary>
     public void Apply(Segment segment, ReadOnlySpan<byte> record, int offset)
     {

@@ -90,7 +90,9 @@ internal sealed partial class LogWriter
             _queue = [];
         }
 
-        late.ForEach(r => r.Fail(new JournalException($"The journal in {_settings.Directory} is closed.")));
+        JournalException closed = new($"The journal in {_settings.Directory} is closed.");
+        late.ForEach(r => r.Fail(closed));
+        _purge.End(closed);
         lock (_state.Sync)
         {
             LogReader.Close(_state);

@@ -3,13 +3,37 @@ namespace RaftActors.Journal.Wal;
 /// <content>How space comes back: the oldest segments go when nothing in them is live; few live events are written again at the end.</content>
 internal sealed partial class LogWriter
 {
+    private readonly LogPurge _purge = new();
     private bool _reclaim;
     private bool _reclaimAgain;
 
     // Dead, and its file would not go. No later one may go before it: a log with a gap is a damaged one.
     private Segment? _stuck;
 
+    /// <summary>All segments so far are to go, and so are the spare files, which are former segments.</summary>
+    private void BeginPurge(PurgeRequest request)
+    {
+        Flush();
+        if ((Refusal ?? _factory.DeleteSpares() ?? Roll(0)) is { } why)
+        {
+            request.Fail(why);
+            return;
+        }
+
+        _purge.Begin(request, upTo: _active.Number - 1);
+    }
+
     private void Reclaim()
+    {
+        ulong before = _state.OldestSegment;
+        ReclaimNext();
+        if (_purge.Continues(before, _stuck?.Number ?? _state.OldestSegment, Trouble))
+        {
+            _reclaim = _reclaimAgain = true;
+        }
+    }
+
+    private void ReclaimNext()
     {
         _reclaimAgain = false;
         if (!_reclaim || Refusal is not null)
@@ -18,8 +42,8 @@ internal sealed partial class LogWriter
         }
 
         _reclaim = false;
-        ulong dead = LastDead();
-        if (dead < _state.OldestSegment && WorthRewriting())
+        ulong dead = _state.LastDeadBefore(_active);
+        if (dead < _state.OldestSegment && (_purge.Includes(_state.OldestSegment) || _state.HasGarbage(_settings.RewriteGarbageRatio)))
         {
             // One segment at a time: those who wait to write have their turn in between.
             if (!Rewrite(_state.Segments[_state.OldestSegment]))
@@ -27,7 +51,7 @@ internal sealed partial class LogWriter
                 return;
             }
 
-            dead = LastDead();
+            dead = _state.LastDeadBefore(_active);
             _reclaim = _reclaimAgain = dead >= _state.OldestSegment;
         }
 
@@ -39,53 +63,12 @@ internal sealed partial class LogWriter
         DropTrimmed();
     }
 
-    // The last of the oldest segments that hold no live event; one less than the oldest when there is none.
-    private ulong LastDead()
-    {
-        ulong last = _state.OldestSegment - 1;
-        while (last + 1 < _active.Number && _state.Segments[last + 1].Live == 0)
-        {
-            last++;
-        }
-
-        return last;
-    }
-
-    private bool WorthRewriting()
-    {
-        if (_state.OldestSegment >= _active.Number || _state.Segments.Count < 3)
-        {
-            return false;
-        }
-
-        long used = 0;
-        long live = 0;
-        foreach (Segment segment in _state.Segments.Values)
-        {
-            used += segment.End - SegmentHeader.Length;
-            live += segment.Live;
-        }
-
-        return used - live > used * _settings.RewriteGarbageRatio;
-    }
-
     private bool Rewrite(Segment segment)
     {
-        byte[] content = new byte[segment.End];
-        List<int> live = [];
+        IEnumerable<(string Id, EventToWrite Event)> live;
         try
         {
-            int read = segment.File.Read(content, 0);
-            SegmentScanner.Scan(content.AsSpan(0, read), segment.Header, (record, offset) =>
-            {
-                if (RecordFormat.TypeOf(record) == RecordType.Event
-                    && _state.Streams.TryGetValue(segment.Names[(int)RecordFormat.ReferenceOf(record)], out StreamState? stream)
-                    && stream.Events.Get(RecordFormat.SequenceNrOf(record)) is { } location
-                    && location.Segment == segment.Number && location.Offset == offset)
-                {
-                    live.Add(offset);
-                }
-            });
+            live = LiveEvents.Read(segment, _state);
         }
         catch (Exception e) when (e is IOException)
         {
@@ -93,14 +76,8 @@ internal sealed partial class LogWriter
             return false;
         }
 
-        foreach (int offset in live)
+        foreach ((string id, EventToWrite copy) in live)
         {
-            ReadOnlySpan<byte> record = content.AsSpan(offset, (int)RecordFormat.LengthOf(content.AsSpan(offset)));
-            string id = segment.Names[(int)RecordFormat.ReferenceOf(record)];
-            EventToWrite copy = new(
-                RecordFormat.SequenceNrOf(record), RecordFormat.SerializerOf(record), segment.Names[(int)RecordFormat.ManifestOf(record)],
-                segment.Names[(int)RecordFormat.AdapterManifestOf(record)], segment.Names[(int)RecordFormat.WriterOf(record)],
-                RecordFormat.TicksOf(record), content.AsMemory(offset + RecordFormat.EventHeader, RecordFormat.PayloadOf(record).Length));
             if (MakeRoom(id, [copy]) is not null)
             {
                 break;
@@ -153,7 +130,7 @@ internal sealed partial class LogWriter
         {
             if (_stuck is not null)
             {
-                _factory.Recycle(_stuck);
+                _factory.Recycle(_stuck, mayKeep: !_purge.Includes(_stuck.Number));
                 _stuck = null;
                 dropped = true;
             }
@@ -176,7 +153,7 @@ internal sealed partial class LogWriter
                 }
 
                 _stuck = segment;
-                _factory.Recycle(segment);
+                _factory.Recycle(segment, mayKeep: !_purge.Includes(segment.Number));
                 _stuck = null;
                 dropped = true;
             }

@@ -242,6 +242,9 @@ internal sealed partial class LogWriter
                 case var _ when Refusal is { } refusal:
                     Refuse(request, refusal);
                     continue;
+                case PurgeRequest purge:
+                    BeginPurge(purge);
+                    continue;
                 case AppendRequest append when !Append(append):
                 case DeleteRequest delete when !Delete(delete):
                     continue;
@@ -515,6 +518,7 @@ internal sealed partial class LogWriter
     {
         Fail(cause);
         _taken.ForEach(r => r.Fail(_failure!));
+        _purge.End(_failure);
     }
 
     private static void Refuse(Request request, Exception why) => request.Fail(why);

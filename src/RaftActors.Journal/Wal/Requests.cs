@@ -63,3 +63,6 @@ internal sealed class DeleteRequest(string persistenceId, long to) : AwaitedRequ
 
     public long To { get; } = to;
 }
+
+/// <summary>Answered when no file holds the bytes of an event that was deleted before.</summary>
+internal sealed class PurgeRequest : AwaitedRequest;

@@ -150,7 +150,7 @@ internal sealed class SegmentFactory(IFileSystem files, string directory, WalSet
     }
 
     /// <summary>Keeps the dropped segment's file for new use, or deletes it.</summary>
-    public void Recycle(Segment segment)
+    public void Recycle(Segment segment, bool mayKeep = true)
     {
         segment.File.Dispose();
         bool isScarce = AffordableCapacity() < settings.SegmentSize;
@@ -162,7 +162,7 @@ internal sealed class SegmentFactory(IFileSystem files, string directory, WalSet
                 TryDelete(unused);
             }
 
-            keep = !isScarce && segment.Header.Capacity == settings.SegmentSize && _spares.Count < settings.SpareSegments;
+            keep = mayKeep && !isScarce && segment.Header.Capacity == settings.SegmentSize && _spares.Count < settings.SpareSegments;
         }
 
         if (!keep)
@@ -176,6 +176,27 @@ internal sealed class SegmentFactory(IFileSystem files, string directory, WalSet
         lock (_sync)
         {
             _spares.Enqueue(spare);
+        }
+    }
+
+    /// <summary>Returns why one of them is left, or null.</summary>
+    public JournalException? DeleteSpares()
+    {
+        try
+        {
+            lock (_sync)
+            {
+                for (; _spares.TryPeek(out string? spare); _spares.Dequeue())
+                {
+                    files.Delete(spare);
+                }
+            }
+
+            return null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return new JournalException($"A spare file in {directory} cannot be deleted: {e.Message}", e);
         }
     }
 

@@ -70,6 +70,14 @@ internal sealed class WriteAheadLog : IAsyncDisposable
         return request.Done;
     }
 
+    /// <summary>Writes all live events into new files, a segment at a time between other writes, and deletes the old files.</summary>
+    public Task PurgeAsync()
+    {
+        PurgeRequest request = new();
+        _writer.Submit(request);
+        return request.Done;
+    }
+
     /// <summary>The persistence ids that have events.</summary>
     public string[] PersistenceIds()
     {
