@@ -34,6 +34,7 @@ internal static class Program
             PauseCommand.Create(),
             ReadOnlyCommand.Create(),
             SnapshotCommand.Create(),
+            PurgeCommand.Create(),
             BackupCommand.Create(),
             RestoreCommand.Create(),
             PersistenceCommand.Create(),

@@ -42,6 +42,8 @@ internal sealed class JournalStateMachine : SqliteStateMachine, ITimedStateMachi
         _ => throw new CommandRejectedException($"{query.GetType().Name} is not a query of RaftActors.Persistence."),
     };
 
+    internal override bool IsDeleting() => _events.HasDeletedRows || _blobs.NextExpiry == 0;
+
     private static byte[] RejectIfMalformed(Func<byte[]> work)
     {
         try

@@ -103,6 +103,32 @@ internal sealed class OpenDatabase
         }
     }
 
+    /// <summary>Between batches. Null if it cannot begin now.</summary>
+    public FilePurge? BeginPurge(string file, StoreOptions options, FailureLatch failure, out string? whyNot)
+    {
+        Begin();
+        FilePurge.MergeFullTextIndexes(_db);
+        Commit();
+        UnusedBytes? unused = UnusedBytes.Of(_db);
+        whyNot = unused is null ? "it was created without auto_vacuum" : Checkpointer.EmptyWal();
+        if (whyNot is not null)
+        {
+            return null;
+        }
+
+        ReadView view = new(file, options, failure, _closing.Token, opensForWriting: true);
+        try
+        {
+            view.Use(static db => db.Execute("BEGIN; PRAGMA schema_version"));
+            return new FilePurge(_db, Checkpointer, view, unused!);
+        }
+        catch
+        {
+            view.Dispose();
+            throw;
+        }
+    }
+
     /// <param name="mayCheckpoint">True to leave a single file, if that is quick.</param>
     public void Close(bool mayCheckpoint)
     {

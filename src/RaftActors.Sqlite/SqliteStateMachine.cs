@@ -53,6 +53,9 @@ public abstract class SqliteStateMachine : IStateOnDisk
     /// <summary>The same for a change, which is applied as a command. Returns a summary for the logs, without any of the data.</summary>
     internal virtual string ApplyOperator(byte[] change, IApplyContext context) => throw NoJournal();
 
+    /// <inheritdoc cref="Internal.Stores.IPurgeableStore.IsDeleting"/>
+    internal virtual bool IsDeleting() => false;
+
     private static CommandRejectedException NoJournal() => new("The stream is not a journal of RaftActors.Persistence.");
 
     /// <inheritdoc/>

@@ -12,7 +12,7 @@ using RaftActors.Threads;
 namespace RaftActors.Sqlite;
 
 /// <summary>One member's database.</summary>
-internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, IOperatedStore
+internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, IOperatedStore, IPurgeableStore
 {
     private readonly Lock _gate = new();
     private readonly FailureLatch _failure = new();
@@ -25,6 +25,7 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, I
     // Null during an import, and when it is disposed.
     private OpenDatabase? _open;
     private SafeFileHandle? _importing;
+    private FilePurge? _purge;
     private bool _isInBatch;
 
     public SqliteStore(string directory, StateConnection connection, StoreOptions options)
@@ -53,6 +54,8 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, I
 
     /// <summary>It serves operators' requests in its own format, and may forbid their SQL.</summary>
     public SqliteStateMachine? Machine { get; init; }
+
+    public bool IsDeleting => Machine?.IsDeleting() == true;
 
     public void UseFormat(byte format) => _open?.Session.Format = format;
 
@@ -169,6 +172,35 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, I
 
         await OwnThread.Run(Open).ConfigureAwait(false);
     }
+
+    public string? BeginPurge() => Call(0, static (store, open, _) =>
+    {
+        store._purge?.Dispose();
+        store._purge = open.BeginPurge(store._file, store._options, store._failure, out string? whyNot);
+        return whyNot;
+    });
+
+    public void RunPurge()
+    {
+        FilePurge purge = _purge!;
+        try
+        {
+            purge.Run();
+        }
+        catch
+        {
+            // Its view would keep the WAL from restarting.
+            purge.Dispose();
+            throw;
+        }
+    }
+
+    public string? EndPurge() => Call(0, static (store, _, _) =>
+    {
+        using FilePurge purge = store._purge!;
+        store._purge = null;
+        return purge.End();
+    });
 
     public void Dispose()
     {

@@ -83,7 +83,7 @@ public sealed partial class RaftStreams : IExtension
             };
             new ResourceWatch(system, Environment, _log).Start();
             Builds = LocalBuilds.Of(system);
-            (Backups, States) = (new BackupRequests(system, this), new StateCalls(this));
+            (Backups, States, Purges) = (new BackupRequests(system, this), new StateCalls(this), new PurgeRequests(this));
             Environment.AskSnapshotStore = Backups.Pins.Guard(Environment.AskSnapshotStore);
             Supervisor = system.ActorOf(RaftSupervisor.Props(this, Environment), "raft");
             _transport.Start(Supervisor);
@@ -239,6 +239,8 @@ public sealed partial class RaftStreams : IExtension
     internal BackupRequests Backups { get; }
 
     internal StateCalls States { get; }
+
+    internal PurgeRequests Purges { get; }
 
     internal ExtendedActorSystem ActorSystem => _system;
 

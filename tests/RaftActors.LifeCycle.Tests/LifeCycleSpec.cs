@@ -53,6 +53,14 @@ public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess
         + "LoseStores:0 LoseStores:5+Crash LoseStores:10 LoseStores:15+Churn");
 
     [Fact]
+    public Task A_purge_costs_no_write_and_no_reader_a_command() => lives.RunAsync("52 3 automatic 100000 Purge+Churn");
+
+    [Fact]
+    [Trait("Tier", "Extended")]
+    public Task A_purge_on_disk_gets_through_a_replacement_a_crash_and_a_restore() =>
+        lives.RunAsync("52 4 automatic 100000 disk Purge+Churn Replace:0 Purge+Crash Restore:0");
+
+    [Fact]
     public Task A_state_in_memory_moves_to_disk_with_its_tenants_and_readers() =>
         lives.RunAsync("45 3 automatic 25 ReaderLeaves DeployMove:2+Crash ReaderReturns");
 

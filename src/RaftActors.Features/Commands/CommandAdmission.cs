@@ -82,6 +82,7 @@ internal sealed class CommandAdmission(FeatureContext member)
         }
 
         ReadOnlySpan<byte> proposal = CommandEnvelope.Undated(entry.Data.Span);
+        flags |= proposal.SequenceEqual(CommandEnvelope.KeyExpiry.Span) ? CommandEnvelope.KeysFull : (byte)0;
         return entry with { Data = CommandEnvelope.Stamp(proposal, now, flags, member.Options.IdempotencyKeyRetention) };
     }
 

@@ -30,9 +30,18 @@ internal readonly record struct CommandEnvelope(
 
     private static readonly byte LastKind = (byte)Enum.GetValues<EnvelopeKind>().Max();
 
+    /// <summary>
+    /// A key without a command. Its leader stamps it with <see cref="KeysFull"/>, so that members of every release remove their expired
+    /// keys and do nothing else. A leader of release 0.4.0 does not, so it is never forwarded.
+    /// </summary>
+    public static ReadOnlyMemory<byte> KeyExpiry { get; } = Wrap(EnvelopeKind.Idempotent, 0, "\0expire", []);
+
     public static bool IsPresent(ReadOnlySpan<byte> entry) => entry is [>= StampKind and var kind, ..] && kind <= LastKind;
 
     public static bool IsIdempotent(ReadOnlySpan<byte> proposal) => proposal is [(byte)EnvelopeKind.Idempotent, ..];
+
+    /// <summary>False for the entries of a typed stream that hold nothing of the application's, such as a reader's position.</summary>
+    public static bool HasCommand(ReadOnlyMemory<byte> entry) => TryRead(entry) is not { Command.IsEmpty: true };
 
     /// <summary>
     /// A command with a key, and the date of its first attempt. A leader takes it only while it would still know the key of any earlier

@@ -33,6 +33,8 @@ internal sealed class IdempotencyTable : FeatureTable
 
     public override ulong Digest => _keys.Next.DigestBefore - _oldest.DigestBefore;
 
+    public bool IsEmpty => _keys.First == _keys.End;
+
     private bool IsOnDisk => _keys is KeysOnDisk;
 
     public Record? Find(string key) => _keys.Find(key);
@@ -151,6 +153,8 @@ internal sealed class IdempotencyTable : FeatureTable
     }
 
     public override void Flush() => ((KeysOnDisk)_keys).Flush();
+
+    public override bool DeleteGarbage(int limit) => ((KeysOnDisk)_keys).DeleteExpired(limit);
 
     private static void Write(BinaryWriter to, Record record)
     {

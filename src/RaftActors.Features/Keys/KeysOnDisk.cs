@@ -71,23 +71,34 @@ internal sealed class KeysOnDisk : KeyStorage
     public void Flush()
     {
         int added = (int)(End - _summary[1]);
-        for (long end = Math.Min(First, _deletedByAge + MinDeletions + (2 * added)); _deletedByAge < end; _deletedByAge++)
+        Delete(MinDeletions + (2 * added), MinDeletions + (SweepPace * added), Math.Min((End - First) / 4, _generationSize));
+        _names.Filter(First, End, MinDeletions + (SweepPace * added));
+        _summary.Write([First, End, Next.BytesBefore, (long)Next.DigestBefore, _deletedByAge, _deletedByName, _sweepGoal]);
+    }
+
+    /// <inheritdoc cref="FeatureTable.DeleteGarbage"/>
+    public bool DeleteExpired(int limit)
+    {
+        Delete(limit, limit, toleratedNames: 0);
+        return _deletedByAge < First || _deletedByName < First;
+    }
+
+    private void Delete(int records, int names, long toleratedNames)
+    {
+        for (long end = Math.Min(First, _deletedByAge + records); _deletedByAge < end; _deletedByAge++)
         {
             _records.Delete(RecordKeys.Of(RecordKeys.KeysByAge, _deletedByAge));
         }
 
-        if (_sweepAt is null && First - _deletedByName > Math.Min((End - First) / 4, _generationSize))
+        if (_sweepAt is null && First - _deletedByName > toleratedNames)
         {
             (_sweepAt, _sweepGoal) = ([RecordKeys.KeysByName], First);
         }
 
         if (_sweepAt is not null)
         {
-            Sweep(MinDeletions + (SweepPace * added));
+            Sweep(names);
         }
-
-        _names.Filter(First, End, MinDeletions + (SweepPace * added));
-        _summary.Write([First, End, Next.BytesBefore, (long)Next.DigestBefore, _deletedByAge, _deletedByName, _sweepGoal]);
     }
 
     private void Sweep(int limit)

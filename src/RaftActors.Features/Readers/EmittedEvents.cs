@@ -88,7 +88,8 @@ internal sealed class EmittedEvents
     public void ForgetUpTo(LogIndex index) => _obsoleteUpTo = Math.Max(_obsoleteUpTo, index.Value);
 
     /// <summary>Drops what nobody needs, and then the oldest events while there are more than the options allow.</summary>
-    public void Trim(ImmutableSortedDictionary<string, long> readers, FeatureOptions? options, int maxCommands = int.MaxValue)
+    /// <returns>True if it has stopped at <paramref name="maxCommands"/>.</returns>
+    public bool Trim(ImmutableSortedDictionary<string, long> readers, FeatureOptions? options, int maxCommands = int.MaxValue)
     {
 #if RAFT_MUTANTS
         readers = Protocol.Mutants.Active == Mutant.EventsIgnoreReaders ? readers.Clear() : readers;
@@ -96,14 +97,14 @@ internal sealed class EmittedEvents
         long limit = options?.EventLimit(_storage is EventsOnDisk) ?? long.MaxValue;
         if (KnownAfter is not { } known || (_obsoleteUpTo <= _trimmedUpTo && _bytes <= limit))
         {
-            return;
+            return false;
         }
 
         // A reader that has already lost events holds none.
         long upTo = readers.Values.Where(position => position >= known).Append(_obsoleteUpTo).Min();
         if (upTo <= _trimmedUpTo && _bytes <= limit)
         {
-            return;
+            return false;
         }
 
         List<long> dropped = [];
@@ -115,6 +116,7 @@ internal sealed class EmittedEvents
 
         _storage.RemoveOldest(dropped);
         _trimmedUpTo = dropped.Count < maxCommands ? upTo : _trimmedUpTo;
+        return dropped.Count == maxCommands;
     }
 
     /// <summary>

@@ -52,7 +52,7 @@ internal sealed class HeldPositions(Func<LogIndex, bool?> isReadable)
     {
         _leases.RemoveWhere(static other => other.IsOver);
         _leases.Add(lease);
-        Extend(lease, _ofSnapshot);
+        Extend(lease, lease.IsForNewSnapshot ? ReaderState.Empty : _ofSnapshot);
         Extend(lease, State);
     }
 

@@ -7,6 +7,9 @@ internal sealed class ReaderLease : IDisposable
 
     public bool IsOver => _isOver;
 
+    /// <summary>It is for a snapshot that is yet to be taken, so the positions in the newest one do not count.</summary>
+    public bool IsForNewSnapshot { get; init; }
+
     /// <summary>Only <see cref="HeldPositions"/> changes them. They stay here so that the lease outlives a restart of the node.</summary>
     public List<ReaderPosition> Positions { get; } = [];
 

@@ -148,6 +148,8 @@ internal sealed class ReaderTable : FeatureTable
         Events.Flush(Positions, _options);
     }
 
+    public override bool DeleteGarbage(int limit) => Events.Trim(Positions, _options, limit);
+
     private static void Write(BinaryWriter to, ImmutableSortedDictionary<string, long> positions)
     {
         to.Write(positions.Count);

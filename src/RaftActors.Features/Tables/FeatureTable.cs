@@ -37,6 +37,9 @@ internal abstract class FeatureTable
     /// <summary>Writes what the store still lacks, in the open batch.</summary>
     public abstract void Flush();
 
+    /// <summary>Deletes about so many records that it no longer needs, in the open batch. True if there may be more.</summary>
+    public virtual bool DeleteGarbage(int limit) => false;
+
     protected static void RequireStamp(in CommandEnvelope envelope)
     {
         if (envelope.Time is null)

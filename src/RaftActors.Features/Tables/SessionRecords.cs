@@ -62,6 +62,24 @@ internal sealed class SessionRecords(IRecordStore records)
         _summary.Write([sessions.LogTime.Ticks, sessions.Count, Number(sessions.Deadlines.Expiry), Number(sessions.Deadlines.Fresh)]);
     }
 
+    /// <inheritdoc cref="FeatureTable.DeleteGarbage"/>
+    public bool DeleteGarbage(int limit)
+    {
+        for (; limit > 0 && _garbage.TryPeek(out var oldest); limit--)
+        {
+            if (oldest.Serials.TryDequeue(out ulong serial))
+            {
+                records.Delete(KeyOf(oldest.Session, serial));
+            }
+            else
+            {
+                _garbage.Dequeue();
+            }
+        }
+
+        return _garbage.Count > 0;
+    }
+
     private static long Number(TimeSpan deadline) => deadline == TimeSpan.MaxValue ? 0 : deadline.Ticks + 1;
 
     private static TimeSpan Deadline(long number) => number == 0 ? TimeSpan.MaxValue : new TimeSpan(number - 1);
@@ -86,21 +104,6 @@ internal sealed class SessionRecords(IRecordStore records)
             else
             {
                 records.Delete(KeyOf(session.Id, serial));
-            }
-        }
-    }
-
-    private void DeleteGarbage(int limit)
-    {
-        for (; limit > 0 && _garbage.TryPeek(out var oldest); limit--)
-        {
-            if (oldest.Serials.TryDequeue(out ulong serial))
-            {
-                records.Delete(KeyOf(oldest.Session, serial));
-            }
-            else
-            {
-                _garbage.Dequeue();
             }
         }
     }

@@ -74,6 +74,9 @@ internal sealed class StreamTables
     /// <summary>Writes what has changed, in the open batch.</summary>
     public void Flush() => Array.ForEach(_tables, static table => table.Flush());
 
+    /// <inheritdoc cref="FeatureTable.DeleteGarbage"/>
+    public bool DeleteGarbage(int limit) => Array.Exists(_tables, table => table.DeleteGarbage(limit));
+
     /// <exception cref="InvalidDataException">A section is damaged.</exception>
     public void Load(List<SnapshotSection> sections, LogIndex snapshot)
     {

@@ -106,7 +106,9 @@ internal sealed class DurableReader<TCommand>([ServiceKey] LeaderServiceKey key,
             }
 
             Position = page.Last;
-            _needsSave |= Position - _saved >= MaxUnsavedEntries;
+
+            // A rejected command is never delivered, but the position must pass it, or no purge could remove it from the log.
+            _needsSave = _needsSave || Position - _saved >= MaxUnsavedEntries || (Position > _saved && page.HasAnyCommand);
             await SaveIfDueAsync(cancellation).ConfigureAwait(false);
         }
     }

@@ -89,6 +89,7 @@ internal sealed class BackupCommand
                 IReadOnlyList<StreamBackup> written = await admin
                     .DownloadBackupAsync(node, system, path, streams, timeout, output, output.ShowCopying, interrupted.Token)
                     .ConfigureAwait(false);
+                await BackupOutput.WarnOfLogsAsync(written).ConfigureAwait(false);
                 return await BackupOutput.PrintAsync(written).ConfigureAwait(false);
             }
             catch (BackupException e)

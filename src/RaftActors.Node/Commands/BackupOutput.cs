@@ -59,6 +59,13 @@ internal sealed class BackupOutput : IProgress<BackupProgress>, IDisposable
         }
     }
 
+    public static Task WarnOfLogsAsync(IEnumerable<StreamBackup> streams) =>
+        streams.Where(s => s.SnapshotIndex < s.LastIndex).Select(s => s.Name ?? s.Id.ToString()).ToArray() is [_, ..] names
+            ? Console.Error.WriteLineAsync(
+                "raftactors: warning: these streams took no snapshot, so the backup has their log, with any data that they have deleted: "
+                + TerminalText.Short(string.Join(", ", names)))
+            : Task.CompletedTask;
+
     /// <summary>Of an incomplete backup, it also prints what is there and what is not.</summary>
     public static async Task<int> FailAsync(BackupException failure)
     {

@@ -140,6 +140,27 @@ internal sealed class Checkpointer : IDisposable
         }
     }
 
+    /// <summary>Called by the writer between batches: leaves the WAL file without a byte. Returns why it could not.</summary>
+    public string? EmptyWal()
+    {
+        lock (_gate)
+        {
+            if (!HasSpace())
+            {
+                return "the disk has no space for a checkpoint";
+            }
+
+            if (!_writer.TryEmptyWal())
+            {
+                return "a long query, a copy, a check of the content or another program is reading it";
+            }
+
+            (_frames, _copied) = (0, 0);
+            _writer.SyncWal();
+            return null;
+        }
+    }
+
     /// <summary>A committed batch is either in the WAL, or a checkpoint has synced it in the main file before the WAL restarted.</summary>
     public Task SyncAsync() => OwnThread.Run(() =>
     {

@@ -5,7 +5,7 @@ using RaftActors.Sqlite.Native;
 
 namespace RaftActors.Sqlite.Files;
 
-/// <summary>A read-only connection for background work. Its token closes it at any time, and has done so when Cancel returns.</summary>
+/// <summary>A connection that reads in the background. Its token closes it at any time, and has done so when Cancel returns.</summary>
 internal sealed class ReadView : IDisposable
 {
     private readonly Lock _gate = new();
@@ -15,10 +15,11 @@ internal sealed class ReadView : IDisposable
     private volatile bool _isClosing;
     private IDisposable? _dependent;
 
-    public unsafe ReadView(string file, StoreOptions options, FailureLatch failure, CancellationToken closing)
+    public unsafe ReadView(
+        string file, StoreOptions options, FailureLatch failure, CancellationToken closing, bool opensForWriting = false)
     {
         _failure = failure;
-        _db = new Database(file, Database.ReadOnly, options.Vfs);
+        _db = new Database(file, opensForWriting ? Database.ReadWrite : Database.ReadOnly, options.Vfs);
         Sqlite3.sqlite3_progress_handler(_db.Handle, 10_000, (delegate* unmanaged[Cdecl]<nint, int>)&OnProgress, _db.StateFor(this));
         _registration = closing.Register(Close);
     }
@@ -45,9 +46,20 @@ internal sealed class ReadView : IDisposable
         }
     }
 
-    /// <summary>Creates something that must be disposed before the connection.</summary>
+    /// <inheritdoc cref="Use{T}"/>
+    public void Use(Action<Database> work) => Use(db =>
+    {
+        work(db);
+        return true;
+    });
+
+    /// <summary>Creates something that must be disposed before the connection, in place of the previous one.</summary>
     public T Own<T>(Func<Database, T> create)
-        where T : IDisposable => Use(db => (T)(_dependent = create(db)));
+        where T : IDisposable => Use(db =>
+        {
+            Interlocked.Exchange(ref _dependent, null)?.Dispose();
+            return (T)(_dependent = create(db));
+        });
 
     public void Dispose()
     {

@@ -6,6 +6,7 @@ using RaftActors.Threads;
 namespace RaftActors.Sqlite.Files;
 
 /// <summary>Streams a database into and out of the <see cref="ExportFormat"/>, a megabyte at a time.</summary>
+/// <remarks>An export has zeros in place of the <see cref="UnusedBytes"/>, so that it holds no deleted row.</remarks>
 internal static class Transfer
 {
     private const int StepBytes = 1 << 20;
@@ -26,7 +27,14 @@ internal static class Transfer
                 db.Execute("BEGIN; PRAGMA schema_version; PRAGMA cache_size = 128");
                 return (int)db.Number("PRAGMA page_size");
             }));
-            PageReader pages = view.Own(db => new PageReader(db, file, (number, page) => format.Write(buffer, number, page)));
+            UnusedBytes? unused = await OwnThread.Run(() => FindUnusedBytes(view, file)).ConfigureAwait(false);
+            byte[] cleared = new byte[format.PageBytes];
+            PageReader pages = view.Own(db => new PageReader(db, file, (number, page) =>
+            {
+                page.CopyTo(cleared);
+                unused?.Clear(number, cleared);
+                format.Write(buffer, number, cleared);
+            }));
             for (bool hasMore = true; hasMore; buffer.ResetWrittenCount())
             {
                 hasMore = await OwnThread.Run(() => view.Use(_ => pages.Read(StepBytes / format.PageBytes))).ConfigureAwait(false);
@@ -81,5 +89,22 @@ internal static class Transfer
 
             return true;
         }
+    }
+
+    private static UnusedBytes? FindUnusedBytes(ReadView view, string file)
+    {
+        if (view.Use(UnusedBytes.Of) is not { } unused)
+        {
+            return null;
+        }
+
+        PageReader pages = view.Own(db => new PageReader(db, file, unused.Show));
+        for (bool hasMore = true; hasMore;)
+        {
+            hasMore = view.Use(_ => pages.Read(StepBytes / unused.PageBytes));
+        }
+
+        view.Use(_ => unused.Conclude());
+        return unused;
     }
 }

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using System.Text;
 using Microsoft.Data.Sqlite;
@@ -23,6 +24,9 @@ internal sealed unsafe class Database : IDisposable
     private const int MainFileControl = 7;
     private const int WalFileControl = 28;
     private const int FullSync = 3;
+    private const int TruncatingCheckpoint = 3;
+    private const int WalHeaderBytes = 32;
+    private const int FrameHeaderBytes = 24;
     private const int ForeignKeysOption = 1002;
     private const int NoCheckpointOnCloseOption = 1006;
     private const int DefensiveOption = 1010;
@@ -257,6 +261,16 @@ internal sealed unsafe class Database : IDisposable
         return (frames, copied);
     }
 
+    /// <summary>Copies the whole WAL and truncates it. False if a reader still needs it after a moment.</summary>
+    public bool TryEmptyWal()
+    {
+        _ = sqlite3_busy_timeout(Handle, 50);
+        int code = sqlite3_wal_checkpoint_v2(Handle, null, TruncatingCheckpoint, null, null);
+        _ = sqlite3_busy_timeout(Handle, BusyMilliseconds);
+        Check((code & 0xFF) == ResultCodes.Busy ? ResultCodes.Ok : code);
+        return code == ResultCodes.Ok;
+    }
+
     public void SyncMainFile() => Sync(MainFile);
 
     public void SyncWal() => Sync(FileOf(WalFileControl));
@@ -264,11 +278,36 @@ internal sealed unsafe class Database : IDisposable
     /// <summary>Looks at the main file itself, whereas SQLite may take its first page from the WAL.</summary>
     public bool MainFileStartsWith(ReadOnlySpan<byte> expected)
     {
-        byte* found = stackalloc byte[expected.Length];
+        Span<byte> found = stackalloc byte[expected.Length];
+        ReadMainFile(found, 0);
+        return expected.SequenceEqual(found);
+    }
+
+    /// <summary>What lies beyond the end of the file is zero.</summary>
+    public void ReadMainFile(Span<byte> bytes, long offset) => Read(MainFile, bytes, offset);
+
+    /// <summary>Bypasses SQLite's locks and caches.</summary>
+    public void WriteMainFile(ReadOnlySpan<byte> page, long offset)
+    {
         VfsFile* file = MainFile;
-        int code = file->Methods->Read(file, found, expected.Length, 0);
-        CheckFile(code == ResultCodes.ShortRead ? ResultCodes.Ok : code);
-        return expected.SequenceEqual(new ReadOnlySpan<byte>(found, expected.Length));
+        fixed (byte* start = page)
+        {
+            CheckFile(file->Methods->Write(file, start, page.Length, offset));
+        }
+    }
+
+    /// <summary>The numbers of the pages in the first frames of the WAL.</summary>
+    public SortedSet<uint> PagesInWal(int frames, int pageBytes)
+    {
+        SortedSet<uint> pages = [];
+        Span<byte> number = stackalloc byte[sizeof(uint)];
+        for (long frame = 0; frame < frames; frame++)
+        {
+            Read(FileOf(WalFileControl), number, WalHeaderBytes + (frame * (FrameHeaderBytes + pageBytes)));
+            pages.Add(BinaryPrimitives.ReadUInt32BigEndian(number));
+        }
+
+        return pages;
     }
 
     public void Check(int code)
@@ -294,6 +333,14 @@ internal sealed unsafe class Database : IDisposable
         if (code != ResultCodes.Ok)
         {
             throw ResultCodes.ExceptionOf(code, StringOf(sqlite3_errstr(code)));
+        }
+    }
+
+    private static void Read(VfsFile* file, Span<byte> bytes, long offset)
+    {
+        fixed (byte* start = bytes)
+        {
+            CheckFile(file->Methods->Read(file, start, bytes.Length, offset) is not ResultCodes.ShortRead and var code ? code : 0);
         }
     }
 

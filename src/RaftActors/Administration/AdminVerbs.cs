@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json;
 using Akka.Actor;
 using RaftActors.Internal.Catalogs;
+using RaftActors.Internal.Network;
 using RaftActors.Internal.NodeServices;
 
 namespace RaftActors.Administration;
@@ -66,6 +67,7 @@ internal static class AdminVerbs
         new NodeVerb(FinalizeDeployment, "within MS", OnFinalize),
         new NodeVerb(BackupRequests.Verb, "begin|read|end ..", (node, words) => node.Backups.RunAsync(words)),
         new SenderVerb(StateCalls.Verb, "where|put|run|get|end ..", (node, words, sender) => node.States.RunAsync(words, sender)),
+        new SenderVerb(PurgeRequests.Verb, "nodes|at ID RUN STEP [STREAM]", (node, words, sender) => node.Purges.RunAsync(words, sender)),
         new NodeVerb(LeaderRelay.Verb, "MS REQUEST", OnRelay),
         Membership(MembershipWords.Add, $"ID KIND ADDRESS PRIORITY [GROUP] MS {WithQuorum}"),
         Membership(MembershipWords.Remove, $"ID MS {WithQuorum}"),
@@ -114,6 +116,13 @@ internal static class AdminVerbs
 
     public static bool IsNotKnown(AdminReply reply) =>
         reply is { Accepted: false, Lines: [var line] } && line.Contains(NotKnown, StringComparison.Ordinal);
+
+    /// <summary>The sender of a request, for the log: by its certificate's names if roles are set, and otherwise by its address.</summary>
+    public static string Identify(RaftStreams node, Address? sender) =>
+        sender?.Host is null ? "this process"
+        : TransportAdapter.Of(node.ActorSystem)?.Associations.With(Endpoint.Of(sender)) is [{ Certificate: { } names }, ..]
+            ? $"certificate [{names}]"
+        : $"{sender.Host}:{sender.Port}";
 
     /// <summary>The members of the node's declared streams, and of one more.</summary>
     public static async Task<Member[]> MembersAsync(RaftStreams node, RaftStream? also = null)

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text.Json;
 using Akka.Actor;
-using RaftActors.Internal.Network;
 
 namespace RaftActors.Administration;
 
@@ -91,19 +90,12 @@ internal sealed class StateCalls(RaftStreams streams)
             return AdminVerbs.Malformed;
         }
 
-        StateRouter router = new(streams, request with { Who = $"{Plain(request.Who)} through {Identify(sender)}" });
+        StateRouter router = new(streams, request with { Who = $"{Plain(request.Who)} through {AdminVerbs.Identify(streams, sender)}" });
         call.Outcome ??= router.RunAsync(call.Bytes.GetBuffer().AsMemory(0, (int)call.Bytes.Length), call.Ending.Token);
         return GetAsync(id, call, 0);
 
         static string Plain(string text) => string.Concat(text.Take(MaxText).Select(c => char.IsControl(c) ? ' ' : c));
     }
-
-    /// <summary>The certificate's names, if roles are set, are the only part of "who" that is verified.</summary>
-    private string Identify(Address? sender) =>
-        sender?.Host is null ? "this process"
-        : TransportAdapter.Of(streams.ActorSystem)?.Associations.With(Endpoint.Of(sender)) is [{ Certificate: { } names }, ..]
-            ? $"certificate [{names}]"
-        : $"{sender.Host}:{sender.Port}";
 
     private async Task<AdminReply> GetAsync(string id, Call call, int at)
     {

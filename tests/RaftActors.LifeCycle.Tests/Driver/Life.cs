@@ -21,6 +21,7 @@ internal sealed class Life
     private readonly Failures _failures;
     private readonly Additions _additions;
     private readonly Migrations _migrations;
+    private readonly Purges _purges;
 
     private Life(Cluster cluster)
     {
@@ -35,6 +36,7 @@ internal sealed class Life
         _failures = new Failures(cluster, _nodes, _clients, callers);
         _additions = new Additions(cluster, _deployments, _clients);
         _migrations = new Migrations(cluster, _deployments, _clients);
+        _purges = new Purges(cluster, _tool, _clients);
     }
 
     public static async Task<Outcome> RunAsync(Plan plan)
@@ -138,6 +140,7 @@ internal sealed class Life
             Procedure.LoseTwoNodes => _nodes.LoseTwoAsync(pick),
             Procedure.Skip => _repairs.SkipAsync(pick),
             Procedure.Rebuild => _repairs.RebuildAsync(pick),
+            Procedure.Purge => _purges.PurgeAsync(),
             Procedure.Recover => _repairs.RecoverAsync(pick),
             Procedure.CrashOnThrow => _repairs.CrashOnThrowAsync(pick),
             Procedure.AddStream => _additions.AddStreamAsync(),

@@ -56,6 +56,7 @@ internal enum Procedure
     DeployOtherResults,
     DeployMove,
     FillKeys,
+    Purge,
 }
 
 /// <summary>What else happens while a procedure runs.</summary>

@@ -70,7 +70,7 @@ public sealed class BackupSpec
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task The_log_must_take_the_place_of_a_new_snapshot_when_the_state_is_large_or_cannot_be_saved(bool isLarge)
+    public async Task The_log_must_take_the_place_of_a_new_snapshot_only_when_the_state_cannot_be_saved(bool isLarge)
     {
         await using BackupSite site = new();
         Ledger machine = new(hasSnapshots: true);
@@ -87,7 +87,7 @@ public sealed class BackupSpec
 
         StreamBackup backup = Assert.Single(await RaftBackup.WriteAsync(system, site.File));
 
-        Assert.Equal((snapshot.Index, last.Index), (backup.SnapshotIndex, backup.LastIndex));
+        Assert.Equal((isLarge ? last.Index : snapshot.Index, last.Index), (backup.SnapshotIndex, backup.LastIndex));
         var restored = await site.ClusterAsync(Voters(2), () => new Ledger(true), new RestoreOptions());
         Assert.Equal(["a@3", "b@3"], (await ReadAsync(restored[0].Stream))[(isLarge ? 6 : 0)..]);
     }

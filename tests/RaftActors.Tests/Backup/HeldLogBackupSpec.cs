@@ -98,7 +98,7 @@ public sealed class HeldLogBackupSpec
     }
 
     [Fact]
-    public async Task A_backup_that_reuses_a_large_snapshot_must_have_the_commands_after_the_positions_in_that()
+    public async Task A_backup_of_a_large_state_must_not_have_what_an_older_snapshot_or_reader_had()
     {
         await using BackupSite site = new();
         ActorSystem system = site.Node(1, NoReserve);
@@ -107,13 +107,17 @@ public sealed class HeldLogBackupSpec
         await stream.ProposeAsync(1);
         SnapshotCompleted snapshot = Assert.IsType<SnapshotCompleted>(await stream.Stream.TakeSnapshotAsync());
         await stream.HoldLogAsync("outbox", snapshot.Index);
+        await stream.ProposeAsync(2);
 
-        Assert.Equal(snapshot.Index, (await RaftBackup.WriteAsync(system, site.File)).Single().SnapshotIndex);
+        StreamBackup backup = (await RaftBackup.WriteAsync(system, site.File)).Single();
 
+        Assert.True(backup.SnapshotIndex == backup.LastIndex && backup.SnapshotIndex > snapshot.Index);
         await system.Terminate();
         system = site.Node(1);
         await RaftBackup.RestoreAsync(system, [site.File], new RestoreOptions { Members = Voters(1) });
-        Assert.Equal(1, (await (await StartAsync(system, () => new Large())).SubscribeAsync().FirstAsync()).Command);
+        stream = await StartAsync(system, () => new Large());
+        Assert.Equal(2, (await stream.SubscribeAsync(snapshot.Index).FirstAsync()).Command);
+        await Assert.ThrowsAsync<LogCompactedException>(async () => await stream.SubscribeAsync().FirstAsync());
     }
 
     [Fact]

@@ -6,6 +6,7 @@ using RaftActors.Features.Versions;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.MemberState;
 using RaftActors.Internal.NodeServices;
+using RaftActors.Internal.Purging;
 using RaftActors.Internal.Readers;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.Timing;
@@ -21,9 +22,6 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
 {
     /// <summary>Each lasts <c>snapshot-timeout</c>, which a large state may need several times.</summary>
     private const int MaxSnapshotWaits = 60;
-
-    private const long LargeStateBytes = 16 << 20;
-    private const long MaxLoadedBytes = 32 << 20;
 
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(100);
 
@@ -63,9 +61,10 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
     {
         DateTimeOffset takenAt = environment.Clock.Date;
         Lazy<SnapshotStorage> storage = SnapshotStorage.Of(stream.Link, environment, system);
-        using ReaderLease lease = new();
+        using ReaderLease lease = new() { IsForNewSnapshot = true }, fallbackLease = new();
         HeldLogExport heldLog = new(stream.Link, environment.Clock, storage, lease, cancellation);
-        LogIndex needed = await ReadIndexAsync(stream, heldLog, cancellation).ConfigureAwait(false);
+        HeldLogExport fallback = new(stream.Link, environment.Clock, storage, fallbackLease, cancellation);
+        LogIndex needed = await ReadIndexAsync(stream, [heldLog, fallback], cancellation).ConfigureAwait(false);
         using IDisposable hold = stream.Link.Status.IsOnDisk
             ? await CopyStoreAsync(stream, needed, cancellation).ConfigureAwait(false)
             : pins.Hold(SnapshotStorage.IdOf(PersistenceIds.Of(stream.Id, stream.NodeId)));
@@ -78,9 +77,15 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
         }
 
         (StreamStatus status, StoredSnapshotHeader? snapshot, CommittedLog log) = contents;
+        if (status.SnapshotIndex >= needed)
+        {
+            // It would bring along commands that the readers have passed since the older snapshot, and those may hold deleted data.
+            fallbackLease.Dispose();
+        }
+
         if (snapshot is not null)
         {
-            snapshot = await heldLog.ExtendAsync(snapshot).ConfigureAwait(false);
+            snapshot = await (fallbackLease.IsOver ? heldLog : fallback).ExtendAsync(snapshot).ConfigureAwait(false);
         }
 
         StreamBackup backup = new()
@@ -126,6 +131,14 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
         await StatusAsync(stream, static s => s.EffectiveVersion > 0, cancellation).ConfigureAwait(false);
         try
         {
+            OnCopying?.Invoke($"node {stream.NodeId} is removing deleted data from stream {stream.Definition.Label}");
+            if (await Deletions.AwaitAsync(stream, cancellation).ConfigureAwait(false) is { IsDeleting: true })
+            {
+                PurgeLogLines.BackupHasDeletedData(StreamLog.Of(system, this, stream.Definition), stream.Id, stream.NodeId);
+            }
+
+            // A copy from before the last of those steps is not shared.
+            needed = LogIndex.Max(needed, (await stream.ProbeAsync(cancellation).ConfigureAwait(false)).AppliedIndex);
             return await StoreCopy.TakeAsync(stream, needed, OnCopying, cancellation).ConfigureAwait(false);
         }
         finally
@@ -157,8 +170,7 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
     {
         try
         {
-            return await TryReuseSnapshotAsync(stream, storage, needed, cancellation).ConfigureAwait(false)
-                ?? await WithNewSnapshotAsync(stream, storage, needed, cancellation).ConfigureAwait(false);
+            return await WithNewSnapshotAsync(stream, storage, needed, cancellation).ConfigureAwait(false);
         }
         catch (Exception e) when (e is SnapshotUnusableException or BackupException && stream.Link.Status.IsOnDisk)
         {
@@ -166,37 +178,7 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
         }
     }
 
-    /// <summary>
-    /// Saving a large state stalls its state machine and may take as much memory again, so its newest snapshot is used when the entries
-    /// after it fit in memory, where no compaction can take them away.
-    /// </summary>
-    private async Task<Contents?> TryReuseSnapshotAsync(
-        RaftStream stream, Lazy<SnapshotStorage> storage, LogIndex needed, CancellationToken cancellation)
-    {
-        Contents? found = null;
-        try
-        {
-            found = await FindAsync(stream, storage, needed, cancellation).ConfigureAwait(false);
-            if (found.Snapshot?.TotalSize >= LargeStateBytes
-                && await found.Log.TryLoadAsync(MaxLoadedBytes, cancellation).ConfigureAwait(false))
-            {
-                (Contents reused, found) = (found, null);
-                return reused;
-            }
-
-            return null;
-        }
-        catch (Exception e) when (e is SnapshotUnusableException or BackupException)
-        {
-            // A new snapshot needs neither the old one nor the log.
-            return null;
-        }
-        finally
-        {
-            found?.Dispose();
-        }
-    }
-
+    /// <summary>An older snapshot and the entries after it would hold what has been deleted since.</summary>
     private async Task<Contents> WithNewSnapshotAsync(
         RaftStream stream, Lazy<SnapshotStorage> storage, LogIndex needed, CancellationToken cancellation)
     {
@@ -231,13 +213,13 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
     }
 
     /// <summary>An index that covers every acknowledged write, confirmed by a quorum. Waits for an election that is under way.</summary>
-    private async Task<LogIndex> ReadIndexAsync(RaftStream stream, HeldLogExport heldLog, CancellationToken cancellation)
+    private async Task<LogIndex> ReadIndexAsync(RaftStream stream, HeldLogExport[] heldLogs, CancellationToken cancellation)
     {
         TimeSpan deadline = Now + (2 * stream.Link.Settings.ClientTimeout);
         while (true)
         {
             // The lease comes first, so that it sees the readers' positions at every index where the backup may end.
-            bool isLeased = await heldLog.TryLeaseAsync().ConfigureAwait(false);
+            bool isLeased = !(await Task.WhenAll(heldLogs.Select(held => held.TryLeaseAsync())).ConfigureAwait(false)).Contains(false);
             ReadAnswer answer = await stream.ReadBarrierAsync(ReadConsistency.Linearizable, cancellation).ConfigureAwait(false);
             StreamStatus status = await stream.ProbeAsync(cancellation).ConfigureAwait(false);
             if (status.Membership.Find(stream.NodeId) is { Kind: MemberKind.LogOnly })

@@ -17,7 +17,6 @@ internal sealed class CommittedLog(ActorSystem system, string plugin, string per
     // Ascending in both: a truncation that reaches further back takes the place of earlier ones.
     private readonly List<(long SequenceNr, LogIndex From)> _truncations = [];
     private IActorRef? _reader;
-    private List<EntryBatch>? _loaded;
     private long _highest;
 
     public LogIndex Last => last;
@@ -63,18 +62,10 @@ internal sealed class CommittedLog(ActorSystem system, string plugin, string per
         Bytes = bytes;
     }
 
-    /// <summary>Both passes at once, into memory. False when the entries are too large for that.</summary>
-    public async Task<bool> TryLoadAsync(long maxBytes, CancellationToken cancellation)
-    {
-        await ScanAsync(cancellation).ConfigureAwait(false);
-        _loaded = Bytes > maxBytes ? null : await ReadAsync(cancellation).ToListAsync(cancellation).ConfigureAwait(false);
-        return _loaded is not null;
-    }
-
     /// <summary>The second pass.</summary>
     public async Task CopyAsync(BackupWriter writer, CancellationToken cancellation)
     {
-        await foreach (EntryBatch batch in (_loaded?.ToAsyncEnumerable() ?? ReadAsync(cancellation)).ConfigureAwait(false))
+        await foreach (EntryBatch batch in ReadAsync(cancellation).ConfigureAwait(false))
         {
             await writer.WriteEntriesAsync(batch).ConfigureAwait(false);
         }

@@ -56,6 +56,9 @@ internal sealed class SnapshotSchedule(
     /// <summary>The newest snapshot is damaged: the log has to stay until there is another one.</summary>
     public bool IsNewestUnusable { get; private set; }
 
+    /// <summary>The beginning of the log that the journal has recorded.</summary>
+    public LogIndex RecordedBase { get; private set; }
+
     private StreamSettings Settings => node.Link.Settings;
 
     private LogIndex Newest => node.Core.Snapshot?.Last.Index ?? LogIndex.Zero;
@@ -64,6 +67,7 @@ internal sealed class SnapshotSchedule(
     public void Start(LogIndex snapshot, long bytes, bool isNewestUnusable, bool mayHaveUnfinished)
     {
         _previous = _recorded = snapshot;
+        RecordedBase = node.Core.LogBase.Index;
         ExtendTransfers();
         _thresholds.StateBytes = bytes;
         _export = node.Link.Status.IsOnDisk ? new StoreExport(node, applying) : null;
@@ -285,6 +289,16 @@ internal sealed class SnapshotSchedule(
         }
     }
 
+    /// <summary>Gives up the previous snapshot, and deletes those that were still in use at the last compaction.</summary>
+    public void PruneFallback()
+    {
+        if (!IsNewestUnusable && _recorded == Newest && Newest > LogIndex.Zero)
+        {
+            (_previous, _keptFrom) = (_previous < _recorded ? LogIndex.Zero : _previous, _recorded);
+            Prune();
+        }
+    }
+
     /// <summary>The state machine applies and saves nothing any more.</summary>
     public void OnStateMachineFailed() => _loading.Clear();
 
@@ -496,7 +510,7 @@ internal sealed class SnapshotSchedule(
             _export?.Watch();
         }
 
-        _recorded = index;
+        (_recorded, RecordedBase) = (index, compaction.Base.Index);
         _keptFrom = _export is null && _previous > LogIndex.Zero && _previous >= compaction.Base.Index ? _previous : index;
         Prune();
         if (index != _underWay)

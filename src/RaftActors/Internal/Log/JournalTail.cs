@@ -87,8 +87,9 @@ internal sealed class JournalTail(string persistenceId, long highest, int maxWri
             index.Follow(written.Content, FirstSequenceNr++);
             if (written.Content is LogCompacted compaction)
             {
-                actors.Node.Tell(new CompactionOnDisk(compaction), actors.Log);
+                // In this order, a purge that the node allows reaches the journal after the deletion.
                 DeletePrefix();
+                actors.Node.Tell(new CompactionOnDisk(compaction), actors.Log);
             }
         }
 

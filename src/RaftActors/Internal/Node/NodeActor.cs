@@ -95,7 +95,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         BlockedMember blocked = new(this, open, channels, blockedPeers);
         Reads reads = new(this, _health, applying, stateMachine, blocked, blockedPeers);
         CommandPages pages = new(this, applying, machine, journalReads, held, stateMachine, clock);
-        OperatorRequests operators = new(this, channels, snapshots, held);
+        OperatorRequests operators = new(this, channels, snapshots, held, stateMachine);
         RequestDeadlines deadlines = new(this, open, disk, _health);
         StatusRequests statuses = new(this, _children, channels, _health, _timerLag, open, reads, writes, applying, _features, deadlines);
         _requests = new(

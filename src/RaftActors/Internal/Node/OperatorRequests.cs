@@ -2,13 +2,16 @@ using RaftActors.Internal.Clients;
 using RaftActors.Internal.Compaction;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Peers;
+using RaftActors.Internal.Readers;
+using RaftActors.Internal.StateMachine;
 
 namespace RaftActors.Internal.Node;
 
 /// <summary>
 /// What operators ask of a member, and what they are answered: changes of the membership, other leaders, pauses, recovery, settings.
 /// </summary>
-internal sealed class OperatorRequests(INode node, MemberChannels channels, SnapshotSchedule snapshots, ILogHolder holder)
+internal sealed class OperatorRequests(
+    INode node, MemberChannels channels, SnapshotSchedule snapshots, HeldLog holder, MachineMailbox stateMachine)
 {
     // Those that the core has, by ticket.
     private readonly Dictionary<long, ClientRequest> _asked = [];
@@ -60,6 +63,17 @@ internal sealed class OperatorRequests(INode node, MemberChannels channels, Snap
                 break;
             case PendingTruncation truncation:
                 Truncate(truncation);
+                break;
+            case PendingStoreSurvey or PendingStatePurge:
+                stateMachine.Tell(request);
+                break;
+            case PendingLogSurvey survey:
+                if (survey.Prunes)
+                {
+                    snapshots.PruneFallback();
+                }
+
+                survey.Answer(new(node.Core.LogBase.Index, snapshots.RecordedBase == node.Core.LogBase.Index, holder.Positions.InUse));
                 break;
             case PendingElection election when !_hasRole:
                 // The core ignores it until its incarnation is on disk, which is when it announces its first role.

@@ -74,8 +74,8 @@ internal sealed class RequestDeadlines(INode node, OpenProposals proposals, Disk
         {
             switch (request)
             {
-                case PendingRead read:
-                    read.Abandon(reason, RefusalCode.StateMachineFailed);
+                case PendingRead or PendingStatePurge:
+                    request.Abandon(reason, RefusalCode.StateMachineFailed);
                     break;
                 case PendingStatus status:
                     status.TimeOut();

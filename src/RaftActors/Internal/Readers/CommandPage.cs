@@ -1,3 +1,4 @@
+using RaftActors.Features.Commands;
 using RaftActors.Features.Readers;
 using RaftActors.Internal.Codecs;
 
@@ -16,6 +17,10 @@ internal sealed record CommandPage(IReadOnlyList<EntryBatch> Batches, LogIndex F
     /// <summary>Where the log continues, if the position before this page lies in a gap and so belongs to a lost history.</summary>
     public LogIndex? GapEnd =>
         Batches.FirstOrDefault(batch => First.Previous >= batch.FirstIndex && First.Previous < batch.FirstEntryIndex)?.FirstEntryIndex;
+
+    /// <summary>Also one that took no effect.</summary>
+    public bool HasAnyCommand => Batches.SelectMany(static batch => batch).Any(entry =>
+        entry.Kind == EntryKind.Normal && entry.Id.Index >= First && entry.Id.Index <= Last && CommandEnvelope.HasCommand(entry.Data));
 
     /// <param name="withEarlyEvents">False for a client of release 0.4.0.</param>
     public IEnumerable<AppliedEntry> Commands(bool withEarlyEvents = true) =>

@@ -26,6 +26,7 @@ internal sealed class MachineCaller
     private readonly MigrationRunner _migrations;
     private readonly QueryRunner _queries;
     private readonly MachineSnapshots _snapshots;
+    private readonly StatePurge _purge;
 
     public MachineCaller(CallerContext context, NodeEnvironment environment, ITimeProvider time)
     {
@@ -40,6 +41,7 @@ internal sealed class MachineCaller
         _features.Migrations = _migrations = new MigrationRunner(_context, _machine, _features, _stored, _commands);
         _queries = new QueryRunner(_context, _machine, _stored);
         _snapshots = new MachineSnapshots(_context, _machine, _features, _sessions, _stored);
+        _purge = new StatePurge(_context, _machine, _features, _stored);
         _machine.Failed += _queries.RunHeld;
         _machine.Failed += context.Self.Resume;
         _machine.Failed += _migrations.End;
@@ -52,7 +54,7 @@ internal sealed class MachineCaller
     {
         CreateStateMachine => MachineCallKind.Creation,
         CaptureSnapshot or RestoreSnapshot or Task => MachineCallKind.Snapshot,
-        OpenStore => MachineCallKind.Store,
+        OpenStore or PendingStatePurge or StatePurge.Ran => MachineCallKind.Store,
         _ => MachineCallKind.Callback,
     };
 
@@ -160,6 +162,15 @@ internal sealed class MachineCaller
                 break;
             case StoreSyncFailed:
                 _stored.Check();
+                break;
+            case PendingStoreSurvey survey:
+                _purge.Take(survey);
+                break;
+            case PendingStatePurge purge:
+                _purge.Take(purge);
+                break;
+            case StatePurge.Ran ran:
+                _purge.Take(ran);
                 break;
             case RoleNotice notice:
                 _machine.ChangeRole(notice);

@@ -135,6 +135,16 @@ internal sealed class StoredState(CallerContext context, GuardedMachine machine,
         }
     }
 
+    /// <summary>In a batch of its own, deletes records that batches would delete only as they add others. True if there are more.</summary>
+    public bool DeleteGarbage(int limit)
+    {
+        BeginBatch();
+        bool hasMore = machine is { Store: not null, HasFailed: false }
+            && (_sessionRecords!.DeleteGarbage(limit) || features.State.Tables!.DeleteGarbage(limit));
+        CommitBatch();
+        return hasMore;
+    }
+
     /// <summary>A failure is recorded at once: an idle member might otherwise restart first, and trust the store again.</summary>
     public async Task SyncAsync()
     {

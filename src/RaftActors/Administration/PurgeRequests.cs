@@ -1,0 +1,109 @@
+using Akka.Actor;
+using Akka.Event;
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Purging;
+using RaftActors.Internal.Timing;
+
+namespace RaftActors.Administration;
+
+/// <summary>An operator's requests about a purge. The tool leads it, through any one node. Thread-safe.</summary>
+/// <remarks>
+/// <c>purge nodes</c> is answered with a line <c>NODE ADDRESS</c> for each node that this one knows, and <c>purge at NODE RUN STEP
+/// [STREAM]</c> with a <see cref="PurgeReport"/>, within a second. The request is repeated until that step has ended. It goes on to another
+/// node with <c>here</c> in place of <c>at</c>.
+/// </remarks>
+internal sealed class PurgeRequests(RaftStreams node)
+{
+    public const string Verb = "purge";
+    public const string Nodes = "nodes";
+
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan NodeTimeout = TimeSpan.FromSeconds(10);
+
+    private readonly Lock _gate = new();
+    private (string Name, NodePurge Purge, Task Running)? _latest;
+    private bool _isReported;
+    private string? _loggedRun;
+
+    public static string Request(uint at, string run, NodePurge.Step step, string? stream) =>
+        $"{Verb} at {at} {run} {step} {stream}".TrimEnd();
+
+    public Task<AdminReply> RunAsync(string[] words, Address? sender)
+    {
+        if (words is not ["at" or "here", var id, var run, var name, .. var stream] || !MembershipWords.TryNode(id, out NodeId at)
+            || !Enum.TryParse(name, out NodePurge.Step step) || !Enum.IsDefined(step))
+        {
+            return words is [Nodes] ? ListAsync() : AdminVerbs.Malformed;
+        }
+
+        if (words[0] == "at" && step != NodePurge.Step.Preview && Interlocked.Exchange(ref _loggedRun, run) != run)
+        {
+            PurgeLogLines.Requested(Logging.GetLogger(node.ActorSystem, typeof(RaftStreams)), AdminVerbs.Identify(node, sender));
+        }
+
+        return at == node.NodeId || node.All.Any(member => member.NodeId == at) ? PollAsync(run, step, string.Join(' ', stream))
+            : words[0] == "at" ? ForwardAsync(at, $"{Verb} here {string.Join(' ', words[1..])}")
+            : Task.FromResult(new AdminReply(false, [$"its address is that of node {node.NodeId}"]));
+    }
+
+    private async Task<AdminReply> ListAsync() =>
+        new(true, [.. (await FindNodesAsync().ConfigureAwait(false)).Select(found => $"{found.Key} {found.First()}")]);
+
+    /// <summary>As for a stream's own peers, the configured address comes before the one in the log.</summary>
+    private async Task<ILookup<NodeId, string>> FindNodesAsync() => node.Settings.Nodes.Select(n => (Id: n.Key, Address: n.Value))
+        .Concat((await AdminVerbs.MembersAsync(node).ConfigureAwait(false)).Select(m => (m.Id, m.Address)))
+        .Distinct().ToLookup(n => n.Id, n => n.Address);
+
+    private async Task<AdminReply> ForwardAsync(NodeId to, string request)
+    {
+        AdminReply? failure = null;
+        foreach (string address in (await FindNodesAsync().ConfigureAwait(false))[to])
+        {
+            try
+            {
+                AdminReply reply = await new AdminChannel(node.ActorSystem)
+                    .SendAsync(address, node.ActorSystem.Name, request, NodeTimeout, CancellationToken.None).ConfigureAwait(false);
+                if (reply.Accepted)
+                {
+                    return reply;
+                }
+
+                failure ??= reply;
+            }
+            catch (NodeUnreachableException e)
+            {
+                failure ??= new AdminReply(false, [e.Message]);
+            }
+        }
+
+        return failure ?? new AdminReply(false, [$"node {node.NodeId} does not know it any more"]);
+    }
+
+    private async Task<AdminReply> PollAsync(string run, NodePurge.Step step, string stream)
+    {
+        string name = $"{run} {step}";
+        (string Name, NodePurge Purge, Task Running) latest;
+        lock (_gate)
+        {
+            // That of another operator, or of a tool that was killed, ends first.
+            if (_latest is not { } previous || (previous.Running.IsCompleted && (previous.Name != name || _isReported)))
+            {
+                NodePurge purge = _latest?.Name == name ? _latest.Value.Purge : new(node, step, stream);
+                (_latest, _isReported) = ((name, purge, purge.RunAsync()), false);
+            }
+
+            latest = _latest.Value;
+        }
+
+        await latest.Running.WaitAsync(MaxWait, ITimerSource.Of(node.ActorSystem.Scheduler))
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        bool hasEnded = latest.Name == name && latest.Running.IsCompleted;
+        if (hasEnded)
+        {
+            Volatile.Write(ref _isReported, true);
+            await latest.Running.ConfigureAwait(false);
+        }
+
+        return new AdminReply(true, [OperatorJson.Write(latest.Purge.Report(isRunning: !hasEnded))]);
+    }
+}

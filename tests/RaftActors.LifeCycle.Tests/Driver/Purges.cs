@@ -1,0 +1,38 @@
+using RaftActors.LifeCycle.Tests.Application;
+using RaftActors.Tests.Shared.Virtual;
+using static RaftActors.LifeCycle.Tests.Model.ViolationException;
+
+namespace RaftActors.LifeCycle.Tests.Driver;
+
+/// <summary>A purge under load. The checks after each step show that it has cost no write, and no reader a command.</summary>
+internal sealed class Purges(Cluster cluster, Tool tool, Clients clients)
+{
+    public async Task PurgeAsync()
+    {
+        await clients.WriteAsync(IAppClient.Orders);
+        string[] words = ["purge", "--node", cluster.AnyNode().Address, "--confirm", "purge deleted data"];
+        Tool.Result result = await tool.RunAsync(words);
+        for (int attempt = 1; tool.MayFail && attempt < 8 && Problems(result) is [_, ..]; attempt++)
+        {
+            await EventLoop.DelayAsync(3);
+            result = await tool.RunAsync(words);
+        }
+
+        ThrowUnless(Problems(result) is [], "a purge is incomplete", () => result.Output);
+
+        // The outbox reads only between the steps.
+        ThrowUnless(
+            result.Output.Contains($"stream {IAppClient.Orders}: reader 'outbox' holds", StringComparison.Ordinal),
+            "a purge hides a reader",
+            () => result.Output);
+    }
+
+    private static string[] Problems(Tool.Result result) => result.ExitCode != 1 ? [$"exit code {result.ExitCode}"] :
+    [
+        .. result.Output.Split('\n').Where(line => line.StartsWith("raftactors:", StringComparison.Ordinal)
+            || (line.StartsWith("  node ", StringComparison.Ordinal)
+                && !line.Contains(": reader '", StringComparison.Ordinal)
+                && !line.Contains("it is no member", StringComparison.Ordinal)
+                && !line.Contains("their bytes are up to", StringComparison.Ordinal))),
+    ];
+}
