@@ -42,18 +42,37 @@ public sealed class ReleasedShopSpec(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Extended")]
+    public async Task Operator_must_change_the_state_only_when_the_upgrade_is_finalized()
+    {
+        int[] nodes = [1, 2, 3];
+        Array.ForEach(nodes, node => Directory.Move(Released($"data/{node}"), _shops.DataOf(node)));
+        await StartAndCheckAsync(nodes, "--Raft:Finalize=Manual");
+        string[] sql = ["sql", "--node", _shops.AddressOf(1), "--stream", "store"];
+        string[] change = [.. sql, "UPDATE orders SET note = 'mended' WHERE id = 1", "--confirm", "change 1 row in store"];
+
+        (await Tool.RunAsync(change)).MustBe(1, "Nothing was changed. Release 0.4.0 could not apply");
+        (await Tool.RunAsync([.. sql, "ANALYZE"])).MustBe(1, "0.4.0");
+        (await Tool.RetryAsync("finalize", "--node", _shops.AddressOf(2))).MustBe(0);
+        (await Tool.RunAsync(change)).MustBe(0);
+
+        await _shops.GetAsync(3, "/orders", "mended");
+    }
+
+    [Fact]
     public void Application_must_have_the_source_of_the_archive() => Assert.All(Directory.GetFiles(Released("app")), file => Assert.Equal(
         File.ReadLines(file), File.ReadLines(Path.Combine(Repository.Root, "tests/Shared/ReleasedData/Shop", Path.GetFileName(file)))));
 
     private string Released(string path) => Path.Combine(_released.Path, path);
 
-    private async Task StartAndCheckAsync(int[] nodes)
+    private async Task StartAndCheckAsync(int[] nodes, params string[] more)
     {
         JsonNode expected = JsonNode.Parse(await File.ReadAllTextAsync(Released("expected.json")))!;
         string hocon = $"{expected["hocon"]}\n{ShiftedScheduler.StartingAt(DayAfterWriting, "Shop")}";
         foreach (int node in nodes)
         {
-            _shops.Start(node, _shops.Application(node, "Shop.dll", [.. _shops.RaftArguments(node, nodes), $"--Raft:Hocon={hocon}"]));
+            string[] arguments = [.. _shops.RaftArguments(node, nodes), $"--Raft:Hocon={hocon}", .. more];
+            _shops.Start(node, _shops.Application(node, "Shop.dll", arguments));
         }
 
         // The timer of order 4 is overdue.

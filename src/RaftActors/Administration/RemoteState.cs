@@ -104,6 +104,7 @@ internal sealed class RemoteState(AdminChannel channel, string node, string syst
     private async Task<StateOutcome> RunAsync(string call, StateRequest request, CancellationToken cancellationToken)
     {
         (byte[]? data, int at) = (null, 0);
+        TimeSpan late = channel.System.Scheduler.MonotonicClock + TimeSpan.FromMilliseconds(request.Milliseconds) + Margin;
         try
         {
             for (string words = $"run {call} {JsonSerializer.Serialize(request)}"; ; words = $"get {call} {at}")
@@ -112,6 +113,11 @@ internal sealed class RemoteState(AdminChannel channel, string node, string syst
                 if (!reply.Accepted)
                 {
                     return new(StateOutcomeKind.Unknown, StateCalls.Explain(node, reply));
+                }
+
+                if (reply.Lines is [] && channel.System.Scheduler.MonotonicClock > late)
+                {
+                    return new(StateOutcomeKind.Unknown, $"{node} has not finished in time.");
                 }
 
                 if (reply.Lines is [var outcome, var length, ..])

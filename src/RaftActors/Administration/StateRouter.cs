@@ -29,9 +29,9 @@ internal sealed class StateRouter(RaftStreams node, StateRequest request)
 
     private bool IsChange => _request.Action == StateAction.Change;
 
-    /// <summary>No line if the stream does not run here; otherwise its id, its label, and whether this member leads.</summary>
+    /// <summary>No line if the stream does not run here; otherwise its id, its label, whether this member leads, and identities.</summary>
     public static AdminReply Describe(RaftStreams node, string stream) => new(true, Find(node, stream) is { } found
-        ? [$"{found.Id}", found.Definition.Label, found.LeadingTerm == Term.Zero ? "" : Leads]
+        ? [$"{found.Id}", found.Definition.Label, found.LeadingTerm == Term.Zero ? "" : Leads, string.Join(' ', Identities(node, found))]
         : []);
 
     public async Task<StateOutcome> RunAsync(ReadOnlyMemory<byte> bytes, CancellationToken ending)
@@ -60,6 +60,22 @@ internal sealed class StateRouter(RaftStreams node, StateRequest request)
     private static RaftStream? Find(RaftStreams node, string stream) =>
         uint.TryParse(stream, NumberStyles.None, CultureInfo.InvariantCulture, out uint id)
         && node.TryGetStream(new StreamId(id), out RaftStream? found) ? found : node.All.FirstOrDefault(s => s.Definition.Name == stream);
+
+    /// <summary>As <c>ID:IDENTITY</c>: those of the node's declared streams, and of one more.</summary>
+    private static IEnumerable<string> Identities(RaftStreams node, RaftStream? also) => node.All
+        .Where(s => (s.Definition.IsDeclared || s == also) && s.Link.Status.Identity.Stream != StreamIdentity.Unknown)
+        .Select(s => $"{s.Id}:{s.Link.Status.Identity.Stream}");
+
+    /// <summary>An address may have passed to another cluster with the same streams, such as the one that this was restored from.</summary>
+    private bool IsForeign(Place place)
+    {
+        string[] own = [.. Identities(node, Find(node, _request.Stream))];
+        string[] theirs = place.Lines[3].Split(' ');
+        return !own.Intersect(theirs).Any() && (!node.Settings.Nodes.Values.Contains(place.Address)
+            || own.IntersectBy(theirs.Select(IdOf), IdOf).Any());
+
+        static string IdOf(string identity) => identity.Split(':')[0];
+    }
 
     private async Task<StateOutcome> RouteAsync(ReadOnlyMemory<byte> bytes, CancellationToken ending)
     {
@@ -126,9 +142,11 @@ internal sealed class StateRouter(RaftStreams node, StateRequest request)
         }
 
         Member[] members = await AdminVerbs.MembersAsync(node, Find(node, _request.Stream)).ConfigureAwait(false);
-        IEnumerable<string> addresses = members.Where(m => m.Id != node.Settings.NodeId).Select(m => m.Address)
-            .Concat(node.Settings.Nodes.Where(n => members.Length == 0 && n.Key != node.Settings.NodeId).Select(n => n.Value));
-        await foreach (Task<Place> answer in Task.WhenEach(addresses.Where(PeerAddress.IsValid).Select(AskAsync)).ConfigureAwait(false))
+        IEnumerable<string> addresses = node.Settings.Nodes.Select(n => (Id: n.Key, Address: n.Value))
+            .Concat(members.Concat(node.All.Where(s => s.Definition.IsDeclared).SelectMany(s => s.Definition.Members))
+                .Select(m => (m.Id, m.Address)))
+            .Where(n => n.Id != node.Settings.NodeId && PeerAddress.IsValid(n.Address)).Select(n => n.Address).Distinct();
+        await foreach (Task<Place> answer in Task.WhenEach(addresses.Select(AskAsync)).ConfigureAwait(false))
         {
             places.Add(await answer.ConfigureAwait(false));
             if (IsBest(places[^1]))
@@ -163,8 +181,9 @@ internal sealed class StateRouter(RaftStreams node, StateRequest request)
         try
         {
             AdminRequest question = new($"{StateCalls.Verb} where {_request.Stream}");
-            return new(address, await system.ActorSelection($"{PeerAddress.Resolve(address, system.Provider.DefaultAddress)}/user/raft")
-                .AskWithin<AdminReply>(question, AskTimeout, system).ConfigureAwait(false));
+            ActorSelection other = system.ActorSelection($"{PeerAddress.Resolve(address, system.Provider.DefaultAddress)}/user/raft");
+            Place place = new(address, await other.AskWithin<AdminReply>(question, AskTimeout, system).ConfigureAwait(false));
+            return place.HasStream && IsForeign(place) ? new(address, null) : place;
         }
         catch (AskTimeoutException)
         {
@@ -175,7 +194,7 @@ internal sealed class StateRouter(RaftStreams node, StateRequest request)
     /// <summary>What a node has said about the stream; the address of this one is null.</summary>
     private sealed record Place(string? Address, AdminReply? Reply)
     {
-        public bool HasStream => Reply is { Accepted: true, Lines.Count: >= 3 };
+        public bool HasStream => Reply is { Accepted: true, Lines.Count: >= 4 };
 
         public IReadOnlyList<string> Lines => Reply!.Lines;
     }

@@ -50,7 +50,6 @@ public sealed class SqlToolSpec
             ("SELECT \"\e[2J\" FROM authors", "no such column: \"\uFFFD[2J"),
             ("SELECT * FROM _raft", "belongs to RaftActors"),
             ("SELECT @missing", "@missing has no value"),
-            ("SELECT zeroblob(70000000)", "exceeds 64 MiB"),
             ("DELETE FROM books; UPDATE authors SET nam = 1", "no such column: nam"),
             ("UPDATE authors SET name = 'same'", "UNIQUE constraint"),
             ("BEGIN; DELETE FROM books; COMMIT", "Leave out BEGIN"),
@@ -151,6 +150,20 @@ public sealed class SqlToolSpec
             ToolAsync(cluster, outside, code, ["--stream", stream, .. words]);
     }
 
+    [Fact]
+    public async Task Request_must_not_reach_another_cluster_that_has_taken_over_an_address()
+    {
+        await using VirtualHosts cluster = await StartAsync();
+        await cluster.StopAsync(2, 3);
+        cluster.LoseDisk(3);
+        await cluster.StartHostAsync(3, null, (akka, _) => akka
+            .WithRaft(raft => (raft.NodeId, raft.Nodes["3"], raft.DataPath) = (3, cluster.Address(3), cluster.DataOf(9)))
+            .WithRaftStream<Library>("library"));
+        await SqlAsync(cluster, 3, 0, "SELECT 1");
+
+        await SqlAsync(cluster, 1, 1, "SELECT 1", "--timeout", "20");
+    }
+
     private static RaftStream Member(VirtualHosts cluster, int node) => cluster.System(node).GetRaftStream("library");
 
     private static async Task<VirtualHosts> StartAsync()
@@ -180,9 +193,10 @@ public sealed class SqlToolSpec
     {
         string json = await SqlAsync(cluster, cluster.Running.First(), 0, "SELECT sum(copies) AS copies FROM books", "--json");
         Assert.Equal(copies, (int)JsonNode.Parse(json)![0]!["copies"]!);
+        LogIndex last = (await Member(cluster, cluster.Running.First()).GetStatusAsync()).AppliedIndex;
         await Poll.UntilAsync(
             () => Task.WhenAll(cluster.Running.Select(node => Member(cluster, node).GetStatusAsync())),
-            all => all.All(status => status.IsReady && status.StateHash == all[0].StateHash && status.StateHash != 0));
+            all => all.All(status => status.IsReady && status.VerifiedIndex >= last));
         Assert.False(cluster.HasLogged("undone and skipped"));
     }
 }

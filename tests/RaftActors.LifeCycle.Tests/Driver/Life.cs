@@ -148,6 +148,7 @@ internal sealed class Life
             Procedure.DeployOtherResults => _additions.DeployOtherResultsAsync(isKilled: pick % 2 == 1),
             Procedure.DeleteTenant => _additions.DeleteTenantAsync(),
             Procedure.FillKeys => _additions.FillKeysAsync(),
+            Procedure.CorrectSql => _repairs.CorrectAsync(pick),
             Procedure.FailMigration => _migrations.FailAsync(),
             Procedure.SlowMigration => _migrations.DelayAsync(),
             >= Procedure.KillNode => _failures.InjectAsync(procedure, pick),

@@ -57,6 +57,7 @@ internal enum Procedure
     DeployMove,
     FillKeys,
     Purge,
+    CorrectSql,
 }
 
 /// <summary>What else happens while a procedure runs.</summary>

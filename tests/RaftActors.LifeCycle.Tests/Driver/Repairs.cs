@@ -171,6 +171,20 @@ internal sealed partial class Repairs(
     public Task RebuildAsync(int pick) =>
         tool.DoAsync($"rebuild --node {cluster.Nodes[pick % cluster.Nodes.Count].Address} --stream {IAppClient.Orders}");
 
+    /// <summary>Changes a column that the model does not know, in the declared stream or a tenant. The members must still agree.</summary>
+    public async Task CorrectAsync(int pick)
+    {
+        string name = pick % 2 == 0 ? IAppClient.Orders : cluster.Model.Streams.Last().Name;
+        await clients.WriteAsync(name);
+        string sql = $"sql --node {cluster.Nodes[pick % cluster.Nodes.Count].Address} --stream {IAppClient.FullNameOf(name)} --json";
+        string change = cluster.NewFile("change"), query = cluster.NewFile("query");
+        File.WriteAllText(change, $"UPDATE entries SET fee1 = {7000 + pick} WHERE place = (SELECT min(place) FROM entries); ANALYZE");
+        File.WriteAllText(query, "SELECT fee1 FROM entries ORDER BY place LIMIT 1");
+        await tool.DoAsync($"{sql} --file {change}", confirms: true);
+        string found = (await tool.DoAsync($"{sql} --file {query}")).Output;
+        ViolationException.ThrowUnless(found.Contains($"{7000 + pick}", StringComparison.Ordinal), "a correction is lost", () => found);
+    }
+
     [GeneratedRegex(@"\d+")]
     private static partial Regex FirstNumber();
 

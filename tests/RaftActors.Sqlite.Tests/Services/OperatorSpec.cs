@@ -34,6 +34,9 @@ public sealed class OperatorSpec
         await interrupt.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running);
 
+        Task tooLarge = State(leader, Poll.Limit).ReadAsync(Sql("SELECT zeroblob(68000000)"), default);
+        Assert.Contains("exceeds 64 MiB", (await Assert.ThrowsAsync<StateRequestException>(() => tooLarge)).Message);
+
         long sold = await cluster.SoldAsync(leader);
         string key = StateRequest.NewKey(DateTimeOffset.UtcNow);
         byte[] change = Sql("UPDATE sales SET amount = amount + 100 WHERE id = 1; ANALYZE");
