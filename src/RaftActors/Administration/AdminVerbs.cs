@@ -114,8 +114,9 @@ internal static class AdminVerbs
             : await reply.ConfigureAwait(false);
     }
 
+    /// <summary>Releases up to 0.4.0 have a shorter form for a verb that they lack.</summary>
     public static bool IsNotKnown(AdminReply reply) =>
-        reply is { Accepted: false, Lines: [var line] } && line.Contains(NotKnown, StringComparison.Ordinal);
+        reply is { Accepted: false, Lines: [var line] } && line.Contains("' is not known", StringComparison.Ordinal);
 
     /// <summary>The sender of a request, for the log: by its certificate's names if roles are set, and otherwise by its address.</summary>
     public static string Identify(RaftStreams node, Address? sender) =>
