@@ -20,6 +20,8 @@ internal sealed class JournalStateMachine : SqliteStateMachine, ITimedStateMachi
     private readonly SnapshotTable _snapshots;
     private readonly EventTable _events;
     private readonly EventReader _reader;
+    private readonly UsageReader _usage;
+    private readonly Repairs _repairs;
 
     public JournalStateMachine()
     {
@@ -29,7 +31,12 @@ internal sealed class JournalStateMachine : SqliteStateMachine, ITimedStateMachi
         _snapshots = new SnapshotTable(_sql, _blobs);
         _events = new EventTable(_sql, _offsets, _blobs, _snapshots);
         _reader = new EventReader(_sql, _offsets);
+        _usage = new UsageReader(_sql);
+        _repairs = new Repairs(_sql, _offsets, _blobs, _snapshots);
     }
+
+    internal override string WhyNoSqlChanges =>
+        "Its tables depend on each other. Use 'raftactors persistence replace' or 'raftactors persistence remove'.";
 
     public override void OnVersionRaised(int previous, int current) => _sql.Execute(Schema.First);
 
@@ -38,13 +45,25 @@ internal sealed class JournalStateMachine : SqliteStateMachine, ITimedStateMachi
     public object Query(object query) => query switch
     {
         ChangesAfter changes => _reader.Read(changes).Encode(),
-        byte[] request => RejectIfMalformed(() => Answer(Request.Decode(request))),
+        byte[] request => RejectIfMalformed(() => Answer(Request.Decode(request), Limits.Message / Limits.Part)),
         _ => throw new CommandRejectedException($"{query.GetType().Name} is not a query of RaftActors.Persistence."),
     };
 
     internal override bool IsDeleting() => _events.HasDeletedRows || _blobs.NextExpiry == 0;
 
-    private static byte[] RejectIfMalformed(Func<byte[]> work)
+    internal override byte[] AnswerOperator(byte[] request) =>
+        RejectIfMalformed(() => Answer(Request.Decode(request), Limits.PartsForOperator));
+
+    internal override string ApplyOperator(byte[] change, IApplyContext context) => RejectIfMalformed(() =>
+    {
+        JournalStatus status = _offsets.ReadStatus();
+        Step step = new(context.Now, status.Head, new PendingRows(_sql));
+        string summary = _repairs.Apply(step, Repair.Decode(change), isImporting: status.Importing.Length > 0);
+        Finish(step, context);
+        return summary;
+    });
+
+    private static T RejectIfMalformed<T>(Func<T> work)
     {
         try
         {
@@ -67,13 +86,17 @@ internal sealed class JournalStateMachine : SqliteStateMachine, ITimedStateMachi
         }
 
         Outcome[] outcomes = Array.ConvertAll(operations, operation => Apply(step, operation, isImporting));
+        Finish(step, context);
+        return Outcome.Encode(outcomes);
+    }
+
+    private void Finish(Step step, IApplyContext context)
+    {
         step.Rows.Write();
         if (step.NeedsSweep)
         {
             Sweep(step, context);
         }
-
-        return Outcome.Encode(outcomes);
     }
 
     private Outcome Apply(Step step, Operation operation, bool isImporting)
@@ -124,7 +147,7 @@ internal sealed class JournalStateMachine : SqliteStateMachine, ITimedStateMachi
         }
     }
 
-    private byte[] Answer(Request request)
+    private byte[] Answer(Request request, int maxParts)
     {
         switch (request)
         {
@@ -146,7 +169,9 @@ internal sealed class JournalStateMachine : SqliteStateMachine, ITimedStateMachi
             case Request.NextSnapshots next:
                 return Binary.Encode(to => to.WriteList(_snapshots.Read(next), SnapshotRecord.Write));
             case Request.Parts parts:
-                return _blobs.Read(parts.Blob, parts.First, Math.Min(parts.Count, Limits.Message / Limits.Part));
+                return _blobs.Read(parts.Blob, parts.First, Math.Min(parts.Count, maxParts));
+            case Request.Usage usage:
+                return _usage.Read(usage).Encode();
             default:
                 return Binary.Encode(_offsets.ReadStatus().Write);
         }

@@ -3,6 +3,7 @@ using Akka.Configuration;
 using Akka.Event;
 using RaftActors.Configuration;
 using RaftActors.Persistence.Client;
+using RaftActors.Persistence.Plugins;
 
 namespace RaftActors.Persistence;
 
@@ -44,12 +45,15 @@ public sealed class RaftPersistence : IExtension
                 e);
         }
 
+        Unreadable = new UnreadableRecords(voters, settings.Stream);
         Readiness = new JournalReadiness(system, Client, settings.StreamId, role);
         Started = isVoter ? StartMemberAsync(system, RaftStreams.Get(system), settings) : Task.CompletedTask;
         OnlyVoterStarted = voters.Count == 1 ? Started : Task.CompletedTask;
     }
 
     internal JournalClient Client { get; }
+
+    internal UnreadableRecords Unreadable { get; }
 
     internal JournalReadiness Readiness { get; }
 

@@ -14,6 +14,9 @@ internal static class Limits
     /// <summary>Each part of a blob but the last.</summary>
     public const int Part = 24_000;
 
+    /// <summary>The parts in one read or change of an operator, which no frame limits.</summary>
+    public const int PartsForOperator = 40;
+
     public const int AtomicWrite = 64 << 20;
     public const int EventsInAtomicWrite = 100_000;
     public const int Snapshot = 1 << 30;

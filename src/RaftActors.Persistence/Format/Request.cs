@@ -14,6 +14,7 @@ internal abstract record Request
         Snapshot = 7,
         NextSnapshots = 8,
         Parts = 9,
+        Usage = 10,
     }
 
     public static Request Decode(byte[] bytes) => Binary.Decode<Request>(bytes, static from => (Kind)from.ReadByte() switch
@@ -27,6 +28,7 @@ internal abstract record Request
         Kind.Snapshot => new Snapshot(SnapshotRange.Read(from)),
         Kind.NextSnapshots => new NextSnapshots(from.ReadString(), from.ReadNumber(), from.ReadNumber()),
         Kind.Parts => new Parts(from.ReadNumber(), from.ReadNumber(), from.ReadNumber()),
+        Kind.Usage => new Usage(from.ReadString(), from.ReadBoolean(), from.ReadString(), from.ReadNumber(), from.ReadNumber()),
         var kind => throw new MalformedException($"Request {kind} is unknown to the voters. Upgrade them before their clients."),
     });
 
@@ -69,6 +71,12 @@ internal abstract record Request
             case Parts parts:
                 Begin(Kind.Parts).WriteNumbers(parts.Blob, parts.First, parts.Count);
                 break;
+            case Usage usage:
+                Begin(Kind.Usage).Write(usage.Prefix);
+                to.Write(usage.WithBytes);
+                to.Write(usage.From);
+                to.WriteNumbers(usage.AfterEvent, usage.AfterSnapshot);
+                break;
         }
 
         BinaryWriter Begin(Kind kind)
@@ -104,4 +112,10 @@ internal abstract record Request
 
     /// <summary>Answered with the bytes of those parts of a blob that exist.</summary>
     internal sealed record Parts(long Blob, long First, long Count) : Request;
+
+    /// <summary>Answered with a <see cref="UsagePage"/> of the IDs with a prefix, from a position within one of them.</summary>
+    internal sealed record Usage(string Prefix, bool WithBytes, string From, long AfterEvent, long AfterSnapshot) : Request
+    {
+        public static Usage Of(string prefix, bool withBytes) => new(prefix, withBytes, prefix, 0, long.MinValue);
+    }
 }

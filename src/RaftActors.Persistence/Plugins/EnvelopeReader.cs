@@ -7,7 +7,8 @@ using RaftActors.Persistence.Format;
 namespace RaftActors.Persistence.Plugins;
 
 /// <summary>Turns pages of stored events into envelopes: downloads, deserializes and adapts them.</summary>
-internal sealed class EnvelopeReader(BlobClient blobs, PayloadSerializer serializer, EventAdapters adapters)
+internal sealed class EnvelopeReader(
+    JournalClient client, UnreadableRecords unreadable, PayloadSerializer serializer, EventAdapters adapters)
 {
     /// <summary>The envelopes in groups. A group holds at most one large event, and ends before one that cannot be read.</summary>
     /// <param name="pages">The pages.</param>
@@ -24,9 +25,13 @@ internal sealed class EnvelopeReader(BlobClient blobs, PayloadSerializer seriali
             {
                 StoredEvent stored = id is null ? item : item with { Id = id };
                 EventRecord record = EventRecord.Decode(stored.Record);
+                byte[]? bytes = await client.Blobs.LoadAsync(record.Payload.Content, isLive, cancellation).ConfigureAwait(false);
+                while (bytes is null && await FindReplacementAsync(stored, record, isLive, cancellation).ConfigureAwait(false) is { } next)
+                {
+                    record = next;
+                    bytes = await client.Blobs.LoadAsync(record.Payload.Content, isLive, cancellation).ConfigureAwait(false);
+                }
 
-                // A blob is missing only if its event was deleted since the page was read.
-                byte[]? bytes = await blobs.LoadAsync(record.Payload.Content, isLive, cancellation).ConfigureAwait(false);
                 Exception? failure = bytes is null ? null : TryAdd(group, stored, record, bytes);
                 if (failure is not null || record.Payload.Content.IsBlob)
                 {
@@ -37,6 +42,15 @@ internal sealed class EnvelopeReader(BlobClient blobs, PayloadSerializer seriali
 
             yield return group;
         }
+    }
+
+    /// <summary>A blob is missing only if its event was deleted or replaced since the page was read. Null if it was deleted.</summary>
+    private async Task<EventRecord?> FindReplacementAsync(StoredEvent stored, EventRecord old, bool isLive, CancellationToken token)
+    {
+        PageBounds bounds = new(stored.SequenceNr - 1, stored.SequenceNr, Seen: 0, client.Connection.MessageBytes);
+        byte[] page = await client.Connection.ReadAsync(new Request.EventsOfId(stored.Id, bounds), isLive, token).ConfigureAwait(false);
+        return Page<StoredEvent>.Decode(page, StoredEvent.Read).Items.Select(static e => EventRecord.Decode(e.Record))
+            .FirstOrDefault(record => record.Payload.Content.Blob != old.Payload.Content.Blob);
     }
 
     private RaftActorsException? TryAdd(List<EventEnvelope> group, StoredEvent stored, EventRecord record, byte[] bytes)
@@ -52,8 +66,7 @@ internal sealed class EnvelopeReader(BlobClient blobs, PayloadSerializer seriali
         catch (Exception e)
         {
             // The application's serializers and adapters may throw anything.
-            return new RaftActorsException(
-                $"Event {stored.SequenceNr} of '{stored.Id}', at offset {stored.Offset}, cannot be read: {e.Message}", e);
+            return unreadable.Of(stored.Id, stored, e);
         }
     }
 }

@@ -28,6 +28,8 @@ internal sealed class PluginClient
 
     public JournalClient Journal => _extension.Value.Client;
 
+    public UnreadableRecords Unreadable => _extension.Value.Unreadable;
+
     /// <inheritdoc cref="RaftPersistence.OnlyVoterStarted"/>
     public Task OnlyVoterStarted => _extension.Value.OnlyVoterStarted;
 }

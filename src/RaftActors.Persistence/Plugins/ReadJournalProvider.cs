@@ -24,7 +24,8 @@ internal sealed class ReadJournalProvider(ExtendedActorSystem system, Config con
         }
 
         return new RaftReadJournal(client.Pages, new EnvelopeReader(
-            client.Blobs,
+            client,
+            RaftPersistence.Get(system).Unreadable,
             new PayloadSerializer(system, all.GetConfig(journal)),
             Akka.Persistence.Persistence.Instance.Apply(system).AdaptersFor(journal)));
     }

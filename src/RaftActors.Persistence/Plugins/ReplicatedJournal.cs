@@ -72,7 +72,16 @@ internal sealed class ReplicatedJournal(Config config) : AsyncWriteJournal
                     for (int i = 0; i < count; i++, max--)
                     {
                         Persistent? ready = i < own ? null : (await rest!.ConfigureAwait(false))[i - own];
-                        recoveryCallback(ready ?? await LoadAsync(persistenceId, page.Items[i]).ConfigureAwait(false));
+                        ready ??= await LoadAsync(persistenceId, page.Items[i]).ConfigureAwait(false);
+                        try
+                        {
+                            recoveryCallback(ready);
+                        }
+                        catch (Exception e)
+                        {
+                            // It runs the application's event adapters, which may throw anything.
+                            throw _plugin.Unreadable.Of(persistenceId, page.Items[i], e);
+                        }
                     }
                 }
             }
@@ -136,15 +145,23 @@ internal sealed class ReplicatedJournal(Config config) : AsyncWriteJournal
         return Client.Events.DeleteAsync(persistenceId, toSequenceNr);
     }
 
-    private static RaftActorsException DeletedMeanwhile(string id) =>
-        new($"Events of '{id}' were deleted while it recovered, so its state would be incomplete. It has to recover again.");
+    private static RaftActorsException DeletedMeanwhile(string id, string how = "deleted") =>
+        new($"Events of '{id}' were {how} while it recovered, so its state would be incomplete. It has to recover again.");
 
     private async ValueTask<Persistent> LoadAsync(string id, StoredEvent stored)
     {
         EventRecord record = EventRecord.Decode(stored.Record);
         byte[] bytes = await Client.Blobs.LoadAsync(record.Payload.Content, waitsForever: false, default).ConfigureAwait(false)
-            ?? throw DeletedMeanwhile(id);
-        return Deserialize(id, stored, record, bytes);
+            ?? throw DeletedMeanwhile(id, "deleted or replaced");
+        try
+        {
+            return Deserialize(id, stored, record, bytes);
+        }
+        catch (Exception e)
+        {
+            // The application's serializers may throw anything.
+            throw _plugin.Unreadable.Of(id, stored, e);
+        }
     }
 
     /// <summary>Leaves out large events, and all from the first that fails, so that the replay meets that error in its turn.</summary>

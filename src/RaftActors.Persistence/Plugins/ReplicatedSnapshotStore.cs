@@ -31,7 +31,15 @@ internal sealed class ReplicatedSnapshotStore(Config config) : SnapshotStore
         if (await Client.Snapshots.LoadAsync(range, cancellationToken).ConfigureAwait(false) is var (record, bytes))
         {
             SnapshotMetadata metadata = new(persistenceId, record.SequenceNr, new DateTime(record.Timestamp, DateTimeKind.Utc));
-            found = new SelectedSnapshot(metadata, _plugin.Serializer.Deserialize(record.Payload, bytes));
+            try
+            {
+                found = new SelectedSnapshot(metadata, _plugin.Serializer.Deserialize(record.Payload, bytes));
+            }
+            catch (Exception e)
+            {
+                // The application's serializers may throw anything.
+                throw _plugin.Unreadable.Of(record, e);
+            }
         }
 
         _recoveries.Add(actor, range, found?.Metadata.SequenceNr ?? 0);

@@ -43,6 +43,20 @@ internal sealed class Entity(string id)
         };
     }
 
+    /// <summary>Where its events with these numbers are, without the deleted ones. Reads as the caller enumerates.</summary>
+    public IEnumerable<Run> RunsWithin(Sql sql, long after, long upTo)
+    {
+        after = Math.Max(after, DeletedTo);
+        IEnumerable<Run> runs = Recent is [var first, ..] && first.First - 1 <= after ? Recent : EarlierRuns(sql, after).Concat(Recent);
+        foreach (Run whole in runs.TakeWhile(run => run.First <= upTo))
+        {
+            if (whole.Within(after, upTo) is { } run)
+            {
+                yield return run;
+            }
+        }
+    }
+
     public bool HasSuperseded(long writer) => IndexOf(writer) > 0;
 
     public void NoteWriter(long writer)
@@ -53,6 +67,18 @@ internal sealed class Entity(string id)
             BinaryPrimitives.WriteInt64LittleEndian(writers, writer);
             Writers.AsSpan(0, writers.Length - sizeof(long)).CopyTo(writers.AsSpan(sizeof(long)));
             Writers = writers;
+        }
+    }
+
+    private IEnumerable<Run> EarlierRuns(Sql sql, long after)
+    {
+        using DbDataReader lists = sql.Read("SELECT list FROM runs WHERE entity = ? AND up_to > ? ORDER BY up_to", Key, after);
+        while (lists.Read())
+        {
+            foreach (Run run in Run.Decode((byte[])lists[0]))
+            {
+                yield return run;
+            }
         }
     }
 

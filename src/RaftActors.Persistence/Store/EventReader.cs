@@ -17,12 +17,26 @@ internal sealed class EventReader(Sql sql, OffsetTable offsets)
     public static InvalidDataException Missing(Run run) =>
         new($"The journal lacks events between the offsets {run.Offset} and {run.LastOffset}. Another program has changed its file.");
 
+    /// <summary>The entity's events with these numbers. Reads as the caller enumerates.</summary>
+    public static IEnumerable<StoredEvent> EventsOf(Sql sql, Entity entity, long after, long upTo)
+    {
+        foreach (Run run in entity.RunsWithin(sql, after, upTo))
+        {
+            using DbDataReader rows = sql.Read(RecordsOfRun, run.Offset, run.LastOffset);
+            for (long i = 0; i < run.Count; i++)
+            {
+                yield return new(run.Offset + i, "", run.First + i, rows.Read() ? (byte[])rows[0] : throw Missing(run));
+            }
+        }
+    }
+
     public Page<StoredEvent> Read(Request.EventsOfId request)
     {
         PageBounds bounds = request.Bounds;
         long head = offsets.HeadFor(bounds.Seen);
         Entity entity = Entity.Find(sql, request.Id);
-        IEnumerable<Row<StoredEvent>> rows = EventsOf(entity, Math.Max(bounds.After, entity.DeletedTo), bounds.UpTo);
+        IEnumerable<Row<StoredEvent>> rows =
+            EventsOf(sql, entity, bounds.After, bounds.UpTo).Select(static e => new Row<StoredEvent>(e.SequenceNr, e, e.Size));
         return Fill(rows, bounds, head, entity.Highest) with { DeletedTo = entity.DeletedTo };
     }
 
@@ -132,26 +146,6 @@ internal sealed class EventReader(Sql sql, OffsetTable offsets)
         }
 
         return new Page<T>(head, end, Math.Max(end, position), 0, items);
-    }
-
-    private IEnumerable<Row<StoredEvent>> EventsOf(Entity entity, long after, long upTo)
-    {
-        using DbDataReader lists = sql.Read("SELECT list FROM runs WHERE entity = ? AND up_to > ? ORDER BY up_to", entity.Key, after);
-        IEnumerable<Run> runs = Each(lists, static row => Run.Decode((byte[])row[0])).SelectMany(static list => list).Concat(entity.Recent);
-        foreach (Run whole in runs.TakeWhile(run => run.First <= upTo))
-        {
-            if (whole.Within(after, upTo) is not { } run)
-            {
-                continue;
-            }
-
-            using DbDataReader rows = sql.Read(RecordsOfRun, run.Offset, run.LastOffset);
-            for (long i = 0; i < run.Count; i++)
-            {
-                StoredEvent stored = new(run.Offset + i, "", run.First + i, rows.Read() ? (byte[])rows[0] : throw Missing(run));
-                yield return new(stored.SequenceNr, stored, stored.Size);
-            }
-        }
     }
 
     /// <summary>The item is null if it is deleted.</summary>

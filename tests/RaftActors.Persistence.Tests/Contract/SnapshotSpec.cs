@@ -70,7 +70,9 @@ public sealed class SnapshotSpec(JournalCluster cluster)
         await actor.SaveAsync(1, "older");
         await actor.SaveAsync(2, Coin.Unreadable);
 
-        await Assert.ThrowsAsync<FormatException>(() => actor.LoadAsync());
+        RaftActorsException failure = await Assert.ThrowsAsync<RaftActorsException>(() => actor.LoadAsync());
+        Assert.IsType<FormatException>(failure.InnerException);
+        Assert.Contains($"persistence snapshots --id '{actor.Id}' --snapshot 2 --nodes", failure.Message, StringComparison.Ordinal);
     }
 
     [Fact]

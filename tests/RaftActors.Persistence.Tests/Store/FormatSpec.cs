@@ -43,6 +43,7 @@ public sealed class FormatSpec
         (new Request.Snapshot(new("diary", 0, 9, 0, 9)), "0705646961727900090009", "01056469617279020600000000000000090173000108"),
         (new Request.NextSnapshots("", 0, 1000), "080000E807", "01056469617279020600000000000000090173000108"),
         (new Request.Parts(77, 0, 1), "094D0001", "010203"),
+        (new Request.Usage("", true, "diary", 0, 1), "0A00010564696172790001", "020564696172790301020105036F6C64040301000100"),
     ];
 
     [Fact]
@@ -73,6 +74,22 @@ public sealed class FormatSpec
 
         Assert.Equal(Begin, Convert.ToHexString(LocalJournal.Command(operations)));
         Assert.Equal("000373716C", Convert.ToHexString(journal.Ask(new Request.Status())));
+    }
+
+    [Fact]
+    public void Repairs_must_keep_their_bytes()
+    {
+        Payload payload = new(9, "m", Content.Of([7]));
+        (Repair Repair, string Bytes)[] repairs =
+        [
+            (new Repair.Upload(77, 2, new byte[] { 1 }), "014D020101"),
+            (new Repair.OfEvent("a", 3, [0xAB], payload, "v"), "0201610301AB0109016D0001070176"),
+            (new Repair.OfSnapshot("a", 3, [0xAB], null), "0301610301AB00"),
+            (new Repair.RaiseHighest([new("a", 5, 0)]), "040101610500"),
+        ];
+
+        Assert.All(repairs, sample => Assert.Equal(sample.Bytes, Convert.ToHexString(sample.Repair.Encode())));
+        Assert.All(repairs, sample => Assert.Equal(sample.Repair.Encode(), Repair.Decode(sample.Repair.Encode()).Encode()));
     }
 
     private static IEnumerable<string> RowsOf(string file)

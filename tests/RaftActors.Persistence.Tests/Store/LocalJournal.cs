@@ -1,4 +1,6 @@
 using Microsoft.Data.Sqlite;
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.Codecs;
 using RaftActors.Persistence.Format;
 using RaftActors.TestKit;
 
@@ -8,6 +10,7 @@ namespace RaftActors.Persistence.Tests.Store;
 internal sealed class LocalJournal : IDisposable
 {
     private long _lastBlob;
+    private int _lastKey;
 
     public LocalCluster Cluster { get; } = new(3, static () => new JournalStateMachine());
 
@@ -40,6 +43,35 @@ internal sealed class LocalJournal : IDisposable
     }
 
     public byte[] Ask(Request request) => Cluster.Query<byte[]>(Leader, request.Encode());
+
+    /// <summary>Returns the summary.</summary>
+    public string Operate(Repair repair)
+    {
+        byte[] entry = OperatorChange.Encode($"{++_lastKey}", isSql: false, repair.Encode());
+        ProposalAnswer answer = Cluster.Wait(Cluster.Begin(Leader, "repair", Submit, why => throw new InvalidOperationException(why)));
+        ReadOnlySpan<byte> reply = Assert.IsType<ProposalCommitted>(answer).Result.Span;
+        return ObjectCodec.IsRejection(reply) ? throw ObjectCodec.DecodeRejection(reply) : OperatorChange.DecodeReply(reply).Item2;
+
+        Task<ProposalAnswer> Submit(RaftStream member)
+        {
+            LocalProposal proposal = new(entry, new ProposeOptions { Forward = false }) { IsOfOperator = true };
+            proposal.Deadline = member.Clock.Now + TimeSpan.FromSeconds(20);
+            member.Link.Gate.Submit(proposal);
+            return proposal.Task;
+        }
+    }
+
+    /// <summary>An ID appears once for each page that has a part of it.</summary>
+    public List<IdUsage> Usage(string prefix, bool withBytes)
+    {
+        List<IdUsage> pieces = [];
+        for (UsagePage page = new([], Request.Usage.Of(prefix, withBytes)); page.Next is { } request; pieces.AddRange(page.Items))
+        {
+            page = UsagePage.Decode(Ask(request));
+        }
+
+        return pieces;
+    }
 
     public long HighestOf(string id) => Binary.Decode(Ask(new Request.Highest(id)), Binary.ReadNumber);
 

@@ -26,6 +26,7 @@ public sealed class ModelSpec : IDisposable
         {
             (Operation Operation, OutcomeKind Expected)[] steps = [.. Enumerable.Range(0, _random.Next(1, 150)).Select(_ => Next())];
             Assert.Equal(steps.Select(step => step.Expected), _journal.Apply(steps.Select(step => step.Operation)));
+            RepairOne();
             Compare(Pick(Ids), _random.Next(2) == 0 ? null : Pick(Tags));
             if (round % 40 == 0)
             {
@@ -134,11 +135,31 @@ public sealed class ModelSpec : IDisposable
         return (Write(id, first, records, writer), OutcomeKind.Done);
     }
 
+    /// <summary>Removes or replaces an event, often a recent one.</summary>
+    private void RepairOne()
+    {
+        if (_events.Count == 0)
+        {
+            return;
+        }
+
+        int index = _events.Count - 1 - _random.Next(Math.Min(_events.Count, Pick([1, 30, int.MaxValue])));
+        StoredEvent old = _events[index];
+        Payload? payload = _random.Next(3) == 0 ? new Payload(2, "new", Content.Of([1, 2])) : null;
+        _journal.Operate(new Repair.OfEvent(old.Id, old.SequenceNr, Repair.HashOf(old), payload, ""));
+        _events.RemoveAt(index);
+        if (payload is not null)
+        {
+            _events.Insert(index, old with { Record = (EventRecord.Decode(old.Record) with { Payload = payload.Value }).Encode() });
+        }
+    }
+
     private void Compare(string id, string? tag)
     {
         long highest = _highest.GetValueOrDefault(id);
         (long after, long count, int bytes) = (_random.NextInt64(highest + 2), _random.Next(500), _random.Next(1000, 20_000));
         Assert.Equal(highest, _journal.HighestOf(id));
+        Assert.Equal(_events.Count(e => e.Id == id), _journal.Usage(id, withBytes: false).Sum(usage => usage.Events));
         Assert.Equal(
             _events.Where(e => e.Id == id && e.SequenceNr > after && e.SequenceNr <= after + count).Select(e => Text(e with { Id = "" })),
             _journal.ReadAll(bounds => new Request.EventsOfId(id, bounds), after, after + count, bytes).Select(Text));
